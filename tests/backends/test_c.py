@@ -47,3 +47,8 @@ def test_where_levels_grow_fast_fewer_states_are_enough(growing: int) -> None:
     fast = explore_in_c(machine, frozenset([0]), manner=SearchConfig(1), limits=limits)
     assert agreement.all_of(slow) == agreement.all_of(fast)
     assert slow.statistics.complete == (growing == 2_500)
+
+
+def test_both_engines_stop_at_once_if_no_property_is_wanted():
+    system = system_of("spec idle\nvar n: 0..3 = 0\naction up when n < 3 { n += 1 }")
+    assert agreement.assert_c_agrees(system, to_the_end=(False,)).statistics.states == 1

@@ -253,7 +253,7 @@ class _Search:
         return event == FINISHED or (event != PAUSED and self._machine.partial is None)
 
     def _satisfied(self, event: int) -> bool:
-        if event == PAUSED:
+        if event == PAUSED and self._wanted:
             return False
         decided = self._driver.decided().keys()
         if not self._limits.enough.isdisjoint(decided):
