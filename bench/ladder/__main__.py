@@ -25,15 +25,36 @@ class Ladder:
         self.output, self.budget = output, budget
         self._limits = f"budget: {budget:.1f} s ({origin}) and {measure.MEMORY_MIB >> 10} GiB"
         self._others = Others()
+        self._results: list[measure.Result] = []
         print(self._limits, flush=True)
 
     def decide(self, cases: Sequence[Case], prepared: Path) -> Iterator[str]:
         """Check each case, and yield the failures."""
-        results = []
+        results = self._results
         for case in cases:
             results.append(self._check(case, prepared))
             put(self.output, tables.render_verdicts(self._describe(), results, self.budget))
             yield from tables.find_failures(results[-1], self.budget)
+
+    def try_flags(self, prepared: Path) -> Iterator[str]:
+        """Repeat the long checks with hand-picked flags, and yield the failures."""
+        runs = []
+        for default in self._results:
+            case, best = default.case, default.seconds
+            if (
+                best <= 5
+                or not default.outcome.is_decided
+                or not case.name.startswith(("target", "design"))
+            ):
+                continue
+            runs.append([default])
+            for flags in measure.HAND_PICKED:
+                result = measure.run_dsmc(case, prepared, best, flags)
+                runs[-1].append(result)
+                best = min(best, result.seconds)
+                if result.outcome in (measure.Outcome.WRONG, measure.Outcome.FAILED):
+                    yield f"{case.name} {flags}: {result.outcome}"
+            put(self.output, tables.render_flags(self._describe(), runs))
 
     def compare(self, cases: Sequence[Case], prepared: Path) -> Iterator[str]:
         """Check each case with both tools, and yield the failures."""
@@ -90,6 +111,7 @@ def main() -> None:
         if decided or compared:
             prepare(Path(folder), 600)
         failures = [*ladder.decide(decided, Path(folder)), *ladder.compare(compared, Path(folder))]
+        failures += ladder.try_flags(Path(folder))
     if searched:  # last, because it grows this process and a child inherits its peak memory
         ladder.measure_throughput(searched, 50_000 if args.quick else 3_000_000)
     print(f"wrote {args.output}")

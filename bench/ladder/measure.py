@@ -24,6 +24,12 @@ CALIBRATION = "twophase N=9"
 CORE_PAXOS = Case("core Paxos B=4", HERE / "paxos.dsm", body="const B = 4")
 #: Seconds that dsmc gets to write its report after its own time limit.
 _GRACE = 30
+_FIRST_ATTEMPTS = ("initial", "compiled")
+#: What a user who knows the model might choose instead of the defaults.
+HAND_PICKED = (
+    "--always-reduce --no-hunt --no-partial-order --no-dead-steps",
+    "--always-reduce --no-hunt",
+)
 
 
 class Outcome(StrEnum):
@@ -61,16 +67,17 @@ def measure_budget() -> float:
     return 2 * found.whole
 
 
-def run_dsmc(case: Case, prepared: Path, budget: float) -> Result:
-    """Check a case with default options. The cache `prepared` holds only the compiled runtime."""
+def run_dsmc(case: Case, prepared: Path, budget: float, flags: str = "") -> Result:
+    """Check a case. The cache `prepared` holds only the compiled runtime."""
     limits = ["--max-time", f"{budget:g}", "--max-memory", f"{MEMORY_MIB}M"]
     with TemporaryDirectory(prefix="bench-") as folder:
         cache = shutil.copytree(prepared, Path(folder, "cache"))
         command = [*CHECK, str(case.write(Path(folder))), "-m", case.model, *limits, "--json"]
-        ran, report = reported(command, cache, budget + _GRACE)
+        ran, report = reported([*command, *flags.split()], cache, budget + _GRACE)
     if report is None:
         return Result(case, Outcome.FAILED, ran.seconds, None, ran.peak)
-    states = max(search["states"] or 0 for search in (report["statistics"], *report["attempts"]))
+    later = (a for a in report["attempts"] if a["reason"] not in _FIRST_ATTEMPTS)
+    states = max(search["states"] or 0 for search in (report["statistics"], *later))
     return Result(case, read_outcome(report), ran.seconds, states, ran.peak)
 
 

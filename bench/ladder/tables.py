@@ -1,10 +1,10 @@
-"""The ladder's three sections of the results page, and its pass criteria."""
+"""The ladder's sections of the results page, and its pass criteria."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
 
-from bench.ladder.measure import CORE_PAXOS, Outcome, Result
+from bench.ladder.measure import CORE_PAXOS, HAND_PICKED, Outcome, Result
 from bench.peers.page import digits, render_section, table
 from bench.peers.tools import Measured, Verdict
 from dsmc.engine.outcome import Statistics
@@ -12,7 +12,7 @@ from dsmc.engine.outcome import Statistics
 _VERDICT_NOTES = """\
 * Each row is one `dsmc check` of a spec, with default options and the budget as its
   limits. Only the compiled runtime is cached. Time is wall time from text to verdict; *states* counts the
-  largest search.
+  largest search, other than the unreduced first attempt that every large check abandons at 50,000 states.
 * The result compares the verdicts with the model's `expect` lines.
 * *figure 8* is Raft with four terms, where a leader also commits entries of earlier terms by counting
   replicas."""
@@ -25,6 +25,11 @@ _SPIN_NOTES = """\
   and sorted channels as unordered networks. For ABD, SPIN checks an assertion on tags that implies
   linearizability.
 * The Raft and Paxos models have the state spaces of the unreduced dsmc specs. The ABD model has its own."""
+
+_FLAG_NOTES = """\
+* The rows are the targets and designs that take over five seconds with default options. Times are in
+  seconds. A run with flags is stopped, and shown as `—`, once it is slower than the best so far.
+* *ratio* is the default time divided by the best time; the goal is at most 1.3."""
 
 _THROUGHPUT_NOTES = """\
 * Each `target` model is searched on one thread without reductions, up to a state limit or half a budget.
@@ -64,6 +69,18 @@ def _describe_goal(result: Result, budget: float) -> str:
         met = met and result.seconds <= budget / 4 and (result.states or 0) <= states
         goal = f"0.25 budgets, {states:,} states"
     return f"{goal}: {'met' if met else '**missed**'}"
+
+
+def render_flags(heading: Sequence[str], runs: Sequence[Sequence[Result]]) -> str:
+    """Render each default check beside its repetitions with `HAND_PICKED` flags."""
+    rows = []
+    for results in runs:
+        default = results[0]
+        times = [r.seconds if r.outcome is default.outcome else None for r in results]
+        ratio = default.seconds / min(filter(None, times))
+        rows.append([default.case.name, *(digits(t) if t else "—" for t in times), f"{ratio:.2f}"])
+    lines = table(["model", "defaults", *(f"`{flags}`" for flags in HAND_PICKED), "ratio"], rows)
+    return render_section("Default options and hand-picked flags", heading, lines, _FLAG_NOTES)
 
 
 def render_spin(heading: Sequence[str], pairs: Sequence[tuple[Result, Measured]]) -> str:
