@@ -5,9 +5,9 @@ from types import SimpleNamespace
 import pytest
 
 from dsmc.base.frozen import replace
-from dsmc.checker.explicit.attempt import Preparation, Prepared, Query, Reason
+from dsmc.checker.explicit.attempt import Preparation, Prepared, Query, Reason, Snapshot, follow
 from dsmc.checker.explicit.plan import PYTHON_STATES, plan_searches
-from dsmc.checker.explicit.supervisors import Deadline
+from dsmc.checker.explicit.supervisors import Deadline, OrderFinder
 from dsmc.engine.outcome import NOT_TOLD, Engine, Explored, Limits, Run, SearchConfig, Statistics
 from dsmc.engine.pumps import ENOUGH
 from dsmc.engine.stop import Cause, Stop
@@ -82,11 +82,15 @@ def test_decided_properties_stay_decided_and_are_not_searched_again():
 
 
 def test_the_solver_is_asked_last_unless_its_answers_are_cached():
+    def solver_requests(query):
+        supervisors = follow_log(query, TOO_LARGE, STATIC).supervisors
+        return [s.request for s in supervisors if isinstance(s, OrderFinder)]
+
     solve = Preparation(Reason.SOLVER_REDUCTIONS, QUERY.wanted, STATIC.parts)
-    assert [s.request for s in follow_log(QUERY, TOO_LARGE, STATIC).supervisors] == [solve]
+    assert solver_requests(QUERY) == [solve]
     assert follow_log(QUERY, TOO_LARGE, replace(STATIC, is_solved=True)) == solve
     small = replace(QUERY, limits=Limits(60_000))
-    assert follow_log(small, TOO_LARGE, STATIC).supervisors == ()
+    assert solver_requests(small) == []
 
 
 def test_an_interrupted_preparation_keeps_earlier_results():
@@ -138,3 +142,12 @@ def test_shortening_has_a_deadline_unless_a_length_is_expected(expected):
     found = follow_log(query, *log, searched(None, {0: RUN}, proven={1}))
     assert (found.decided, found.not_shortest, found.proven) == ({0: RUN}, set(), set())
     assert not found.statistics.complete
+
+
+def test_shortening_skips_the_solver_and_the_traces_that_were_slow_to_find():
+    plan = plan_searches(QUERY)
+    *_, attempt = map(plan.send, (None, TOO_LARGE, STATIC))
+    for supervisor in attempt.supervisors:
+        follow(supervisor.advise(attempt, Snapshot(1, 1.0, 10.0, decided=frozenset({0}))), None)
+    request = plan.send(replace(searched(None, {0: RUN, 1: RUN}), not_shortest=QUERY.wanted))
+    assert (request.properties, request.reductions.partial_order) == ({0}, False)

@@ -25,7 +25,13 @@ from dsmc.checker.explicit.attempt import (
     Reason,
     Supervisor,
 )
-from dsmc.checker.explicit.supervisors import SHORTEN_SECONDS, BugHunter, Deadline, OrderFinder
+from dsmc.checker.explicit.supervisors import (
+    SHORTEN_SECONDS,
+    BugHunter,
+    Deadline,
+    OrderFinder,
+    SlowProperties,
+)
 from dsmc.engine.outcome import Explored, Lived, Lives, Verdict
 from dsmc.engine.pumps import ENOUGH
 from dsmc.engine.search import is_over
@@ -129,10 +135,10 @@ def _check_safety(query: Query) -> Plan:
     """Escalate through the reductions, hunting for bugs meanwhile, and then shorten the traces."""
     if query.has_observers and query.reductions.monitors:
         return (yield from _check_with_monitors(query))
-    hunter = BugHunter(query)
+    hunter, slow = BugHunter(query), SlowProperties()
     hunts = query.hunt and query.config.engine != "python" and not query.config.depth_first
     found = yield from _Escalation(
-        replace(query, supervisors=query.supervisors + (hunter,) * hunts)
+        replace(query, supervisors=(*query.supervisors, slow) + (hunter,) * hunts)
     ).plan()
     long = found.not_shortest
     found = merge.merge_hunted(query, found, hunter.found)
@@ -144,8 +150,10 @@ def _check_safety(query: Query) -> Plan:
         found = merge.merge_shortened(
             found, (yield from _Escalation(replace(exact, wanted=wanted)).plan())
         )
-    if wanted := long - query.shortest:
-        exact = replace(exact, wanted=wanted, supervisors=(Deadline(SHORTEN_SECONDS),))
+    if wanted := long - query.shortest - slow.found:
+        static = replace(exact.reductions, partial_order=False, dead_steps=False)
+        deadline = Deadline(SHORTEN_SECONDS)
+        exact = replace(exact, wanted=wanted, reductions=static, supervisors=(deadline,))
         found = merge.merge_shortened(found, (yield from _Escalation(exact).plan()))
     return found
 

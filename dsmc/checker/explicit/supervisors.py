@@ -61,6 +61,22 @@ class Deadline:
         return now.seconds - self._began >= self._seconds
 
 
+class SlowProperties:
+    """Records the properties that were still undecided after `SHORTEN_SECONDS`. A search with fewer
+    reductions cannot be expected to shorten their traces in that time.
+    """
+
+    def __init__(self) -> None:
+        self.found: set[int] = set()
+
+    def advise(self, attempt: Attempt, now: Snapshot) -> Advice:
+        """See `Supervisor`."""
+        yield from ()
+        if now.seconds > SHORTEN_SECONDS:
+            self.found |= attempt.properties - now.decided
+        return False
+
+
 class OrderFinder:
     """Lets the solver prepare a partial-order reduction in instalments, and abandons the search only
     for one that pays.
@@ -84,7 +100,10 @@ class OrderFinder:
         is_large = now.states >= self._patience or (
             now.states >= early and now.growth > _FAST_GROWTH
         )
-        allowance = max(SOLVER_SHARE * _forecast(now), SOLVER_SECONDS * (now.growth >= 1))
+        expected = _forecast(now)
+        if attempt.part and attempt.part.rewriting:  # little is left for partial order to prune
+            expected = min(expected, 2 * now.seconds)
+        allowance = max(SOLVER_SHARE * expected, SOLVER_SECONDS * (now.growth >= 1))
         if self.solved or not is_large or allowance < max(SOLVER_SECONDS, 1.5 * self._allowed):
             return False
         if not self._allowed:
