@@ -15,7 +15,6 @@ from dsmc.engine.machine import State
 from dsmc.ir import system as y
 from dsmc.ir import types as t
 from dsmc.ir.evaluate import World, evaluate
-from dsmc.ir.expr import Expr
 from dsmc.ir.faults import BYZANTINE, OMISSIONS, SLOW
 from dsmc.ir.names import SELF
 from dsmc.ir.ops import RangeError
@@ -34,6 +33,9 @@ class Enacted(Frozen):
     steps: tuple[TracedStep, ...]
     stuck: int | None
     complete: bool
+    #: The range errors that made an `expect` false, and whether one `expect` had them in every state.
+    undefined: tuple[str, ...] = ()
+    vacuous: bool = False
 
 
 class _Stage(Frozen):
@@ -64,6 +66,8 @@ class _Play:
         self._functions = {f.name: f for f in machine.system.functions}
         self._seen = 0
         self._complete = True
+        self._undefined: tuple[str, ...] = ()
+        self._vacuous = False
 
     def enact(self, scenario: y.Scenario) -> Enacted:
         initial, _ = self._machine.initial()
@@ -88,7 +92,9 @@ class _Play:
             if isinstance(stage.line, y.Take):
                 steps.append(self._taken(before, state, stage.line))
             state = before
-        return Enacted(state, tuple(reversed(steps)), stuck, self._complete)
+        return Enacted(
+            state, tuple(reversed(steps)), stuck, self._complete, self._undefined, self._vacuous
+        )
 
     def _taken(self, before: State, after: State, line: y.Take | None) -> TracedStep:
         machine = self._machine
@@ -101,9 +107,8 @@ class _Play:
         match line:
             case y.AnySteps():
                 return _Stage(line, {state: state for state in states}, self._closure(states))
-            case y.Expectation(expr):
-                good = {state: state for state in states if self._holds(expr, state)}
-                return _Stage(line, good, {})
+            case y.Expectation():
+                return self._expect(states, line)
             case y.Take():
                 found: dict[State, State] = {}
                 for state in states:
@@ -136,11 +141,21 @@ class _Play:
         self._complete = self._complete and self._within(self._seen)
         return self._complete
 
-    def _holds(self, expr: Expr, state: State) -> bool:
-        try:
-            return bool(evaluate(expr, World(self._functions, self._machine.decode(state))))
-        except RangeError:
-            return False
+    def _expect(self, states: list[State], line: y.Expectation) -> _Stage:
+        good, errors = {}, []
+        for state in states:
+            try:
+                if evaluate(line.expr, World(self._functions, self._machine.decode(state))):
+                    good[state] = state
+            except RangeError as error:
+                errors.append(error.reason)
+        if errors:
+            self._vacuous = len(errors) == len(states)
+            where = "" if self._vacuous else " in some states"
+            self._undefined += (
+                f"the `expect` on line {line.span.line} is undefined{where} ({errors[0]})",
+            )
+        return _Stage(line, good, {})
 
 
 # ---------------------------------------------------------------- does a step fit a line?

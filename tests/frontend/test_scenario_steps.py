@@ -3,6 +3,7 @@
 import pytest
 
 from dsmc.base.diagnostics import Mistakes
+from dsmc.checker.api import check, load, warnings
 from tests.support.common import words
 
 SPEC = """message M(a: 0..1, to: 0..3) fifo
@@ -57,3 +58,26 @@ def test_argument_is_converted_to_the_parameter_type(checked):
         scenario s impossible { go(B.2) }
         scenario out_of_range impossible { go(_, 2) }""")
     assert words(report) == {"s": "violated", "out_of_range": "holds"}
+
+
+@pytest.mark.parametrize(
+    ("script", "remark"),
+    [
+        ("expect v? == 1", "but vacuously: the `expect` on line 3 is undefined ("),
+        ("...; expect v? == 1", "in part vacuously: the `expect` on line 3 is undefined in some"),
+    ],
+)
+def test_an_undefined_expectation_is_reported(spec, script, remark):
+    text = "var v: option<0..1>\naction a { v := some(0) }\n"
+    (job,) = load(spec(f"{text}scenario s impossible {{ {script} }}"))
+    result = check(job).result("s")
+    assert result.word == "holds"
+    assert result.vacuity.text.startswith(remark)
+
+
+@pytest.mark.parametrize("fault", ["partition", "flap asymmetric", "partition {1} | {2}"])
+@pytest.mark.parametrize("groups", ["{2} | {1}", "{2} | {1, 3}", "{1} | {2} | {3}"])
+def test_a_partition_gets_a_warning_exactly_if_it_cannot_occur(checked, fault, groups):
+    text = f"role A[3] {{}}\nscenario s impossible {{ partition {groups} }}"
+    report = checked(text, f"{fault} at most 1")
+    assert [w.code for w in warnings(report.job)] == ["D812"] * (words(report)["s"] == "holds")

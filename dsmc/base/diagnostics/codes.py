@@ -670,7 +670,14 @@ CODES: dict[str, Page] = {
         "message M counted\nrole A[2] { start { send M to B.1; send M to B.1 } }\nrole B { var n:"
         " 0..2\n  on 2 of M { n += 1 } }\nquiescent twice { B.1.n == 2 }",
     ),
-    # ------------------------------------------------------------ not executed yet
+    "D812": Page(
+        "a scenario's partition cannot occur",
+        "A `partition` step matches a fault that cuts exactly the links between its groups, in both"
+        " directions. A fault without groups splits all nodes in two, so a step that omits a node"
+        " never matches, and an `impossible` scenario holds vacuously.",
+        "role A[3] {}\nfaults { partition }\nscenario split { partition {A.1} | {A.2} }",
+        "role A[3] {}\nfaults { partition }\nscenario split { partition {A.1} | {A.2, A.3} }",
+    ),
 }
 
 

@@ -149,7 +149,8 @@ class Verdicts:
         good = (enacted.stuck is None) is not scenario.impossible
         verdict = Verdict.HOLDS if good else Verdict.VIOLATED
         if enacted.stuck is not None and scenario.impossible:
-            return Result(scenario, verdict)
+            vacuity = Vacuity(enacted.undefined, enacted.vacuous) if enacted.undefined else None
+            return Result(scenario, verdict, vacuity=vacuity)
         trace = retell(
             self._machine, scenario, enacted.first, list(enacted.steps), stuck=enacted.stuck,
             spec=self._system.name, model=self._job.name,

@@ -11,7 +11,7 @@ from collections.abc import Iterator
 from dsmc.base.diagnostics import Diagnostic
 from dsmc.base.frozen import replace
 from dsmc.frontend.lower.procs import map_all, procs
-from dsmc.frontend.pitfalls import faults, liveness, quorums
+from dsmc.frontend.pitfalls import faults, liveness, quorums, scenarios
 from dsmc.ir.protocol import Program
 from dsmc.ir.simplify import simplify_block
 
@@ -28,3 +28,4 @@ def find_pitfalls(program: Program) -> Iterator[Diagnostic]:
         yield from liveness.check_starvation(program, code)
     yield from faults.check_restarts(program)
     yield from liveness.check_undefined(program)
+    yield from scenarios.check_partitions(program)

@@ -1,0 +1,34 @@
+"""Pitfalls of scenarios."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from dsmc.base.diagnostics import Diagnostic
+from dsmc.ir.faults import SEPARATING, separated
+from dsmc.ir.protocol import Fault, Program
+from dsmc.ir.system import Scenario, Take
+
+
+def check_partitions(program: Program) -> Iterator[Diagnostic]:
+    """A `partition` step matches only a fault that cuts exactly the same links."""
+    faults = [fault for fault in program.faults if fault.name in SEPARATING]
+    nodes = frozenset(range(sum(role.size for role in program.roles)))
+    for step in (st for p in program.properties if isinstance(p, Scenario) for st in p.steps):
+        match step:
+            case Take("fault", "partition", _, (("cut", cut),)):
+                if faults and not any(_can_cut(fault, cut, nodes) for fault in faults):
+                    yield Diagnostic(
+                        "D812",
+                        "no fault of this model forms this partition",
+                        step.span,
+                        "never matches, so the scenario is impossible whatever the protocol does",
+                        "put every node of every role in one of two groups, or declare a"
+                        " symmetric `partition` fault with exactly these groups",
+                    )
+
+
+def _can_cut(fault: Fault, cut: frozenset[tuple[int, int, int]], nodes: frozenset[int]) -> bool:
+    far = frozenset(to for _, sender, to in cut if sender == 0)
+    groups = fault.groups or (nodes - far, far)
+    return bool(cut) and cut == separated(groups, one_way="asymmetric" in fault.flags)
