@@ -9,6 +9,7 @@ from dsmc.base.diagnostics import Diagnostic, Mistakes, did_you_mean
 from dsmc.checker.coverage.count import Passed
 from dsmc.checker.results import Result, Surprise
 from dsmc.engine.outcome import Statistics, Verdict
+from dsmc.engine.stop import Cause, cause_of
 from dsmc.frontend.project import Job
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck.models import ExpectAll, ExpectCount, ExpectProperty, ExpectTolerance
@@ -49,7 +50,7 @@ def _promised(item: ast.Declaration) -> tuple[str, ...]:
 
 
 #: The names of properties that nobody declares.
-_MADE = re.compile("no_deadlock|no_range_error|assert_line_")
+_MADE = re.compile("no_deadlock|no_range_error|assert_line_|deadline_")
 
 
 PropertyNode = ast.Formula | ast.Law | ast.LeadsTo | ast.Witness | ast.WitnessAction | ast.Scenario
@@ -131,6 +132,8 @@ def _expected_to_hold(job: Job, result: Result) -> bool:
     if any(pin.name == result.name for pin in list_pins(job)):
         return False
     all_ = not job.expectations or any(isinstance(e, ExpectAll) for e in job.expectations)
+    if cause_of(result.note) is Cause.FIRST_FOUND:  # the user chose to leave the implicit ones open
+        return all_ and not isinstance(result.prop, y.NoError)
     return all_ or isinstance(result.prop, y.NoError | y.Assertion | y.NoDeadlock)
 
 

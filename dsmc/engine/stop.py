@@ -23,7 +23,7 @@ class Cause(enum.Enum):
     OUT_OF_MEMORY = "out of memory"
     PARTITION_LOST = "a worker's states could not be recovered"
     UNBOUNDED_CHANNEL = "the messages in flight grow without bound"
-    FIRST_FOUND = "there is a counterexample"
+    FIRST_FOUND = "only the first violation was requested"
 
 
 class Stop(str):

@@ -333,7 +333,7 @@ def test_the_last_one_is_the_first(spec: Callable[[str], Path], searches: list[i
     assert (result.word, result.steps) == ("violated", 2)
     assert result.note == "the previous counterexample, replayed"
     assert result.trace is not None
-    assert report.result("even").note == "there is a counterexample"
+    assert report.result("even").note == "only the first violation was requested"
     searched = first(spec(counter(5, "more")))
     assert len(searches) == 2
     assert (searched.result("small").steps, searched.result("small").note) == (2, "")
@@ -371,7 +371,7 @@ def test_the_first_is_enough_without_a_cache(spec: Callable[[str], Path], engine
     assert words(report) == {
         "small": "violated", "even": "unknown", "two": "reachable", "no_range_error": "unknown"
     }  # fmt: skip
-    assert report.statistics.stopped == "there is a counterexample"
+    assert report.statistics.stopped == "only the first violation was requested"
     assert words(check(job, Options(engine=engine)))["even"] == "violated"
 
 
@@ -477,3 +477,21 @@ def test_the_cache_itself(spec: Callable[[str], Path], folder: Path) -> None:
     assert run("cache") == f"{folder}: 2 files, 0.0 MiB\n"
     assert run("cache", "--clear") == f"{folder}: 0 files, 0.0 MiB\n"
     assert list((folder / "answers").iterdir()) == [stranger]
+
+
+@pytest.mark.parametrize(
+    ("more", "open_"),
+    [
+        ("", []),
+        ("expect all hold", ["big", "assert_line_2"]),
+        ("expect no_range_error holds", ["no_range_error"]),
+    ],
+)
+def test_the_first_violation_leaves_only_stated_expectations_open(spec, more, open_):
+    (job,) = load(
+        spec(f"""var n: 0..9
+action up when n < 9 {{ n += 1; assert n > 0 }}
+invariant small {{ n < 2 }}; invariant big {{ n < 8 }}
+model m {{ explore until first violation; expect small violated; {more} }}""")
+    )
+    assert [s.property for s in check(job).surprises] == open_
