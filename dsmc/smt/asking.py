@@ -8,9 +8,8 @@ from dsmc.smt.runs import Move, Runs
 from dsmc.smt.scalar import Truth
 from dsmc.smt.steps import State
 
-#: What one state decides, and what one step does.
+#: What one state decides.
 OF_STATES = (y.Invariant, y.Reachable)
-OF_STEPS = (y.Transition, y.Assertion, y.NoError, y.Fires)
 
 
 def refusal(prop: y.Property) -> str:

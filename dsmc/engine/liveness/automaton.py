@@ -12,8 +12,6 @@ from collections.abc import Callable
 from dsmc.base.frozen import Frozen, replace
 from dsmc.engine.liveness.formula import FALSE, And, Fact, Next, Normal, Or, Release, Until
 
-_START = -1
-
 
 class Node(Frozen):
     """`now` is true here, `then` after the next step; a state fits that has a bit of each of `facts`."""

@@ -6,17 +6,8 @@ Needs: steps, no crashes yet, because a crash ends a pause. Leaves: the variable
 from __future__ import annotations
 
 from dsmc.base.frozen import replace
-from dsmc.frontend.lower.build import (
-    Budget,
-    all_nodes,
-    assign,
-    conj,
-    me,
-    names_of,
-    of_role,
-    read,
-    unique,
-)
+from dsmc.frontend.lower.build import all_nodes, assign, conj, me, of_role, read
+from dsmc.frontend.lower.faults.slow import add_flag_faults
 from dsmc.ir import expr as x
 from dsmc.ir import types as t
 from dsmc.ir.faults import PAUSE
@@ -36,22 +27,14 @@ def pause(program: Program) -> Program:
 def _pause_role(program: Program, role: t.Role, faults: list[Fault]) -> Program:
     paused = of_role(f"{role.name}.{own('paused')}", role, t.BOOL, Storage.CONTROL, x.FALSE)
     is_paused, nodes = read(paused, me(role)), (all_nodes(role),)
-    variables = [*program.variables, paused]
-    steps = [
+    steps = tuple(
         replace(st, guard=conj(x.negation(is_paused), st.guard))
         if st.origin.role == role.name
         else st
         for st in program.steps
-    ]
-    for fault in faults:
-        budget = Budget(fault, names_of(variables))
-        variables += budget.variables
-        name = unique(f"{role.name}.{own(PAUSE)}", names_of(steps))
-        guard = conj(budget.left, x.negation(is_paused), fault.when)
-        body = (*budget.spend, assign(paused, x.TRUE, me(role)))
-        origin = Origin(Kind.FAULT, PAUSE, SELF, role.name, PAUSE).at(fault.span)
-        steps.append(Step(name, nodes, None, guard, body, Fairness.NONE, origin).at(fault.span))
+    )
+    program = add_flag_faults(replace(program, steps=steps), paused, faults, PAUSE)
     origin = Origin(Kind.RECOVERY, "resume", SELF, role.name).at(faults[0].span)
     name, body = f"{role.name}.{own('resume')}", (assign(paused, x.FALSE, me(role)),)
-    steps.append(Step(name, nodes, None, is_paused, body, Fairness.WEAK, origin, key=(SELF,)))
-    return replace(program, steps=tuple(steps), variables=tuple(variables))
+    resume = Step(name, nodes, None, is_paused, body, Fairness.WEAK, origin, key=(SELF,))
+    return replace(program, steps=(*program.steps, resume))

@@ -25,7 +25,7 @@ from dsmc.ir import types as t
 from dsmc.ir.faults import SLOW
 from dsmc.ir.names import SELF, own
 from dsmc.ir.protocol import Fault, Program, Step
-from dsmc.ir.system import Fairness, Kind, Origin, Storage
+from dsmc.ir.system import Fairness, Kind, Origin, Storage, Variable
 
 
 def slow(program: Program) -> Program:
@@ -39,21 +39,27 @@ def slow(program: Program) -> Program:
 
 
 def _of(program: Program, role: t.Role, faults: list[Fault]) -> Program:
-    taken, variables = names_of(program.steps), names_of(program.variables)
+    taken = names_of(program.steps)
     who = of_role(f"{role.name}.{own(SLOW)}", role, t.BOOL, Storage.INTERNAL, x.FALSE)
     is_slow = read(who, me(role))
-    steps = [one for step in program.steps for one in _steps(step, role, is_slow, taken)]
-    budgets = [Budget(fault, variables) for fault in faults]
-    for fault, budget in zip(faults, budgets, strict=True):
-        origin = Origin(Kind.FAULT, "becomes slow", SELF, role.name, SLOW).at(fault.span)
-        steps.append(Step(
-            unique(f"{role.name}.{own('becomes_slow')}", taken), (all_nodes(role),), None,
-            conj(budget.left, x.negation(is_slow), fault.when),
-            (assign(who, x.TRUE, me(role)), *budget.spend),
-            Fairness.NONE, origin,
-        ).at(fault.span))  # fmt: skip
-    counted = (v for budget in budgets for v in budget.variables)
-    return replace(program, steps=tuple(steps), variables=(*program.variables, who, *counted))
+    steps = tuple(one for step in program.steps for one in _steps(step, role, is_slow, taken))
+    return add_flag_faults(replace(program, steps=steps), who, faults, "becomes slow")
+
+
+def add_flag_faults(program: Program, flag: Variable, faults: list[Fault], title: str) -> Program:
+    """Add a Boolean role variable, and for each fault a step that sets it on one node."""
+    role, variables, steps = flag.owner, [*program.variables, flag], list(program.steps)
+    assert role is not None
+    nodes = (all_nodes(role),)
+    for fault in faults:
+        budget = Budget(fault, names_of(variables))
+        variables += budget.variables
+        name = unique(f"{role.name}.{own(title.replace(' ', '_'))}", names_of(steps))
+        guard = conj(budget.left, x.negation(read(flag, me(role))), fault.when)
+        body = (assign(flag, x.TRUE, me(role)), *budget.spend)
+        origin = Origin(Kind.FAULT, title, SELF, role.name, fault.name).at(fault.span)
+        steps.append(Step(name, nodes, None, guard, body, Fairness.NONE, origin).at(fault.span))
+    return replace(program, steps=tuple(steps), variables=tuple(variables))
 
 
 def _steps(step: Step, role: t.Role, is_slow: x.Expr, taken: set[str]) -> Iterator[Step]:
