@@ -123,7 +123,7 @@ def test_a_deadline_must_disable_itself(checked):
     text = (
         "role A { timer t: 0..1 = 1; deadline d when t == 0 { either { return } or { t := 1 } } }"
     )
-    assert list(words(checked(text)).values()) == ["violated"]
+    assert words(checked(text)) == {"deadline_d": "violated"}
 
 
 def test_endless_requests_do_not_stop_time(checked):

@@ -532,3 +532,16 @@ def test_who_cannot_see_a_node(spec: Callable[[str], Path]) -> None:
         compile_job(load(spec(f"spec s\n{text}"))[0])
     (problem,) = found.value.diagnostics
     assert problem.message == "code outside a role cannot read `x` of a node"
+
+
+@pytest.mark.parametrize(
+    "text", ["role A { on", "role A { var x:\nrole B {}", "invariant i { 1 <", "const S = {1 +"]
+)
+def test_a_truncated_block_is_one_error(spec, text):
+    assert [p.code for p in found(spec(text))] == ["D103"]
+
+
+def test_an_oversized_quorum_names_the_message(spec):
+    text = "message M\nrole A[2] { start { send M to self }; on 3 of M { skip } }"
+    (problem,) = found(spec(text))
+    assert problem.message == "a quorum of 3 needs more senders than the 2 that `M` can have"

@@ -202,3 +202,14 @@ def test_on_start_is_the_first_step(checked):
 def test_starvation_is_reported_only_with_a_lasso(spec, value, warns):
     path = spec(CODES["D808"].wrong.replace("got or v", value))
     assert ("D808" in CliRunner().invoke(main, ["check", str(path)]).stderr) == warns
+
+
+@pytest.mark.parametrize(
+    ("between", "second", "codes"),
+    [("skip", "not b", []), ("skip", "b", ["D806"]), ("b := false", "not b", ["D806"])],
+)
+def test_exclusive_sends_in_start_are_one_message(spec, between, second, codes):
+    sends = f"if b {{ send M to B.1 }}; {between}; if {second} {{ send M to B.2 }}"
+    text = CODES["D806"].wrong.replace("start { broadcast M to B", "var b: bool; start { " + sends)
+    (job,) = load(spec(text))
+    assert [w.code for w in warnings(job)] == codes

@@ -76,14 +76,17 @@ def _ordered(actions: tuple[Action, ...]) -> tuple[Action, ...]:
 def _numbered(program: Program) -> tuple[tuple[Property, ...], Program]:
     """A number for each `assert` of the text, and a property that says that it holds."""
     found: dict[Span, Assertion] = {}
-    names: set[str] = set()
+    names = {prop.name for prop in program.properties}
+    of_deadlines = {
+        a.span: f"deadline_{a.origin.title}" for a in program.actions if a.name in program.deadlines
+    }
 
     def one(statement: s.Statement) -> s.Statement:
         if not isinstance(statement, s.Assert):
             return s.map_parts(statement, lambda e: e, block)
         place = statement.span
         if place not in found:
-            name = f"assert_line_{statement.span.line}"
+            name = of_deadlines.get(place, f"assert_line_{place.line}")
             while name in names:
                 name += "'"
             names.add(name)

@@ -5,11 +5,13 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from dsmc.base.diagnostics import Diagnostic
+from dsmc.frontend.lower.build import conj
 from dsmc.frontend.lower.histories import asks_at_rest
 from dsmc.frontend.lower.network.wire import can_be
 from dsmc.frontend.pitfalls.liveness import checks_progress
 from dsmc.frontend.pitfalls.traffic import blocks, kinds
-from dsmc.frontend.pitfalls.values import possible_values
+from dsmc.frontend.pitfalls.values import may_hold, possible_values
+from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.faults import BYZANTINE, CASCADE, SEPARATING, STOPPING
@@ -53,7 +55,7 @@ def _escapes(program: Program, fault: Fault, send: s.Send | s.Broadcast, start: 
         return False
     # To a safety property an unsent message looks like a late one, unless it leaves a gap in a queue.
     gap = NetworkKind.FIFO in networks and fault.name in _RESTARTING
-    if (gap or checks_progress(program)) and _count_messages(start) > 1:
+    if (gap or checks_progress(program)) and _sends_several(start):
         return True
     durable = {v.name for v in program.variables if v.storage is Storage.STABLE}
     statements = tuple(s.walk(start))
@@ -61,24 +63,39 @@ def _escapes(program: Program, fault: Fault, send: s.Send | s.Broadcast, start: 
     return bool(s.assigned(later) & durable) or any(isinstance(st, s.Sync) for st in later)
 
 
-def _count_messages(block: s.Block) -> int:
-    """Zero, one, or some larger number if a crash could separate two messages."""
-    total = 0
-    for st in block:
-        inner = max(map(_count_messages, s.blocks_of(st)), default=0)
-        match st:
-            case s.Send():
-                total += 1
-            case s.Broadcast(_, _, to):
-                total += max(
-                    (len(v) for v in possible_values(to) or () if isinstance(v, frozenset)),
-                    default=2,
-                )
-            case s.Atomic():
-                total += min(inner, 1)
-            case _:
-                total += 2 * inner if isinstance(st, s.For | s.While) else inner
-    return total
+def _sends_several(start: s.Block) -> bool:
+    """Could a crash separate two messages?"""
+    written = s.assigned(start)
+
+    def count(block: s.Block, path: x.Expr) -> tuple[list[x.Expr], bool]:
+        """The conditions under which the block sends, and whether it may send twice."""
+        sends: list[x.Expr] = []
+        several = False
+        for st in block:
+            paths = [path] * len(s.blocks_of(st))
+            if isinstance(st, s.If) and not any(
+                isinstance(e, x.Call) or (isinstance(e, x.Global) and e.name in written)
+                for e in x.walk(st.condition)
+            ):
+                paths = [conj(path, st.condition), conj(path, x.negation(st.condition))]
+            inner = list(map(count, s.blocks_of(st), paths))
+            new = [condition for conditions, _ in inner for condition in conditions]
+            match st:
+                case s.Send():
+                    new = [path]
+                case s.Broadcast(_, _, to):
+                    sizes = (len(v) for v in possible_values(to) or () if isinstance(v, frozenset))
+                    new = [path] * max(sizes, default=2)
+                    several |= len(new) > 1
+                case s.For() | s.While():
+                    several |= bool(new)
+                case _ if not isinstance(st, s.Atomic):
+                    several |= any(twice for _, twice in inner)
+            several = several or any(may_hold(conj(a, b)) for a in sends for b in new)
+            sends += new
+        return sends, several
+
+    return count(start, x.TRUE)[1]
 
 
 def check_restarts(program: Program) -> Iterator[Diagnostic]:

@@ -39,12 +39,18 @@ def parse_tokens(
             wrong.append(name)
             tokens = [*tokens[:word], name, *tokens[word + 1 :]]
             continue
-        if at == len(tokens) or tokens[at].type != "BROKEN":
+        if at == len(tokens) or not _is_repair(tokens[at], source):
             problems.extend([explain(lark, tokens, at, source)])
         start, end = _part_around(tokens, at)
         wrong += tokens[start:end]
         tokens = [*tokens[:start], _broken(tokens, start, end, source), *tokens[end:]]
     return _tree(lark, []), [*wrong, *tokens]
+
+
+def _is_repair(token: Token, source: Source) -> bool:
+    """Does the token stand for an error that is already reported, such as a missing brace?"""
+    is_missing = token.value == "}" and source.text[token.start_pos : token.end_pos] != "}"
+    return is_missing or token.type == "BROKEN"
 
 
 def unknown_text(token: Token, source: Source) -> tuple[Diagnostic, Token | None]:

@@ -363,6 +363,16 @@ def _threshold(scope: Scope, count: ast.Count, pattern: s.Pattern, size: int, en
                 senders.args[1] if isinstance(senders, x.Apply) else x.whole(pattern.sender_type)
             )
             return x.Apply(Op.MAJORITY, (among,), t.Int(1, size // 2 + 1)).at(count.span)
+        case ast.Number(value) if not 1 <= value <= size:
+            scope.problems.add(
+                "D302",
+                count.span,
+                f"a quorum of {value} needs more senders than the {size} that `{pattern.kind}` can have"
+                if value
+                else "a quorum needs at least one sender",
+                help="each sender counts once; write `quorum of` for a majority",
+            )
+            return x.number(size)
         case number:
             # In some model a computed number may be zero, or more than there are senders.
             bounds = t.Int(1, size) if isinstance(number, ast.Number) else t.Int(0, UNBOUNDED)
