@@ -6,10 +6,10 @@ therefore over-approximated: a proof is valid for the system, and a failed proof
 
 from __future__ import annotations
 
-import itertools
-from collections.abc import Iterable, Iterator, Sequence
+import functools
+from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from contextlib import contextmanager, suppress
-from typing import Any, TypeAlias
+from typing import Any, ParamSpec, TypeVar, cast
 
 import z3
 
@@ -21,24 +21,23 @@ from dsmc.ir import types as t
 from dsmc.smt import scalar as sc
 from dsmc.smt import terms
 from dsmc.smt.expressions import Encoder, World
+from dsmc.smt.regions import Cube, Region, UndecidedError
+from dsmc.smt.sampling import Samples
 from dsmc.smt.scalar import Truth
 from dsmc.smt.steps import State, Steps, Way
 from dsmc.smt.translation import check, term
 from dsmc.smt.values import Fresh, Symbolic, Unsupported
 
+P = ParamSpec("P")
+T = TypeVar("T")
+
 #: Z3's resource limit for one query. Unlike a timeout, it does not depend on the machine.
 EFFORT = 2_000_000
-#: The most valuations that one predicate abstraction enumerates.
-_MAX_VALUATIONS = 400
-
-#: A conjunction of predicates: the truth value of each, by its index.
-Cube: TypeAlias = dict[int, bool]
+#: The most counterexamples by which one predicate abstraction is refined.
+_MAX_REFINEMENTS = 60
 
 
-class _UndecidedError(Exception):
-    """The solver or the enumeration reached its limit."""
-
-
+@functools.lru_cache(1024)
 def _arbitrary(of: t.Type, name: str) -> Symbolic:
     """An unconstrained value. Raises `Unsupported`."""
     if not t.fixed(of):
@@ -60,12 +59,54 @@ class _HavocEncoder(Encoder):
 
     def __init__(self, functions: tuple[y.Function, ...]) -> None:
         super().__init__(functions)
-        self._numbers = itertools.count()
+        self._havocs = 0
+        self._inputs: dict[x.Expr, frozenset[x.Local | x.Global]] = {}
+        self._values: dict[Hashable, tuple[Symbolic, list[Truth], list[Symbolic]]] = {}
 
     def havoc(self, of: t.Type) -> Symbolic:
-        return _arbitrary(of, f"havoc.{next(self._numbers)}")
+        self._havocs += 1
+        return _arbitrary(of, f"havoc.{self._havocs}")
+
+    def inputs(self, e: x.Expr) -> frozenset[x.Local | x.Global]:
+        """The names in an expression, and the variables that a function might read."""
+        if (found := self._inputs.get(e)) is None:
+            own = (e,) if isinstance(e, x.Local | x.Global) else ()
+            found = frozenset(own).union(*map(self.inputs, x.children(e)))
+            if isinstance(e, x.Call):
+                parts = (part for f in self._functions.values() for part in x.walk(f.body))
+                found |= {part for part in parts if isinstance(part, x.Global)}
+            self._inputs[e] = found
+        return found
 
     def value(self, e: x.Expr, world: World) -> Symbolic:
+        """Most steps leave most inputs alone, so an exact encoding is reused for the same inputs."""
+        if not isinstance(e, (x.Apply, x.Fold, x.Call)):
+            return self._encode(e, world)
+        given = [
+            (world.names if isinstance(p, x.Local) else world.old if p.old else world.state).get(
+                p.name
+            )
+            for p in self.inputs(e)
+        ]
+        key = (e, *map(id, given))  # the entry keeps them alive
+        if (found := self._values.get(key)) is None:
+            outer, havocs = (self.errors, self.path), self._havocs
+            self.errors, self.path = [], ()
+            try:
+                found = self._encode(e, world), self.errors, given
+            finally:
+                self.errors, self.path = outer
+            if havocs == self._havocs:
+                self._values[key] = found
+        for error in found[1]:
+            self.refuse(error)
+        return found[0]
+
+    def _once(self, e: x.Fold | x.Call, world: World) -> Symbolic:
+        self._known.clear()  # its entries may be inexact
+        return super()._once(e, world)
+
+    def _encode(self, e: x.Expr, world: World) -> Symbolic:
         path, inside_call = self.path, self._depth > 0
         missing = (
             isinstance(e, x.Observe)
@@ -73,8 +114,10 @@ class _HavocEncoder(Encoder):
             or (isinstance(e, x.Local) and e.name not in world.names)
         )
         if not missing:
-            with suppress(Unsupported):
+            try:
                 return super().value(e, world)
+            except Unsupported:
+                pass
         if inside_call:
             raise Unsupported("a part of a function")
         self.path, self._depth = path, 0
@@ -88,6 +131,8 @@ class _HavocSteps(Steps):
     def __init__(self, system: y.System, encoder: _HavocEncoder) -> None:
         super().__init__(system, Fresh())
         self._at = self._encoder = encoder
+        #: A formula is about one step at a time, so steps share the first choice of each name.
+        self._picked: set[str] = set()
 
     def _statement(self, statement: s.Statement, way: Way) -> list[Way]:
         inner = list(s.walk((statement,)))
@@ -108,13 +153,37 @@ class _HavocSteps(Steps):
         ]
 
     def _any(self, way: Way, name: str, of: t.Type, domain: x.Expr, where: x.Expr) -> Way:
-        way = replace(way, names={**way.names, name: self._encoder.havoc(of)})
+        label = f"step.{name}:{t.show(of)}"
+        value = self._encoder.havoc(of) if name in self._picked else _arbitrary(of, label)
+        self._picked.add(name)
+        way = replace(way, names={**way.names, name: value})
         if domain == x.whole(of):
             return self._require(way, where)
         return super()._any(way, name, of, domain, where)
 
     def run(self, block: s.Block, state: State) -> list[Way]:
+        self._picked.clear()
         return self._block(block, [Way(state, {})])
+
+
+@functools.lru_cache(4096)
+def _answers(*_question: Hashable) -> list[Any]:
+    """The answer to a question, as a list that is empty until it is known."""
+    return []
+
+
+def _reused(method: Callable[P, T]) -> Callable[P, T]:
+    """Share a method's answers among provers: a check analyses several variants of one system."""
+
+    @functools.wraps(method)
+    def answer(prover: Prover, *args: Any) -> Any:
+        args = tuple(tuple(arg) if isinstance(arg, Iterable) else arg for arg in args)
+        known = _answers(method, EFFORT, prover.functions, *args)
+        if not known:
+            known.append(cast("Any", method)(prover, *args))
+        return known[0]
+
+    return cast("Callable[P, T]", answer)
 
 
 class Prover:
@@ -124,6 +193,7 @@ class Prover:
     """
 
     def __init__(self, system: y.System) -> None:
+        self.functions = system.functions
         self._encoder = _HavocEncoder(system.functions)
         self._steps = _HavocSteps(system, self._encoder)
         typed = [(variable.name, variable.type) for variable in system.variables]
@@ -131,60 +201,83 @@ class Prover:
         self._other = _arbitrary_values(typed, "other.")
         self._ways: dict[s.Block, list[Way]] = {}
         self._encoded: dict[tuple[x.Expr, int], tuple[Truth, Truth]] = {}
-        self._ranges: dict[terms.Name, Truth] = {}
+        self._samples = Samples()
         self._solver = z3.SimpleSolver()
         self._solver.set("rlimit", EFFORT)
         self._solver.set("ctrl_c", False)
 
+    @_reused
     def proves(self, e: x.Expr) -> bool:
         """Is it defined and true in every state? `old` variables are those of any other state."""
         return not self._possible(sc.negated(self._holds(e, self._other)))
 
+    @_reused
     def refutes(self, e: x.Expr) -> bool:
         """Is it false or undefined in every state?"""
         return not self._possible(self._holds(e, self._other))
 
+    @_reused
     def proves_defined(self, e: x.Expr) -> bool:
         """Is the condition free of range errors in every state?"""
         return not self._possible(self._encode(e, self._other)[1])
 
+    @_reused
     def proves_after(self, pre: x.Expr, steps: Iterable[s.Block], post: x.Expr) -> bool:
         """Does `post` hold after each step from `pre`? Its `old` variables are those before the step."""
-        broken = (
-            sc.both((way.taken, sc.negated(self._holds(post, way.state))))
-            for way in self._ways_of(steps)
-        )
-        return not self._possible(sc.both((self._holds(pre, self._state), sc.either(broken))))
+        before, broken = self._holds(pre, self._state), []
+        for way in self._ways_of(steps):
+            broken.append(sc.both((before, way.taken, sc.negated(self._holds(post, way.state)))))
+            if self._samples.satisfying(broken[-1]):
+                return False
+        return not self._possible(sc.both((before, sc.either(broken))))
 
+    @_reused
     def stable_region(
         self, goal: x.Expr, predicates: Sequence[x.Expr], steps: Iterable[s.Block]
     ) -> list[Cube] | None:
-        """The weakest combination of the predicates that implies `goal` and that no step falsifies.
+        """A weak combination of the predicates that implies `goal` and that no step falsifies.
 
-        It is the complement of the valuations from which `goal` can become false, found by backward
-        reachability. The predicates must be defined everywhere. None if a limit was reached.
+        It is guessed from sampled states and steps, and refined until the solver has no counterexample.
+        The predicates must be defined everywhere. None if a limit was reached.
         """
-        now, then = ([sc.flag(f"{at}.{n}") for n in range(len(predicates))] for at in "pq")
-
-        def valued(flags: list[Truth], state: State) -> Truth:
-            return sc.both(map(sc.same, flags, (self._holds(p, state) for p in predicates)))
-
-        outside: list[Cube] = []
-        region: list[Cube] = []
-        with suppress(_UndecidedError), self._assuming(valued(now, self._state)):
-            entry = sc.negated(self._holds(goal, self._state))
-            step = sc.either(
-                sc.both((way.taken, valued(then, way.state))) for way in self._ways_of(steps)
+        wanted, *now = (self._holds(e, self._state) for e in (goal, *predicates))
+        region, moves = Region(self._samples, wanted, now), []
+        for way in self._ways_of(steps):
+            if not region.inside:
+                return []
+            moves.append((way.taken, [self._holds(p, way.state) for p in predicates]))
+            region.add_step(*moves[-1])
+        with suppress(UndecidedError):
+            cubes = region.guess()
+            before = _formula(cubes, now)
+            leaves = (
+                sc.both((before, taken, sc.negated(_formula(cubes, then)))) for taken, then in moves
             )
-            while frontier := self._valuations(entry, now, _MAX_VALUATIONS - len(outside)):
-                outside += frontier
-                self._add(sc.negated(sc.either(_formula(cube, now) for cube in frontier)))
-                entry = sc.both((step, sc.either(_formula(cube, then) for cube in frontier)))
-            while self._check():
-                region.append(_generalise(self._valuation(now), outside))
-                self._add(sc.negated(_formula(region[-1], now)))
-            return region
+            is_wrong = self._possible(sc.both((before, sc.either((sc.negated(wanted), *leaves)))))
+            return self._refine(region, wanted, now, moves) if is_wrong else cubes
         return None
+
+    def _refine(
+        self, region: Region, goal: Truth, now: list[Truth], moves: list[tuple[Truth, list[Truth]]]
+    ) -> list[Cube]:
+        """Correct a guess by the solver's counterexamples, which assign a flag to each predicate."""
+        old, new = ([sc.flag(f"{at}.{n}") for n in range(len(now))] for at in "pq")
+        fails = sc.flag("fails")
+        step = sc.either(sc.both((taken, *map(sc.same, new, then))) for taken, then in moves)
+        facts = sc.both((*map(sc.same, old, now), sc.chosen(fails, sc.negated(goal), step)))
+        with self._assuming(facts):
+            for _ in range(_MAX_REFINEMENTS):
+                cubes = region.guess()
+                leaves = sc.either((fails, sc.negated(_formula(cubes, new))))
+                with self._assuming(sc.both((_formula(cubes, old), leaves))):
+                    if not self._check():
+                        return cubes
+                    source, target, failed = self._valuations(old, new, [fails])
+                if failed or target in region.outside:
+                    region.exclude(source)
+                else:
+                    region.inside[target] = 0
+        raise UndecidedError
 
     # ------------------------------------------------------------ encoding
 
@@ -212,21 +305,15 @@ class Prover:
 
     # ------------------------------------------------------------ solving
 
-    def _add(self, formula: Truth) -> None:
-        z3.Z3_solver_assert(self._solver.ctx.ref(), self._solver.solver, term(formula).ast)
-
     @contextmanager
     def _assuming(self, formula: Truth) -> Iterator[None]:
         """Assert a formula, with the ranges of its integers, for the length of a block."""
         parts = terms.inside((formula,), lambda _: False)
+        ranges = [_range(p) for p in parts if isinstance(p, terms.Name) and p.ends is not None]
+        whole = term(terms.made(terms.And, (formula, *ranges)))
         self._solver.push()
         try:
-            self._add(formula)
-            for part in parts:
-                if isinstance(part, terms.Name) and part.ends is not None:
-                    if part not in self._ranges:
-                        self._ranges[part] = sc.inside(part)
-                    self._add(self._ranges[part])
+            z3.Z3_solver_assert(self._solver.ctx.ref(), self._solver.solver, whole.ast)
             yield
         finally:
             self._solver.pop()
@@ -234,41 +321,31 @@ class Prover:
     def _check(self) -> bool:
         answer = check(self._solver, ())
         if answer == z3.unknown:
-            raise _UndecidedError
+            raise UndecidedError
         return bool(answer == z3.sat)
 
     def _possible(self, formula: Truth) -> bool:
         """Is it satisfiable, or undecided?"""
         if sc.known(formula):
             return bool(formula)
-        with suppress(_UndecidedError), self._assuming(formula):
+        if self._samples.satisfying(formula):
+            return True
+        with suppress(UndecidedError), self._assuming(formula):
             return self._check()
         return True
 
-    def _valuation(self, flags: Sequence[Truth]) -> Cube:
+    def _valuations(self, *rows: Sequence[Truth]) -> Iterator[int]:
         model: Any = self._solver.model()
-        values = (model.eval(term(flag), model_completion=True) for flag in flags)
-        return dict(enumerate(map(z3.is_true, values)))
-
-    def _valuations(self, formula: Truth, flags: Sequence[Truth], limit: int) -> list[Cube]:
-        found: list[Cube] = []
-        with self._assuming(formula):
-            while self._check():
-                if len(found) >= limit:
-                    raise _UndecidedError
-                found.append(self._valuation(flags))
-                self._add(sc.negated(_formula(found[-1], flags)))
-        return found
+        for flags in rows:
+            values = (model.eval(term(flag), model_completion=True) for flag in flags)
+            yield sum(z3.is_true(value) << n for n, value in enumerate(values))
 
 
-def _formula(cube: Cube, flags: Sequence[Truth]) -> Truth:
-    return sc.both(flags[n] if value else sc.negated(flags[n]) for n, value in cube.items())
+_range = functools.lru_cache(4096)(sc.inside)
 
 
-def _generalise(cube: Cube, excluded: Sequence[Cube]) -> Cube:
-    """Drop literals, the last first, while the cube covers no excluded valuation."""
-    for dropped in reversed(list(cube)):
-        wider = {n: value for n, value in cube.items() if n != dropped}
-        if not any(wider.items() <= other.items() for other in excluded):
-            cube = wider
-    return cube
+def _formula(cubes: Sequence[Cube], predicates: Sequence[Truth]) -> Truth:
+    return sc.either(
+        sc.both(predicates[n] if value else sc.negated(predicates[n]) for n, value in cube.items())
+        for cube in cubes
+    )

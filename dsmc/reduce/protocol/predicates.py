@@ -17,7 +17,8 @@ from dsmc.reduce.protocol.formulas import unbound
 from dsmc.reduce.protocol.network import Network, Route
 
 if TYPE_CHECKING:
-    from dsmc.smt.abstraction import Cube, Prover
+    from dsmc.smt.abstraction import Prover
+    from dsmc.smt.regions import Cube
 
 #: Predicates about one value or one pair of values, such as `a < b` and `a > b`.
 Feature: TypeAlias = tuple[x.Expr, ...]

@@ -1,0 +1,115 @@
+"""Evaluates terms under thousands of pseudo-random assignments at once, one in each bit of an integer.
+
+Most satisfiable formulas have a model among them, which saves a call to the solver. Nothing is ever proved
+this way.
+"""
+
+from __future__ import annotations
+
+import functools
+import operator
+import random
+from collections.abc import Callable, Iterable, Sequence
+from typing import Any, TypeAlias
+
+from dsmc.smt import scalar as sc
+from dsmc.smt import terms as t
+from dsmc.smt.scalar import Truth
+
+_COUNT = 1 << 14
+ALL = (1 << _COUNT) - 1
+#: In these samples most names have their lowest or highest value, so that collections are empty or full.
+_MOSTLY_LOW = (1 << _COUNT // 4) - 1
+_MOSTLY_HIGH = _MOSTLY_LOW << _COUNT // 4
+#: A wider integer takes only its lowest values and its highest.
+_MAX_VALUES = 32
+
+#: For each value of an integer, the samples in which it has that value.
+_Spread: TypeAlias = dict[int, int]
+
+
+class Samples:
+    """A fixed set of assignments, for terms without uninterpreted functions or unbounded names."""
+
+    def __init__(self) -> None:
+        self._random = functools.partial(random.Random(0).getrandbits, _COUNT)  # noqa: S311
+        self._known: dict[t.Term, Any] = {}
+
+    def satisfying(self, formula: Truth) -> int:
+        """The samples in which a formula is true."""
+        if sc.known(formula):
+            return ALL if formula else 0
+        if formula not in self._known:
+            for term in t.inside((formula,), self._known.__contains__):
+                self._known[term] = self._evaluate(term)
+        return int(self._known[formula])
+
+    def partition(self, samples: int, formulas: Sequence[Truth]) -> dict[int, int]:
+        """Group samples by which formulas are true in them: bit n of a key stands for formula n."""
+        groups = {0: samples} if samples else {}
+        for n, true in enumerate(map(self.satisfying, formulas)):
+            split = {}
+            for key, group in groups.items():
+                if yes := group & true:
+                    split[key | 1 << n] = yes
+                if yes != group:
+                    split[key] = group ^ yes
+            groups = split
+        return groups
+
+    def _spread(self, number: sc.Number) -> _Spread:
+        return self._known.get(number) or {number: ALL}
+
+    def _evaluate(self, term: t.Term) -> int | _Spread:
+        known = self._known
+        match term:
+            case t.Not((inner,)):
+                return int(ALL ^ known[inner])
+            case t.And(parts):
+                return int(functools.reduce(operator.and_, map(known.__getitem__, parts)))
+            case t.Choice((test, yes, no)) if term.ends is None:
+                return int(known[no] ^ (known[test] & (known[yes] ^ known[no])))
+            case t.Choice((test, yes, no)):
+                branches = (yes, known[test]), (no, ALL ^ known[test])
+                return _gather(
+                    (v, m & at) for b, at in branches for v, m in self._spread(b).items()
+                )
+            case t.Equal((number, value)):
+                return self._spread(number).get(value, 0)
+            case t.AtMost((number, most)):
+                return sum(mask for value, mask in self._spread(number).items() if value <= most)
+            case t.Sum((constant, factors, *others)):
+                total = {constant: ALL}
+                for factor, other in zip(factors, others, strict=True):
+                    scaled = {factor * value: mask for value, mask in known[other].items()}
+                    total = _combine(operator.add, total, scaled)
+                return total
+            case t.Product(parts):
+                return _combine(operator.mul, *map(self._spread, parts))
+            case t.Quotient(parts):
+                return _combine(lambda a, b: a // b if b > 0 else 0, *map(self._spread, parts))
+        assert isinstance(term, t.Name)
+        return self._draw(*map(int, term.ends)) if term.ends else self._draw(0, 1)[1]
+
+    def _draw(self, low: int, high: int) -> _Spread:
+        values = [*range(low, min(high, low + _MAX_VALUES - 1)), high]
+        noise = self._random()
+        often = noise | noise >> _COUNT // 2
+        lowest, highest = often & _MOSTLY_LOW, often & _MOSTLY_HIGH
+        masks = [ALL ^ lowest ^ highest]
+        while len(masks) < len(values):
+            half = self._random()
+            masks = [part for mask in masks for part in (mask & half, mask & ~half)]
+        return _gather([(low, lowest), (high, highest), *zip(values * 2, masks, strict=False)])
+
+
+def _gather(pairs: Iterable[tuple[int, int]]) -> _Spread:
+    spread: _Spread = {}
+    for value, mask in pairs:
+        if mask:
+            spread[value] = spread.get(value, 0) | mask
+    return spread
+
+
+def _combine(operation: Callable[[int, int], int], left: _Spread, right: _Spread) -> _Spread:
+    return _gather((operation(a, b), m & n) for a, m in left.items() for b, n in right.items())
