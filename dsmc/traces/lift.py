@@ -88,6 +88,18 @@ class Lift:
         )
 
 
+class MonitorLift(Lift):
+    """Lifts the runs of a system with monitors. These add choices, so steps are matched by their events."""
+
+    def _step(self, full: State, less: State, target: State) -> State | None:
+        taken = next(step for step in self._less.steps_from(less) if step.target == target)
+        for step in self._full.steps_from(full):
+            is_same = step.action.name == taken.action.name and step.events == taken.events
+            if is_same and step.target is not None and self._alike(step.target, target):
+                return step.target
+        return None
+
+
 def _choice(step: TracedStep) -> tuple[str, Any]:
     return step.action.name, step.labels
 

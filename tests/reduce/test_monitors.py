@@ -24,6 +24,9 @@ role Peer[2] {
 }
 role Outsider { action post(m in 0..2) { h.send(m) } }
 """
+ORDERED = """history h: broadcast<0..3>
+role Peer[3] { action take(m in 0..3) { h.deliver(m) } }
+"""
 COMMIT = """history h: commit<Peer>
 role Peer[2] {
   action post { h.vote(true) }
@@ -99,6 +102,9 @@ def guarantees(*names):
 
 CLIENTS = {
     **{name: BROADCAST + guarantees(name) for name in DELIVERY.split()},
+    **{name: ORDERED + guarantees(name) for name in ("total_order", "uniform_total_order")},
+    "sequential": REGISTER + guarantees("sequential", "causal_convergent", *SESSIONS, *MEMORY),
+    "causal_convergent": KV + guarantees("causal_convergent"),
     "recovered": BROADCAST + "guarantee reliable(h, recovered)\n",
     **{name: KV + guarantees(name) for name in SESSIONS},
     **{
@@ -174,3 +180,33 @@ def test_random_events_violate_no_guarantee_without_an_alarm(name):
                     if not is_doomed(cheap, other.target) or rng.random() < 0.2:
                         here, there, events = one.target, other.target, history
     assert alarms
+
+
+@pytest.mark.parametrize("forget", ["", "action reset { h.forget }"])
+def test_some_sample_rings_the_alarm_exactly_when_replicas_diverge(forget):
+    text = f"""spec any
+history h: replicas<0..2, bool>
+role Peer[2] {{
+  action take(u in 0..2) {{ h.apply(u) }}
+  action post(v in bool) {{ h.show(v) }}
+  {forget}
+}}
+faults {{ restart Peer at most 1 }}
+"""
+    system = ground(system_of(text + guarantees("strong_convergence", "convergent")))
+    exact = PythonMachine(system)
+    cheap = PythonMachine(add_monitors(system, range(len(system.properties))).system)
+    assert not cheap.system.observers
+    pairs = list(zip(system.actions, cheap.system.actions, strict=True))
+    rng, seen = random.Random(0), set()
+    for _ in range(WALKS):
+        here, samples = exact.initial()[0][0], cheap.initial()[0]
+        for action, twin in rng.choices(pairs, k=30):
+            for step in exact.steps_from(here, [action]):
+                after = {one.target for s in samples for one in cheap.steps_from(s, [twin])}
+                expected = violated(exact, step.target)
+                assert {n for state in after for n in violated(cheap, state)} == expected
+                seen |= expected
+                if expected.isdisjoint(exact.state_deciders):
+                    here, samples = step.target, after
+    assert len(seen) == 2

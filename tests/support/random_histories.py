@@ -6,7 +6,7 @@ from dsmc.histories.isolation.levels import LEVELS
 
 
 def random_spec(rng):
-    text, names, faults = rng.choice((broadcast, register, transactions, commit, saga))(
+    text, names, faults = rng.choice((broadcast, register, transactions, commit, saga, replicas))(
         lambda *ways: rng.choice(ways)
     )
     chosen = rng.sample(names, rng.randint(1, min(3, len(names))))
@@ -86,6 +86,26 @@ role Runner[2] {{
   fair action close when {either("place == 2", "place == 2 or failed", "failed and place == 0")} {{ h.end }}
 }}"""
     return text, ["all_or_compensated"], ["", "crash Runner at most 1", "restart Runner at most 1"]
+
+
+def replicas(either):
+    merge = either("max(value, v)", "max(value, v)", "v", "min(2, value + v)")
+    text = f"""message Update(v: 1..2)
+history h: replicas<Peer, 0..2>
+role Peer[{either(2, 2, 3)}] {{
+  stable done: bool = false
+  {either("var", "stable")} value: 0..2 = 0
+  {either("", "start { h.show(value) }")}
+  {either("", "fair action look { h.show(value) }")}
+  {either("", "on restart { h.forget; h.show(value) }")}
+  action update(v in 1..2) when not done and {either("true", "self != Peer.1")} {{
+    done := true; take(self, v); broadcast Update(v) to others
+  }}
+  on Update(v) from p {{ take(p, v) }}
+  proc take(p: Peer, v: 1..2) {{ value := {merge}; h.apply(p); h.show(value) }}
+}}"""
+    faults = ["", "lose at most 1", "duplicate", "crash Peer at most 1", "restart Peer at most 1"]
+    return text, ["strong_convergence", "convergent"], faults
 
 
 def register(either):

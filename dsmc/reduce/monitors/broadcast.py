@@ -1,6 +1,6 @@
-"""The monitor of broadcasts. It keeps sets where the observer keeps sequences, and has no false alarms.
+"""The monitor of broadcasts. It keeps sets where the observer keeps sequences.
 
-The total orders need the sequences, so they stay with the observer.
+Its only false alarm is a duplicate delivery under a total order.
 """
 
 from __future__ import annotations
@@ -11,7 +11,17 @@ from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.history import Observer
 from dsmc.ir.ops import Op
-from dsmc.reduce.monitors.monitor import Checks, Event, Monitor, add, combine, has, is_small, only
+from dsmc.reduce.monitors.monitor import (
+    Checks,
+    Event,
+    Monitor,
+    add,
+    combine,
+    has,
+    is_small,
+    only,
+    remove,
+)
 
 #: `validity`: every correct member gets what a correct node sent or delivered. `uniform`: and what a
 #: crashed one delivered.
@@ -20,6 +30,8 @@ _CHECKS = {
     "no_creation": {"sent"},
     "fifo_order": {"order"},
     "causal_order": {"order", "causal"},
+    "total_order": {"once", "total"},
+    "uniform_total_order": {"once", "total", "prefix"},
     "reliable": {"validity"},
     "uniform": {"validity", "uniform"},
     "exactly_once": {"once", "sent", "validity", "uniform"},
@@ -38,8 +50,7 @@ class BroadcastMonitor(Monitor):
     @staticmethod
     def list_checks(observer: Observer, group: list[Observer]) -> list[Checks]:
         """See `Monitor`."""
-        checks = _CHECKS.get(observer.promise.guarantee)
-        return [frozenset({*checks, *observer.promise.words})] if checks else []
+        return [frozenset({*_CHECKS[observer.promise.guarantee], *observer.promise.words})]
 
     def declare_state(self) -> None:
         """See `Monitor`."""
@@ -82,7 +93,36 @@ class BroadcastMonitor(Monitor):
         code = [self.alarm_if(test) for check, test in violations.items() if check in self.checks]
         if self.checks - {"sent"}:
             code.append(add(self._delivered, only(message), node))
+        if "total" in self.checks:
+            code += self._order_totally(delivered, message)
         return tuple(code)
+
+    def _order_totally(self, delivered: x.Expr, message: x.Expr) -> s.Block:
+        """Order the last of the `delivered` messages, and forget the place of those that all have."""
+        group = self.members if self.observer.members else x.whole(self.clients[0])
+
+        def is_missing(m: x.Expr) -> x.Expr:
+            return self.exists(group, lambda node: x.negation(has(read(self._delivered, node), m)))
+
+        def diverges(node: x.Expr) -> x.Expr:
+            other = read(self._delivered, node)
+            nested = disj(apply(Op.SUBSET, delivered, other), apply(Op.SUBSET, other, delivered))
+            return x.negation(nested)
+
+        if "prefix" in self.checks:
+            skips = x.negation(apply(Op.SUBSET, read(self._before, message), delivered))
+            violation = disj(skips, self.exists(group, diverges))
+        else:
+            violation = self.exists(delivered, lambda m: has(read(self._before, m), message))
+        earlier = self.select(combine(Op.MINUS, delivered, only(message)), is_missing)
+        forget = self.for_each(
+            x.whole(message.type), lambda m: (remove(self._before, only(message), m),)
+        )
+        return (
+            self.alarm_if(violation),
+            add(self._before, earlier, message),
+            s.If(is_missing(message), (), (forget,)),
+        )
 
     def is_unfinished(self) -> x.Expr:
         """See `Monitor`."""

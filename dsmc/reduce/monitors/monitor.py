@@ -137,10 +137,10 @@ class Monitor(abc.ABC):
         return (self.for_each(domain, lambda key: self.for_clients(body, (*prefix, key))),)
 
 
-def is_small(*types: t.Type) -> bool:
+def is_small(*types: t.Type, limit: int = MAX_VALUES) -> bool:
     """Are there few enough combinations of values?"""
     both = t.Tuple(types)
-    return t.fixed(both) and (t.size(both) or 0) <= MAX_VALUES
+    return t.fixed(both) and (t.size(both) or 0) <= limit
 
 
 def first_value(history: History) -> x.Lit:
@@ -187,6 +187,11 @@ def combine(op: Op, left: x.Expr, right: x.Expr) -> x.Expr:
 def add(variable: y.Variable, elements: x.Expr, *keys: x.Expr) -> s.Statement:
     """`variable[keys] += elements`"""
     return assign(variable, combine(Op.UNION, read(variable, *keys), elements), *keys)
+
+
+def remove(variable: y.Variable, elements: x.Expr, *keys: x.Expr) -> s.Statement:
+    """`variable[keys] -= elements`"""
+    return assign(variable, combine(Op.MINUS, read(variable, *keys), elements), *keys)
 
 
 def clear(variable: y.Variable, *keys: x.Expr) -> s.Statement:

@@ -19,11 +19,19 @@ from dsmc.reduce.mentions import of_property, variables_in
 from dsmc.reduce.monitors.broadcast import BroadcastMonitor
 from dsmc.reduce.monitors.commitment import CommitMonitor, SagaMonitor
 from dsmc.reduce.monitors.monitor import Checks, Event, Monitor
+from dsmc.reduce.monitors.replicas import ReplicaMonitor
 from dsmc.reduce.monitors.sessions import SessionMonitor
 from dsmc.reduce.monitors.transactions import TransactionMonitor
 from dsmc.reduce.symmetry.observed import NODE_EVENTS, find_all_events, narrow
 
-_MONITORS = (BroadcastMonitor, CommitMonitor, SagaMonitor, SessionMonitor, TransactionMonitor)
+_MONITORS = (
+    BroadcastMonitor,
+    CommitMonitor,
+    ReplicaMonitor,
+    SagaMonitor,
+    SessionMonitor,
+    TransactionMonitor,
+)
 
 
 class Monitored(Frozen):

@@ -9,6 +9,11 @@ some writes, and may not read one that it knows to be overwritten. The checks sa
 
 On a single register the three together give each session one serial order of its causal past: append the
 writes that a read reveals, the one that was read last. That is causal memory.
+
+The check `order` maintains one partial order of the writes for all sessions: a write follows what its session
+knew, and a write that is read follows the others of its key that the reader knew. With `causal`, the absence
+of cycles is causal convergence. Alone, on a single register, it is sequential consistency, which implies
+all the other guarantees; a session then needs to know only the last write that it saw.
 """
 
 from __future__ import annotations
@@ -33,12 +38,14 @@ from dsmc.reduce.monitors.monitor import (
     is_small,
     is_some,
     only,
+    remove,
     some,
     unwrap,
 )
 
 _CHECKS = {"read_your_writes": "writes", "monotonic_reads": "reads", "causal": "causal"}
 _BY_CAUSAL_MEMORY = ("causal_memory", "pram", "monotonic_writes", "writes_follow_reads")
+_SEQUENTIAL = frozenset({"order"})
 _WRITES = ("write", "put")
 #: The only key of a register.
 _KEY = x.number(0)
@@ -56,8 +63,9 @@ class SessionMonitor(Monitor):
     @staticmethod
     def list_checks(observer: Observer, group: list[Observer]) -> list[Checks]:
         """See `Monitor`. One monitor for the whole group has fewer states than one for each."""
-        own = _checks_of(observer)
-        return list(dict.fromkeys([own.union(*map(_checks_of, group)), own])) if own else []
+        own, every = _checks_of(observer), list(map(_checks_of, group))
+        shared = _SEQUENTIAL if _SEQUENTIAL in every else own.union(*every)
+        return list(dict.fromkeys([shared, own])) if own else []
 
     def declare_state(self) -> None:
         """See `Monitor`."""
@@ -69,6 +77,8 @@ class SessionMonitor(Monitor):
         self._stale = self.declare("stale", writes, self.clients)
         self._written = self.declare("written", writes)
         self._past = self.declare("past", writes, (write,))
+        #: The predecessors of each write in the common order, transitively closed.
+        self._earlier = self.declare("earlier", writes, (write,))
         #: The writes in progress that were read. It is too late to refuse them.
         self._exposed = self.declare("exposed", writes)
         self._refuses = any(
@@ -118,6 +128,8 @@ class SessionMonitor(Monitor):
         ]
         if "causal" in self.checks:
             code.append(assign(self._past, read(self._known, *client), write))
+        if "order" in self.checks:
+            code.append(assign(self._earlier, self._close(read(self._known, *client)), write))
         return tuple(code)
 
     def _end_write(self, client: Client, write: x.Expr, kind: str) -> s.Block:
@@ -125,15 +137,17 @@ class SessionMonitor(Monitor):
         code: list[s.Statement] = []
         if kind == "refused":
             code.append(self.alarm_if(has(read(self._exposed), write)))
-            code.append(assign(self._written, combine(Op.MINUS, read(self._written), only(write))))
-            code.append(clear(self._past, write))
+            code.append(remove(self._written, only(write)))
+            code += clear(self._past, write), clear(self._earlier, write)
         if self._refuses:
-            code.append(assign(self._exposed, combine(Op.MINUS, read(self._exposed), only(write))))
+            code.append(remove(self._exposed, only(write)))
         if kind == "end" and (self.checks >= {"reads", "causal"} or "writes" in self.checks):
             key = x.Field(write, 0, 0, self._write.items[0])
             code.append(add(self._stale, self._known_at(client, key), *client))
         if kind == "end" and self.checks & {"writes", "causal"}:
             code.append(add(self._known, only(write), *client))
+        if kind == "end" and self.checks == _SEQUENTIAL:
+            code += self._advance(client, write)
         return tuple(code)
 
     def _end_read(self, client: Client, key: x.Expr, answer: x.Expr) -> s.Block:
@@ -146,6 +160,10 @@ class SessionMonitor(Monitor):
         if self._refuses:
             is_open = self.any_client(lambda c: x.equal(read(self._writing, *c), some(write)))
             code.append(s.If(is_open, (add(self._exposed, only(write)),)))
+        if "order" in self.checks:
+            code += self._put_last(write, self._known_at(client, key))
+        if self.checks == _SEQUENTIAL:
+            code += self._advance(client, write)
         if "causal" in self.checks:
             known = self._known_at(client, key)
             code.append(
@@ -161,6 +179,40 @@ class SessionMonitor(Monitor):
         later = s.If(is_some(answer), tuple(code), (self.alarm_if(x.TRUE),))
         return (s.If(x.equal(answer, first_value(self.observer.history)), (initial,), (later,)),)
 
+    def _precedes(self, write: x.Expr, writes: x.Expr) -> x.Expr:
+        return self.exists(writes, lambda other: has(read(self._earlier, other), write))
+
+    def _close(self, writes: x.Expr) -> x.Expr:
+        """Some writes and their predecessors."""
+        earlier = self.select(read(self._written), lambda w: self._precedes(w, writes))
+        return combine(Op.UNION, writes, earlier)
+
+    def _put_last(self, write: x.Expr, known: x.Expr) -> s.Block:
+        before, after = self.fresh(known.type), self.fresh(known.type)
+        later = self.select(read(self._written), lambda w: has(read(self._earlier, w), write))
+        return (
+            s.Let(before.name, self._close(combine(Op.MINUS, known, only(write)))),
+            s.Let(after.name, combine(Op.UNION, later, only(write))),
+            self.alarm_if(has(before, write)),
+            self.for_each(after, lambda w: (add(self._earlier, before, w),)),
+        )
+
+    def _advance(self, client: Client, write: x.Expr) -> s.Block:
+        """Move a session to a write, and forget the writes that every session has passed."""
+
+        def is_passed(w: x.Expr) -> x.Expr:
+            return x.negation(
+                self.any_client(lambda c: x.negation(self._precedes(w, read(self._known, *c))))
+            )
+
+        passed = self.fresh(self._written.type)
+        return (
+            assign(self._known, only(write), *client),
+            s.Let(passed.name, self.select(read(self._earlier, write), is_passed)),
+            self.for_each(read(self._written), lambda w: (remove(self._earlier, passed, w),)),
+            remove(self._written, passed),
+        )
+
 
 def _write_type(history: History) -> t.Tuple:
     asks = history.methods[0].asks
@@ -169,6 +221,11 @@ def _write_type(history: History) -> t.Tuple:
 
 def _checks_of(observer: Observer) -> Checks:
     guarantee = observer.promise.guarantee
-    if guarantee in _BY_CAUSAL_MEMORY and observer.history.object == "register":
+    is_register = observer.history.object == "register"
+    if guarantee in ("sequential", "causal_convergent") and is_register:
+        return _SEQUENTIAL
+    if guarantee == "causal_convergent":
+        return frozenset({"causal", "order"})
+    if guarantee in _BY_CAUSAL_MEMORY and is_register:
         return frozenset(_CHECKS.values())
     return frozenset({_CHECKS[guarantee]} if guarantee in _CHECKS else ())
