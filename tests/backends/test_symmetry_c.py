@@ -43,6 +43,14 @@ LARGE = (
     ((t.Option(t.Seq(t.Set(S), None)), t.Map(A, t.Bag(t.Tuple((A, S))))), (A, S)),
     ((t.Set(t.Map(S, t.BOOL)), t.Map(t.Option(S), t.Set(A))), (A, S)),
 )
+FOUR = t.Symbols("Four", 4)
+#: Relations that colour refinement decides, and some for which it must not be trusted.
+RELATIONS = (
+    ((t.Bag(t.Tuple((A, S)), 4), t.Set(A)), (A, S)),
+    ((t.Map(S, t.Seq(t.Set(A), 2)), A), (A, S)),
+    ((t.Bag(t.Tuple((S, t.Set(A))), 4), A), (A, S)),
+    ((t.Map(FOUR, FOUR),), (FOUR,)),
+)
 
 #: The reference takes long to bring more states than these into their canonical form.
 MOST = 400
@@ -78,7 +86,7 @@ def test_two_phase(name: str, states: int, all_states: int) -> None:
     assert (found.states, found.unreduced, found.complete) == (states, all_states, True)
 
 
-@pytest.mark.parametrize(("kinds", "types"), STATES + LARGE)
+@pytest.mark.parametrize(("kinds", "types"), STATES + LARGE + RELATIONS)
 @given(data=st.data())
 def test_one_form_for_each_orbit(
     kinds: tuple[t.Type, ...], types: tuple[Named, ...], data: st.DataObject

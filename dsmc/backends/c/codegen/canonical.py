@@ -1,14 +1,16 @@
 """One state for all that differ in names only, in C: what `runtime/canonical.h` needs to know of a
-system, from the data of `reduce/symmetry/signature.py`.
+system.
 """
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from math import factorial, prod
 
 from dsmc.backends.c.codegen.access import Access
 from dsmc.backends.c.codegen.layout import WORD, Form, Layout, form, words
 from dsmc.backends.c.codegen.pool import Pool
+from dsmc.backends.c.codegen.registers import Registers
 from dsmc.backends.c.codegen.renaming import Renaming
 from dsmc.backends.c.codegen.seeing import Seeing
 from dsmc.backends.c.codegen.writer import Writer
@@ -18,7 +20,7 @@ from dsmc.ir.types import Type
 from dsmc.reduce.symmetry.canonical import is_complete
 from dsmc.reduce.symmetry.observed import find_permuted, list_swappable
 from dsmc.reduce.symmetry.permute import Symmetric, count_pinned
-from dsmc.reduce.symmetry.signature import signature
+from dsmc.reduce.symmetry.signature import tells_all
 
 
 def canonical(
@@ -39,10 +41,21 @@ class _Canonical:
         self._pinned = count_pinned(types)
         self._types = tuple(self._pinned)
         self._renaming = Renaming(pool, self._types)
+        self._named = {n: of for n, of in self._variables if self._renaming.touches(of)}
+        renamed = frozenset(self._types)
+        self._relational = {n: of for n, of in self._named.items() if not tells_all(of, renamed)}
 
     def lines(self, header: str) -> list[str]:
-        rename, look = self._rename(), self._look()
-        return [*self._constants(), header, *self._renaming.lines, *rename, *look, *self._compare()]
+        unary, relational = self._look(relational=False), self._look(relational=True)
+        functions = [
+            *self._rename(),
+            *self._is_automorphism(),
+            *_function("void add_unary_facts(const u64 *s, u64 *seen)", unary.w),
+            *_function("void refine(const u64 *s, const u64 *colour, u64 *seen)", relational.w),
+            *self._compare(),
+        ]
+        separable = self._separable(relational)
+        return [*self._constants(), separable, header, *self._renaming.lines, *functions]
 
     # ------------------------------------------------------------ numbers
 
@@ -60,6 +73,16 @@ class _Canonical:
             f"static const u16 kind_of[] = {{{', '.join(str(kind) for kind, _ in names)}}};",
             f"static const u16 ordinal_of[] = {{{', '.join(str(name) for _, name in names)}}};",
         ]  # fmt: skip
+
+    def _separable(self, relational: Seeing) -> str:
+        observed = {of for _, of in find_permuted(self._system, self._types)}
+        flags = (
+            relational.is_lossless
+            and of not in observed
+            and all(tells_all(type, frozenset({of})) for type in self._relational.values())
+            for of in self._types
+        )
+        return f"static const char separable[] = {{{', '.join(str(int(f)) for f in flags)}}};"
 
     # ------------------------------------------------------------ variables
 
@@ -81,44 +104,49 @@ class _Canonical:
     def _rename(self) -> list[str]:
         w = Writer()
         w.line("(void)c;")
-        w.line("copy(out, s, STATE_WORDS);")
-        for name, type in self._variables:
-            if self._renaming.touches(type):
-                code = self._renaming.renamed(w, type, self._value(w, name, type))
-                if name in self._layout.boxed:
-                    w.line(f"out[{self._layout.box_at[name]}] = WORD({code});")
-                else:
-                    self._access("out", name).write(w, code)
+        for i in range(self._layout.words):
+            w.line(f"out[{i}] = s[{i}];")
+        for name, type in self._named.items():
+            code = self._renaming.renamed(w, type, self._value(w, name, type))
+            if name in self._layout.boxed:
+                w.line(f"out[{self._layout.box_at[name]}] = WORD({code});")
+            else:
+                self._access("out", name).write(w, code)
+        for state, call in self._rename_observers(w, "out"):
+            state.write(w, w.number("u64", call))
+        return _function("void rename_all(ctx *c, const u64 *s, u64 *out, const u16 *to)", w)
+
+    def _rename_observers(self, w: Writer, base: str) -> Iterator[tuple[Access, str]]:
+        """Yield each observer's variable, and the call that renames one type in it."""
         for observer, of in find_permuted(self._system, self._types):
-            state = self._access("out", observer.variable)
+            state = self._access(base, observer.variable)
             which = self._pool.observers.index(observer.variable)
             event = len(observer.occasions) + list_swappable(observer).index(of)
             names = f"to + {self._renaming.first[of]}, {of.size}"
-            call = f"rename_observer(c, {which}, {event}, {state.code(w)}, {names})"
-            state.write(w, w.number("u64", call))
-        return [
-            "static void rename_all(ctx *c, const u64 *s, u64 *out, const u16 *to)",
-            "{", *w.lines, "}", "",
-        ]  # fmt: skip
+            yield state, f"rename_observer(c, {which}, {event}, {state.code(w)}, {names})"
 
-    def _look(self) -> list[str]:
-        """What each name sees in a state; one more place is for nobody."""
-        w, lines = Writer(), []
-        w.line("for (u32 i = 0; i <= NAMES; i++) seen[i] = 0;")
-        renamed = frozenset(self._types)
-        types = dict(self._variables)
-        for number, of in enumerate(self._types):
-            seeing = Seeing(self._pool, of, number)
-            for name, view in signature(self._variables, of, renamed).views:
-                value = self._value(w, name, types[name])
-                seeing.look(w, view, value, f"(seen + {self._renaming.first[of]})")
-            lines += seeing.lines
+    def _is_automorphism(self) -> list[str]:
+        registers = Registers(self._pool)
+        w = registers.w
+        for name, type in self._relational.items():
+            value = self._value(w, name, type)
+            renamed = self._renaming.renamed(w, type, value)
+            w.line(f"if (!{registers.equal(renamed, value, type)}) return 0;")
+        for state, call in self._rename_observers(w, "s"):
+            w.line(f"if ({call} != {state.code(w)}) return 0;")
+        w.line("return 1;")
+        return _function("int is_automorphism(ctx *c, const u64 *s, const u16 *to)", w)
+
+    def _look(self, *, relational: bool) -> Seeing:
+        seeing = Seeing(self._pool, self._renaming.first, relational=relational)
+        for name, type in self._named.items():
+            if (name in self._relational) == relational:
+                seeing.add_variable(type, self._value(seeing.w, name, type))
         for of, pinned in self._pinned.items():  # pinned names sort first, in their own order
             for n in range(of.size if pinned else 0):
                 rank = f"= {n}" if n < pinned else "|= 1ull << 63"
-                w.line(f"seen[{self._renaming.first[of] + n}] {rank};")
-        head = "static void look_around(const u64 *s, u64 *seen)"
-        return [*lines, head, "{", *w.lines, "}", ""]
+                seeing.w.line(f"seen[{self._renaming.first[of] + n}] {rank};")
+        return seeing
 
     def _compare(self) -> list[str]:
         """Which of two states is the less: any order will do in which only equal states are equal."""
@@ -129,4 +157,8 @@ class _Canonical:
             shape = self._pool.shape(of)
             w.line(f"if (!order) order = box_compare(BOX(a[{at}]), BOX(b[{at}]), {shape});")
         w.line("return order;")
-        return ["static int state_compare(const u64 *a, const u64 *b)", "{", *w.lines, "}", ""]
+        return _function("int state_compare(const u64 *a, const u64 *b)", w)
+
+
+def _function(head: str, body: Writer) -> list[str]:
+    return [f"static {head}", "{", *body.lines, "}", ""]

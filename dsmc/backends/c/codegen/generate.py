@@ -58,6 +58,8 @@ class _Module:
         self._layout = layout
         self._symmetric = symmetric
         self._whole = knows_whole_runs(system) and not (tags.exist or order)
+        # Stubborn sets depend on the representative, and must be those of the reference engine.
+        self._expands_forms = bool(symmetric) and order is None
         self._pool = pool
         self._deciders = Deciders(system, layout, pool)
         self._steps = Steps(system, layout, pool, tags, order)
@@ -118,7 +120,7 @@ class _Module:
         numbers = [
             ABI, layout.words, layout.packed_words, layout.bits, len(layout.boxed),
             len(properties), len(self._system.functions), error, ends_, int(decides),
-            self._steps.sets,
+            self._steps.sets, int(self._expands_forms),
         ]  # fmt: skip
         return [
             f"static const shape *const shapes[] = {{{shapes}}};",

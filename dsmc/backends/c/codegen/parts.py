@@ -5,18 +5,24 @@ A value of one word is its code, a wider one an array of words, others are boxes
 
 from __future__ import annotations
 
+from collections.abc import Iterator
+
 from dsmc.backends.c.codegen.layout import Form, form, words
 from dsmc.backends.c.codegen.pool import box_fields
 from dsmc.backends.c.codegen.writer import Writer
 from dsmc.backends.codec import bits, entry_shift, length_shift, mask, slots, tag_shift, width
 from dsmc.ir import types as t
 from dsmc.ir.types import Type
+from dsmc.reduce.symmetry.permute import names_in
+
+#: Loops over maps with at most this many keys are unrolled, if their bodies are short.
+_UNROLL = 12
 
 
-def parameter(type: Type, name: str) -> str:
-    """How a function takes a value."""
-    kinds = {Form.WORD: "u64 ", Form.WIDE: "const u64 *", Form.BOX: "const box *"}
-    return f"{kinds[form(type)]}{name}"
+def hold(w: Writer, type: Type, value: str) -> str:
+    """Return a C variable that has the value."""
+    kinds = {Form.WORD: "u64", Form.WIDE: "const u64 *", Form.BOX: "const box *"}
+    return w.number(kinds[form(type)], value)
 
 
 # ---------------------------------------------------------------- bits
@@ -113,14 +119,14 @@ def element(w: Writer, type: t.Map | t.Seq | t.Bag, value: str, at: str) -> str:
     of = content(type)
     if not t.fixed(type):
         return item(value, _scaled(at, words(of)), of)
-    return get(w, type, value, _shift(type, at), of)
+    return get(w, type, value, element_shift(type, at), of)
 
 
 def put_element(w: Writer, type: t.Map | t.Seq | t.Bag, target: str, at: str, code: str) -> None:
     """Replace the element at a place."""
     of = content(type)
     if t.fixed(type):
-        put(w, type, target, _shift(type, at), of, code)
+        put(w, type, target, element_shift(type, at), of, code)
     else:
         put_item(w, target, _scaled(at, words(of)), of, code)
 
@@ -136,12 +142,34 @@ def count(type: t.Map | t.Seq | t.Bag, value: str) -> str:
     return _bits(type, value, str(length_shift(type)), bits(type.bound + 1))
 
 
+def each_index(w: Writer, type: t.Map | t.Seq | t.Bag, value: str) -> Iterator[str]:
+    """Yield the index variable inside a loop over the elements, or each index if it is unrolled."""
+    match type:
+        case t.Map(t.Role() | t.Symbols() as key, of) if key.size <= _UNROLL and not names_in(of):
+            yield from map(str, range(key.size))
+        case _:
+            at = w.name("i")
+            with w.block(f"for (u32 {at} = 0; {at} < {count(type, value)}; {at}++)"):
+                yield at
+
+
+def each_rank(w: Writer, type: t.Set, value: str) -> Iterator[str]:
+    """Yield the rank of the element inside a loop over a set."""
+    left, at, head, base = w.name("left"), w.name("i"), "", ""
+    if form(type) is Form.WIDE:
+        head = f"for (u32 {at} = 0; {at} < {words(type)}; {at}++) "
+        value, base = f"{value}[{at}]", f"64 * {at} + "
+    with w.block(f"{head}for (u64 {left} = {value}; {left}; {left} &= {left} - 1)"):
+        yield w.number("u32", f"{base}(u32)lowest({left})")
+
+
 def content(type: t.Map | t.Seq | t.Bag) -> Type:
     """The type of the elements."""
     return type.value if isinstance(type, t.Map) else type.of
 
 
-def _shift(type: t.Map | t.Seq | t.Bag, at: str) -> str:
+def element_shift(type: t.Map | t.Seq | t.Bag, at: str) -> str:
+    """Return the bit position of an element in a packed collection."""
     size = width(content(type))
     if isinstance(type, t.Map):
         return f"{entry_shift(type, 0)} - {_scaled(at, size)}"

@@ -36,6 +36,9 @@ class Renaming:
         """May values of the type contain names that are replaced?"""
         return bool(names_in(type) & self._types)
 
+    def _is_nested(self, type: Type) -> bool:
+        return isinstance(type, t.Map) and self.touches(type.value)
+
     def _define(self, kind: str, type: Type, head: str, w: Writer) -> str:
         name = self._names[kind, type] = f"{kind}_{len(self._names)}"
         head = head.replace("NAME", name)
@@ -50,8 +53,12 @@ class Renaming:
             return f"(u64)to[{self.first[type]} + {value}]"
         name = self._names.get(("renamed", type)) or self._function(type)
         match form(type):
+            case Form.WORD if is_zero_invariant(type) and self._is_nested(type):
+                return f"({value} ? {name}({value}, to) : 0)"
             case Form.WORD:
                 return f"{name}({value}, to)"
+            case Form.BOX if isinstance(type, t.Seq | t.Bag):
+                return f"({value}->count ? {name}(c, {value}, to) : {value})"
             case Form.BOX:
                 return f"{name}(c, {value}, to)"
             case Form.WIDE:
@@ -113,34 +120,42 @@ class Renaming:
                 w.line("u64 out = v;")
             case Form.WIDE:
                 w.line(f"copy(out, v, {words(type)});")
-            case Form.BOX if isinstance(type, t.Map | t.Seq | t.Bag):
-                of = words(parts.content(type))
-                w.line(f"box *out = box_copy(c, v, v->count, {of});")
+            case Form.BOX if isinstance(type, t.Map | t.Seq | t.Bag):  # every element is replaced
+                w.line(f"box *out = box_new(c, v->count, {words(parts.content(type))});")
+                w.line("out->count = v->count;")
             case Form.BOX:
                 w.line("box *out = box_copy(c, v, v->count, 1);")
 
     def _elements(self, w: Writer, type: t.Map | t.Seq | t.Bag) -> str:
         of = parts.content(type)
-        self._copied(w, type)
-        with w.block(f"for (u32 i = 0; i < {parts.count(type, 'v')}; i++)"):
-            moved = isinstance(type, t.Map) and self.touches(type.key)
-            at = w.number("u32", self.moved(w, type.key, "i")) if moved else "i"  # type: ignore[union-attr]
-            value = parts.element(w, type, "v", "i")
-            code = self.renamed(w, of, value) if self.touches(of) else value
-            parts.put_element(w, type, "out", at, code)
-        return f"bag_of(c, out, {self._pool.shape(type)})" if isinstance(type, t.Bag) else "out"
+        from_zero = isinstance(type, t.Map) and form(type) is Form.WORD
+        if from_zero:
+            w.line("u64 out = 0;")
+        else:
+            self._copied(w, type)
+        for index in parts.each_index(w, type, "v"):
+            at = index
+            if isinstance(type, t.Map) and self.touches(type.key):
+                at = self.moved(w, type.key, index)
+            value = parts.element(w, type, "v", index)
+            code = self.renamed(w, of, parts.hold(w, of, value)) if self.touches(of) else value
+            if from_zero:
+                w.line(f"out |= {code} << ({parts.element_shift(type, at)});")
+            else:
+                parts.put_element(w, type, "out", at, code)
+        if not isinstance(type, t.Bag):
+            return "out"
+        is_flat = form(of) is Form.WORD
+        return "sort_words(out)" if is_flat else f"bag_of(c, out, {self._pool.shape(type)})"
 
     def _set(self, w: Writer, type: t.Set, of: Type) -> str:
-        if form(type) is Form.WORD:
-            w.line("u64 out = 0;")
-            with w.block("for (; v; v &= v - 1)"):
-                w.line(f"out |= 1ull << {self.moved(w, of, 'lowest(v)')};")
-            return "out"
-        w.line(f"clear(out, {words(type)});")
-        each = f"for (u32 i = 0; i < {words(type)}; i++)"
-        with w.block(f"{each} for (u64 left = v[i]; left; left &= left - 1)"):
-            at = w.number("u32", self.moved(w, of, "(64 * i + (u32)lowest(left))"))
-            w.line(f"out[{at} >> 6] |= 1ull << ({at} & 63);")
+        is_word = form(type) is Form.WORD
+        w.line("u64 out = 0;" if is_word else f"clear(out, {words(type)});")
+        for rank in parts.each_rank(w, type, "v"):
+            at = w.number("u32", self.moved(w, of, rank))
+            w.line(
+                f"out |= 1ull << {at};" if is_word else f"out[{at} >> 6] |= 1ull << ({at} & 63);"
+            )
         return "out"
 
     # ------------------------------------------------------------ ranks of elements and keys
@@ -202,6 +217,19 @@ class Renaming:
             found += inner[1]
         before = sum(_size_of_case(type, case) for case in range(value[0]))
         return before + start, found
+
+
+def is_zero_invariant(type: Type) -> bool:
+    """Whether the type is one word, and no renaming changes the value whose code is 0."""
+    if form(type) is not Form.WORD:
+        return False
+    match type:
+        case t.Map(_, of):
+            return is_zero_invariant(of)
+        case t.Option() | t.Tuple() | t.Record() | t.Message():
+            return not t.cases(type) or all(map(is_zero_invariant, t.field_types(type, 0)))
+        case _:
+            return not isinstance(type, t.Role | t.Symbols | t.NodeId)
 
 
 def _size_of_case(type: t.Variant, case: int) -> int:

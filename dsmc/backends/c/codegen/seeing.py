@@ -1,71 +1,137 @@
-"""What a name sees of a value, as a hash in C: see `reduce/symmetry/signature.py`.
+"""The signatures of all names in C, computed in one pass over the state.
 
-`me` is the ordinal of the name that looks.
+A state is split into facts, such as a map entry or a message. Each fact is hashed without its names,
+and the hash is added to the signature of each name in it, weighted by the name's position. Renaming a
+state therefore only permutes the signatures.
+
+In a relational variable a fact can have several names. Its hash then includes their colours, which
+are their signatures so far (colour refinement).
+
+In the generated code a name is an index into `seen`. The index `NAMES` stands for no name.
 """
 
 from __future__ import annotations
 
 import hashlib
-import itertools
-from typing import TypeGuard, assert_never
+from collections.abc import Iterator, Mapping, Sequence
+from itertools import combinations
 
 from dsmc.backends.c.codegen import parts
 from dsmc.backends.c.codegen.layout import Form, form, words
 from dsmc.backends.c.codegen.pool import Pool
+from dsmc.backends.c.codegen.renaming import is_zero_invariant
 from dsmc.backends.c.codegen.writer import Writer
-from dsmc.base.escaping import escape_c
+from dsmc.backends.codec import encode, width
+from dsmc.base.frozen import Frozen
 from dsmc.ir import types as t
 from dsmc.ir.types import Type, Value
 from dsmc.reduce.symmetry.permute import Named, names_in
-from dsmc.reduce.symmetry.signature import (
-    Entries,
-    Fields,
-    Many,
-    Mine,
-    Nodes,
-    Own,
-    Row,
-    View,
-    Whole,
-    seen,
-)
+from dsmc.reduce.symmetry.signature import tells_all
 
-#: The greatest number of 64 bits.
-_ONES = (1 << 64) - 1
+#: Wider terms are hashed before they enter a weighted sum, where their high bits could cancel.
+_TERM_BITS = 32
+_VARIANTS = (t.Option, t.Tuple, t.Record, t.Message)
+
+
+class _Fact(Frozen):
+    """C expressions for the parts that renaming leaves alone, and for the names."""
+
+    terms: tuple[str, ...] = ()
+    names: tuple[str, ...] = ()
+
+    def extend(self, terms: Sequence[str], names: Sequence[str] = ()) -> _Fact:
+        return _Fact((*self.terms, *terms), (*self.names, *names))
+
+
+_EMPTY = _Fact()
 
 
 class Seeing:
-    """Writes the functions for the names of one type."""
+    """Writes a function body that adds the facts of variables to the signatures."""
 
-    def __init__(self, pool: Pool, of: Named, number: int) -> None:
+    def __init__(self, pool: Pool, first: Mapping[Named, int], *, relational: bool) -> None:
         self._pool = pool
-        self._of = of
-        self._prefix = f"seen_{number}"
-        self._names: dict[View, str] = {}
-        self._ranks: dict[View, str] = {}
-        self.lines: list[str] = []
+        self._first = first
+        self._relational = relational
+        self._repeats = False  # can a name occur twice in a fact of the current variable?
+        self._weights = 0
+        self.w = Writer()
+        self.is_lossless = True  # do the facts determine the variables?
 
-    def _define(self, comment: str, head: str, w: Writer) -> str:
-        name = f"{self._prefix}_{len(self._names) + len(self._ranks)}"
-        head = head.replace("NAME", name)
-        self.lines += [escape_c(comment), f"static {head}", "{", *w.lines, "}", ""]
-        return name
+    def add_variable(self, type: Type, value: str) -> None:
+        """Write the code for one variable."""
+        self._repeats = not all(tells_all(type, frozenset({of})) for of in self._first)
+        self._visit(type, value, _EMPTY)
 
-    # ------------------------------------------------------------ values
+    def _has_names(self, type: Type) -> bool:
+        return not names_in(type).isdisjoint(self._first)
 
-    def seen(self, view: View, value: str) -> str:
-        """The hash of what is seen of a value."""
-        match view:
-            case Whole(type):
-                return self._whole(type, value)
-            case Mine(type):
-                return f"(u64)({value} == me)" if type == self._of else "0ull"
-            case _:
-                if view not in self._names:
-                    self._names[view] = self._function(view)
-                return f"{self._names[view]}({value}, me)"
+    def _is_flat(self, type: Type) -> bool:
+        """Whether all names lie outside collections."""
+        if isinstance(type, t.Map | t.Seq | t.Set | t.Bag):
+            return not self._has_names(type)
+        return all(map(self._is_flat, t.parts(type)))
 
-    def _whole(self, type: Type, value: str) -> str:
+    def _count_names(self, type: Type) -> int:
+        """Return the greatest number of names outside collections."""
+        if isinstance(type, _VARIANTS):
+            cases = (t.field_types(type, case) for case in range(len(t.cases(type))))
+            return max((sum(map(self._count_names, fields)) for fields in cases), default=0)
+        return int(isinstance(type, t.Role | t.Symbols | t.NodeId) and self._has_names(type))
+
+    # ------------------------------------------------------------ facts
+
+    def _next_weight(self) -> str:
+        self._weights += 1
+        return _hash((self._relational, self._weights))
+
+    def _add(self, fact: _Fact, *, linear: bool = False) -> None:
+        """Add a fact to its names. `linear` omits the hash, where sums of terms cannot coincide."""
+        if not fact.names:
+            return
+        terms = list(fact.terms)
+        if self._relational:
+            terms += [f"colour[{name}]" for name in fact.names]
+        if self._repeats:
+            terms += [f"({a} == {b})" for a, b in combinations(fact.names, 2)]
+        total = " + ".join(f"{term} * {self._next_weight()}" for term in terms) or "0"
+        hashed = self.w.number(
+            "u64", f"apart({total})" if self._relational or not linear else total
+        )
+        for name in fact.names:
+            self.w.line(f"seen[{name}] += {hashed} * {self._next_weight()};")
+
+    def _visit(self, type: Type, value: str, outer: _Fact, *, linear: bool = False) -> None:
+        """Add the facts of a value. `outer` describes where it is."""
+        fact = outer
+        if self._is_flat(type) or isinstance(type, _VARIANTS):
+            names = [self.w.name("name") for _ in range(self._count_names(type))]
+            for name in names:
+                self.w.line(f"u64 {name} = NAMES;")
+            rest = self._split(type, value, names)
+            is_long = form(type) is Form.WORD and width(type) > _TERM_BITS
+            fact = outer.extend([f"apart({rest})" if is_long else rest], names)
+            self._add(fact, linear=linear)
+        self._visit_collections(type, value, fact)
+
+    def _split(self, type: Type, value: str, names: Sequence[str]) -> str:
+        """Assign the names outside collections to C variables, and return a word for the rest.
+
+        If the type is one word, the result is no wider than the type.
+        """
+        if not self._has_names(type):
+            return self._hash_whole(type, value)
+        if isinstance(type, _VARIANTS):
+            return self._split_variant(type, value, names)
+        if isinstance(type, t.NodeId):
+            rows = [self._split_constant(type, node) for node in t.values(type)]
+            self.w.line(f"{names[0]} = {self._tabulate_names(rows, 0)}[{value}];")
+            return f"{self._tabulate('u64', [rest for rest, _ in rows])}[{value}]"
+        if isinstance(type, t.Role | t.Symbols):
+            self.w.line(f"{names[0]} = {self._first[type]} + {value};")
+        return "0ull"
+
+    def _hash_whole(self, type: Type, value: str) -> str:
         match form(type):
             case Form.WORD:
                 return value
@@ -74,226 +140,111 @@ class Seeing:
             case Form.BOX:
                 return f"box_seen({value}, {self._pool.shape(type)})"
 
-    def _function(self, view: View) -> str:
-        assert not isinstance(view, Whole | Mine)
-        w = Writer()
-        self._body(w, view)
-        head = f"u64 NAME({parts.parameter(view.type, 'v')}, u64 me)"
-        return self._define(t.show(view.type), head, w)
-
-    def _body(self, w: Writer, view: View) -> None:
-        match view:
-            case Fields() | Row() if _is_in_place(view):
-                self._in_place(w, view)
-            case Nodes():
-                self._node(w, view)
-            case Fields():
-                self._fields(w, view)
-            case Row(type, part):
-                w.line(f"u64 hash = {parts.count(type, 'v')};")
-                self._each(w, type, part, "hash = stir(hash, {});")
-                w.line("return hash;")
-            case Many(type, part):
-                if isinstance(type, t.Set):
-                    self._set(w, type, part)
-                else:
-                    self._bag(w, type, part)
-            case Own():
-                self._own(w, view)
-            case Entries(type, key, part):
-                w.line("u64 sum = 0;")
-                known = self._of_rank(key, type.key)
-                self._each(w, type, part, f"sum += apart(stir({known}(i, me), {{}}));")
-                w.line("return sum;")
-            case Whole() | Mine():
-                raise AssertionError(view)
-            case _:
-                assert_never(view)
-
-    def _node(self, w: Writer, view: Nodes) -> None:
-        for role in view.type.roles:
-            if role in view.renamed:
-                mine = f" + (v - {role.first} == me)" if role == self._of else ""
-                w.line(f"if (v - {role.first} < {role.size}) return {2 * role.first}{mine};")
-        w.line("return 2 * v;")
-
-    def _in_place(self, w: Writer, view: Fields | Row) -> None:
-        """The word itself, with each name in it replaced: nothing needs to be hashed."""
-        w.line("u64 out = v;")
-        if isinstance(view, Row):
-            with w.block(f"for (u32 i = 0; i < {parts.count(view.type, 'v')}; i++)"):
-                element = self.seen(view.of, parts.element(w, view.type, "v", "i"))
-                parts.put_element(w, view.type, "out", "i", element)
-        else:
-            self._fields_in_place(w, view)
-        w.line("return out;")
-
-    def _fields_in_place(self, w: Writer, view: Fields) -> None:
-        for case, views in enumerate(view.cases):
-            changed = [n for n, part in enumerate(views) if not isinstance(part, Whole)]
-            if not changed:
-                continue
-            with w.block(f"if ({parts.tag(view.type, 'v')} == {case})"):
-                for number in changed:
-                    value = parts.field(w, view.type, "v", case, number)
-                    seen = self.seen(views[number], value)
-                    parts.put_field(w, view.type, "out", case, number, seen)
-
-    def _fields(self, w: Writer, view: Fields) -> None:
-        w.line(f"u64 hash = {parts.tag(view.type, 'v')};")
-        for case, views in enumerate(view.cases):
-            if not views:
-                continue
-            with w.block(f"if ({parts.tag(view.type, 'v')} == {case})"):
-                for number, part in enumerate(views):
-                    value = parts.field(w, view.type, "v", case, number)
-                    w.line(f"hash = stir(hash, {self.seen(part, value)});")
-        w.line("return hash;")
-
-    def _each(self, w: Writer, type: t.Map | t.Seq | t.Bag, part: View, then: str) -> None:
-        with w.block(f"for (u32 i = 0; i < {parts.count(type, 'v')}; i++)"):
-            w.line(then.format(self.seen(part, parts.element(w, type, "v", "i"))))
-
-    def _own(self, w: Writer, view: Own) -> None:
-        own = self.seen(view.of, parts.element(w, view.type, "v", "me"))
-        if not view.others:
-            w.line(f"return {own};")
-            return
-        w.line(f"u64 own = {own}, sum = 0;")
-        with w.block(f"for (u32 i = 0; i < {self._of.size}; i++)"):
-            w.line("if (i == me) continue;")
-            other = self.seen(view.of, parts.element(w, view.type, "v", "i"))
-            w.line(f"sum += apart({other});")
-        w.line("return stir(own, sum);")
-
-    # ------------------------------------------------------------ sets and bags
-
-    def _bag(self, w: Writer, type: t.Bag, part: View) -> None:
-        w.line("u64 sum = v->count;")
-        self._each(w, type, part, "sum += apart({});")
-        w.line("return sum;")
-
-    def _set(self, w: Writer, type: t.Set, part: View) -> None:
-        if form(type) is Form.WORD and part == Mine(self._of):
-            w.line("return stir(v >> me & 1, (u64)ones(v));")
-            return
-        known = self._of_rank(part, type.of)
-        w.line("u64 sum = 0;")
-        if form(type) is Form.WORD:
-            w.line(f"for (; v; v &= v - 1) sum += {known}((u32)lowest(v), me);")
-        else:
-            with w.block(f"for (u32 i = 0; i < {words(type)}; i++)"):
-                w.line("for (u64 left = v[i]; left; left &= left - 1)")
-                w.line(f"\tsum += {known}(64 * i + (u32)lowest(left), me);")
-        w.line("return sum;")
-
-    def _of_rank(self, view: View, type: Type) -> str:
-        """The function that tells what is seen of the element of a rank."""
-        if view not in self._ranks:
-            w = Writer()
-            most = self._tables(w, view, type)
-            w.line("u64 hash = all[rank];")
-            for i in range(most):
-                w.line(f"if (who[rank][{i}] == me) hash += more[rank][{i}];")
-            w.line("return hash;")
-            self._ranks[view] = self._define(t.show(type), "u64 NAME(u32 rank, u64 me)", w)
-        return self._ranks[view]
-
-    def _tables(self, w: Writer, view: View, type: Type) -> int:
-        """Of each element what all see, and what those see besides who are in it."""
-        rows = [self._row(view, value) for value in t.values(type)]
-        most = max(len(more) for _, more in rows)
-        pad = (self._of.size, 0)
-        filled = [[*more, *[pad] * (most - len(more))] for _, more in rows]
-        everybody = ", ".join(f"{common:#x}ull" for common, _ in rows)
-        w.line(f"static const u64 all[] = {{{everybody}}};")
-        if most:
-            who = ", ".join(f"{{{', '.join(str(n) for n, _ in row)}}}" for row in filled)
-            more = ", ".join(f"{{{', '.join(f'{h:#x}ull' for _, h in row)}}}" for row in filled)
-            w.line(f"static const u16 who[][{most}] = {{{who}}};")
-            w.line(f"static const u64 more[][{most}] = {{{more}}};")
-        return most
-
-    def _row(self, view: View, value: Value) -> tuple[int, list[tuple[int, int]]]:
-        """What a name sees that is not in the element; what is to be added for those that are."""
-        stranger = seen(view, value, self._of, -1)
-        common = _hash(stranger)
-        views = ((name, seen(view, value, self._of, name)) for name in range(self._of.size))
-        return common, [(n, _hash(v) - common & _ONES) for n, v in views if v != stranger]
-
-    # ------------------------------------------------------------ variables
-
-    def look(self, w: Writer, view: View, value: str, at: str) -> None:
-        """Add what each name sees of a variable to the hashes that begin at `at`."""
-        if isinstance(view, Many) and isinstance(view.type, t.Bag) and _is_flat_record(view.of):
-            self._spread_messages(w, view.type, view.of, value, at)
-            return
-        if isinstance(view, Many) and form(view.type) is Form.WORD and _has_strangers(view.of):
-            self._spread(w, view, value, at)
-            return
-        with w.block(f"for (u32 me = 0; me < {self._of.size}; me++)"):
-            w.line(f"{at}[me] = stir({at}[me], {self.seen(view, value)});")
-
-    def _spread_messages(self, w: Writer, bag: t.Bag, view: Fields, value: str, at: str) -> None:
-        """Each message is hashed only for the names in it."""
-        with w.block(f"for (u32 i = 0; i < {parts.count(bag, value)}; i++)"):
-            message = w.number("u64", parts.element(w, bag, value, "i"))
-            added = f"apart({self.seen(view, message)} + {self._salt(w)})"
-            for number, of in enumerate(t.field_types(view.type, 0)):
-                if self._of not in names_in(of):
+    def _split_variant(self, type: t.Variant, value: str, names: Sequence[str]) -> str:
+        w, in_place = self.w, form(type) is Form.WORD
+        rest = w.name("rest")
+        w.line(f"u64 {rest} = {value if in_place else parts.tag(type, value)};")
+        for case, fields in self._each_case(type, value):
+            unused = names
+            for number, of in enumerate(fields):
+                if in_place and not self._has_names(of):
                     continue
-                first = self._of.first if of != self._of and isinstance(self._of, t.Role) else 0
-                with w.block():
-                    w.line(f"u64 me = {parts.field(w, view.type, message, 0, number)} - {first};")
-                    w.line(f"if (me < {self._of.size}) {at}[me] += {added};")
+                part = self._split(of, parts.field(w, type, value, case, number), unused)
+                unused = unused[self._count_names(of) :]
+                if in_place:
+                    parts.put_field(w, type, rest, case, number, part)
+                else:
+                    w.line(f"{rest} = stir({rest}, {part});")
+        return rest
 
-    def _salt(self, w: Writer) -> str:
-        """An odd number that keeps the sums of two variables of one type apart."""
-        return f"{_hash(len(w.lines)) | 1:#x}ull"
+    def _each_case(self, type: t.Variant, value: str) -> Iterator[tuple[int, Sequence[Type]]]:
+        """Yield each case inside its branch, except those that are a word without names."""
+        for case in range(len(t.cases(type))):
+            fields = t.field_types(type, case)
+            if form(type) is not Form.WORD or any(map(self._has_names, fields)):
+                with self.w.block(f"if ({parts.tag(type, value)} == {case})"):
+                    yield case, fields
 
-    def _spread(self, w: Writer, view: Many, value: str, at: str) -> None:
-        """Of a set only what is in an element: what all see does not tell them apart."""
-        with w.block():
-            most = self._tables(w, view.of, view.type.of)
-            w.line("(void)all;")
-            salt = self._salt(w)
-            with w.block(f"for (u64 left = {value}; left; left &= left - 1)"):
-                w.line("u32 rank = (u32)lowest(left);")
-                for i in range(most):
-                    w.line(f"{at}[who[rank][{i}]] += more[rank][{i}] * {salt};")
+    # ------------------------------------------------------------ collections
+
+    def _visit_collections(self, type: Type, value: str, outer: _Fact) -> None:
+        if self._is_flat(type):
+            return
+        w = self.w
+        match type:
+            case t.Map():
+                is_sparse = self._relational and is_zero_invariant(type)
+                with w.block(f"if ({value})" if is_sparse else ""):
+                    self._visit_map(type, parts.hold(w, type, value), outer)
+            case t.Set(of):
+                for rank in parts.each_rank(w, type, value):
+                    self._add(self._extend_by_rank(of, rank, outer), linear=outer == _EMPTY)
+            case t.Seq(of) | t.Bag(of):
+                is_ordered = isinstance(type, t.Seq)
+                self.is_lossless &= is_ordered or self._is_flat(of)
+                value = parts.hold(w, type, value)
+                if not self._is_flat(of):  # an element may have no facts
+                    self._add(outer.extend([parts.count(type, value)]))
+                for at in parts.each_index(w, type, value):
+                    element = parts.hold(w, of, parts.element(w, type, value, at))
+                    self._visit(of, element, outer.extend([at] * is_ordered))
+            case t.Option() | t.Tuple() | t.Record() | t.Message():
+                for case, fields in self._each_case(type, value):
+                    for number, of in enumerate(fields):
+                        if not self._is_flat(of):
+                            field = parts.field(w, type, value, case, number)
+                            self._visit_collections(of, field, outer)
+
+    def _visit_map(self, type: t.Map, value: str, outer: _Fact) -> None:
+        w = self.w
+        once_per_name = outer == _EMPTY and type.key in self._first
+        start = self._weights
+        for at in parts.each_index(w, type, value):
+            self._weights = start  # the copies of an unrolled loop must hash alike
+            entry = parts.hold(w, type.value, parts.element(w, type, value, at))
+            is_boxed_list = isinstance(type.value, t.Seq | t.Bag) and not t.fixed(type.value)
+            with w.block(f"if ({entry}->count)" if is_boxed_list else ""):
+                fact = self._extend_by_rank(type.key, at, outer)
+                self._visit(type.value, entry, fact, linear=once_per_name)
+
+    def _extend_by_rank(self, type: Type, rank: str, outer: _Fact) -> _Fact:
+        """Extend a fact by a key or set element, which is given by its rank in its type."""
+        if not self._has_names(type):
+            return outer.extend([rank])
+        if isinstance(type, t.Role | t.Symbols):
+            return outer.extend(["1"], [f"{self._first[type]} + {rank}"])
+        if not self._is_flat(type):
+            self.is_lossless = False
+            self._visit(type, f"{self._pool.members(type)}[{rank}]", outer)
+            return outer
+        rows = [self._split_constant(type, value) for value in t.values(type)]
+        hashes = self._tabulate("u64", [_hash(rest) for rest, _ in rows])
+        names = [self._tabulate_names(rows, i) for i in range(self._count_names(type))]
+        return outer.extend([f"{hashes}[{rank}]"], [f"{table}[{rank}]" for table in names])
+
+    def _split_constant(self, type: Type, value: Value) -> tuple[object, list[int]]:
+        """Return a flat value without its names, and the names."""
+        if isinstance(type, _VARIANTS):
+            fields = list(map(self._split_constant, t.field_types(type, value[0]), value[1:]))
+            return (value[0], *(f[0] for f in fields)), [name for f in fields for name in f[1]]
+        if isinstance(type, t.NodeId):
+            role, ordinal = t.node_role(type, value)
+            if role in self._first:
+                return role.first, [self._first[role] + ordinal]
+        if isinstance(type, t.Role | t.Symbols) and type in self._first:
+            return 0, [self._first[type] + value]
+        return encode(type, value), []
+
+    def _tabulate_names(self, rows: Sequence[tuple[object, list[int]]], at: int) -> str:
+        return self._tabulate("u16", [ns[at] if at < len(ns) else "NAMES" for _, ns in rows])
+
+    def _tabulate(self, kind: str, entries: Sequence[object]) -> str:
+        name = self.w.name("table")
+        self.w.line(f"static const {kind} {name}[] = {{{', '.join(map(str, entries))}}};")
+        return name
 
 
-def _hash(seen: Value) -> int:
-    """A number of 64 bits for what is seen: the same in every process."""
-    return int.from_bytes(hashlib.blake2b(repr(seen).encode(), digest_size=8).digest())
-
-
-def _is_in_place(view: View) -> bool:
-    """Does what is seen of a value fit where the value stands?"""
-    match view:
-        case Whole() | Mine():
-            return True
-        case Fields(type, cases):
-            return form(type) is Form.WORD and all(map(_is_in_place, itertools.chain(*cases)))
-        case Row(type, part) | Own(type, part, others=False):
-            return form(type) is Form.WORD and _is_in_place(part)
-        case _:
-            return False
-
-
-def _is_flat_record(view: View) -> TypeGuard[Fields]:
-    """Is it one word, in which each name is a field of its own?"""
-    if not (isinstance(view, Fields) and form(view.type) is Form.WORD and len(view.cases) == 1):
-        return False
-    return all(isinstance(part, Whole | Mine | Nodes) for part in view.cases[0])
-
-
-def _has_strangers(view: View) -> bool:
-    """Do all names that are not in a value see the same of it? Each has its place in a map."""
-    match view:
-        case Whole() | Mine() | Nodes():
-            return True
-        case Fields(_, cases):
-            return all(_has_strangers(part) for fields in cases for part in fields)
-        case _:
-            return False
+def _hash(value: object) -> str:
+    """Return an odd 64-bit constant that is the same in every process."""
+    digest = hashlib.blake2b(repr(value).encode(), digest_size=8).digest()
+    return f"{int.from_bytes(digest) | 1:#x}ull"

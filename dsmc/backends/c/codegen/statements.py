@@ -86,16 +86,16 @@ class Statements:
         known = numbered(self.e, pick.domain)
         if known is None:
             self._pick_of(pick)
-        else:
-            with self.w.block(f"if ({known.count} < 1)"):
-                self._go(self._abandon)
-            place = self.w.number("u64", f"choose(c, (u32){known.count})")
-            self.e.declare(self.e.bind(pick.name), pick.type, known.element(place))
+            return
+        with self.w.block(f"if ({known.count} < 1)"):
+            self._go(self._abandon)
+        place = self.w.number("u64", f"choose(c, (u32){known.count})")
+        self.e.declare(self.e.bind(pick.name), pick.type, known.element(place))
         if pick.where != x.TRUE:
             self.require(pick.where)
 
     def _pick_of(self, pick: s.Pick) -> None:
-        """The elements are counted, and gone through to the one that was chosen."""
+        """Take the first element, from the chosen one on, that satisfies the condition."""
         count, wanted = self.w.name("n"), self.w.name("choice")
         self.w.line(f"u32 {count} = 0;")
         self.e.loop(pick.domain, pick.name, lambda: self.w.line(f"{count}++;"), distinct=True)
@@ -105,12 +105,14 @@ class Statements:
         chosen, found = self.e.room(pick.type), self.w.name("found")
 
         def each() -> None:
-            with self.w.block(f"if (!{wanted}--)"):
-                self.e.keep(chosen, pick.type, self.e.locals[pick.name])
-                self.w.line(f"goto {found};")
+            self.w.line(f"if ({wanted}) {{ {wanted}--; continue; }}")
+            if pick.where != x.TRUE:
+                self.w.line(f"if (!{self.e.test(pick.where)}) {{ SKIP_CHOICE(c); continue; }}")
+            self.e.keep(chosen, pick.type, self.e.locals[pick.name])
+            self.w.line(f"goto {found};")
 
         self.e.loop(pick.domain, pick.name, each, distinct=True)
-        self.w.line(f"goto {found};")
+        self._go(self._abandon)
         self.w.line(f"{found}:;")
         self.e.locals[pick.name] = chosen
 

@@ -3,7 +3,8 @@
  * Before this stand NAMES, the number of all names that are renamed, KINDS, that of their types,
  * `first_name`, where the names of each type begin, of each name `kind_of`, its type's number, and
  * `ordinal_of`, STATE_WORDS, COMPLETE (are names that see the same alike?) and ALL, in how many ways
- * names can be exchanged (0: too many to count).
+ * names can be exchanged (0: too many to count). A type is `separable` if its names with equal signatures
+ * are interchangeable whenever the names of the other types all have distinct colours.
  */
 
 /* ---- hashes of what a name sees: the same on all machines and by all compilers */
@@ -53,31 +54,40 @@ UNUSED static u64 box_seen(const box *b, const shape *s)
 
 /* ---- what is generated for each system */
 
-/* What each name sees. */
-static void look_around(const u64 *s, u64 *seen);
+/* Add the facts of the unary variables to the signatures; those of the relational ones: see `seeing.py`. */
+static void add_unary_facts(const u64 *s, u64 *seen);
+static void refine(const u64 *s, const u64 *colour, u64 *seen);
+/* Does an exchange leave the state unchanged? The names' signatures must be equal. */
+static int is_automorphism(ctx *c, const u64 *s, const u16 *to);
 /* The state with its names replaced: `to` is the new ordinal of each. */
 static void rename_all(ctx *c, const u64 *s, u64 *out, const u16 *to);
 static int state_compare(const u64 *a, const u64 *b);
 
 /* ---- orders of names: which stands at each place */
 
-/* The names in the order of what they see; where each goes. Is there a tie? */
-static int sort_names(const u64 *seen, u16 *order, u16 *to)
+/* Sort the names by signature, without branches on the data. `tied` counts, for each type, the pairs
+ * with equal signatures; the result is their total. */
+static u32 sort_names(const u64 *seen, u16 *order, u16 *to, u32 *tied)
 {
-	int tied = 0;
-	for (u32 k = 0; k < KINDS; k++) {
-		u32 begin = first_name[k], end = first_name[k + 1];
-		for (u32 i = begin; i < end; i++) {
-			u32 at = i;
-			for (; at > begin && seen[order[at - 1]] > seen[i]; at--)
-				order[at] = order[at - 1];
-			tied |= at > begin && seen[order[at - 1]] == seen[i];
-			order[at] = (u16)i;
+	u32 total = 0;
+	UNROLLED for (u32 k = 0; k < KINDS; k++) {
+		u32 begin = first_name[k], end = first_name[k + 1], equal = 0, rank[NAMES];
+		UNROLLED for (u32 i = begin; i < end; i++) {
+			u64 own = seen[i];
+			u32 above = 0;
+			UNROLLED for (u32 j = begin; j < i; j++) {
+				u32 is_above = seen[j] > own;
+				equal += seen[j] == own;
+				rank[j] += is_above;
+				above += is_above;
+			}
+			rank[i] = i - begin - above;
 		}
-		for (u32 i = begin; i < end; i++)
-			to[order[i]] = (u16)(i - begin);
+		UNROLLED for (u32 i = begin; i < end; i++)
+			order[begin + (to[i] = (u16)rank[i])] = (u16)i;
+		total += tied[k] = equal;
 	}
-	return tied;
+	return total;
 }
 
 /* Where the names end that see the same as the one at a place. */
@@ -89,23 +99,15 @@ static u32 end_of_tie(const u64 *seen, const u16 *order, u32 at)
 	return end;
 }
 
-static u64 factorial(u32 n)
-{
-	u64 product = 1;
-	for (; n > 1; n--)
-		product *= n;
-	return product;
-}
-
 /* How many states differ from one in names only, where names that see the same are alike. */
 static u64 all_but_ties(const u64 *seen, const u16 *order)
 {
-	u64 size = ALL;
-	for (u32 at = 0, end; size && at < NAMES; at = end) {
-		end = end_of_tie(seen, order, at);
-		size /= factorial(end - at);
+	u64 ways = 1, run = 1;
+	UNROLLED for (u32 at = 1; at < NAMES; at++) {
+		run = run * (ordinal_of[at] && seen[order[at]] == seen[order[at - 1]]) + 1;
+		ways *= run;
 	}
-	return size;
+	return ALL ? ALL / ways : 0;
 }
 
 /* ---- ties in every way that makes a difference */
@@ -137,13 +139,11 @@ UNUSED static u64 rename_observer(ctx *c, u32 which, u32 event, u64 state, const
 UNUSED static int are_alike(ctx *c, const u64 *s, u16 a, u16 b)
 {
 	u16 to[NAMES];
-	u64 other[STATE_WORDS];
 	char *heap = c->heap, *end = c->heap_end;
 	for (u32 i = 0; i < NAMES; i++)
 		to[i] = ordinal_of[i];
 	swap(to, a, b);
-	rename_all(c, s, other, to);
-	int same = !state_compare(s, other);
+	int same = is_automorphism(c, s, to);
 	if (c->heap_end == end)
 		c->heap = heap;
 	return same;
@@ -234,7 +234,8 @@ UNUSED static u64 least(ctx *c, const u64 *s, u64 *out, ties *t, u16 *to, u64 wa
 	return ALL ? ALL / (hits * ways) : 0;
 }
 
-UNUSED static u64 break_ties(ctx *c, const u64 *s, u64 *out, const u64 *seen, ties *t, u16 *to)
+/* Collect the ties whose order matters. Returns the number of orders within groups. */
+UNUSED static u64 find_ties(ctx *c, const u64 *s, const u64 *seen, ties *t, u16 *to)
 {
 	u64 ways = 1;
 	t->count = 0;
@@ -242,24 +243,51 @@ UNUSED static u64 break_ties(ctx *c, const u64 *s, u64 *out, const u64 *seen, ti
 		end = end_of_tie(seen, t->order, at);
 		if (end - at == 1)
 			continue;
+		ways *= group(c, s, t->order, t->number, at, end);
+		if (!t->number[end - 1])
+			continue;
 		t->begin[t->count] = at;
 		t->end[t->count++] = end;
-		ways *= group(c, s, t->order, t->number, at, end);
 		arrange(t->order, t->number, at, end, to);
 	}
-	return least(c, s, out, t, to, ways);
+	return ways;
 }
 
-/* The canonical form of a state; for how many states it stands (0: too many to count). */
+/* Are all ties within one separable type? */
+static int is_separable(const u32 *tied, u32 total)
+{
+	int found = 0;
+	for (u32 k = 0; k < KINDS; k++)
+		found |= separable[k] && tied[k] == total;
+	return found;
+}
+
+/* The canonical form of a state; for how many states it stands (0: too many to count). Signatures are
+ * refined only while there are ties whose order matters. No decision here depends on the names. */
 static u64 canonical(ctx *c, const u64 *s, u64 *out)
 {
-	u64 seen[NAMES + 1];
+	u64 seen[NAMES + 1], colour[NAMES + 1];
+	u32 tied[KINDS];
 	u16 to[NAMES];
 	ties t;
-	look_around(s, seen);
-	int tied = sort_names(seen, t.order, to);
-	if (tied && !COMPLETE)
-		return break_ties(c, s, out, seen, &t, to);
+	UNROLLED for (u32 i = 0; i <= NAMES; i++)
+		seen[i] = 0;
+	add_unary_facts(s, seen);
+	u32 total = sort_names(seen, t.order, to, tied);
+	while (total && !COMPLETE) {
+		u32 before = total, is_last = is_separable(tied, total);
+		UNROLLED for (u32 i = 0; i <= NAMES; i++)
+			colour[i] = seen[i];
+		refine(s, colour, seen);
+		total = sort_names(seen, t.order, to, tied);
+		if (is_last || !total)
+			break;
+		if (is_separable(tied, total))
+			continue;
+		u64 ways = find_ties(c, s, seen, &t, to);
+		if (!t.count || total >= before)
+			return least(c, s, out, &t, to, ways);
+	}
 	rename_all(c, s, out, to);
-	return tied ? all_but_ties(seen, t.order) : ALL;
+	return total ? all_but_ties(seen, t.order) : ALL;
 }

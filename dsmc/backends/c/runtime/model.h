@@ -118,6 +118,7 @@ typedef struct model {
 	u32 ends;                /* bits: are there properties of states at rest, and stuck? */
 	u32 decides;             /* are there properties of states? */
 	u32 sets;                /* words of a set of steps, if some may be put off for ever; else 0 */
+	u32 expands_forms;       /* may a canonical form be expanded in place of the state that was found? */
 	const shape *const *shapes;
 	void (*initial)(ctx *);
 	void (*expand)(ctx *, const u64 *state);

@@ -26,6 +26,7 @@ int dsmc_run(search *s, double seconds)
 {
 	s->deadline = seconds_now() + seconds;
 	s->stop = 0;
+	s->stores_forms = s->m->expands_forms; /* not for the initial states, from which traces are rebuilt */
 	while (frontier(s) || puts_off(s)) {
 		s->loaded.count = 0;
 		if (grows_fast(s))

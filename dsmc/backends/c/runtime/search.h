@@ -110,6 +110,7 @@ struct search {
 	u32 threads;
 	u32 alone;               /* is a state one word, which is its key? */
 	u32 hashed;              /* are keys fingerprints, and states kept as records? */
+	u32 stores_forms;        /* is the key of a canonical form stored as the handle of its orbit? */
 	u32 word_nodes;          /* words of a state that are nodes */
 	u32 slots;               /* of the tree of a state */
 	table set, nodes;

@@ -325,7 +325,7 @@ int put_state(worker *w, const u64 *words, u64 key, list *to)
 {
 	if (w->s->hashed)
 		return write_record(w->s->m, words, to);
-	return list_add(to, w->s->m->canonical ? key_of(w, words) : key);
+	return list_add(to, w->s->m->canonical && !w->s->stores_forms ? key_of(w, words) : key);
 }
 
 u64 handle_of(worker *w, const u64 *words, u64 key)

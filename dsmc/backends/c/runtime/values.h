@@ -4,6 +4,7 @@
 
 #ifdef __TINYC__
 #define UNUSED
+#define UNROLLED
 /* Each single bit times this number begins with other six bits (Leiserson, Prokop, Randall, Using de Bruijn
  * Sequences to Index a 1 in a Computer Word, 1998). */
 static const unsigned char LOWEST[] = {
@@ -22,6 +23,7 @@ static i64 ones(u64 v)
 }
 #else
 #define UNUSED __attribute__((unused))
+#define UNROLLED _Pragma("GCC unroll 8")
 #define lowest(v) __builtin_ctzll(v)
 #define ones(v) ((i64)__builtin_popcountll(v))
 #endif
@@ -394,20 +396,33 @@ UNUSED static box *bag_distinct(ctx *c, const box *b, const shape *s)
 	return made;
 }
 
+/* Sort a new box of one-word elements in place. Short ones avoid branches on the data, which mispredict. */
+UNUSED static box *sort_words(box *b)
+{
+	u64 *first = b->item, *end = first + b->count;
+	for (u64 *last = first + 1; last < end; last++) {
+		u64 next = *last, *at = last;
+#ifndef __TINYC__
+		if (last - first < 12)
+			for (u64 *p = first; p < last; p++) {
+				u64 here = *p;
+				*p = here < next ? here : next;
+				next = here < next ? next : here;
+			}
+#endif
+		for (; at > first && at[-1] > next; at--)
+			*at = at[-1];
+		*at = next;
+	}
+	return b;
+}
+
 /* The elements of a sequence as a bag: in order. */
 UNUSED static box *bag_of(ctx *c, const box *b, const shape *s)
 {
+	if (IS_FLAT(s))
+		return sort_words(box_copy(c, b, 0, 1));
 	box *made = box_new(c, b->count, words_of(s->bits));
-	if (IS_FLAT(s)) {
-		for (u32 i = 0, count = made->count = b->count; i < count; i++) {
-			u64 next = b->item[i];
-			u32 at = i;
-			for (; at && made->item[at - 1] > next; at--)
-				made->item[at] = made->item[at - 1];
-			made->item[at] = next;
-		}
-		return made;
-	}
 	for (u32 i = 0, words = words_of(s->bits); i < b->count; i++) {
 		const u64 *item = b->item + i * words;
 		u32 place = bag_place(made, item, s);
@@ -469,6 +484,9 @@ UNUSED static u32 choose(ctx *c, u32 n)
 	}
 	return c->choice[2 * c->at++];
 }
+
+/* Move the latest choice on to its next alternative, without running the body again. */
+#define SKIP_CHOICE(c) ((c)->choice[2 * (c)->at - 2]++)
 
 /* Is there another way? */
 UNUSED static int again(ctx *c)

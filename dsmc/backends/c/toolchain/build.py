@@ -41,7 +41,7 @@ SIMULATION = ("path.c", "simulate.c", "observe.c")
 _SIMULATION_HEADERS = ("model.h", "platform.h", "values.h", "observe.h", "simulate.h")
 #: The search is compiled once for a machine; models are compiled while somebody waits.
 SEARCH_FLAGS = ("-O3", "-march=native", "-std=gnu11", "-pthread")
-MODEL_FLAGS = ("-O1", "-std=gnu11", "-fno-strict-aliasing", "-w")
+MODEL_FLAGS = ("-O1", "-march=native", "-std=gnu11", "-fno-strict-aliasing", "-w")
 _OBJECT = ("-shared", "-fPIC")
 
 
