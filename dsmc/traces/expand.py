@@ -98,6 +98,8 @@ class Expansion:
     ) -> Iterator[tuple[State, ...]]:
         """The runs that have taken all reduced steps, or all but a part of the last (`in_step`)."""
         missing = tuple(map(_events, steps))
+        # Several quorums can count a message that the source receives only once.
+        repeated = [set(events) & set().union(*missing[:n]) for n, events in enumerate(missing)]
         for start in self._source.initial()[0]:
             if not self._agrees(start, first):
                 continue
@@ -113,7 +115,13 @@ class Expansion:
                 if len(position.missing) <= in_step:
                     yield states
                 left = steps[len(steps) - len(position.missing) :]
-                moves = sorted(self._moves(position, left, early), key=lambda move: move[0])
+                moves = list(self._moves(position, left, early))
+                if position.begun and self._agrees(position.state, left[0].target):
+                    lacking = set(position.missing[0])
+                    if lacking <= repeated[-len(left)]:
+                        rank = 4 if lacking else 0
+                        moves.append((rank, _Position(position.state, position.missing[1:])))
+                moves.sort(key=lambda move: move[0])
                 for _, after in reversed(moves):
                     moved = after.state != position.state
                     stack.append((after, (*states, after.state) if moved else states))
@@ -121,10 +129,8 @@ class Expansion:
     def _moves(
         self, position: _Position, left: list[TracedStep], early: bool
     ) -> Iterator[tuple[int, _Position]]:
-        """The positions that can follow, each with a rank: the lowest is tried first."""
+        """The positions after one step, each with a rank: the lowest is tried first."""
         state, missing, begun = position
-        if begun and not missing[0] and self._agrees(state, left[0].target):
-            yield 0, _Position(state, missing[1:])
         for step in self._steps_from(state):
             if step.target is None:
                 continue

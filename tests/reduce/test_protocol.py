@@ -165,6 +165,9 @@ invariant few {{ C.1.got < 3 }}
 SUMMING = "on 2 of Vote(v) from S as vs when got == 0 { got := min(3, 2 + sum(v for v in vs)) }"
 OVERFULL = """action go { ready := true }
   on 2 of Vote(v) from S as vs when ready { got := vs.len }"""
+EQUAL = "on 2 of Vote(v) from S when got == 0 { got := v + 2 }"
+SHARED = """on 1 of Vote(v) from S { if not ready { ready := true } }
+  on 3 of Vote(v) from S when ready and got == 0 { got := 3 - v }"""
 WAITING = "process { receive 3 of Vote(v) from S as vs { let n = vs.len\n got := n } }"
 
 
@@ -172,6 +175,11 @@ WAITING = "process { receive 3 of Vote(v) from S as vs { let n = vs.len\n got :=
     "text",
     [
         pytest.param(votes(SUMMING, "faults { byzantine S at most 1 }"), id="byzantine"),
+        pytest.param(votes(EQUAL, "faults { byzantine S at most 2 }"), id="equal values"),
+        pytest.param(
+            votes(SHARED, "quiescent none_ { C.1.got == 0 }").replace("0..1)", "0..1) counted"),
+            id="counted",
+        ),
         pytest.param(votes(OVERFULL), id="more than needed"),
         pytest.param(votes(WAITING, "faults { partition at most 1 heals }"), id="partition"),
         pytest.param(votes(WAITING, "faults { lose at most 1 }"), id="deadlock"),
@@ -186,6 +194,11 @@ def test_quorum_transitions_are_replayed(text):
 
 def test_votes_lost_in_a_restart_can_deadlock():
     assert not compare(system_of(votes(WAITING, "faults { restart C at most 1 }")))["quorums"]
+
+
+def test_a_handler_that_rejects_extra_votes_can_be_stuck():
+    picky = OVERFULL.replace("got := vs.len", "require vs.len == 2; got := 2")
+    assert not compare(system_of(votes(picky, "quiescent q { C.1.got == 2 }")))["quorums"]
 
 
 def test_only_invisible_steps_are_merged():

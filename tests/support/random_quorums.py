@@ -59,17 +59,29 @@ CLIENT_EXTRAS = (
     "timeout resend when phase == 1 and not once { once := true; broadcast Req(round) to S }",
     "timeout give_up when phase == 1 { phase := 0 }",
 )
+SECOND_QUORUMS = (
+    "on 1 of Ack(_, v) from S when not once { once := true; got := v + 1 }",
+    "on 2 of Ack(round, _) from S when got < 3 { got := 3 }",
+    "on 2 of Ack(r, v) from S { if not once { once := true; got := r + v } }",
+    "on 1 of Ack(r, _) from S when r > got { got := r }",
+    "on 2 of Ack(_, _) from S { once := true }",
+)
+#: Using `v` makes a quorum wait for equal values.
+AGREED = ("v + 1", "v + round", "min(3, v + votes.len)", "min(3, got + v + 1)")
 RESULTS = ("max(w for w in votes)", "min(3, sum(w for w in votes))", "votes.len", "round", "1")
 
 
 def protocol(seed: int) -> str:
     """The text of a spec."""
     rng = Random(seed)
+    if seed % 3 == 2:
+        return voting_protocol(rng)
     servers, clients, rounds = rng.choice([(2, 1, 2)] * 4 + [(3, 1, 1)] * 2 + [(2, 2, 1)])
     fifo = rng.random() < 0.3
     faults = rng.sample(FAULTS + ("reorder at most 1",) * fifo, rng.choice([0, 1, 1, 1, 2]))
     is_process = rng.random() < 0.4
 
+    counted = rng.random() < (0.05 if is_process else 0.3)
     mixed = rng.random() < 0.15
     server = rng.choice(SERVERS)
 
@@ -80,7 +92,7 @@ def protocol(seed: int) -> str:
         "spec random",
         "network fifo" * fifo,
         "message Req(r: 0..2)\nmessage Nack(r: 0..2)",
-        "message Ack(r: 0..2, v: 0..1)" + " counted" * (not is_process and rng.random() < 0.1),
+        "message Ack(r: 0..2, v: 0..1)" + " counted" * counted,
         f"role S[{servers}] {{",
         *declare("seen: 0..2 = 0", "value: 0..1 = 0"),
         server,
@@ -91,6 +103,7 @@ def protocol(seed: int) -> str:
         *declare("round: 0..2 = 0", "phase: 0..2 = 0", "got: 0..3 = 0", "heard: set<S> = {}"),
         "stable once: bool = false",
         *(_process if is_process else _handlers)(rng, rounds),
+        *rng.sample(SECOND_QUORUMS, counted and not is_process and rng.random() < 0.7),
         *rng.sample(CLIENT_EXTRAS, rng.choice([0, 0, 1] if is_process else [0, 1, 1, 2])),
         "action echo when not once { once := true; send Ack(0, 1) to S.1 }" * mixed,
         *rng.sample(REJECTED, "Nack" in server),
@@ -103,6 +116,57 @@ def protocol(seed: int) -> str:
     if "minus heard" in text:  # the votes then include their senders
         return text.replace("(w for", "(w.1 for").replace("w == 1", "w.1 == 1")
     return text
+
+
+def voting_protocol(rng):
+    """Two or three voters, some of which vote twice, and a learner with one or two quorums."""
+    voters, is_process = rng.choice([2, 2, 3]), rng.random() < 0.3
+    counted = rng.random() < (0.1 if is_process else 0.6)
+    votes = (
+        f"send Ack({rng.choice('112')}, {rng.choice('0vv')}) to C.1"
+        for _ in range(rng.randint(1, 4 - voters))
+    )
+
+    def quorum():
+        return f"{rng.choice('1222')} of Ack({rng.choice(['_', '_', '1', 'round'])}, v) from S as votes"
+
+    result = rng.choice([*AGREED, "v + 1", "1"])
+    if is_process:
+        receive = f"receive {{ {quorum()} {{ got := {result} }}\n{rng.choice(['', 'timeout { skip }'])} }}"
+        again = rng.choice(["", f"receive {quorum()} {{ phase := 1 }}"])
+        code = rng.choice(
+            [
+                f"{receive}\n{again}",
+                f"while round < 2 {{ round := min(2, round + 1)\n{receive} }}",
+                f"while phase < 2 {{ phase := min(2, phase + 1)\n{receive} }}",
+            ]
+        )
+        parts = [f"process {{\n{code}\nlast: skip }}"]
+    else:
+        guard = rng.choice(
+            ["when phase < 2"] * 3 + ["", "when v >= got", "when once and phase < 2"]
+        )
+        picky = "require votes.len == 2; " * (rng.random() < 0.1)
+        parts = [f"on {quorum()} {guard} {{ {picky}phase := 2; got := {result} }}"]
+        parts += rng.sample(SECOND_QUORUMS, rng.random() < (0.8 if counted else 0.2))
+    extras = [one for one in CLIENT_EXTRAS if "Req" not in one] + [
+        "action advance { round := 2 }"
+    ] * 4
+    lines = [
+        "spec voting",
+        "network fifo" * (rng.random() < 0.15),
+        "message Ack(r: 1..2, v: 0..1)" + " counted" * counted,
+        f"role S[{voters}] {{\nstable seen: 0..2 = 0",
+        f"timeout vote when seen == 0 {{ pick v in 0..1; seen := 1; {'; '.join(votes)} }}",
+        f"}}\nrole C {{\nstable round: 0..2 = {int('while round' not in parts[0])}",
+        "stable once: bool = false",
+        f"{rng.choice(['stable', 'volatile'])} phase: 0..2 = 0\nstable got: 0..3 = 0",
+        *parts,
+        *rng.sample(extras, rng.random() < 0.4),
+        f"}}\nfaults {{ {rng.choice(FAULTS + ('',) * 8)} }}",
+        *_properties(rng, is_process),
+    ]
+    return "\n".join(lines) + "\n"
 
 
 def _quorum(rng):
@@ -124,13 +188,16 @@ def _handlers(rng, rounds):
     guards = ["", "when phase != 2", "when once", "when exists w in votes: w == 1"]
     guard = rng.choice(guards + ["when phase == 1"] * 4)
     result = rng.choice([*RESULTS, *RESULTS, "got + 2"])
-    yield f"on {_quorum(rng)} {guard} {{ phase := 2; got := {result} }}"
+    if "votes" not in guard and rng.random() < 0.4:
+        guard, result = rng.choice([guard, guard, "when v >= got"]), rng.choice(AGREED)
+    picky = "require votes.len == 2; " * (rng.random() < 0.05)
+    yield f"on {_quorum(rng)} {guard} {{ {picky}phase := 2; got := {result} }}"
     if guard == "when once" or rng.random() < 0.1:
         yield "action allow(s in S) when not once { once := true; heard += s }"
 
 
 def _process(rng, rounds):
-    arms = [f"{_quorum(rng)} {{ let best = {rng.choice(RESULTS)}\n got := best }}"]
+    arms = [f"{_quorum(rng)} {{ let best = {rng.choice(RESULTS + AGREED)}\n got := best }}"]
     if rng.random() < 0.2:
         arms = ["Ack(round, v) { got := v + 1 }"]
     arms += rng.sample(["timeout { phase := 0 }", "Nack(n) { got := n }"], rng.choice([0, 0, 1, 2]))

@@ -23,7 +23,7 @@ from dsmc.reduce.protocol.formulas import any_of, fields_of, implies, quantify, 
 from dsmc.reduce.protocol.inert import inert_condition
 from dsmc.reduce.protocol.network import Envelope, Network, Route, blocks
 from dsmc.reduce.protocol.predicates import choose_features, express
-from dsmc.reduce.protocol.quorums import Quorum
+from dsmc.reduce.protocol.quorums import Quorum, list_inert_conditions
 
 if TYPE_CHECKING:
     from dsmc.smt.abstraction import Prover
@@ -40,7 +40,7 @@ def find_dead(
     Messages that are `unstored` count as dead.
     """
     conditions: dict[Route, x.Expr] = {}
-    special = {step: e for quorum in quorums for step, e in quorum.inert_conditions()}
+    special = list_inert_conditions(quorums)
     collections = {quorum.variable.name for quorum in quorums}
 
     def is_dead(message: Envelope) -> x.Expr:

@@ -3,12 +3,15 @@
 A quorum has a *collection*: for each node, an optional entry for each sender. *Collectors* store one entry
 and do nothing else. *Firings* need enough entries that count, read only those, and clear the collection.
 Other steps may only clear it. A variable that is used in any other way is not a quorum.
+
+A quorum on equal values has one collection for each value. Quorums on a `counted` message share their
+collectors.
 """
 
 from __future__ import annotations
 
 import functools
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
@@ -40,9 +43,10 @@ if TYPE_CHECKING:
 
 
 class Collector(Frozen):
-    """A step that stores an `entry` for a `sender`."""
+    """A step that stores an `entry` for a new `sender` where `guard` holds."""
 
     step: Step
+    guard: x.Expr
     sender: x.Expr
     entry: x.Expr
 
@@ -66,10 +70,16 @@ def _require(condition: object) -> None:
 
 def may_be_collection(variable: y.Variable) -> bool:
     """Does the variable have the storage and the type of a collection?"""
-    match variable.type:
-        case t.Map(t.Role(), t.Map(t.Role() | t.NodeId(), t.Option())):
-            return variable.storage is y.Storage.CONTROL
+    *keys, entry = _list_levels(variable.type)
+    match keys:
+        case [t.Role(), *_, t.Role() | t.NodeId()]:
+            return isinstance(entry, t.Option) and variable.storage is y.Storage.CONTROL
     return False
+
+
+def _list_levels(of: t.Type) -> list[t.Type]:
+    """The key types of nested maps, followed by the type of the innermost values."""
+    return [of.key, *_list_levels(of.value)] if isinstance(of, t.Map) else [of]
 
 
 def find_quorums(network: Network, prover: Prover) -> list[Quorum]:
@@ -82,8 +92,42 @@ def find_quorums(network: Network, prover: Prover) -> list[Quorum]:
     return found
 
 
+def keep_whole_groups(quorums: Sequence[Quorum]) -> list[Quorum]:
+    """Drop the quorums that share a collector with one that is not among them."""
+    names = {quorum.variable.name for quorum in quorums}
+    kept = [quorum for quorum in quorums if quorum.partners <= names]
+    return kept if len(kept) == len(quorums) else keep_whole_groups(kept)
+
+
+def list_inert_conditions(quorums: Sequence[Quorum]) -> dict[Step, x.Expr]:
+    """For each step of the quorums, a condition under which none can fire now with its message."""
+    found: dict[Step, x.Expr] = {}
+    for quorum in quorums:
+        for step, condition in quorum.inert_conditions():
+            found[step] = conj(found.get(step, x.TRUE), condition)
+    return found
+
+
+def _find_store(effects: Sequence[s.Statement]) -> tuple[list[x.Expr], x.Expr, x.Expr]:
+    """The conditions, the place and the value of code that updates one element of a map."""
+    match effects:
+        case [s.If(test, body, ())]:
+            tests, target, value = _find_store(body)
+            return [*x.conjuncts(test), *tests], target, value
+        case [s.Assign(place, x.Cond(test, value, old))] if old == place.value:
+            return _find_store([s.If(test, (s.Assign(place, value),))])
+        case [s.Assign(place, x.Apply(Op.PUT, (old, key, value)))] if old == place.value:
+            return _find_store([s.Assign(s.Place(place.base, (*place.path, s.Key(key))), value)])
+        case [s.Assign(place, value)] if place.path:
+            return [], place.value, value
+    raise _UnrecognisedError
+
+
 class Quorum:
-    """One `on quorum` handler, or one quorum arm of a `receive`. Conditions call its node `self`."""
+    """One `on quorum` handler, or one quorum arm of a `receive`.
+
+    Conditions call its node `self`, and the values on which its messages must agree `keys`.
+    """
 
     def __init__(
         self, network: Network, prover: Prover, variable: y.Variable, role: t.Role
@@ -91,7 +135,14 @@ class Quorum:
         self._network, self._prover = network, prover
         self.variable, self.role = variable, role
         self.node = simplify(me(role))
-        self.held = read(variable, self.node)
+        deliveries_first = sorted(network.steps, key=lambda step: step.route is None)
+        uses = (keys for st in deliveries_first for keys in self.find_keys(*evaluated(st.block)))
+        self.keys = next(uses, ())
+        #: The local names that identify one collection.
+        self.scope = {SELF}.union(*map(unbound, self.keys))
+        self.held = read(variable, self.node, *self.keys)
+        #: The other collections that its collectors fill.
+        self.partners: set[str] = set()
         self.collectors: list[Collector] = []
         self.firings: dict[Step, Threshold] = {}
         #: All steps that read the collection, including collectors that a crash interrupts.
@@ -106,12 +157,12 @@ class Quorum:
         self.number, self.needed = threshold.number, threshold.needed
         self._voters = self.number.binders[0]
         self._voter = x.Local(self._voters.name, self._voters.type)
-        _require(unbound(self.number) | unbound(self.needed) <= {SELF})
+        _require(unbound(self.number) | unbound(self.needed) <= self.scope)
         _require(x.IsCase(self.entry(self._voter), 1) in x.conjuncts(self._voters.where))
         first, *others = map(self.independent, self.firings)
         #: What every firing requires of its node, apart from the entries.
         self.ready = conj(
-            *(c for c in first if unbound(c) <= {SELF} and all(c in other for other in others))
+            *(c for c in first if unbound(c) <= self.scope and all(c in o for o in others))
         )
         for step in self.firings:
             self._check_firing(step)
@@ -120,7 +171,14 @@ class Quorum:
 
     def entry(self, sender: x.Expr) -> x.Expr:
         """The entry of a sender."""
-        return read(self.variable, self.node, sender)
+        return read(self.variable, self.node, *self.keys, sender)
+
+    def find_keys(self, *expressions: x.Expr) -> Iterator[tuple[x.Expr, ...]]:
+        """The values whose entries the expressions read."""
+        depth = len(_list_levels(self.variable.type)) - 1
+        for place in (place for e in expressions for place in reads(e)):
+            if place.variable == self.variable.name and len(place.keys) >= depth:
+                yield tuple(filter(None, place.keys[1 : depth - 1]))
 
     def counts(self, sender: x.Expr) -> x.Expr:
         """Does the sender have an entry that matches the pattern now?"""
@@ -166,17 +224,38 @@ class Quorum:
         _require(self._prover.proves_defined(step.guard))
         _require(self._prover.proves_defined(conj(*self.independent(step))))
         used = map(self._network.system.variable, self._network.reads(*evaluated(step.block)))
-        _require(sum(map(may_be_collection, used)) == 1)
+        partners = {v.name for v in used if may_be_collection(v)} - {self.variable.name}
+        _require(not partners & self._network.reads(step.guard))
+        self.partners |= partners
+        step = self._name_keys(step)
         self.steps.append(step)
         threshold = next(filter(None, map(self.threshold, x.conjuncts(step.guard))), None)
         if threshold is not None:
+            _require(not partners)
             self.firings[step] = threshold
         elif not step.crashes:
             self.collectors.append(self._collector(step))
 
+    def _name_keys(self, step: Step) -> Step:
+        """The step with `keys` among its locals. One that receives no message has them as parameters."""
+        used = set(self.find_keys(*evaluated(step.block)))
+        _require(len(used) == 1)
+        for key, found in zip(self.keys, used.pop(), strict=True):
+            if found == key and (isinstance(key, x.Lit) or key in step.locals):
+                continue
+            if step.route or not (isinstance(key, x.Local) and isinstance(found, x.Local)):
+                raise _UnrecognisedError
+            params = tuple(p for p in step.params if p != ranging(x.Local(found.name, key.type)))
+            _require(len(params) < len(step.params))
+            _require(not any(found.name in unbound(e) for e in evaluated(picks(params))))
+            guard = x.substitute(step.guard, {found.name: key})
+            body = s.substitute_in(step.body, {found.name: key})
+            step = replace(step, locals=(*step.locals, key), params=params, guard=guard, body=body)
+        return step
+
     def _only_clears(self, block: s.Block) -> bool:
         return all(
-            st.value == default(self.held.type)
+            isinstance(st.place.type, t.Map) and st.value == default(st.place.type)
             for st in s.walk(block)
             if isinstance(st, s.Assign) and st.place.base.name == self.variable.name
         )
@@ -189,29 +268,25 @@ class Quorum:
             for st in body
             if not isinstance(st, s.Mark)
             and not (isinstance(st, s.Assign) and x.equal(st.place.value, st.value) in known)
+            and not (s.assigned((st,)) and s.assigned((st,)) <= self.partners)
         ]
-        match effects:  # in a queue, a sender's second message is consumed but not stored
-            case [s.If(test, (store,), ())] if self.newcomer(test):
-                effects = [store]
-            case [s.Assign(place, x.Cond(test, more, self.held))] if self.newcomer(test):
-                effects = [s.Assign(place, more)]
-        match effects:
-            case [s.Assign(place, x.Apply(Op.PUT, (self.held, sender, entry)))]:
-                _require(place.value == self.held)
-            case [s.Assign(s.Place(_, (_, s.Key(sender))) as place, entry)]:
-                _require(place.value == self.entry(sender))
-            case _:
-                raise _UnrecognisedError
+        tests, place, entry = _find_store(effects)
+        sender = x.children(place)[-1]
+        _require(place == self.entry(sender))
+        guard = conj(*self.independent(step), *(c for c in tests if not self.newcomer(c)))
+        _require(not self._network.reads(guard) & {self.variable.name, *self.partners})
+        _require(self._prover.proves_defined(guard))
         _require(not self.is_read_by(entry) and not self._network.reads(sender))
         _require(all(p == ranging(x.Local(p.name, p.type)) for p in step.params))
         _require(step.route or step.params)
-        return Collector(step, sender, entry)
+        return Collector(step, guard, sender, entry)
 
     def _check_firing(self, step: Step) -> None:
         def reads_only_votes(e: x.Expr) -> bool:
             if isinstance(e, x.Fold) and e.binders == (self._voters,):
                 places = (r for r in reads(e) if r.variable == self.variable.name)
-                return all(place.keys[:2] == (self.node, self._voter) for place in places)
+                path = (self.node, *self.keys, self._voter)
+                return all(place.keys[: len(path)] == path for place in places)
             if isinstance(e, x.Global):
                 return e.name != self.variable.name
             return all(map(reads_only_votes, x.children(e)))
@@ -224,7 +299,7 @@ class Quorum:
         _require(self._prover.proves_after(x.TRUE, [failing], x.FALSE))
 
     def _lasting(self, collector: Collector) -> x.Expr:
-        guard, prover = self.independent(collector.step), self._prover
+        guard, prover = x.conjuncts(collector.guard), self._prover
         stored = self.entry(collector.sender)
         firing = conj(
             x.before(conj(*guard)),
@@ -300,8 +375,13 @@ class Quorum:
             return action
         node = x.Local(f"{self.variable.name}.{own('node')}", self.role)
         sender = x.Local(f"{self.variable.name}.{own('sender')}", self._voter.type)
-        clear = assign(self.variable, default(self.entry(sender).type), node, sender)
-        sweep: s.Statement = s.If(x.substitute(self._is_stale(sender), {SELF: node}), (clear,))
-        for each in (sender, node):
+        names = {
+            key.name: x.Local(f"{self.variable.name}.{key.name}", key.type)
+            for key in self.keys
+            if isinstance(key, x.Local)
+        } | {SELF: node}
+        clear = assign(self.variable, default(self.entry(sender).type), node, *self.keys, sender)
+        (sweep,) = s.substitute_in((s.If(self._is_stale(sender), (clear,)),), names)
+        for each in (sender, *names.values()):
             sweep = s.For(each.name, each.type, x.whole(each.type), (sweep,))
         return replace(action, body=followed_by(action.body, sweep))

@@ -9,7 +9,7 @@ from dsmc.ir.names import own
 from dsmc.reduce.protocol.dead import discard_dead, find_dead
 from dsmc.reduce.protocol.local import find_processes
 from dsmc.reduce.protocol.network import Network, Route
-from dsmc.reduce.protocol.quorums import Quorum, find_quorums
+from dsmc.reduce.protocol.quorums import Quorum, find_quorums, keep_whole_groups
 from dsmc.reduce.protocol.rejections import find_rejections
 from dsmc.reduce.protocol.result import NEED_IDLE_STEPS, Rewriting
 from dsmc.reduce.protocol.transitions import Transitions, can_postpone, preserves_rest
@@ -66,10 +66,13 @@ class Rewriter:
         """Find the dead messages, the quorums taken in one step, and the others with dead entries."""
         network, prover = self._network, self._prover
         found = find_quorums(network, prover) if dead_messages or quorums else []
-        whole = [quorum for quorum in found if quorums and can_postpone(network, quorum)]
+        whole = [quorum for quorum in found if quorums and can_postpone(network, prover, quorum)]
         unstored = {rejection.route: rejection.condition for rejection in self._rejections}
         while True:
-            stepwise = [q for q in found if dead_messages and q not in whole and q.stale_is_final]
+            whole = keep_whole_groups(whole)
+            stepwise = keep_whole_groups(
+                [q for q in found if dead_messages and q not in whole and q.stale_is_final]
+            )
             if dead_messages:
                 self.dead = find_dead(network, prover, [*whole, *stepwise], unstored)
             sound = [

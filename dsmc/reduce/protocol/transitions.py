@@ -7,11 +7,11 @@ message of each, which a Byzantine sender makes up at that moment.
 from __future__ import annotations
 
 import itertools
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from typing import TYPE_CHECKING
 
 from dsmc.base.frozen import Frozen, replace
-from dsmc.frontend.lower.build import apply, assign, conj, default
+from dsmc.frontend.lower.build import apply, assign, conj, default, read
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
@@ -21,6 +21,7 @@ from dsmc.ir.ops import Op
 from dsmc.ir.simplify import simplify, simplify_block
 from dsmc.reduce.dead import followed_by
 from dsmc.reduce.protocol.formulas import any_of, evaluated, implies, picks, ranging
+from dsmc.reduce.protocol.inert import inert_condition
 from dsmc.reduce.protocol.network import Envelope, Network, Route, Step, blocks
 from dsmc.reduce.protocol.quorums import Collector, Quorum, may_be_collection
 
@@ -31,7 +32,7 @@ if TYPE_CHECKING:
 _MAX_SENDERS = 12
 
 
-def can_postpone(network: Network, quorum: Quorum) -> bool:
+def can_postpone(network: Network, prover: Prover, quorum: Quorum) -> bool:
     """Can the quorum's messages wait in flight without blocking or absorbing others?"""
     steps = [collector.step for collector in quorum.collectors]
     copied = {step.route for step in steps if not step.consumes}
@@ -41,7 +42,58 @@ def can_postpone(network: Network, quorum: Quorum) -> bool:
         merges = step.route.channel.name in network.merging
         if step.route.is_fifo or (merges and (network.checks_rest or step.route not in copied)):
             return False
+    if _keeps_messages(network, quorum) and not _fires_once(network, prover, quorum):
+        return False
     return (t.size(quorum.number.binders[0].type) or 0) <= _MAX_SENDERS
+
+
+def _keeps_messages(network: Network, quorum: Quorum) -> bool:
+    """Does a firing leave its `counted` messages in flight? Another quorum may still need them."""
+    is_counted = _late_firings(quorum) == list(quorum.firings)
+    return bool(quorum.partners) or (is_counted and network.checks_rest)
+
+
+def _fires_once(network: Network, prover: Prover, quorum: Quorum) -> bool:
+    """Has an immediate second firing with the same messages no effect? If it had, keeping them would
+    add many spurious runs.
+    """
+    idle = _idle_condition(network, quorum)
+    return all(
+        _holds_after_firing(prover, quorum, step, lambda _, usable: implies(usable, idle))
+        for step in quorum.firings
+        if not step.crashes
+    )
+
+
+def _idle_condition(network: Network, quorum: Quorum) -> x.Expr:
+    """A condition under which the handler is disabled or changes nothing, whatever the votes."""
+    idle = []
+    for step in (step for step in quorum.firings if not step.crashes):
+        clear = assign(quorum.variable, default(quorum.held.type), quorum.node, *quorum.keys)
+        body = tuple(st for st in _drop_unused_votes(quorum, step.body) if st != clear)
+        if quorum.is_read_by(*evaluated(body)):
+            return x.negation(quorum.ready)
+        handler = replace(step, guard=quorum.ready, body=body)
+        idle.append(inert_condition(network, handler, lambda _: x.FALSE))
+    return conj(*idle)
+
+
+def _holds_after_firing(
+    prover: Prover, quorum: Quorum, firing: Step, claim: Callable[[Route, x.Expr], x.Expr]
+) -> bool:
+    """Does a claim hold afterwards of each message that the firing could use?
+
+    `claim` is given the message's route and the condition under which it can be used.
+    """
+    failures = []
+    for collector, lasting in quorum.lasting.items():
+        if route := collector.step.route:
+            parts = (one for one in route.locals if one.name not in quorum.scope)
+            other = {one.name: x.Local(f"other.{one.name}", one.type) for one in parts}
+            usable = (*picks(map(ranging, other.values())), s.Require(x.substitute(lasting, other)))
+            fails = s.Require(x.negation(x.substitute(claim(route, lasting), other)))
+            failures.append((*firing.head, *usable, *followed_by(firing.body, fails)))
+    return prover.proves_after(x.TRUE, failures, x.FALSE)
 
 
 def preserves_rest(
@@ -52,10 +104,18 @@ def preserves_rest(
     No other handler may accept a collected message, it must be dead once its entry is dropped, and enough
     entries must enable a firing.
     """
-    if _guard_reads_votes(quorum):
+    if _guard_reads_votes(quorum) or _may_reject_votes(quorum):
         return False
     if not (_late_firings(quorum) or quorum.fires_at_threshold):
         return False
+    if _keeps_messages(network, quorum):
+        return all(_stays_counted(network, prover, quorum, c, dead) for c in quorum.collectors)
+    # A `receive` also drops the entries for the other values, whose messages stay in flight.
+    drop_all = assign(
+        quorum.variable, default(read(quorum.variable, quorum.node).type), quorum.node
+    )
+    exact = [f for f in quorum.firings if not (quorum.keys and drop_all in s.walk(f.body))]
+    consuming = {step.action.name for step in exact}
     control = {v.name for v in network.system.variables if may_be_collection(v)}
     for collector, lasting in quorum.lasting.items():
         route = collector.step.route
@@ -69,18 +129,54 @@ def preserves_rest(
             if step not in quorum.steps
         )
         harmless = any_of((held, dead.get(route, x.FALSE)))
-        others = [step for step in network.writers(held) if step not in quorum.firings]
+        others = [step for step in network.writers(held) if step.action.name not in consuming]
         if not (
             any(map(quorum.newcomer, x.conjuncts(collector.step.guard)))
             and prover.proves(implies(held, quorum.counts(collector.sender)))
             and prover.proves(implies(held, x.negation(rivals)))
             and prover.proves_after(held, blocks(others), harmless)
-            and prover.proves_after(
-                held, blocks(quorum.firings), any_of((x.IsCase(stored, 0), harmless))
-            )
+            and prover.proves_after(held, blocks(exact), any_of((x.IsCase(stored, 0), harmless)))
         ):
             return False
     return True
+
+
+def _stays_counted(
+    network: Network,
+    prover: Prover,
+    quorum: Quorum,
+    collector: Collector,
+    dead: Mapping[Route, x.Expr],
+) -> bool:
+    """Once a message has been received, does its sender count for as long as a firing could use it?"""
+    route = collector.step.route
+    if route is None:
+        return True
+
+    def is_stable(e: x.Expr) -> bool:
+        return prover.proves_defined(e) and prover.proves_after(e, blocks(network.writers(e)), e)
+
+    needed = x.conjuncts(conj(quorum.ready, quorum.lasting[collector]))
+    reasons = (x.FALSE, _idle_condition(network, quorum), *map(x.negation, needed))
+    useless = (any_of((dead.get(route, x.FALSE), reason)) for reason in reasons)
+    covered = any_of((quorum.counts(collector.sender), *filter(is_stable, useless)))
+    deliveries, missed = network.deliveries(route), s.Require(x.negation(covered))
+    failures = ((*step.head, *followed_by(step.body, missed)) for step in deliveries)
+    return (
+        all(step in quorum.steps for step in deliveries)
+        and is_stable(covered)
+        and prover.proves_after(x.TRUE, failures, x.FALSE)
+    )
+
+
+def _may_reject_votes(quorum: Quorum) -> bool:
+    """Can the handler's body block for one set of votes and not for another?"""
+    bodies = (_drop_unused_votes(quorum, st.body) for st in quorum.firings if not st.crashes)
+    return any(
+        quorum.is_read_by(*evaluated(body))
+        and any(isinstance(st, s.Require | s.Pick) for st in s.walk(body))
+        for body in bodies
+    )
 
 
 def _guard_reads_votes(quorum: Quorum) -> bool:
@@ -108,7 +204,7 @@ def _binds_votes(quorum: Quorum, statement: s.Statement) -> bool:
 
 def _uses_message(quorum: Quorum, step: Step) -> bool:
     """Does a firing depend on its parameters, other than through the bag of votes?"""
-    names = ({one.name for one in step.locals} | {one.name for one in step.params}) - {SELF}
+    names = ({one.name for one in step.locals} | {one.name for one in step.params}) - quorum.scope
     body = tuple(st for st in step.body if not _binds_votes(quorum, st))
     return any(x.free_names(e) & names for e in evaluated(body))
 
@@ -142,11 +238,13 @@ def _source(quorum: Quorum, collector: Collector, guard: x.Expr, number: int) ->
         message = Envelope.in_bag(bag, element)
         params = (y.Param(element.name, element.type, bag), *params)
         names |= route.bind(message)
-        addressed = conj(route.carries(message), x.equal(names.pop(SELF), quorum.node))
+        same = (x.equal(names.pop(k.name), k) for k in quorum.keys if isinstance(k, x.Local))
+        addressed = conj(route.carries(message), x.equal(names.pop(SELF), quorum.node), *same)
         if step.consumes:
             take = (s.Assign(s.Place(bag), x.Apply(Op.BAG_REMOVE, (bag, element), bag.type)),)
     marks = (st for st in step.body if isinstance(st, s.Mark) and st.kind != "set")
-    store = (*marks, assign(quorum.variable, collector.entry, quorum.node, collector.sender))
+    path = (quorum.node, *quorum.keys, collector.sender)
+    store = (*marks, assign(quorum.variable, collector.entry, *path))
     tests = (c for c in x.conjuncts(guard) if c not in x.conjuncts(quorum.ready))
     condition = conj(addressed, x.substitute(conj(*tests), names))
     sender = x.substitute(collector.sender, names)
@@ -161,6 +259,7 @@ class Transitions:
     ) -> None:
         self._prover, self._quorum, self._dead = prover, quorum, dead
         self._checks_rest = network.checks_rest
+        self._keeps_messages = _keeps_messages(network, quorum)
         bodies = (_drop_unused_votes(quorum, step.body) for step in quorum.firings)
         self._only_counts = not _guard_reads_votes(quorum) and not any(
             quorum.is_read_by(*evaluated(body)) for body in bodies
@@ -183,37 +282,28 @@ class Transitions:
     def _variants(self, steps: list[Step]) -> Iterator[y.Action]:
         """A quorum that needs a fault, or a link that has since been cut, must not hide a deadlock."""
         quorum, step = self._quorum, steps[0]
-        is_final = all(map(self._leaves_only_dead, steps))
-        general, origin = self._transition(step, quorum.lasting, is_final), step.action.origin
+        takes_none = self._keeps_messages or all(map(self._leaves_only_dead, steps))
+        general, origin = self._transition(step, quorum.lasting, takes_none), step.action.origin
         certain = {
-            collector: conj(*quorum.independent(collector.step))
+            collector: collector.guard
             for collector in quorum.collectors
             if collector.step.action.origin.kind is origin.kind
         }
         if not self._checks_rest or not origin.kind.is_own or certain == quorum.lasting:
             yield general
             return
-        yield self._transition(step, certain, is_final)
+        yield self._transition(step, certain, takes_none)
         name, origin = f"{general.name}_{own('faulty')}", replace(origin, kind=y.Kind.FAULT)
         yield replace(general, name=name, origin=origin, fairness=y.Fairness.NONE)
 
     def _leaves_only_dead(self, firing: Step) -> bool:
         """Is every message that a firing could use dead afterwards? Then none needs to be removed."""
-        failures = []
-        for collector, lasting in self._quorum.lasting.items():
-            if route := collector.step.route:
-                parts = (one for one in route.locals if one.name != SELF)
-                other = {one.name: x.Local(f"other.{one.name}", one.type) for one in parts}
-                usable = (
-                    *picks(map(ranging, other.values())),
-                    s.Require(x.substitute(lasting, other)),
-                )
-                live = x.negation(x.substitute(self._dead.get(route, x.FALSE), other))
-                failures.append((*firing.head, *usable, *followed_by(firing.body, s.Require(live))))
-        return self._prover.proves_after(x.TRUE, failures, x.FALSE)
+        return _holds_after_firing(
+            self._prover, self._quorum, firing, lambda route, _: self._dead.get(route, x.FALSE)
+        )
 
     def _transition(
-        self, step: Step, guards: Mapping[Collector, x.Expr], is_final: bool
+        self, step: Step, guards: Mapping[Collector, x.Expr], takes_none: bool
     ) -> y.Action:
         """The firing, preceded by collectors under these guards."""
         quorum, action, member, sets = self._quorum, step.action, self._member, self._members.type
@@ -228,22 +318,27 @@ class Transitions:
             (
                 *picks(source.params),
                 s.Require(conj(source.condition, x.equal(source.sender, member))),
-                *(() if is_final else source.take),
+                *(() if takes_none else source.take),
                 *source.store,
             )
             for source in sources
         )
         gather = (
             s.Let(self._available.name, available),
-            *self._choose_members(quorum.firings[step].arriving, is_final),
+            *self._choose_members(quorum.firings[step].arriving, takes_none),
             s.For(member.name, member.type, self._members, (s.Choose(ways),) if ways else ()),
             s.Require(conj(*filter(quorum.is_read_by, tests))),
         )
         guard = simplify(conj(*(c for c in tests if not quorum.is_read_by(c))))
-        body = (*simplify_block(gather), *_drop_unused_votes(quorum, action.body))
+        keys = zip(quorum.keys, next(quorum.find_keys(action.guard)), strict=True)
+        values = {key.name: value for key, value in keys if isinstance(key, x.Local)}
+        body = (
+            *simplify_block(s.substitute_in(gather, values)),
+            *_drop_unused_votes(quorum, action.body),
+        )
         return replace(action, guard=guard, body=body)
 
-    def _choose_members(self, arriving: int, is_final: bool) -> Iterator[s.Statement]:
+    def _choose_members(self, arriving: int, takes_none: bool) -> Iterator[s.Statement]:
         """Choose among the available senders, in as few ways as reach every successor."""
         needed, member, members = self._quorum.needed, self._member, self._members
         most = t.size(member.type) or 0
@@ -258,7 +353,7 @@ class Transitions:
             return x.Fold(x.Quantifier.SET, (binder,), one, members.type)
 
         yield s.Require(compare_size(Op.GE, self._available))
-        if self._only_counts and is_final and isinstance(member.type, t.Role):
+        if self._only_counts and takes_none and isinstance(member.type, t.Role):
             other = x.Local(own("earlier"), member.type)  # all quorums lead to the same state
             indices = (x.Apply(Op.INDEX, (one,), t.Int(0, most - 1)) for one in (other, member))
             earlier = select(other, apply(Op.LT, *indices))
