@@ -72,12 +72,12 @@ def check(
 
             stack.enter_context(connect(options.cluster, options.workers))
         seconds_left = TimeLeft(options.limits.seconds)
-    report = _dispatch(job, options, watch, cache)
-    if list_pins(job):
-        from dsmc.checker.tolerance.pins import add_pins
+        report = _dispatch(job, options, watch, cache)
+        if list_pins(job):
+            from dsmc.checker.tolerance.pins import add_pins
 
-        rest = replace(options, limits=options.limits.with_left(seconds_left()))
-        report = add_pins(report, rest, check_program, watch)
+            rest = replace(options, limits=options.limits.with_left(seconds_left()))
+            report = add_pins(report, rest, check_program, watch)
     if report.statistics.stopped:
         from dsmc.checker.explosion import explain_explosion
 
