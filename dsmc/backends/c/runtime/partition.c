@@ -6,13 +6,14 @@
 #include "search.h"
 #include "values.h"
 
-#define RECENT (1u << 16) /* entries in a thread's cache of routed states */
+#define RECENT (1u << 16) /* words in a thread's cache of routed states */
+#define FLAT_WORDS 16     /* a flat state has at most this many words, no boxes and no symmetry */
 
 /* What one thread sends. */
 typedef struct sender {
 	list *outbox; /* for each owner */
 	u64 words;    /* in all of them */
-	u64 recent[RECENT]; /* a one-word state + 1; of any other, its owner + 1 above its offset there */
+	u64 recent[RECENT]; /* flat states themselves; of any other, its owner + 1 above its offset there */
 } sender;
 
 typedef struct partition {
@@ -79,25 +80,59 @@ static inline u32 owner_of(const partition *p, u64 hash)
 	return (u32)((hash >> 32) * p->count >> 32);
 }
 
-/* Route one-word states without symmetry. Owners are unpredictable, so this does not branch on them. */
-static u64 *route_words(worker *w, const partition *p, sender *from, u64 *kept)
+static inline int is_flat(const model *m)
 {
-	u64 sent = 0;
-	for (const u64 *at = kept, *end = w->c.out; at < end; at++) {
-		u64 state = *at, hash = state * 0xD1342543DE82EF95ull;
-		hash = (hash ^ hash >> 32) * 0xAF251AF3B0F025B5ull;
-		u64 *recent = &from->recent[hash >> 24 & (RECENT - 1)];
-		u32 owner = owner_of(p, hash), is_new = *recent != state + 1, is_own = owner == p->index;
-		list *to = &from->outbox[owner];
-		if (to->count == to->room && !list_reserve(to, to->count + 1))
-			no_more(w);
-		*recent = state + 1;
-		*kept = to->at[to->count] = state;
-		kept += is_new & is_own;
-		to->count += is_new & !is_own;
-		sent += is_new & !is_own;
+	return !m->boxes && !m->canonical && m->words <= FLAT_WORDS;
+}
+
+static inline u64 *cache_entry(sender *from, u64 hash, u32 words)
+{
+	return from->recent + ((hash >> 20 & 0xFFFF) * (RECENT / words) >> 16) * words;
+}
+
+/* Hash and cache up to 64 flat states, and return a bit for each that was not cached. Hits are
+ * unpredictable, so no branch or address depends on them. An empty entry equals the state with hash 0. */
+static inline u64 filter_recent(sender *from, const u64 *states, u32 count, u32 words, u64 *hashes)
+{
+	u64 missed = 0;
+	for (u32 i = 0; i < count; i++) {
+		u64 hash = 0;
+		for (u32 j = 0; j < words; j++) {
+			hash = (hash ^ states[i * words + j]) * 0xD1342543DE82EF95ull;
+			hash ^= hash >> 32;
+		}
+		hashes[i] = hash *= 0xAF251AF3B0F025B5ull;
+		PREFETCH(cache_entry(from, hash, words));
 	}
-	from->words += sent;
+	for (u32 i = 0; i < count; i++) {
+		u64 *entry = cache_entry(from, hashes[i], words), differs = !hashes[i];
+		for (u32 j = 0; j < words; j++) {
+			differs |= entry[j] ^ states[i * words + j];
+			entry[j] = states[i * words + j];
+		}
+		missed |= (u64)(differs != 0) << i;
+	}
+	return missed;
+}
+
+/* Most successors were routed a moment ago. Dropping them also spares this partition their lookup. */
+static inline __attribute__((always_inline)) u64 *route_flat(worker *w, const partition *p, sender *from,
+							     u64 *kept, u32 words)
+{
+	u64 hashes[64], count, left = (u64)(w->c.out - kept) / words;
+	for (const u64 *at = kept; (count = left < 64 ? left : 64); left -= count, at += count * words)
+		for (u64 missed = filter_recent(from, at, (u32)count, words, hashes); missed; missed &= missed - 1) {
+			u32 i = (u32)lowest(missed), owner = owner_of(p, hashes[i]), sent = words * (owner != p->index);
+			list *to = &from->outbox[owner];
+			if (to->count + words > to->room && !list_reserve(to, to->count + words))
+				no_more(w);
+			u64 *outgoing = to->at + to->count;
+			for (u32 j = 0; j < words; j++)
+				kept[j] = outgoing[j] = at[i * words + j];
+			kept += words - sent;
+			to->count += sent;
+			from->words += sent;
+		}
 	return kept;
 }
 
@@ -147,10 +182,14 @@ static void expand_and_route(ctx *c, const u64 *state)
 		p->original->expand(c, state);
 	else
 		p->original->initial(c);
-	if (s->alone && !s->m->canonical)
-		c->out = route_words(w, p, from, w->out + first);
-	else
+	if (!is_flat(s->m))
 		c->out = route_states(w, p, from, w->out + first);
+	else if (s->m->words == 1) /* constant widths unroll the loops */
+		c->out = route_flat(w, p, from, w->out + first, 1);
+	else if (s->m->words == 2)
+		c->out = route_flat(w, p, from, w->out + first, 2);
+	else
+		c->out = route_flat(w, p, from, w->out + first, s->m->words);
 	if (from->words >= p->batch)
 		STORE(&s->stop, 1);
 }
@@ -168,7 +207,7 @@ static void begin_round(search *s, partition *p)
 	p->routing.initial = route_initial;
 	s->m = &p->routing;
 	for (sender *from = p->senders; from < p->senders + p->threads; from++) {
-		if (from->words)
+		if (from->words && !is_flat(s->m))
 			memset(from->recent, 0, sizeof from->recent);
 		from->words = 0;
 		for (u32 owner = 0; owner < p->count; owner++)
