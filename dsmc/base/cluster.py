@@ -7,13 +7,15 @@ import importlib.util
 import logging
 import os
 import secrets
+import shutil
 import signal
 import socket
 import sys
 import tempfile
 import threading
 from collections.abc import Iterator, Sequence
-from contextlib import ExitStack, contextmanager
+from contextlib import ExitStack, contextmanager, suppress
+from pathlib import Path
 from typing import Any
 from unittest.mock import patch
 
@@ -26,6 +28,8 @@ LOCAL = "local"
 _CONNECT_SECONDS, _POLL_SECONDS = 5.0, 0.1
 #: The object store of a private instance. Ray spills what does not fit to disk.
 _STORE_BYTES = 1 << 30
+#: Marks the folder of a private instance, and is locked while its owner lives.
+_LOCK_FILE = "dsmc-ray.lock"
 _open: list[Cluster] = []
 
 
@@ -46,15 +50,15 @@ class Cluster:
             raise _make_error("D740", f"the Ray cluster at {self.address} has no node with a CPU")
         return {node: count for node, count in sorted(cpus.items()) if count}
 
-    def get_actors(self, kind: type, nodes: Sequence[str]) -> list[Any]:
-        """Return an actor on each of these nodes. Ray restarts one that dies, on any node."""
+    def get_actors(self, kind: type, nodes: Sequence[str], restarts: int = -1) -> list[Any]:
+        """Return an actor on each of these nodes. By default Ray restarts one that dies, anywhere."""
         import ray
 
         keys = [(kind, index, node) for index, node in enumerate(nodes)]
         for key in keys:
             if key not in self._actors:
                 # Ray ignores the preferred node of an actor that reserves nothing.
-                options = _place_on(key[2]) | {"max_restarts": -1, "memory": 1 << 20}
+                options = place_on(key[2]) | {"max_restarts": restarts, "memory": 1 << 20}
                 self._actors[key] = ray.remote(**options)(kind).remote()
         return [self._actors[key] for key in keys]
 
@@ -118,11 +122,8 @@ def fetch(references: Sequence[Any]) -> list[Any]:
 def start_private(cpus: Sequence[int]) -> Iterator[Any]:
     """Run Ray on loopback with a node for each CPU count, and yield its `cluster_utils.Cluster`."""
     with ExitStack() as stack:
-        # Not TMPDIR, which is often too long for the paths of Ray's sockets.
-        parent = os.environ.get("RAY_TMPDIR", "/tmp")  # noqa: S108
-        folder = tempfile.TemporaryDirectory(prefix="dsmc", dir=parent, ignore_cleanup_errors=True)
         environment = {
-            "RAY_TMPDIR": stack.enter_context(folder),
+            "RAY_TMPDIR": stack.enter_context(_make_folder()),
             "RAY_AUTH_TOKEN": secrets.token_hex(32),  # keeps other local users out
             "RAY_USAGE_STATS_ENABLED": "0",
             "RAY_enable_metrics_collection": "0",
@@ -151,6 +152,27 @@ def start_private(cpus: Sequence[int]) -> Iterator[Any]:
                     no_monitor=True,
                 )
         yield instance
+
+
+@contextmanager
+def _make_folder() -> Iterator[str]:
+    """Yield a temporary folder for Ray, and remove those of runs that were killed."""
+    import fcntl
+
+    # Not TMPDIR, which is often too long for the paths of Ray's sockets.
+    parent = Path(os.environ.get("RAY_TMPDIR", "/tmp"))  # noqa: S108
+    for old in parent.glob("dsmc????????"):
+        with suppress(OSError):
+            if old.lstat().st_uid == os.getuid():
+                with (old / _LOCK_FILE).open("r+") as lock:
+                    fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
+                    shutil.rmtree(old)
+    with _call_ray("cannot start Ray"):
+        folder = tempfile.TemporaryDirectory(prefix="dsmc", dir=parent, ignore_cleanup_errors=True)
+    with folder as name, Path(name, "new").open("w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        Path(lock.name).rename(Path(name, _LOCK_FILE))  # others never see it unlocked
+        yield name
 
 
 @contextmanager
@@ -219,7 +241,6 @@ def _check_versions(cluster: Cluster) -> None:
 
     def describe_version() -> str:  # sent by value, so it also runs where dsmc is missing
         import hashlib
-        from pathlib import Path
 
         try:
             package = __import__("dsmc")
@@ -231,7 +252,7 @@ def _check_versions(cluster: Cluster) -> None:
 
     nodes, own = cluster.list_nodes(), describe_version()
     with _call_ray(f"cannot run tasks on the Ray cluster at {cluster.address}"):
-        versions = fetch([ray.remote(**_place_on(n))(describe_version).remote() for n in nodes])
+        versions = fetch([ray.remote(**place_on(n))(describe_version).remote() for n in nodes])
     hosts = {node["NodeID"]: node["NodeManagerAddress"] for node in ray.nodes()}
     for node, version in zip(nodes, versions, strict=True):
         if version != own:
@@ -239,7 +260,8 @@ def _check_versions(cluster: Cluster) -> None:
             raise _make_error("D741", message, "install the same dsmc on every node")
 
 
-def _place_on(node: str) -> dict[str, Any]:
+def place_on(node: str) -> dict[str, Any]:
+    """Return the options of a task or actor that runs on this node, as long as it is alive."""
     from ray.util.scheduling_strategies import NodeAffinitySchedulingStrategy
 
     return {"num_cpus": 0, "scheduling_strategy": NodeAffinitySchedulingStrategy(node, soft=True)}

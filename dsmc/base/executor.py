@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import gc
 import multiprocessing
+import operator
 import os
 import pickle
 import signal
@@ -218,13 +219,25 @@ def _serve(pipe: Connection, interpreter: Interpreter) -> None:
 
 
 def run_task(request: bytes) -> bytes:
-    """Turn a pickled function and task into a pickled result and exception."""
+    """Turn a pickled function and task into a reply."""
+    return pack_reply(lambda: operator.call(*pickle.loads(request)))  # noqa: S301 - from our caller
+
+
+def pack_reply(function: Callable[[], object]) -> bytes:
+    """Call a function, and pickle its result and its exception."""
     try:
-        function, task = pickle.loads(request)  # noqa: S301 - sent by our own caller
-        return pickle.dumps((function(task), None))
+        return pickle.dumps((function(), None))
     except Exception as error:  # noqa: BLE001 - raised again in the caller
         error.add_note(f"In the worker:\n{traceback.format_exc()}")
         return pickle.dumps((None, error))
+
+
+def unpack_reply(reply: bytes) -> Any:
+    """Return a worker's result, or raise its exception."""
+    result, error = pickle.loads(reply)  # noqa: S301 - workers are trusted
+    if error is not None:
+        raise error
+    return result
 
 
 def _stop_with_parent() -> None:

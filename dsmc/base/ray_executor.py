@@ -9,11 +9,13 @@ from typing import Any, TypeVar
 
 import ray
 
-from dsmc.base.cluster import Cluster, wait_for
-from dsmc.base.executor import Interpreter, WorkerLost, run_task
+from dsmc.base.cluster import Cluster, place_on, wait_for
+from dsmc.base.executor import Interpreter, WorkerLost, run_task, unpack_reply
 
 T = TypeVar("T")
 R = TypeVar("R")
+
+_CPU: dict[str, Any] = {"num_cpus": 1}
 
 
 class RayExecutor:
@@ -29,40 +31,43 @@ class RayExecutor:
         on_done: Callable[[], object] = lambda: None,
     ) -> Generator[R | WorkerLost, None, None]:
         """See `Executor`."""
-        remote: Any = ray.remote(num_cpus=1, max_retries=2)(_run_task)
+        remote: Any = ray.remote(max_retries=2, **_CPU)(_run_task)
         waiting, interpreter = enumerate(tasks), Interpreter.capture()
         running: dict[Any, int] = {}
-        finished: dict[int, Any] = {}
+        finished: dict[int, bytes | WorkerLost] = {}
+        freed = ""
         try:
             for turn in count():
                 while turn not in finished:
                     for index, task in islice(waiting, self.workers - len(running)):
-                        running[remote.remote(interpreter, pickle.dumps((function, task)))] = index
+                        # Ray takes up to 0.1 s to learn that another node has a free CPU again.
+                        placed = remote.options(**place_on(freed) | _CPU) if freed else remote
+                        running[placed.remote(interpreter, pickle.dumps((function, task)))] = index
                     if not running:
                         return
                     (reference,) = wait_for(list(running), 1)
-                    finished[running.pop(reference)] = reference
+                    finished[running.pop(reference)], freed = _receive(reference)
                     on_done()
-                yield _receive(finished.pop(turn))
+                reply = finished.pop(turn)
+                yield reply if isinstance(reply, WorkerLost) else unpack_reply(reply)
         finally:
             if ray.is_initialized():
                 for reference in running:
                     ray.cancel(reference)
 
 
-def _run_task(interpreter: Interpreter, payload: bytes) -> bytes:
+def _run_task(interpreter: Interpreter, payload: bytes) -> tuple[bytes, str]:
     """We pickle the values ourselves, because deep trees need the caller's recursion limit."""
     interpreter.apply()
-    return run_task(payload)
+    return run_task(payload), ray.get_runtime_context().get_node_id()
 
 
-def _receive(reference: Any) -> Any:
+def _receive(reference: Any) -> tuple[bytes | WorkerLost, str]:
+    """Return the reply, and the node that it came from."""
     try:
-        result, error = pickle.loads(ray.get(reference))  # noqa: S301 - the cluster is trusted
+        reply, node = ray.get(reference)
     except ray.exceptions.RayTaskError:
         raise
     except ray.exceptions.RayError as lost:
-        return WorkerLost(f"the Ray worker was lost ({type(lost).__name__})")
-    if error is not None:
-        raise error
-    return result
+        return WorkerLost(f"the Ray worker was lost ({type(lost).__name__})"), ""
+    return reply, node
