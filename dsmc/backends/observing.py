@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import functools
 import threading
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from typing import TYPE_CHECKING, Any
 
 from dsmc.backends.codec import Register, decode, encode
@@ -84,6 +84,15 @@ class Numbered:
             about = tuple(encode(u, permuted(u, decode(u, arg), exchange)) for u, arg in args)
             known[state] = self.after(event, known[before], about)
         return known[number]
+
+    def list_origins(self, numbers: Iterable[int]) -> list[tuple[int, _Step]]:
+        """Return the arguments of `after` for these states and their ancestors, oldest first."""
+        origins, pending = dict[int, _Step](), list(numbers)
+        while pending:
+            if (number := pending.pop()) in self._origins and number not in origins:
+                origins[number] = self._origins[number]
+                pending.append(origins[number][1])
+        return sorted(origins.items())
 
     def _found(self, event: int, number: int, about: tuple[Register, ...]) -> int:
         what = self._happening(event, about)

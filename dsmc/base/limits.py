@@ -99,6 +99,11 @@ def last_limit() -> LimitReached:
     return _local.watchdog.raised()
 
 
+def make_interrupter() -> Callable[[type[KeyboardInterrupt]], None]:
+    """Return a function with which any thread raises an exception in this one, inside `enforce`."""
+    return _local.watchdog.requests.append
+
+
 class Interrupts:
     """A section that must not be left halfway. Interrupts are `pending` in it and raised at its end.
 
@@ -198,6 +203,7 @@ class _Watchdog:
         self.extension = 0.0
         self.quiet_until = 0.0
         self.raised = LimitReached
+        self.requests: list[type[KeyboardInterrupt]] = []
         self.was_signalled: Callable[[], bool] = lambda: False
         self._outer_depth = 0
 
@@ -233,21 +239,26 @@ class _Watchdog:
 
     def _check_scopes(self) -> None:
         for scope in self.scopes:
+            if self.requests and self._interrupt(scope, self.requests[0]):
+                del self.requests[0]
+                return
             error = scope.find_excess(self.extension)
             if error is not None and self._interrupt(scope, error):
                 for each in self.scopes:
                     each.reset_baseline()
                 return
 
-    def _interrupt(self, scope: _Scope, error: type[LimitReached]) -> bool:
+    def _interrupt(self, scope: _Scope, error: type[KeyboardInterrupt]) -> bool:
         """Raise the error in the target thread. Return False if that must wait for the next poll."""
         import ctypes
 
         with self.lock:
-            too_soon = error.resource == "time" and time.monotonic() < self.quiet_until
-            if too_soon or scope not in self.scopes:
+            if scope not in self.scopes:
                 return False
-            self.raised = error
+            if issubclass(error, LimitReached):
+                if error.resource == "time" and time.monotonic() < self.quiet_until:
+                    return False
+                self.raised = error
             if self.section is not None:
                 self.section._hold(error)
             elif self._is_interruptible():

@@ -229,9 +229,7 @@ def _refuse_clashes(
     clashes = {
         "--workers needs --cluster; use --threads on one machine": "--workers" in of_states
         and "--cluster" not in of_states,
-        "--cluster cannot be combined with --checkpoint, --search depth or --engine python": "--cluster"
-        in of_states
-        and (kept or "--search" in manner or engine == "python"),
+        "--cluster cannot be combined with --checkpoint": "--cluster" in of_states and kept,
         "--resume needs --checkpoint DIR": resume and not kept,
         "--checkpoint cannot be combined with --engine python": kept and engine == "python",
         "--checkpoint cannot be combined with --store fingerprint or --search depth": (

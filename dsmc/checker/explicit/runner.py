@@ -150,11 +150,12 @@ class _Execution:
 
     def _explore(self, attempt: Attempt) -> Explored:
         began, paused = time.perf_counter(), self._paused
-        if obstacle := find_obstacle(attempt):
+        if (obstacle := find_obstacle(attempt)) and not obstacle.on_worker:
             attempt = replace(attempt, config=replace(attempt.config, cluster=""))
         try:
             self._check_interrupted()
-            found = self._search(attempt)
+            is_remote = obstacle and obstacle.on_worker
+            found = self._search_remotely(attempt) if is_remote else self._search(attempt)
         except (KeyboardInterrupt, MemoryError) as error:
             found = nothing_explored(stop_of(error))
         found = note_obstacle(found, obstacle) if obstacle else found
@@ -270,6 +271,19 @@ class _Execution:
         if s.cause is Cause.STATE_LIMIT and states and states != query.limits.states:
             return replace(found, statistics=replace(s, stopped=Stop(Cause.STATE_BUDGET, states)))
         return found
+
+    def _search_remotely(self, attempt: Attempt) -> Explored:
+        from dsmc.checker.explicit.remote import search_remotely
+
+        query = replace(self._query, limits=self._runner.restrict(self._query.limits))
+        watch = self._supervise(attempt)
+        return search_remotely(self._search_on_worker, self._machine, query, attempt, watch)
+
+    @staticmethod
+    def _search_on_worker(
+        machine: PythonMachine, query: Query, attempt: Attempt, watch: Watcher
+    ) -> Explored:
+        return _Execution(Runner(query.limits, watch), machine, query, "", "")._search(attempt)
 
     def _check_liveness(self, driver: Any, stopped: str) -> Lives:
         """Decide temporal properties on the C engine's state table, before it is freed."""

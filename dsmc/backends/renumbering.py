@@ -1,0 +1,49 @@
+"""Moves runs between processes, each of which numbers the states of observers in its own order."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+from dsmc.backends.observing import numbered
+from dsmc.backends.python.machine import PythonMachine
+from dsmc.base.frozen import replace
+from dsmc.engine.machine import State
+from dsmc.engine.outcome import Run
+
+
+class Renumbering:
+    """Created in the process that found the runs, and applied in another.
+
+    It identifies an observer's state by a sequence of events that leads to it.
+    """
+
+    def __init__(self, machine: PythonMachine, runs: Iterable[Run]) -> None:
+        states = {s for run in runs for s in (*run.states, run.target) if s is not None}
+        observers = machine.system.observers
+        self._origins = [
+            numbered(one).list_origins(machine.decode(state)[one.variable] for state in states)
+            for one in observers
+        ]
+        self._reasons = [numbered(one).why for one in observers]
+        self._numbers: dict[str, dict[int, int]] = {}
+
+    def adopt(self, machine: PythonMachine) -> None:
+        """Replay the events in this process's observers, and tell them why any was undecided."""
+        observers = machine.system.observers
+        for observer, origins, why in zip(observers, self._origins, self._reasons, strict=True):
+            own, numbers = numbered(observer), self._numbers.setdefault(observer.variable, {})
+            own.remembers.why = own.why or why
+            for number, (event, before, about) in origins:
+                numbers[number] = own.after(event, numbers.get(before, before), about)
+
+    def translate(self, machine: PythonMachine, run: Run) -> Run:
+        """Return one of the runs with this process's numbers, after `adopt`."""
+
+        def renumber(state: State) -> State:
+            values = machine.decode(state)
+            for name, numbers in self._numbers.items():
+                values[name] = numbers.get(values[name], values[name])
+            return machine.encode(values)
+
+        target = None if run.target is None else renumber(run.target)
+        return replace(run, states=tuple(map(renumber, run.states)), target=target)

@@ -1,0 +1,177 @@
+"""Runs a search that cannot be partitioned on one worker of a cluster."""
+
+from __future__ import annotations
+
+import pickle
+import threading
+import time
+from collections.abc import Callable
+from contextlib import suppress
+from functools import partial, partialmethod
+from queue import Empty, SimpleQueue
+from typing import Any, TypeAlias
+
+import ray
+from ray.exceptions import RayError, RayTaskError
+
+from dsmc.backends.python.machine import PythonMachine
+from dsmc.backends.renumbering import Renumbering
+from dsmc.base.cluster import Cluster, connect, fetch
+from dsmc.base.executor import Interpreter, pack_reply, unpack_reply
+from dsmc.base.frozen import replace
+from dsmc.base.limits import Interrupts, enforce, make_interrupter, no_overtime, overtime
+from dsmc.base.resources import resident_bytes
+from dsmc.checker.explicit.attempt import Attempt, Query
+from dsmc.checker.explicit.merge import nothing_explored
+from dsmc.engine.outcome import NOT_TOLD, Explored, Run
+from dsmc.engine.search import Progress, Watcher
+from dsmc.engine.stop import Cause, Stop, Stopped, stop_of
+from dsmc.engine.time_left import TimeLeft
+from dsmc.ir.system import System
+
+Search: TypeAlias = Callable[[PythonMachine, Query, Attempt, Watcher], Explored]
+
+#: How often the search is started before it ends as unknown.
+_ATTEMPTS = 3
+_POLL_SECONDS = 0.05
+#: How long a stopped search has to deliver its partial result.
+_GRACE_SECONDS = 20.0
+
+
+def search_remotely(
+    search: Search, machine: PythonMachine, query: Query, attempt: Attempt, watch: Watcher
+) -> Explored:
+    """Call `search` on the node with the most memory. It starts over if its worker dies."""
+    config, seconds_left = attempt.config, TimeLeft(query.limits.seconds)
+    attempt = replace(attempt, config=replace(config, cluster=""), supervisors=())
+    with connect(config.cluster, config.workers) as cluster, overtime():
+        for restarts in range(_ATTEMPTS):
+            try:
+                actor = _start_actor(cluster)
+                own = replace(query, limits=query.limits.with_left(seconds_left()), supervisors=())
+                task = pickle.dumps(partial(_search_task, search, machine.system, own, attempt))
+                reply, stop = _supervise(actor, task, watch)
+            except BaseException as error:
+                with Interrupts():
+                    cluster.kill_actors()
+                if isinstance(error, RayTaskError) or not isinstance(error, RayError):
+                    raise
+                continue
+            found, renumbering = unpack_reply(reply)
+            renumbering.adopt(machine)
+            found = _map_runs(found, partial(renumbering.translate, machine))
+            if stop and stop.cause is Cause.INTERRUPTED:  # the search may have ended before it
+                found = replace(found, statistics=replace(found.statistics, stopped=stop))
+            notes = (f"restarts after a lost worker: {restarts}",) if restarts else ()
+            return replace(found, notes=found.notes + notes)
+    return nothing_explored(Stop(Cause.PARTITION_LOST))
+
+
+@no_overtime()
+def _start_actor(cluster: Cluster) -> Any:
+    memory = {node["NodeID"]: node["Resources"].get("memory", 0) for node in ray.nodes()}
+    node = max(cluster.list_nodes(), key=lambda node: memory.get(node, 0))
+    (actor,) = cluster.get_actors(Searcher, [node], restarts=0)
+    fetch([actor.configure.remote(Interpreter.capture())])
+    return actor
+
+
+def _supervise(actor: Any, task: bytes, watch: Watcher) -> tuple[bytes, Stop | None]:
+    """Return the reply to a task, and why this process stopped it. A second stop is raised."""
+    fetch([actor.start.remote(task)])
+    try:
+        while not isinstance(message := fetch([actor.poll.remote()])[0], bytes):
+            if message:
+                watch(message)
+    except KeyboardInterrupt as error:
+        stop = stop_of(error)
+    else:
+        return message, None
+    deadline = time.monotonic() + _GRACE_SECONDS
+    actor.stop.remote(stop)
+    with suppress(RayError):
+        while time.monotonic() < deadline:
+            if isinstance(message := fetch([actor.poll.remote()])[0], bytes):
+                return message, stop
+    raise Stopped(stop)
+
+
+def _map_runs(found: Explored, change: Callable[[Run], Run]) -> Explored:
+    lives, pump = found.lives, found.pump
+    if lives:
+        lassos = {n: replace(one, run=change(one.run)) for n, one in lives.found.items() if one.run}
+        lives = replace(lives, found=lives.found | lassos)
+    decided = {n: change(run) for n, run in found.decided.items()}
+    pump = replace(pump, run=change(pump.run)) if pump else None
+    return replace(found, decided=decided, lives=lives, pump=pump)
+
+
+# ---------------------------------------------------------------- on the worker
+
+
+class Searcher:
+    """The actor. Its search runs in a thread, and pauses while the caller looks at its progress."""
+
+    def configure(self, interpreter: Interpreter) -> None:
+        """Use the caller's settings."""
+        interpreter.apply()
+
+    def start(self, task: bytes) -> None:
+        """Begin a pickled `_search_task`."""
+        self._messages: SimpleQueue[Progress | bytes] = SimpleQueue()
+        self._resumed, is_ready = threading.Event(), threading.Event()
+        self._last: Progress | bytes | None = None
+        self._next_report = 0.0
+
+        def run() -> None:
+            self._interrupt = make_interrupter()
+            is_ready.set()
+            self._messages.put(pack_reply(lambda: pickle.loads(task)(self._report)))  # noqa: S301 - trusted
+
+        threading.Thread(target=run, daemon=True).start()
+        is_ready.wait()
+
+    def _report(self, now: Progress) -> None:
+        if time.monotonic() >= self._next_report:
+            note = f"on one worker ({resident_bytes() >> 20:,} MiB)"
+            with Interrupts():
+                self._resumed.clear()
+                self._messages.put(replace(now, note=note))
+                self._resumed.wait()
+            self._next_report = time.monotonic() + _POLL_SECONDS
+
+    def poll(self) -> Progress | bytes | None:
+        """Return new progress, if any, or the reply. An interrupted caller may ask for that twice."""
+        if isinstance(self._last, Progress):
+            self._last = None
+            self._resumed.set()
+        if self._last is None:
+            with suppress(Empty):
+                self._last = self._messages.get(timeout=_POLL_SECONDS)
+        return self._last
+
+    def stop(self, stop: Stop) -> None:
+        """End the search early. Only a class can be raised in another thread."""
+        self._interrupt(
+            type("Stopped", (Stopped,), {"__init__": partialmethod(Stopped.__init__, stop)})
+        )
+
+
+def _search_task(
+    search: Search, system: System, query: Query, attempt: Attempt, watch: Watcher
+) -> tuple[Explored, Renumbering]:
+    machine, limits = PythonMachine(system), query.limits
+    try:
+        total = None if limits.seconds is None else limits.all_seconds
+        with enforce(total, limits.memory, limits.all_seconds - (limits.seconds or 0)):
+            found = search(machine, query, attempt, watch)
+    except (KeyboardInterrupt, MemoryError) as error:
+        found = nothing_explored(stop_of(error))
+    # Runs that nobody will see are still in the states of the reduced system.
+    is_void = attempt.must_confirm(found, query.error)
+    shown = found.decided.keys() - limits.untold if attempt.traces and not is_void else ()
+    decided = {n: run if n in shown else NOT_TOLD for n, run in found.decided.items()}
+    found = replace(found, decided=decided, pump=None if is_void else found.pump)
+    others = [found.pump, *(found.lives.found.values() if found.lives else ())]
+    runs = [*decided.values(), *(one.run for one in others if one and one.run)]
+    return found, Renumbering(machine, runs)
