@@ -14,7 +14,7 @@ MADE := $(VENV)/stamp-made
 RUN := $(VENV)/stamp-run
 DEV := $(VENV)/stamp-dev
 
-.PHONY: help demo test check format golden bench bench-all bench-postgres bench-lineage docs fuzz wheel clean
+.PHONY: help demo test check format golden bench bench-all bench-cluster bench-postgres bench-lineage docs fuzz wheel clean
 
 help:
 	@echo "make demo            find a bug in two-phase commit and draw it in out/"
@@ -26,6 +26,7 @@ help:
 	@echo "make fuzz            run every test, with slow ones and many random systems (hours)"
 	@echo "make bench           run the benchmarks and update bench/RESULTS.md (up to an hour)"
 	@echo "make bench-all       run the benchmarks at every size (hours)"
+	@echo "make bench-cluster   check the distributed search against its targets, on a private Ray"
 	@echo "make bench-lineage   count the runs needed by lineage-driven fault injection"
 	@echo "make bench-postgres  run the Hermitage isolation tests on PostgreSQL, if installed"
 	@echo "make wheel           build the package into dist/"
@@ -85,6 +86,9 @@ bench-all: $(DEV)
 	$(BIN)/python -m bench.peers --all --runs 2
 	$(BIN)/python -m bench.reductions --all --runs 2
 	$(BIN)/python -m bench.liveness --all --runs 2
+
+bench-cluster: $(DEV)
+	$(BIN)/python -m bench.cluster
 
 bench-lineage: $(DEV)
 	$(BIN)/python -m bench.lineage

@@ -25,7 +25,7 @@ from dsmc.backends.c.codegen.layout import Layout
 from dsmc.backends.c.partitioned.actor import Worker
 from dsmc.backends.c.partitioned.partition import Model, Partition
 from dsmc.base.cluster import Cluster, connect, fetch, start_private
-from dsmc.base.executor import open_executor
+from dsmc.base.executor import Executor, open_executor
 from dsmc.base.frozen import replace
 from dsmc.checker.api import Options, Report, check, compile_job, load
 from dsmc.engine.outcome import Limits
@@ -192,19 +192,26 @@ def compare_throughput() -> Iterator[bool]:
 
 def compare_tasks() -> Iterator[bool]:
     """Independent checks run 1.6 times as fast on two workers as on one."""
-    jobs, seconds = [load_peer("twophase", "N=6")] * 12, []
+    jobs = [load_peer("twophase", "N=6")] * 12
+    task = partial(check, options=replace(PLAIN, engine="python"))
+
+    def time_checks(executor: Executor) -> float:
+        began = time.perf_counter()
+        reports = list(executor.map(task, jobs))
+        assert all(isinstance(r, Report) and r.statistics.complete for r in reports)
+        return time.perf_counter() - began
+
+    def measure_speedup(label: str, address: str) -> float:
+        with open_executor(1, address) as single, open_executor(2, address) as double:
+            time_checks(double)  # starts the workers
+            rounds = [(time_checks(single), time_checks(double)) for _ in range(3)]
+        one, two = (median(each[i] for each in rounds) for i in (0, 1))
+        print(f"{len(jobs)} checks {label}: {one:.2f} s / {two:.2f} s = {one / two:.2f}")
+        return one / two
+
+    measure_speedup("with --jobs, as the limit of this machine", "")
     with start_nodes(2) as cluster:
-        for workers in 2, 2, 1:  # the first round starts the workers
-            with open_executor(workers, cluster.address) as executor:
-                began = time.perf_counter()
-                reports = list(
-                    executor.map(partial(check, options=replace(PLAIN, engine="python")), jobs)
-                )
-                seconds.append(time.perf_counter() - began)
-            yield all(isinstance(r, Report) and r.statistics.complete for r in reports)
-    _, two, one = seconds
-    print(f"{len(jobs)} checks: {one:.2f} s / {two:.2f} s = {one / two:.2f}")
-    yield one / two >= 1.6
+        yield measure_speedup("on Ray", cluster.address) >= 1.6
 
 
 ROWS = {
