@@ -17,7 +17,7 @@ from dsmc.checker.api import MOST_ALIKE, believed, compile_job, shown
 from dsmc.checker.expectations import refuse_unknown, unexpected
 from dsmc.checker.limited import report_unknown
 from dsmc.checker.options import Options
-from dsmc.checker.parallel import share_machine
+from dsmc.checker.parallel import is_parallel, share_machine
 from dsmc.checker.results import Result, Surprise, refuse_no_start
 from dsmc.engine.outcome import Run, Verdict
 from dsmc.engine.search import INTERRUPTED, Watcher
@@ -55,15 +55,21 @@ def simulate(
     engine: str = "auto",
     *,
     minimise: bool = True,
+    parallel: Options | None = None,
 ) -> Simulation:
     """Take random runs of a job, by an engine of `tiers.ENGINES`; counterexamples are made smaller.
-    Raises `Mistakes`.
+    The runs are divided among the workers that `parallel` names. Raises `Mistakes`.
     """
     system = compile_job(job, properties, MOST_ALIKE)
     refuse_unknown(job, system, properties)
     machine = PythonMachine(system)
     wanted = frozenset(n for n, p in enumerate(system.properties) if not _is_apart(p))
-    simulated = tiers.walk(machine, wanted, plan, engine, watch)
+    if parallel and is_parallel(parallel):
+        from dsmc.analyses.parallel_runs import walk_on_workers
+
+        simulated = walk_on_workers(machine, wanted, plan, replace(parallel, engine=engine), watch)
+    else:
+        simulated = tiers.walk(machine, wanted, plan, engine, watch)
     if not simulated.stopped:
         refuse_no_start(simulated.initial, simulated.decided)
     smaller: dict[int, Minimal] = {}
@@ -93,10 +99,7 @@ def simulate(
 def simulate_all(
     jobs: Sequence[Job], plan: Plan, options: Options
 ) -> Generator[Simulation | Mistakes, None, None]:
-    """Simulate each job on one of the workers that the options name, and yield the results in order.
-
-    The runs of one job stay together: they share the set of states seen, and PCT adapts to them.
-    """
+    """Simulate each job on one of the workers that the options name, and yield the results in order."""
     with open_executor(min(options.workers, len(jobs)), options.cluster) as executor:
         memory = options.limits.memory or share_machine(options, executor.workers)[1]
         results = executor.map(partial(_simulate_task, plan, options, memory), jobs)

@@ -70,6 +70,12 @@ def _without_c(error: Exception) -> str:
 # ---------------------------------------------------------------- random runs
 
 
+def choose_walker(plan: Plan, engine: str) -> str:
+    """Return the engine that takes the runs, `python` or `c`."""
+    few = plan.runs * plan.depth <= FEW_STEPS
+    return "python" if engine == "python" or (engine == "auto" and few) else "c"
+
+
 def walk(
     machine: PythonMachine,
     wanted: frozenset[int],
@@ -78,8 +84,7 @@ def walk(
     watch: Watcher | None = None,
 ) -> Simulated:
     """See `engine.simulate.simulate`."""
-    few = plan.runs * plan.depth <= FEW_STEPS
-    if engine == "python" or (engine == "auto" and few):
+    if choose_walker(plan, engine) == "python":
         return simulate(machine, wanted, plan, watch)
     from dsmc.backends.c.search.simulate import simulate as simulate_in_c
     from dsmc.backends.c.toolchain.tinycc import CompileError

@@ -95,21 +95,18 @@ def simulate(
 
     plan = Plan(runs, depth, seed, scheduler, max_time)
     reporter = AsJson(simulation_data, out) if as_json else AsText(simulation_text, out)
-    if cluster or min(workers, len(jobs)) > 1:
-        options = Options(
-            properties,
-            Limits(memory=max_memory),
-            engine=engine,
-            minimise=not no_minimise,
-            cluster=cluster,
-            workers=workers,
-        )
+    options = Options(
+        properties,
+        Limits(memory=max_memory),
+        engine=engine,
+        minimise=not no_minimise,
+        cluster=cluster,
+        workers=workers,
+    )
+    if len(jobs) > 1 and (cluster or workers > 1):
         with closing(simulate_all(jobs, plan, options)) as results:
             sys.exit(each(jobs, lambda _: _take_next(results), _code, reporter))
-    ask = partial(
-        _simulated, plan=plan, properties=properties, engine=engine, minimise=not no_minimise
-    )
-    sys.exit(each(jobs, ask, _code, reporter))
+    sys.exit(each(jobs, partial(_simulated, plan=plan, options=options), _code, reporter))
 
 
 def _take_next(results: Iterator[Any]) -> Any:
@@ -118,14 +115,20 @@ def _take_next(results: Iterator[Any]) -> Any:
     return result
 
 
-def _simulated(
-    job: Any, *, plan: Any, properties: tuple[str, ...], engine: str, minimise: bool
-) -> Any:
+def _simulated(job: Any, *, plan: Any, options: Any) -> Any:
     from dsmc.analyses.simulation import simulate as simulate_job
     from dsmc.cli.text_report import progress
 
     with progress(job.name or str(job.path)) as watch:
-        return simulate_job(job, plan, properties, watch, engine, minimise=minimise)
+        return simulate_job(
+            job,
+            plan,
+            options.properties,
+            watch,
+            options.engine,
+            minimise=options.minimise,
+            parallel=options,
+        )
 
 
 def _code(found: Any) -> int:

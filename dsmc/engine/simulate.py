@@ -55,6 +55,9 @@ class Plan(Frozen):
     seed: int = 0
     scheduler: str = "uniform"
     seconds: float | None = None
+    #: The number of the first run. Together with the seed, a run's number determines its choices.
+    first: int = 0
+    keeps_hashes: bool = False
 
 
 class Bounds:
@@ -97,6 +100,8 @@ class Simulated(Frozen):
     stopped: str = ""
     seconds: float = 0.0
     engine: Engine = Engine()
+    #: The 64-bit hashes of the distinct states, if the plan keeps them.
+    hashes: bytes = b""
 
 
 def simulate(
@@ -222,7 +227,7 @@ class _Runs:
         initial = self._lookout.start(Growing(self._look))
         self._initial = len(initial)
         while initial and self._runs < self._plan.runs and not self.stopped:
-            random = SplitMix(self._plan.seed, self._runs)
+            random = SplitMix(self._plan.seed, self._plan.first + self._runs)
             self._walk(random, random.choice(initial))
             self._runs += not self.stopped
             self._tell()
@@ -273,5 +278,5 @@ class _Runs:
         return Simulated(
             self._lookout.decided, self._runs, self._taken.total(), len(self._seen), self._initial,
             self._longest, self._taken, self._enabled, self.stopped,
-            self._bounds.seconds,
+            self._bounds.seconds, hashes=b"".join(self._seen if self._plan.keeps_hashes else ()),
         )  # fmt: skip

@@ -7,10 +7,12 @@ import operator
 import os
 import signal
 import socket
+import subprocess
 import sys
 import time
-from contextlib import suppress
+from contextlib import contextmanager, suppress
 from functools import partial
+from pathlib import Path
 from subprocess import PIPE
 
 import psutil
@@ -19,6 +21,7 @@ from click.testing import CliRunner
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
+from dsmc.analyses.simulation import simulate
 from dsmc.backends import tiers
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base import cluster
@@ -27,10 +30,11 @@ from dsmc.base.executor import WorkerLost, open_executor
 from dsmc.base.frozen import replace
 from dsmc.checker.api import Options, check, compile_job, load
 from dsmc.checker.explicit.attempt import Attempt, Reason
-from dsmc.checker.explicit.placement import find_obstacle
+from dsmc.checker.explicit.placement import Obstacle, find_obstacle
 from dsmc.checker.explicit.supervisors import Deadline
 from dsmc.cli import main
-from dsmc.engine.outcome import Limits, SearchConfig
+from dsmc.engine.outcome import Engine, Limits, SearchConfig
+from dsmc.engine.simulate import Plan
 from dsmc.engine.stop import Cause
 from dsmc.frontend.project import Overrides
 from dsmc.ir.system import APART
@@ -89,6 +93,15 @@ role A[4] {
 }
 invariant unfinished { exists a in A: a.n < 3 }
 """
+ENDLESS = """spec endless
+var x: 0..1000000 = 0
+var y: 0..1000000 = 0
+action right { require x < 1000000; x += 1 }
+action up { require y < 1000000; y += 1 }
+invariant near { x + y < 2 }
+invariant natural { x + y >= 0 }
+eventually far { x == 1000000 }
+"""
 COMMANDS = {
     "test": (COUNTER,),
     "classify": (STORE,),
@@ -135,7 +148,35 @@ def kill_first_worker():
 
     with cluster.connect("local") as connection:
         (actor,) = connection.get_actors(Worker, [*connection.list_nodes()][:1])
-        psutil.Process(*cluster.fetch([actor.__ray_call__.remote(lambda _: os.getpid())])).kill()
+        kill_actor(actor)
+
+
+def kill_actor(actor):
+    psutil.Process(*cluster.fetch([actor.__ray_call__.remote(lambda _: os.getpid())])).kill()
+
+
+def press_ctrl_c(*_):
+    raise KeyboardInterrupt
+
+
+def before_observer_query(monkeypatch, number, action):
+    """Call `action` with the observer server, while a worker waits for an answer."""
+    from dsmc.backends.c.partitioned.observers import ObserverServer
+
+    class Server(ObserverServer):
+        def __init__(self, *arguments):
+            super().__init__(*arguments)
+            self._original, self._resolve = self._resolve, self._count
+
+        def _count(self, query):
+            queries.append(query)
+            if len(queries) == number:
+                action(self)
+            return self._original(query)
+
+    queries = []
+    monkeypatch.setattr("dsmc.backends.c.partitioned.coordinator.ObserverServer", Server)
+    return queries
 
 
 def invoke(*arguments):
@@ -161,7 +202,34 @@ def test_local_jobs_give_the_serial_output(spec, command):
 def test_a_search_of_a_few_seconds_stays_local():
     attempt = Attempt(Reason.SHORTEST_TRACE, frozenset(), SearchConfig(engine="c", cluster="local"))
     assert not find_obstacle(attempt)
-    assert find_obstacle(replace(attempt, supervisors=(Deadline(3),))) == "the search is short"
+    assert find_obstacle(replace(attempt, supervisors=(Deadline(3),))) == Obstacle(
+        "the search is short", on_worker=False
+    )
+
+
+def test_a_check_stays_connected(spec, monkeypatch):
+    events = []
+
+    @contextmanager
+    def connect(*_):
+        yield
+        events.append("closed")
+
+    monkeypatch.setattr(cluster, "connect", connect)
+    check(load(spec(COUNTER))[0], Options(cluster="local"), lambda _: events.append("progress"))
+    assert events[-2:] == ["progress", "closed"]
+
+
+def test_only_the_folders_of_killed_runs_are_removed(tmp_path, monkeypatch):
+    monkeypatch.setenv("RAY_TMPDIR", str(tmp_path))
+    (tmp_path / "dsmc-unknown").mkdir()
+    script = "import os, dsmc.base.cluster as c\nwith c._make_folder(): os._exit(0)"
+    with cluster._make_folder() as running:
+        subprocess.run([sys.executable, "-c", script], cwd=ROOT, check=True)
+        assert len([*tmp_path.iterdir()]) == 3
+        with cluster._make_folder():
+            pass
+        assert {*tmp_path.iterdir()} == {Path(running), tmp_path / "dsmc-unknown"}
 
 
 def test_missing_ray_is_a_coded_error(spec, monkeypatch):
@@ -361,16 +429,104 @@ class TestOnRay:
         assert "partitioned" in report.notes[0]
         assert summarise(report) == summarise(check(job, options))
 
-    def test_liveness_is_not_partitioned(self, address, spec):
-        result = invoke(
-            "check",
-            spec(COUNTER + "eventually rises { x == 2 }"),
-            "-m",
-            "low",
-            "--cluster",
-            address,
+    @pytest.mark.slow
+    @pytest.mark.parametrize("guarantee", ["sequential", "causal"])
+    def test_observers_survive_a_killed_relay(self, address, spec, monkeypatch, guarantee):
+        text = LINEARIZABLE.replace("linearizable", guarantee).replace("[3]", "[2]")
+        (job,) = load(spec(text), Overrides(("V=0",)))
+        queries = before_observer_query(monkeypatch, 5, lambda server: kill_actor(server._relay))
+        options = replace(UNREDUCED, to_the_end=True)
+        report = check(job, replace(options, cluster=address))
+        assert len(queries) > 5
+        assert words(report)[guarantee] == "violated"
+        assert summarise(report) == summarise(check(job, options))
+
+    @pytest.mark.slow
+    def test_ctrl_c_during_an_observer_query(self, address, spec, monkeypatch):
+        before_observer_query(monkeypatch, 5, press_ctrl_c)
+        options = replace(UNREDUCED, cluster=address)
+        report = check(load(spec(LINEARIZABLE))[0], options)
+        assert report.interrupted
+        assert words(report)["linearizable"] == "unknown"
+        assert check(load_twophase(3), options).statistics.complete
+
+    @pytest.mark.parametrize("options", [UNREDUCED, REDUCED, replace(REDUCED, engine="python")])
+    def test_liveness_runs_on_one_worker(self, address, spec, options):
+        liveness = "eventually done { forall a in A: a.n == 3 }\neventually beyond { exists a in A: a.n > 3 }"
+        (job,) = load(spec(INDEPENDENT.replace("action", "fair action") + liveness))
+        report = check(job, replace(options, cluster=address))
+        assert "searched on one worker: liveness" in report.notes[0]
+        assert (words(report)["done"], words(report)["beyond"]) == ("holds", "violated")
+        assert summarise(report) == summarise(check(job, options))
+
+    def test_a_depth_first_trace_gets_local_observer_numbers(self, address, spec):
+        (job,) = load(spec(LINEARIZABLE), Overrides(("V=0",)))
+        check(job, UNREDUCED)  # numbers the observer's states in another order
+        options = replace(UNREDUCED, order="depth", properties=("linearizable",))
+        report = check(job, replace(options, cluster=address))
+        assert "searched on one worker: the search is depth-first" in report.notes[0]
+        assert words(report)["linearizable"] == "violated"
+        assert summarise(report) == summarise(check(job, options))
+
+    def test_ctrl_c_keeps_the_result_of_one_worker(self, address, spec):
+        options = replace(UNREDUCED, cluster=address)
+        report = check(load(spec(ENDLESS))[0], options, lambda now: now.decided and press_ctrl_c())
+        assert report.interrupted
+        assert [words(report)[p] for p in ("near", "natural", "far")] == [
+            "violated",
+            "unknown",
+            "unknown",
+        ]
+
+    @pytest.mark.slow
+    @pytest.mark.parametrize(
+        ("limits", "cause"),
+        [
+            (Limits(states=100), Cause.STATE_LIMIT),
+            (Limits(seconds=2), Cause.TIME_LIMIT),
+            (Limits(memory=200 << 20), Cause.MEMORY_LIMIT),
+        ],
+    )
+    def test_limits_apply_on_one_worker(self, address, spec, limits, cause):
+        report = check(load(spec(ENDLESS))[0], replace(UNREDUCED, cluster=address, limits=limits))
+        assert "searched on one worker" in report.notes[0]
+        assert (report.statistics.cause, words(report)["natural"]) == (cause, "unknown")
+
+    @pytest.mark.slow
+    @pytest.mark.parametrize(("kills", "verdict"), [(1, "holds"), (3, "unknown")])
+    def test_a_search_on_one_worker_starts_over(self, address, kills, verdict):
+        from dsmc.checker.explicit.remote import _start_actor
+
+        pending = [kill_actor] * kills
+        with cluster.connect(address) as connection:
+            report = check(
+                load_twophase(4),
+                replace(UNREDUCED, cluster=address, order="depth"),
+                lambda _: pending and pending.pop()(_start_actor(connection)),
+            )
+        assert not pending
+        assert words(report)["consistent"] == verdict
+
+    @pytest.mark.parametrize(
+        ("text", "scheduler", "engine"),
+        [
+            (INDEPENDENT, "uniform", "python"),
+            (INDEPENDENT, "pct", "python"),
+            (GROWING + "invariant idle { A.1.n == 0 }", "swarm", "c"),
+            (LINEARIZABLE.replace(":= V", ":= 0"), "uniform", "python"),
+        ],
+        ids=["uniform", "pct", "bags", "observer"],
+    )
+    def test_divided_runs_are_the_serial_ones(self, address, spec, text, scheduler, engine):
+        run = partial(
+            simulate, *load(spec(text)), Plan(20, 30, 1, scheduler), engine=engine, minimise=False
         )
-        assert "searched on this machine alone: liveness" in result.stdout
+        serial, divided = (
+            replace(run(parallel=where).simulated, seconds=0.0, engine=Engine())
+            for where in (None, Options(cluster=address, workers=3))
+        )
+        assert serial.decided
+        assert divided == serial
 
     def test_an_unbounded_channel_is_detected(self, address, spec):
         (job,) = load(spec(GROWING))
@@ -381,7 +537,7 @@ class TestOnRay:
     def test_a_stopped_search_is_unknown(self, address):
         job, options = load_twophase(4), replace(UNREDUCED, cluster=address)
         limited = check(job, replace(options, limits=Limits(100)))
-        interrupted = check(job, options, at_depth(3, partial(signal.default_int_handler, 2, None)))
+        interrupted = check(job, options, at_depth(3, press_ctrl_c))
         assert limited.statistics.cause is Cause.STATE_LIMIT
         assert interrupted.interrupted
         assert words(limited)["consistent"] == words(interrupted)["consistent"] == "unknown"

@@ -198,7 +198,7 @@ static void reset_step(walk *w)
 
 static void begin_run(walk *w)
 {
-	w->random = scrambled(scrambled(w->seed + GAMMA) + w->runs);
+	w->random = scrambled(scrambled(w->seed + GAMMA) + w->first + w->runs);
 	w->step = 0;
 	w->running = 1;
 	path_begin(w);
@@ -340,8 +340,8 @@ static int open_counts(walk *w)
 
 void dsmc_walk_close(walk *w);
 
-/* Runs by a plan: how many, of how many steps, the seed, by PCT?, actions, nodes. Of each property: a run
- * that decides it is kept if it is shorter than this. Who answers for the observers of histories,
+/* Runs by a plan: how many, of how many steps, the seed, by PCT?, actions, nodes, the first run. Of each
+ * property: a run that decides it is kept if it is shorter than this. Who answers for the observers of histories,
  * and says whether all is over. */
 walk *dsmc_walk_open(const model *m, const u64 *plan, const u64 *best, asked ask, over is_over)
 {
@@ -352,6 +352,7 @@ walk *dsmc_walk_open(const model *m, const u64 *plan, const u64 *best, asked ask
 	w->ask = ask;
 	w->is_over = is_over;
 	w->wanted = plan[0];
+	w->first = plan[6];
 	w->depth = plan[1];
 	w->seed = plan[2];
 	w->pct = plan[3] == 1;
@@ -406,4 +407,31 @@ u64 dsmc_walk_way(const walk *w, u32 property, u32 *found)
 	for (u64 i = 0; found && i < w->ways[property]; i++)
 		found[i] = w->way[property][i];
 	return w->ways[property];
+}
+
+void dsmc_walk_hashes(const walk *w, u64 *to)
+{
+	for (u64 i = 0; i < w->seen_room; i++)
+		if (w->seen[i])
+			*to++ = w->seen[i];
+}
+
+/* ---- the union of the states of several walks: a walk with nothing but its table of hashes */
+
+walk *dsmc_union_open(void)
+{
+	walk *w = calloc(1, sizeof *w);
+	if (w && (w->seen = calloc(w->seen_room = 1024, sizeof(u64))))
+		return w;
+	free(w);
+	return NULL;
+}
+
+/* Return the size of the union, or -1 without memory. The hashes come in table order, which would
+ * form long probe sequences in a smaller table, so they are scrambled again. */
+i64 dsmc_union_add(walk *w, const u64 *hashes, u64 count)
+{
+	for (u64 i = 0; i < count && !w->no_memory; i++)
+		state_see(w, scrambled(hashes[i]));
+	return w->no_memory ? -1 : (i64)w->seen_count;
 }

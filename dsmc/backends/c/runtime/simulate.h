@@ -46,7 +46,7 @@ struct walk {
 	asked ask;               /* what observers of histories answer, if there are any */
 	u64 *out, room, *start, starts;
 	arena begun;             /* boxes of the initial states */
-	u64 wanted, depth, seed; /* the plan */
+	u64 first, wanted, depth, seed; /* the plan */
 	u32 pct, swarm, actions, actors;
 	u64 salt; /* determines the weights of the swarm scheduler in this run */
 	u64 runs, steps, longest, *taken, *enabled;

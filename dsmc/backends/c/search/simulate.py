@@ -8,7 +8,8 @@ from __future__ import annotations
 import ctypes
 import functools
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager
 from typing import Any
 
 from dsmc.backends.acting import nodes
@@ -17,6 +18,7 @@ from dsmc.backends.c.codegen.layout import Layout
 from dsmc.backends.c.search.answers import ASKED, OVER, ObserverCallback
 from dsmc.backends.c.toolchain import build
 from dsmc.backends.c.toolchain.tier import Tier
+from dsmc.backends.c.toolchain.tinycc import CompileError
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.limits import Interrupts, overtime
 from dsmc.engine.growing import EnoughError, Growing
@@ -45,6 +47,9 @@ _SIGNATURES: dict[str, tuple[Any, tuple[Any, ...]]] = {
     "dsmc_walk_run": (ctypes.c_int, (_POINTER, ctypes.c_double)),
     "dsmc_walk_stats": (None, (_POINTER,) * 4),
     "dsmc_walk_way": (_U64, (_POINTER, _U32, _POINTER)),
+    "dsmc_walk_hashes": (None, (_POINTER, _POINTER)),
+    "dsmc_union_open": (_POINTER, ()),
+    "dsmc_union_add": (ctypes.c_int64, (_POINTER, ctypes.c_char_p, _U64)),
     "dsmc_walk_cancel": (None, (_POINTER,)),
     "dsmc_walk_close": (None, (_POINTER,)),
 }
@@ -68,6 +73,41 @@ def simulate(
         runs.close()
 
 
+@contextmanager
+def count_distinct() -> Iterator[Callable[[bytes], int]]:
+    """Yield a function that takes `Simulated.hashes` and returns how many distinct ones it has had."""
+    code, in_python = Tier(build.simulation_text(), build.SEARCH_FLAGS, shared=True), set[int]()
+    try:
+        code.begin()
+        code.wait()
+        calls = _bind(code)
+        union = calls["dsmc_union_open"]()
+    except CompileError:
+        union = None
+
+    def add(hashes: bytes) -> int:
+        if not union:
+            in_python.update(memoryview(hashes).cast("Q"))
+            return len(in_python)
+        count: int = calls["dsmc_union_add"](union, hashes, len(hashes) // 8)
+        if count < 0:
+            raise MemoryError
+        return count
+
+    try:
+        yield add
+    finally:
+        if union:
+            calls["dsmc_walk_close"](union)
+
+
+def _bind(code: Tier) -> dict[str, Any]:
+    return {
+        name: ctypes.CFUNCTYPE(result, *arguments)(code.address(name))
+        for name, (result, arguments) in _SIGNATURES.items()
+    }
+
+
 class _Walk:
     """What the C code is asked."""
 
@@ -83,7 +123,7 @@ class _Walk:
         for tier in (self._model, self._code):
             tier.wait()
         self._actions = len(system.actions)
-        self._bind()
+        self._calls = _bind(self._code)
         numbers = _plan(plan, self._actions, nodes(system))
         self._ask = ObserverCallback(system.observers)
         shortest = (_U64 * len(best))(*best)
@@ -96,12 +136,6 @@ class _Walk:
         if not self._w:
             raise MemoryError
         self._interrupts.cancel = functools.partial(self._calls["dsmc_walk_cancel"], self._w)
-
-    def _bind(self) -> None:
-        self._calls = {
-            name: ctypes.CFUNCTYPE(result, *arguments)(self._code.address(name))
-            for name, (result, arguments) in _SIGNATURES.items()
-        }
 
     def _call(self, name: str, *args: Any) -> Any:
         return self._calls[name](*args)
@@ -127,7 +161,7 @@ class _Walk:
         """Go on with faster code, if it is there."""
         code, model = self._code.arrived(), self._model.arrived()
         if code:
-            self._bind()
+            self._calls = _bind(self._code)
         if code or model:
             self._call("dsmc_walk_adopt", self._w, self._offered())
 
@@ -147,6 +181,12 @@ class _Walk:
         self._call("dsmc_walk_stats", self._w, numbers, taken, enabled)
         return list(numbers), _counter(taken), _counter(enabled)
 
+    def list_hashes(self, states: int) -> bytes:
+        """Return the hashes of all the distinct states."""
+        hashes = (_U64 * states)()
+        self._call("dsmc_walk_hashes", self._w, hashes)
+        return bytes(hashes)
+
     def way(self, prop: int) -> list[int]:
         """The choices that lead to what decided a property; none if it was not decided."""
         count = self._call("dsmc_walk_way", self._w, prop, None)
@@ -164,7 +204,7 @@ class _Walk:
 def _plan(plan: Plan, actions: int, nodes: int) -> Any:
     scheduler = list(SCHEDULERS).index(plan.scheduler)
     numbers = (min(plan.runs, _WORD), plan.depth, plan.seed & _WORD, scheduler, actions, nodes)
-    return (_U64 * len(numbers))(*numbers)
+    return (_U64 * (len(numbers) + 1))(*numbers, plan.first)
 
 
 def _counter(counts: Any) -> Counter[int]:
@@ -233,9 +273,10 @@ class _Runs:
             numbers, taken, enabled = self._walk.stats()
             engine = self._walk.engine
         runs, steps, states, _, longest = numbers
+        hashes = self._walk.list_hashes(states) if self._walk and self._plan.keeps_hashes else b""
         return Simulated(
             self._decided(), runs, steps, states, len(self._initial), longest, taken, enabled,
-            self.stopped, seconds, engine,
+            self.stopped, seconds, engine, hashes,
         )  # fmt: skip
 
     def _decided(self) -> dict[int, Run]:
