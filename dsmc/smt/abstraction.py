@@ -7,6 +7,7 @@ therefore over-approximated: a proof is valid for the system, and a failed proof
 from __future__ import annotations
 
 import functools
+import itertools
 from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from typing import Any, ParamSpec, TypeVar, cast
@@ -26,7 +27,7 @@ from dsmc.smt.sampling import Samples
 from dsmc.smt.scalar import Truth
 from dsmc.smt.steps import State, Steps, Way
 from dsmc.smt.translation import check, term
-from dsmc.smt.values import Fresh, Symbolic, Unsupported
+from dsmc.smt.values import Fresh, Symbolic, Unsupported, equal
 
 P = ParamSpec("P")
 T = TypeVar("T")
@@ -163,7 +164,7 @@ class _HavocSteps(Steps):
 
     def run(self, block: s.Block, state: State) -> list[Way]:
         self._picked.clear()
-        return self._block(block, [Way(state, {})])
+        return super().run(block, state)
 
 
 @functools.lru_cache(4096)
@@ -230,6 +231,31 @@ class Prover:
             if self._samples.satisfying(broken[-1]):
                 return False
         return not self._possible(sc.both((before, sc.either(broken))))
+
+    @_reused
+    def proves_equivalent(self, first: s.Block, second: s.Block) -> bool:
+        """Do two steps always lead to the same state, without a range error or anything unencoded?
+
+        They must begin with the same choices, and be deterministic after those.
+        """
+        system, code = self._steps.system, (*first, *second)
+        written, expressions = sorted(s.assigned(code)), list(s.all_exprs(code))
+        read = {
+            p.name for e in expressions for p in self._encoder.inputs(e) if isinstance(p, x.Global)
+        }
+        observes = any(isinstance(p, x.Observe) for e in expressions for p in x.walk(e))
+        is_bounded = all(t.fixed(st.type) for st in code if isinstance(st, s.Pick))
+        if observes or not is_bounded or not read.union(written) <= self._state.keys():
+            return False
+        try:
+            ours, theirs = (Steps(system, Fresh()).run(b, self._state) for b in (first, second))
+        except Unsupported:
+            return False
+        wrong = [way.error for way in (*ours, *theirs)]
+        for a, b in itertools.product(ours, theirs):
+            same = (equal(system.variable(v).type, a.state[v], b.state[v]) for v in written)
+            wrong.append(sc.both((a.path, b.path, sc.negated(sc.both(same)))))
+        return not self._possible(sc.either(wrong))
 
     @_reused
     def stable_region(

@@ -93,7 +93,11 @@ class Steps:
         """Where the making of initial states leads."""
         self._prefix = prefix
         first = {name: v.constant(of, t.default(of)) for name, of in self._types.items()}
-        return self._block(self.system.init, [Way(first, {})])
+        return self.run(self.system.init, first)
+
+    def run(self, block: s.Block, state: State) -> list[Way]:
+        """Where a block without free names leads."""
+        return self._block(block, [Way(state, {})])
 
     def by(self, action: y.Action, state: State, names: State, prefix: str) -> list[Way]:
         """Where an action leads; of the parameters that have no value in `names`, any is taken."""

@@ -153,7 +153,8 @@ class Expansion:
         if step.action.name not in self._combined.get(name, (name,)):
             return None
         events, wanted = Counter(_events(step)), Counter(missing)
-        fits = _node(step) == _node(reduced) and events <= wanted
+        is_notified = step.action.name in dict(self._rewriting.notifications)
+        fits = (is_notified or _node(step) == _node(reduced)) and events <= wanted
         return tuple((wanted - events).elements()) if fits else None
 
     def _unblocks(self, step: TracedStep, missing: Events) -> bool:

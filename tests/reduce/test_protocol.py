@@ -1,6 +1,7 @@
 """The protocol reductions against the unreduced search."""
 
 from collections import Counter
+from contextlib import suppress
 
 import pytest
 
@@ -13,7 +14,8 @@ from dsmc.ir import expr as x
 from dsmc.ir import system as y
 from dsmc.reduce.plan import NO_REDUCTIONS, Reductions, at_once, plan
 from dsmc.smt import abstraction
-from tests.support.common import is_evening, system_of, words
+from tests.support.common import TooLarge, is_evening, system_of, words
+from tests.support.random_notifications import notifying_protocol
 from tests.support.random_quorums import protocol
 from tests.support.rewritten import PROTOCOL, compare, compare_random
 
@@ -227,6 +229,53 @@ def test_expectations_keep_their_meaning(tmp_path):
     timed = votes(WAITING, "model m { expect few violated in 5 steps }")
     for text in (counted, timed):
         assert not checked(tmp_path, text, at_once(PROTOCOL)).surprises
+
+
+# ---------------------------------------------------------------- notifications and flags
+
+
+@pytest.mark.parametrize("batch", range(20_000 // BATCH if is_evening() else 1))
+def test_random_notifications_and_flagged_replies(batch):
+    counts = Counter()
+    for seed in range(BATCH * batch, BATCH * (batch + 1)):
+        with suppress(TooLarge):
+            counts += compare(system_of(notifying_protocol(seed)), limit=2_000)
+    assert counts["replayed"]
+    assert batch or (counts["notifications"] and counts["rejections"])
+
+
+def notes(handler="top := max(top, n)", rest="invariant low { B.1.top < 2 }"):
+    return f"""spec notes
+message Note(n: 1..2)
+role A {{
+  var sent: 0..2 = 0
+  action note when sent < 2 {{ sent += 1; send Note(sent) to B.1 }}
+}}
+role B {{
+  var top: 0..2 = 0
+  on Note(n) {{ {handler} }}
+}}
+{rest}
+"""
+
+
+@pytest.mark.parametrize(
+    ("text", "is_merged"),
+    [
+        pytest.param(notes(), True, id="maximum"),
+        pytest.param(notes() + "network fifo", True, id="queue"),
+        pytest.param(notes() + "faults { duplicate at most 1 }", True, id="duplicate"),
+        pytest.param(notes() + "faults { restart B at most 1 }", False, id="restart"),
+        pytest.param(notes("top := n", "invariant low { B.1.top == 0 }"), False, id="order"),
+        pytest.param(notes("top := min(2, top + 1)"), False, id="repetition"),
+        pytest.param(notes("top := max(top, n + 1)"), False, id="range error"),
+        pytest.param(notes(rest="invariant same { B.1.top == A.1.sent }"), False, id="hides"),
+    ],
+)
+def test_notifications(text, is_merged):
+    counts = compare(system_of(text))
+    assert counts["notifications"] == is_merged
+    assert counts["unreplayed"] == counts["spurious"] == 0
 
 
 # ---------------------------------------------------------------- the ladder

@@ -8,6 +8,7 @@ from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
 from dsmc.engine.search import explore
 from dsmc.ir import system as y
+from dsmc.ir.stmt import assigned
 from dsmc.reduce.mentions import of_property, variables_in
 from dsmc.reduce.plan import NO_REDUCTIONS, plan
 from dsmc.traces.expand import Expansion
@@ -48,12 +49,16 @@ def compare(system, reductions=PROTOCOL, limit=6_000):
     read = sorted(variables_in(asked).intersection(declared))
     always = read if reductions.local_steps or reductions.dead_values else declared
     at_rest = read if reductions.dead_values else declared
-    names = {y.Invariant: always, y.Quiescent: at_rest, y.NoDeadlock: at_rest}
-    expected, size = observations(full, names, limit)
     (part,) = plan(system, reductions, list)
     rewriting = part.rewriting
     if rewriting is None:
         return Counter(unreduced=1)
+    # What notifications record runs ahead, so only the verdicts can be compared for it.
+    notified = (a for a in system.actions if a.name in dict(rewriting.notifications))
+    ahead = {name for action in notified for name in assigned(action.body)}
+    always, at_rest = ([name for name in some if name not in ahead] for some in (always, at_rest))
+    names = {y.Invariant: always, y.Quiescent: at_rest, y.NoDeadlock: at_rest}
+    expected, size = observations(full, names, limit)
     reduced = PythonMachine(part.system)
     found, reduced_size = observations(reduced, names, 4 * limit)
     counts = Counter(
@@ -62,6 +67,7 @@ def compare(system, reductions=PROTOCOL, limit=6_000):
         quorums=bool(rewriting.quorums),
         rejections=bool(rewriting.rejections),
         local=rewriting.merges_local_steps,
+        notifications=bool(rewriting.notifications),
         smaller=reduced_size < size,
         inexact=found != expected,
     )

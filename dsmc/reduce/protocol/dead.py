@@ -83,11 +83,10 @@ def _strengthen_until_stable(
 
 def _does_not_block(network: Network, route: Route) -> x.Expr:
     """A message at the head of a queue is accepted whenever one behind it could be."""
-    link = (route.channel, route.sender, route.receiver)
     listening = any_of(
         conj(*(c for c in x.conjuncts(step.guard) if unbound(c) <= {SELF, FROM}))
         for other in network.routes
-        if (other.channel, other.sender, other.receiver) == link
+        if other.link == route.link
         for step in network.deliveries(other)
     )
     accepted = any_of(
@@ -133,8 +132,7 @@ def _sweeps(system: y.System, dead: Mapping[Route, x.Expr]) -> Iterator[s.Statem
     """One statement for each bag, and one for the queues between each pair of roles."""
     groups: dict[object, list[Route]] = {}
     for route in dead:
-        link = (route.sender, route.receiver) if route.is_fifo else None
-        groups.setdefault((route.channel, link), []).append(route)
+        groups.setdefault(route.link if route.is_fifo else route.channel, []).append(route)
     for number, routes in enumerate(groups.values()):
         channel = routes[0].channel
         element = x.Local(own(f"swept{number}"), routes[0].element)

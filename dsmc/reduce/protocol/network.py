@@ -59,6 +59,11 @@ class Route(Frozen):
         return self.case is not None
 
     @property
+    def link(self) -> tuple[x.Global, t.Role, t.Role]:
+        """What the routes that travel in the same queues have in common."""
+        return self.channel, self.sender, self.receiver
+
+    @property
     def element(self) -> t.Record | t.Message:
         """The type of the channel's elements."""
         inside = t.inside(self.channel.type)

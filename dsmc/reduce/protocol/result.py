@@ -25,6 +25,8 @@ class Rewriting(Frozen):
     collections: frozenset[str]
     #: For each reduced action that combines several steps, the source's actions that take them.
     combined: tuple[tuple[str, frozenset[str]], ...]
+    #: The handlers that run as soon as their message is sent, each with the kind of that message.
+    notifications: tuple[tuple[str, str], ...] = ()
 
     def keeps_length(self, prop: y.Property) -> bool:
         """Is a shortest reduced run that decides the property a shortest run of the source?"""
@@ -37,10 +39,12 @@ class Rewriting(Frozen):
 
     def describe(self) -> list[str]:
         """The phrases for a report."""
+        notifications = ", ".join(sorted({kind for _, kind in self.notifications}))
         return [
             *[f"dead messages discarded ({', '.join(self.dead)})"] * bool(self.dead),
             *[f"quorum transitions ({', '.join(self.quorums)})"] * bool(self.quorums),
             *[f"rejections chosen on receipt ({', '.join(self.rejections)})"]
             * bool(self.rejections),
             *["local steps merged"] * self.merges_local_steps,
+            *[f"notifications delivered at once ({notifications})"] * bool(notifications),
         ]

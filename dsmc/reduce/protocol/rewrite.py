@@ -9,6 +9,7 @@ from dsmc.ir.names import own
 from dsmc.reduce.protocol.dead import discard_dead, find_dead
 from dsmc.reduce.protocol.local import find_processes
 from dsmc.reduce.protocol.network import Network, Route
+from dsmc.reduce.protocol.notifications import deliver_at_once, find_notifications
 from dsmc.reduce.protocol.quorums import Quorum, find_quorums, keep_whole_groups
 from dsmc.reduce.protocol.rejections import find_rejections
 from dsmc.reduce.protocol.result import NEED_IDLE_STEPS, Rewriting
@@ -87,6 +88,9 @@ class Rewriter:
     def _rewrite(self, whole: list[Quorum], stepwise: list[Quorum], local_steps: bool) -> None:
         network, source = self._network, self.system
         processes = list(find_processes(network)) if local_steps else []
+        found = find_notifications(network, self._prover) if local_steps else ()
+        notifications = [st for st in found if all(st.route != r.route for r in self._rejections)]
+        notified: set[str] = set()
         replaced = {
             name: (made, {step.action.name for step in quorum.steps})
             for quorum in whole
@@ -101,6 +105,8 @@ class Rewriter:
                 for process in processes:
                     action, merged = process.merge_into(original.name, action)
                     parts, merges = parts | merged, merges or bool(merged)
+                action, merged = deliver_at_once(network, notifications, action)
+                parts, notified = parts | merged, notified | merged
                 for quorum in stepwise:
                     action = quorum.discard_stale(action)
                 if parts:
@@ -121,4 +127,9 @@ class Rewriter:
             shortens_queues=any(route.is_fifo for route in self.dead),
             collections=frozenset(quorum.variable.name for quorum in (*whole, *stepwise)),
             combined=tuple(combined.items()),
+            notifications=tuple(
+                (st.action.name, st.route.kind)
+                for st in notifications
+                if st.route and st.action.name in notified
+            ),
         )
