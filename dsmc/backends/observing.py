@@ -188,6 +188,8 @@ _OF_A_KEY = {"put": "write", "get": "read"}
 #: Objects that have another name in recorded histories, and those that hold nothing first.
 _NAMES = {"lock": "mutex", "kv": "register"}
 _NOTHING = ("register", "cas_register", "kv")
+#: Even a write that nobody reads can make these guarantees inconclusive.
+_ORDER_ALL_WRITES = ("monotonic_writes", "writes_follow_reads")
 
 
 def _remembers(observer: Observer) -> Remembers:
@@ -209,7 +211,9 @@ def _remembers(observer: Observer) -> Remembers:
             return Linearizable(specification(observer.history))
         case _, other:
             asked, spec = guarantee(other), specification(observer.history)
-            return Recorded(lambda history: decide(asked, history, spec, Budget()))
+            is_register = observer.history.definition is None and spec.name == "register"
+            trims = is_register and other not in _ORDER_ALL_WRITES
+            return Recorded(lambda history: decide(asked, history, spec, Budget()), trims=trims)
 
 
 def _transacting(history: History, level: str) -> Transacting:

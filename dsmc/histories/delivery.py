@@ -8,14 +8,14 @@ A message is known by its value, and is sent once.
 from __future__ import annotations
 
 from collections.abc import Iterable
+from typing import NamedTuple
 
-from dsmc.base.frozen import Frozen, replace
 from dsmc.histories import words
 from dsmc.histories.model import Value
 from dsmc.histories.observers import BROKEN, Happening, Memory, MisuseError
 
 
-class Member(Frozen):
+class Member(NamedTuple):
     """What one node sent, and what was delivered to it, in its order; has it `crashed`?"""
 
     node: Value
@@ -28,7 +28,7 @@ class Member(Frozen):
 Causes = frozenset[tuple[Value, frozenset[Value]]]
 
 
-class Air(Frozen):
+class Air(NamedTuple):
     """Everything that is remembered of broadcasts: each guarantee forgets of it what it does not need."""
 
     members: frozenset[Member]
@@ -36,12 +36,14 @@ class Air(Frozen):
 
     def member(self, node: Value) -> Member:
         """What is remembered of a node."""
-        return next((m for m in self.members if m.node == node), Member(node))
+        for member in self.members:
+            if member.node == node:
+                return member
+        return Member(node)
 
     def with_member(self, now: Member) -> Air:
         """With something else remembered of a node."""
-        others = frozenset(m for m in self.members if m.node != now.node)
-        return replace(self, members=others | {now})
+        return Air(self.members - {self.member(now.node)} | {now}, self.causes)
 
     @property
     def sent(self) -> dict[Value, Value]:
@@ -65,12 +67,14 @@ class Broadcast:
             return BROKEN if self._missing(memory) else memory
         here = memory.member(what.client[0])
         if what.kind in ("crash", "recovered"):
-            return memory.with_member(replace(here, crashed=what.kind == "crash"))
+            return memory.with_member(here._replace(crashed=what.kind == "crash"))
         if what.f == "send":
             return self._sent(memory, here, what.value)
         if self._fault(memory, what):
             return BROKEN
-        return memory.with_member(replace(here, delivered=(*here.delivered, what.value)))
+        return memory.with_member(
+            Member(here.node, here.sent, (*here.delivered, what.value), here.crashed)
+        )
 
     def _sent(self, memory: Air, here: Member, message: Value) -> Air:
         if message in memory.sent:
@@ -81,7 +85,7 @@ class Broadcast:
         causes = (
             memory.causes | {(message, past)} if self._guarantee == "causal_order" else frozenset()
         )
-        return replace(memory.with_member(replace(here, sent=(*here.sent, message))), causes=causes)
+        return Air(memory.members, causes).with_member(here._replace(sent=(*here.sent, message)))
 
     # ------------------------------------------------------------ what breaks it
 

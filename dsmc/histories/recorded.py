@@ -6,6 +6,7 @@ remembered alike. When something comes back, the decider of recorded histories i
 
 from __future__ import annotations
 
+import functools
 from collections.abc import Callable, Iterable, Sequence
 
 from dsmc.base.frozen import Frozen, replace
@@ -14,6 +15,7 @@ from dsmc.histories.observers import BROKEN, UNDECIDED, Happening, Memory, Misus
 from dsmc.histories.verdict import Undecided, Verdict, Violated
 
 Decide = Callable[[Operations], Verdict]
+_Values = frozenset[tuple[Value, Value]]
 
 
 class Call(Frozen):
@@ -41,14 +43,26 @@ class Session(Frozen):
     calls: tuple[Call, ...]
     over: bool = False
 
+    @functools.cached_property
+    def values_read(self) -> _Values:
+        """The results of its reads, each with its object."""
+        return frozenset((call.object, call.result) for call in self.calls if call.f == "read")
+
 
 class Recorded:
-    """Remembers sessions, and asks a decider."""
+    """Remembers sessions, and asks a decider.
 
-    def __init__(self, decide: Decide) -> None:
-        self._decide = decide
+    With `trims`, the objects are registers, and the verdict does not depend on the unanswered reads and
+    unread writes at the end of a session. Histories that differ only in those are decided once.
+    """
+
+    def __init__(self, decide: Decide, *, trims: bool = False) -> None:
+        self._decide = functools.cache(lambda sessions: decide(history(sessions)))
+        self._trim = functools.cache(_trim) if trims else None
         self.why = ""  # the first history of which there was no verdict had none, because
         self.initial: Memory = frozenset[Session]()
+        # Many histories share each session, so its successors are built and hashed only once.
+        self._extend = functools.cache(_extend)
 
     def after(self, memory: Memory, what: Happening) -> Memory:
         """See `observers.Observer`."""
@@ -59,16 +73,12 @@ class Recorded:
                     lost = replace(_ended(session, PENDING, Status.INFO), over=True)
                     memory = _with(memory, session, lost)
             return memory
-        session = _of(memory, what)
-        match what.kind:
-            case "begin":
-                return _with(memory, session, _begun(session, what))
-            case "unknown":
-                return _with(memory, session, _ended(session, PENDING, Status.INFO))
-            case "refused":
-                return self._judged(_with(memory, session, _ended(session, PENDING, Status.FAIL)))
-            case _:
-                return self._judged(_with(memory, session, _ended(session, what.value, Status.OK)))
+        last = None
+        for session in memory:
+            if session.client == what.client and (last is None or session.life > last.life):
+                last = session
+        memory ^= self._extend(last, what)
+        return memory if what.kind in ("begin", "unknown") else self._judged(memory)
 
     def broken(self, memory: Memory, what: Happening) -> Sequence[str]:
         """See `Observer`. Why it is broken, the decider of whole histories says."""
@@ -79,7 +89,11 @@ class Recorded:
         return ()
 
     def _judged(self, memory: frozenset[Session]) -> Memory:
-        match self._decide(history(memory)):
+        sessions = memory
+        if self._trim:
+            read: _Values = frozenset().union(*[session.values_read for session in memory])
+            sessions = frozenset([self._trim(session, read) for session in memory])
+        match self._decide(sessions):
             case Violated():
                 return BROKEN
             case Undecided(why):
@@ -89,19 +103,31 @@ class Recorded:
                 return memory
 
 
+def _trim(session: Session, read: _Values) -> Session:
+    def matters(call: Call) -> bool:
+        return call.status is Status.OK if call.f == "read" else (call.object, call.arg) in read
+
+    calls = session.calls
+    while calls and not matters(calls[-1]):
+        calls = calls[:-1]
+    return replace(session, calls=calls)
+
+
 def _waits(session: Session) -> bool:
     return bool(session.calls) and session.calls[-1].is_open
 
 
-def _of(memory: frozenset[Session], what: Happening) -> Session:
-    """The present session of the client. Raises `MisuseError`."""
-    lives = [session for session in memory if session.client == what.client]
-    last = max(lives, key=lambda session: session.life, default=Session(what.client, 0, ()))
+def _extend(last: Session | None, what: Happening) -> frozenset[Session]:
+    """The client's session after an event, and the one that this replaces. Raises `MisuseError`."""
     if what.kind == "begin":
-        return _ready(last, what)
-    if not _waits(last) or last.calls[-1].f != what.f:
+        now = _begun(_ready(last or Session(what.client, 0, ()), what), what)
+    elif last is None or not _waits(last) or last.calls[-1].f != what.f:
         raise MisuseError(f"a client ends a `{what.f}` that it has not begun")
-    return last
+    elif what.kind == "end":
+        now = _ended(last, what.value, Status.OK)
+    else:
+        now = _ended(last, PENDING, Status.FAIL if what.kind == "refused" else Status.INFO)
+    return frozenset({last, now} if last and not last.over else {now})
 
 
 def _ready(last: Session, what: Happening) -> Session:
@@ -131,7 +157,7 @@ def _with(memory: frozenset[Session], was: Session, now: Session) -> frozenset[S
 def history(sessions: Iterable[Session]) -> Operations:
     """The sessions as a recorded history: of their operations only the order in each is told."""
     found: list[Operation] = []
-    for session in sorted(sessions, key=repr):
+    for session in sorted(sessions, key=lambda one: (repr(one.client), one.life)):
         name = f"{session.client}.{session.life}"
         for place, call in enumerate(session.calls):
             ended = None if call.result is PENDING and call.status is not Status.FAIL else place

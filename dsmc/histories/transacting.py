@@ -6,7 +6,9 @@ level is decided on one graph (Adya, 1999). Of time only that is remembered whic
 
 from __future__ import annotations
 
+import functools
 from collections.abc import Callable, Sequence
+from typing import NamedTuple
 
 from dsmc.base.frozen import Frozen, replace
 from dsmc.histories.model import (
@@ -47,6 +49,11 @@ class Tx(Frozen):
         """What tells it apart."""
         return self.client, self.number
 
+    @functools.cached_property
+    def matters(self) -> bool:
+        """Has it committed or written? The reads of other transactions are not checked."""
+        return self.status is Status.OK or any(isinstance(a, Write) for a in self.accesses)
+
     @property
     def name(self) -> str:
         """How explanations speak of it."""
@@ -60,7 +67,7 @@ class Tx(Frozen):
         return f"{node}/{thread}" if thread else f"{node}"
 
 
-class Past(Frozen):
+class Past(NamedTuple):
     """All transactions; of each key, the writes in the order in which they were installed."""
 
     transactions: frozenset[Tx] = frozenset()
@@ -78,6 +85,9 @@ class Ledger:
         self._timed = timed
         self._known: dict[tuple[Past, Happening], Past] = {}
         self._told: dict[Past, Transactions] = {}
+        # Many histories share each transaction, so it is built and hashed only once.
+        self._make_tx, self._make_read = functools.cache(Tx), functools.cache(Read)
+        self._replace = functools.cache(replace)
 
     def after(self, memory: Past, what: Happening) -> Past:
         """What is remembered after one more event. Raises `MisuseError`."""
@@ -99,15 +109,21 @@ class Ledger:
             case "read" | "read_where" | "write":
                 return self._accessed(memory, what)
             case _:
-                return _ended(memory, what)
+                return self._ended(memory, what)
 
     def _begun(self, memory: Past, what: Happening) -> Past:
         mine = [one for one in memory.transactions if one.client == what.client]
         if any(one.status is None for one in mine):
             raise MisuseError("a client begins a transaction before its last one has ended")
         ended = frozenset(o.id for o in memory.transactions if o.status is not None)
-        new = Tx(what.client, len(mine), after=ended if self._timed else frozenset())
-        return replace(memory, transactions=memory.transactions | {new})
+        new = self._make_tx(what.client, len(mine), (), None, ended if self._timed else frozenset())
+        return Past(memory.transactions | {new}, memory.versions)
+
+    def _ended(self, memory: Past, what: Happening) -> Past:
+        one = _present(memory, what)
+        status = Status.OK if what.f == "commit" else Status.FAIL
+        now = _with(memory, one, self._replace(one, status=status))
+        return now if status is Status.OK else _withdrawn(now, one)
 
     def _accessed(self, memory: Past, what: Happening) -> Past:
         one = _present(memory, what)
@@ -116,9 +132,9 @@ class Ledger:
         if what.f != "write":
             read = self._read(memory, key, value)
             access = Examined(read, *wanted) if wanted else read
-            return _with(memory, one, replace(one, accesses=(*one.accesses, access)))
+            return _with(memory, one, self._replace(one, accesses=(*one.accesses, access)))
         write = (one.name, len(one.accesses))
-        now = replace(one, accesses=(*one.accesses, Write(key, value, write)))
+        now = self._replace(one, accesses=(*one.accesses, Write(key, value, write)))
         return _installed(_with(memory, one, now), one, key, write)
 
     def _read(self, memory: Past, key: Value, value: Value) -> Read:
@@ -131,12 +147,18 @@ class Ledger:
         live = [w for w in order if written[w] == value]
         gone = [w for w in written if w not in order and written[w] == value]
         if live:
-            return Read(key, value, live[-1])
+            return self._make_read(key, value, live[-1])
         if value == self._initial and not gone:
-            return Read(key, None)
-        return Read(key, value, gone[0] if gone else Name(value))
+            return self._make_read(key, None)
+        return self._make_read(key, value, gone[0] if gone else Name(value))
 
     # ------------------------------------------------------------ as a recorded history
+
+    def trim(self, memory: Past) -> Past:
+        """Drop the transactions that no verdict depends on, so that more histories share one."""
+        if self._timed:  # all transactions serve to number the times
+            return memory
+        return Past(frozenset([tx for tx in memory.transactions if tx.matters]), memory.versions)
 
     def history(self, memory: Past) -> Transactions:
         """The transactions as deciders want them; one that has not ended may or may not."""
@@ -181,7 +203,7 @@ class Transacting:
 
     def __init__(self, ledger: Ledger, decide: Decide) -> None:
         self._ledger = ledger
-        self._decide = decide
+        self._decide = functools.cache(decide)
         self.initial: Memory = Past()
         self.why = ""
 
@@ -191,7 +213,7 @@ class Transacting:
         now = self._ledger.after(memory, what)
         if what.f not in ("commit", "abort"):
             return now
-        match self._decide(self._ledger.history(now)):
+        match self._decide(self._ledger.history(self._ledger.trim(now))):
             case Violated():
                 return BROKEN
             case Undecided(why):
@@ -216,13 +238,6 @@ class Transacting:
         return ()
 
 
-def _ended(memory: Past, what: Happening) -> Past:
-    one = _present(memory, what)
-    status = Status.OK if what.f == "commit" else Status.FAIL
-    now = _with(memory, one, replace(one, status=status))
-    return now if status is Status.OK else _withdrawn(now, one)
-
-
 def _present(memory: Past, what: Happening) -> Tx:
     """The client's transaction that has not ended. Raises `MisuseError`."""
     for one in memory.transactions:
@@ -232,7 +247,7 @@ def _present(memory: Past, what: Happening) -> Tx:
 
 
 def _with(memory: Past, was: Tx, now: Tx) -> Past:
-    return replace(memory, transactions=(memory.transactions - {was}) | {now})
+    return Past((memory.transactions - {was}) | {now}, memory.versions)
 
 
 def _installed(memory: Past, by: Tx, key: Value, write: Value) -> Past:
@@ -240,11 +255,11 @@ def _installed(memory: Past, by: Tx, key: Value, write: Value) -> Past:
     mine = {a.write for a in by.accesses if isinstance(a, Write) and a.key == key}
     known = dict(memory.versions)
     known[key] = (*(w for w in known.get(key, ()) if w not in mine), write)
-    return replace(memory, versions=frozenset(known.items()))
+    return Past(memory.transactions, frozenset(known.items()))
 
 
 def _withdrawn(memory: Past, one: Tx) -> Past:
     """What an aborted transaction wrote is no version."""
     mine = {a.write for a in one.accesses if isinstance(a, Write)}
     kept = ((key, tuple(w for w in order if w not in mine)) for key, order in memory.versions)
-    return replace(memory, versions=frozenset((key, order) for key, order in kept if order))
+    return Past(memory.transactions, frozenset((key, order) for key, order in kept if order))

@@ -85,6 +85,9 @@ def test_others(one: Guarantee) -> None:
             assert memory is not BROKEN
         if memory is UNDECIDED:
             assert observer.why
+        if one.name not in ("monotonic_writes", "writes_follow_reads"):
+            trimming = Recorded(lambda history: decide(one, history, spec, Budget()), trims=True)
+            assert remembered(trimming, happenings(operations)) == memory
 
     agree()
 

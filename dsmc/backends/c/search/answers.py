@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import ctypes
+import functools
 from collections.abc import Callable, Sequence
 from typing import Any, TypeAlias
 
@@ -61,13 +62,16 @@ def make_resolver(observers: Sequence[Observer]) -> Resolver:
     shapes = [[_shape(occasion.types) for occasion in one.occasions] for one in observers]
     swappable = [list_swappable(one) for one in observers]
 
+    @functools.cache
+    def decode(which: int, event: int, rest: Query) -> tuple[Register, ...]:
+        return _registers(shapes[which][event], rest)
+
     def resolve(query: Query) -> int:
-        which, event, number, *rest = query
+        (which, event, number), rest = query[:3], query[3:]
         if event >= len(shapes[which]):  # see `rename_observer` in `runtime/canonical.h`
             return numbers[which].swap(number, swappable[which][event - len(shapes[which])], *rest)
-        about = _registers(shapes[which][event], rest)
         try:
-            return numbers[which].after(event, number, about)
+            return numbers[which].after(event, number, decode(which, event, rest))
         except RangeError:
             return _NONE
 
@@ -79,7 +83,7 @@ def _shape(types: Sequence[Type]) -> list[tuple[int, bool]]:
     return [(words(of), isinstance(of, t.Int)) for of in types]
 
 
-def _registers(shape: list[tuple[int, bool]], told: list[int]) -> tuple[Register, ...]:
+def _registers(shape: list[tuple[int, bool]], told: Sequence[int]) -> tuple[Register, ...]:
     """The values that an event is about, as the reference has them."""
     found: list[Register] = []
     at = 0
