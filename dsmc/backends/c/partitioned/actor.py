@@ -8,8 +8,8 @@ from contextlib import contextmanager
 
 import psutil
 
+from dsmc.backends.c.partitioned.observers import ObserverClient
 from dsmc.backends.c.partitioned.partition import Buffers, Counts, Located, Partition
-from dsmc.backends.c.search.answers import Resolver
 from dsmc.base.executor import Interpreter
 from dsmc.base.frozen import Frozen
 from dsmc.base.limits import LimitReached, enforce
@@ -57,7 +57,7 @@ class Worker:
         threads: int,
         memory: int | None,
         on_node: int,
-        resolve: Resolver | None,
+        resolve: ObserverClient | None,
     ) -> None:
         """Compile a pickled `Model`. By default the `on_node` workers share their node's memory."""
         self.close()

@@ -7,14 +7,14 @@ those that replay uses. Ray cannot call that process, so workers reach it throug
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from typing import Any, TypeAlias
 
 import ray
 
 from dsmc.backends.c.search.answers import Query, make_resolver
 from dsmc.base.cluster import fetch, wait_for
-from dsmc.ir.history import Observer
+from dsmc.ir.history import UNDECIDED, Observer
 
 _Answers: TypeAlias = list[tuple[Query, int]]
 
@@ -28,14 +28,13 @@ class _Relay:
         self._pending: set[Query] = set()
         self._changed = asyncio.Condition()
 
-    async def ask(self, query: Query, seen: int) -> tuple[_Answers, int]:
-        """Return the answer with all others after the first `seen`, and the next `seen`."""
+    async def ask(self, queries: set[Query], seen: int) -> tuple[_Answers, int]:
+        """Return the answers with all others after the first `seen`, and the next `seen`."""
         async with self._changed:
-            if query not in self._answers:
-                self._pending.add(query)
-                self._changed.notify_all()
-                await self._changed.wait_for(lambda: query in self._answers)
-            return [(query, self._answers[query]), *self._log[seen:]], len(self._log)
+            self._pending |= queries.difference(self._answers)
+            self._changed.notify_all()
+            await self._changed.wait_for(lambda: self._pending.isdisjoint(queries))
+            return [(q, self._answers[q]) for q in queries] + self._log[seen:], len(self._log)
 
     async def serve(self, answers: _Answers) -> list[Query]:
         """Publish answers, and wait for more queries."""
@@ -54,14 +53,37 @@ class ObserverClient:
     def __init__(self, relay: Any) -> None:
         self._relay, self._seen = relay, 0
         self._answers: dict[Query, int] = {}
+        self._missing: set[Query] | None = None
 
     def __call__(self, query: Query) -> int:
         """Return the next observer state."""
         if query not in self._answers:
-            answers, seen = ray.get(self._relay.ask.remote(query, self._seen))
-            self._answers.update(answers)
-            self._seen = seen
+            if self._missing is not None:
+                self._missing.add(query)
+                return UNDECIDED
+            self._fetch({query})
         return self._answers[query]
+
+    def prefetch(self, trial: Callable[[], None]) -> bool:
+        """Fetch all that a function without effects asks, and return whether anything was missing.
+
+        It gets placeholders for missing answers, and is repeated because queries depend on answers.
+        """
+        known, self._missing = len(self._answers), set()
+        try:
+            trial()
+            while self._missing:
+                self._fetch(self._missing)
+                self._missing = set()
+                trial()
+        finally:
+            self._missing = None
+        return len(self._answers) > known
+
+    def _fetch(self, queries: set[Query]) -> None:
+        answers, seen = ray.get(self._relay.ask.remote(queries, self._seen))
+        self._answers.update(answers)
+        self._seen = seen
 
 
 class ObserverServer:

@@ -5,11 +5,12 @@ from __future__ import annotations
 import ctypes
 import time
 from collections.abc import Sequence
+from functools import partial
 from pickle import PickleBuffer
 from typing import Any, TypeAlias
 
 from dsmc.backends.c.codegen.layout import Layout
-from dsmc.backends.c.search.answers import Resolver
+from dsmc.backends.c.partitioned.observers import ObserverClient
 from dsmc.backends.c.search.driver import FINISHED, LOST, NO_MEMORY, NO_ROOM, Driver, view_bytes
 from dsmc.backends.c.search.explore import compile_tiers, describe_engine
 from dsmc.base.frozen import Frozen
@@ -24,6 +25,8 @@ _ROUND_SECONDS = 1.0
 _OPTIMISE_AFTER = 0.1
 #: How many of a level's states with many messages are examined for an unbounded channel.
 _SUSPECTS = 16
+#: The observer transitions of this many states are fetched together.
+_TRIAL_STATES = 4096
 
 #: Views of the runtime's memory, valid until the next call. Ray serialises them without a copy.
 Buffers: TypeAlias = Sequence[PickleBuffer]
@@ -70,9 +73,14 @@ class Partition:
     """
 
     def __init__(
-        self, model: Model, index: int, count: int, threads: int, resolve: Resolver | None = None
+        self,
+        model: Model,
+        index: int,
+        count: int,
+        threads: int,
+        resolve: ObserverClient | None = None,
     ) -> None:
-        self._count, self._threads = count, threads
+        self._count, self._threads, self._observers = count, threads, resolve
         self._tiers = compile_tiers(model.text, model.compiler)
         self._driver = Driver(
             model.system,
@@ -92,7 +100,7 @@ class Partition:
         self._saved = self._driver.mark()
         self._transitions = self._sent = 0
         self._seconds = 0.0
-        self._is_expanded = False
+        self._is_expanded = self._is_level_begun = False
         self._overloaded: tuple[Located, ...] = ()
 
     def close(self) -> None:
@@ -125,7 +133,9 @@ class Partition:
             for tier in self._tiers:
                 tier.order()
         self._driver.take_what_came()
-        began = time.perf_counter()
+        if self._observers and not self._is_level_begun:
+            self._prefetch(self._observers)
+        began, self._is_level_begun = time.perf_counter(), True
         self._is_expanded = self._run("dsmc_part_expand", self._handle, _ROUND_SECONDS) == FINISHED
         self._seconds += time.perf_counter() - began
         self._overloaded = ()
@@ -133,6 +143,17 @@ class Partition:
             [self._take_outbox(thread, owner) for thread in range(self._threads)]
             for owner in range(self._count)
         ]
+
+    def _prefetch(self, observers: ObserverClient) -> None:
+        """Fetch the frontier's observer transitions in batches, until a part of it needs none."""
+        position = ctypes.c_uint64()
+
+        def try_states(start: int) -> None:
+            position.value = start
+            self._run("dsmc_part_try", self._handle, ctypes.byref(position), _TRIAL_STATES)
+
+        while observers.prefetch(partial(try_states, position.value)):
+            pass
 
     def _take_outbox(self, thread: int, owner: int) -> PickleBuffer:
         at = ctypes.c_void_p()
@@ -153,6 +174,7 @@ class Partition:
     def seal(self) -> Buffers:
         """Make the new states the frontier, and return them as a saved level."""
         self._run("dsmc_part_seal")
+        self._is_level_begun = False
         return self._end_level()
 
     def _end_level(self) -> Buffers:

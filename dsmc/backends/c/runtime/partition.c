@@ -23,6 +23,7 @@ typedef struct partition {
 	u64 batch;     /* words after which a thread ends the round */
 	sender *senders;
 	list encoded;  /* the result of `dsmc_part_encode` */
+	memory guesses; /* the answers of observers during `dsmc_part_try` */
 } partition;
 
 void dsmc_part_close(partition *p)
@@ -249,6 +250,48 @@ u64 dsmc_part_outbox(const partition *p, u32 thread, u32 owner, const u64 **word
 	return p->senders[thread].outbox[owner].count;
 }
 
+/* ---- trial expansions, which only show what the observers will be asked */
+
+static void regenerate_successors(worker *w, u64 handle)
+{
+	reset_room(w);
+	unfold(w, handle);
+	w->c.moved = w->c.failed = w->puts = 0;
+	w->s->m->expand(&w->c, w->state);
+	w->outside.count = 0;
+}
+
+OWN_FRAME static void expand_and_discard(worker *w, u64 *at, u64 count)
+{
+	search *s = w->s;
+	const model *m = s->m;
+	for (; count-- && *at < s->states.count; *at = next_at(s, *at)) {
+		regenerate_successors(w, state_at(s, *at));
+		for (const u64 *state = w->out; m->canonical && state < w->c.out; state += m->words)
+			m->canonical(&w->c, state, w->form);
+		if (m->ends && !w->c.failed && !(w->c.moved & 1))
+			m->rest(&w->c, w->state);
+	}
+}
+
+/* Try `count` states of the frontier from the position `at` (0: its start), and advance that. The observers
+ * may give wrong answers, so nothing is kept. Call it only before the level is expanded. */
+int dsmc_part_try(search *s, partition *p, u64 *at, u64 count)
+{
+	worker *w = s->workers;
+	memory *answers = w->c.memory;
+	p->guesses = (memory){.ask = answers->ask};
+	w->c.memory = &p->guesses;
+	*at = *at ? *at : s->level_at.at[s->level_at.count - 1];
+	if (!AGAIN(&w->back))
+		expand_and_discard(w, at, count);
+	forget_answers(&p->guesses);
+	w->c.memory = answers;
+	clear(w->flags[STEP], s->m->properties / 64 + 1);
+	reset_room(w);
+	return round_status(s);
+}
+
 /* ---- receiving */
 
 static void store_received(worker *w)
@@ -371,11 +414,7 @@ OWN_FRAME static int scan_for_parent(worker *w, list *scratch, u32 level, const 
 	const model *m = s->m;
 	u64 end = level + 1 < s->level_at.count ? s->level_at.at[level + 1] : s->states.count;
 	for (u64 i = s->level_at.at[level]; i < end; i = next_at(s, i)) {
-		reset_room(w);
-		unfold(w, *handle = state_at(s, i));
-		w->c.moved = w->c.failed = 0;
-		m->expand(&w->c, w->state);
-		w->outside.count = 0;
+		regenerate_successors(w, *handle = state_at(s, i));
 		for (const u64 *at = w->out; at < w->c.out; at += m->words) {
 			if (!equal_words(at, child + !!m->boxes, m->packed))
 				continue;

@@ -92,6 +92,7 @@ _SIGNATURES: dict[str, tuple[Any, tuple[Any, ...]]] = {
     "dsmc_part_close": (None, (_POINTER,)),
     "dsmc_part_begin": (ctypes.c_int, (_POINTER, _POINTER)),
     "dsmc_part_expand": (ctypes.c_int, (_POINTER, _POINTER, ctypes.c_double)),
+    "dsmc_part_try": (ctypes.c_int, (_POINTER, _POINTER, _POINTER, _U64)),
     "dsmc_part_outbox": (_U64, (_POINTER, _U32, _U32, _POINTER)),
     "dsmc_part_absorb": (ctypes.c_int, (_POINTER, _POINTER, _POINTER, _U32)),
     "dsmc_part_seal": (ctypes.c_int, (_POINTER,)),
