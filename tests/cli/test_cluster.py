@@ -160,7 +160,7 @@ def press_ctrl_c(*_):
 
 
 def before_observer_query(monkeypatch, number, action):
-    """Call `action` with the observer server, while a worker waits for an answer."""
+    """Call `action` with the observer server, while a worker waits. List each query's batch."""
     from dsmc.backends.c.partitioned.observers import ObserverServer
 
     class Server(ObserverServer):
@@ -169,7 +169,7 @@ def before_observer_query(monkeypatch, number, action):
             self._original, self._resolve = self._resolve, self._count
 
         def _count(self, query):
-            queries.append(query)
+            queries.append(self._queries)
             if len(queries) == number:
                 action(self)
             return self._original(query)
@@ -437,7 +437,7 @@ class TestOnRay:
         queries = before_observer_query(monkeypatch, 5, lambda server: kill_actor(server._relay))
         options = replace(UNREDUCED, to_the_end=True)
         report = check(job, replace(options, cluster=address))
-        assert len(queries) > 5
+        assert 5 < len(set(queries)) < len(queries) / 2
         assert words(report)[guarantee] == "violated"
         assert summarise(report) == summarise(check(job, options))
 
