@@ -19,7 +19,7 @@ from dsmc.ir import temporal as f
 from dsmc.ir.labels import label_variable
 from dsmc.ir.names import BUDGET
 from dsmc.reduce.dead import forgetful
-from dsmc.reduce.plan import Reduced, Reductions
+from dsmc.reduce.plan import Reduced, Reductions, symmetrise
 from dsmc.reduce.protocol.result import Rewriting
 from dsmc.reduce.slice import Slice, slice_with_fairness
 from dsmc.reduce.symmetry.detect import symmetry
@@ -47,13 +47,14 @@ def reduce_for_liveness(whole: y.System, allowed: Reductions, wanted: Collection
     if allowed.slices and may_hide:
         may_fail = any(isinstance(prop, y.NoError) for prop in asked)
         part = slice_with_fairness(system, may_fail=may_fail)
-    system = _drop_symmetric_conjuncts(part.system) if allowed.symmetry else part.system
+    system, any_order = symmetrise(part.system, allowed)
+    system = _drop_symmetric_conjuncts(system) if allowed.symmetry else system
     # The negation makes an undefined condition differ from a false one.
     conditions = (y.Invariant("", x.negation(c)) for c in conditions_of(system))
     observed = replace(system, properties=(*system.properties, *conditions))
     types = symmetry(observed).group if allowed.symmetry else ()
     left_out = dict.fromkeys(label_variable(whole.variable(name)) for name in part.left_out)
-    reduced = Reduced(system, tuple(left_out), (), types)
+    reduced = Reduced(system, tuple(left_out), (), types, any_order=any_order)
     if allowed.dead_values and may_hide:
         less = forgetful(system)
         forgotten = tuple(dict.fromkeys(name for name, _ in less.found))

@@ -18,7 +18,7 @@ from dsmc.reduce.late import without_losses
 from dsmc.reduce.por.stubborn import Stubborn
 from dsmc.reduce.protocol.result import NEED_IDLE_STEPS, Rewriting
 from dsmc.reduce.slice import Slice, sliced, slices
-from dsmc.reduce.symmetry.detect import restore_symmetry, symmetry
+from dsmc.reduce.symmetry.detect import relax_order, restore_symmetry, symmetry
 from dsmc.reduce.symmetry.permute import Symmetric, Values
 
 #: Smaller spaces are searched as they are: in C that takes less time than to look for reductions.
@@ -69,6 +69,8 @@ class Reductions(Frozen):
     #: Use only the reductions under which breadth-first search finds the shortest traces.
     keep_lengths: bool = False
     monitors: bool = True
+    #: May symmetry be restored by ignoring the order of iterations?
+    any_order: bool = True
 
     @property
     def any(self) -> bool:
@@ -121,6 +123,8 @@ class Reduced(Frozen):
     rewriting: Rewriting | None = None
     #: The fairness constraints that the delivery of a discarded message could satisfy.
     relaxed: frozenset[str] = frozenset()
+    #: Whether it ignores the order of some iterations, which can add runs.
+    any_order: bool = False
 
     @property
     def order(self) -> Stubborn | None:
@@ -166,13 +170,21 @@ def is_less(parts: Sequence[Reduced]) -> bool:
     )
 
 
+def symmetrise(system: y.System, allowed: Reductions) -> tuple[y.System, bool]:
+    """Return the most symmetric form of a system, and whether it ignores the order of iterations."""
+    if not allowed.symmetry:
+        return system, False
+    system = restore_symmetry(system)
+    relaxed = relax_order(system) if allowed.any_order else None
+    return relaxed or system, relaxed is not None
+
+
 def _reduced(whole: y.System, part: Slice, reductions: Reductions) -> Reduced:
     system, forgotten = part.system, tuple[str, ...]()
     if reductions.late:
         system = without_losses(system)
     late = system is not part.system
-    if reductions.symmetry:
-        system = restore_symmetry(system)
+    system, any_order = symmetrise(system, reductions)
     rewriter = None
     has_protocol = system.channels or any(v.name.endswith(PC) for v in system.variables)
     if reductions.protocol and has_protocol:
@@ -194,7 +206,9 @@ def _reduced(whole: y.System, part: Slice, reductions: Reductions) -> Reduced:
     types = symmetry(rewriting.source if rewriting else system).group if reductions.symmetry else ()
     system = rewriter.discard_dead(system) if rewriter else system
     left_out = dict.fromkeys(label_variable(whole.variable(name)) for name in part.left_out)
-    return Reduced(system, tuple(left_out), forgotten, types, late, rewriting=rewriting)
+    return Reduced(
+        system, tuple(left_out), forgotten, types, late, rewriting=rewriting, any_order=any_order
+    )
 
 
 def _parts(system: y.System, first: Callable[[], Sequence[Values]]) -> tuple[Slice, ...]:

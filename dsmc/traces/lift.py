@@ -88,15 +88,26 @@ class Lift:
         )
 
 
-class MonitorLift(Lift):
-    """Lifts the runs of a system with monitors. These add choices, so steps are matched by their events."""
+class EventLift(Lift):
+    """For a reduced system with additional choices. Matches steps by action, effect and events."""
 
     def _step(self, full: State, less: State, target: State) -> State | None:
         taken = next(step for step in self._less.steps_from(less) if step.target == target)
-        for step in self._full.steps_from(full):
-            is_same = step.action.name == taken.action.name and step.events == taken.events
-            if is_same and step.target is not None and self._alike(step.target, target):
-                return step.target
+        steps = (st for st in self._full.steps_from(full) if st.action.name == taken.action.name)
+        # Slicing and reordering can change the events, so equal ones are only preferred.
+        targets = (st.target for st in sorted(steps, key=lambda st: st.events != taken.events))
+        return next((to for to in targets if to is not None and self._alike(to, target)), None)
+
+
+def lift(
+    full: PythonMachine, less: PythonMachine, forgotten: tuple[str, ...], run: Run, *, exact: bool
+) -> Run | None:
+    """Return the run in the full system. Unless the reduction is `exact`, there may be none."""
+    if exact:
+        return Lift(full, less, forgotten).run(run)
+    try:
+        return EventLift(full, less, forgotten).run(run)
+    except ReplayError:
         return None
 
 

@@ -19,10 +19,11 @@ from dsmc.engine.liveness.asked import conditions_of
 from dsmc.engine.machine import State
 from dsmc.engine.outcome import Limits, Run
 from dsmc.ir.evaluate import sort_key
+from dsmc.ir.names import OPTIONAL
 from dsmc.reduce.plan import Reduced
 from dsmc.reduce.symmetry.canonical import Canonical
 from dsmc.traces.expand import Expansion
-from dsmc.traces.lift import Lift
+from dsmc.traces.lift import lift
 
 #: The most states that are expanded in search of the cycle. The check goes on without it after that.
 _CYCLE_STATES = 400
@@ -43,9 +44,9 @@ def explore_along(
     if stem and part.rewriting:
         source = PythonMachine(part.rewriting.source)
         stem = Expansion(source, reduced, part.rewriting, part.forgotten).expand_path(stem)
-        stem = stem and Lift(original, source, ()).run(stem)
+        stem = stem and lift(original, source, (), stem, exact=not part.any_order)
     elif stem:
-        stem = Lift(original, reduced, part.forgotten).run(stem)
+        stem = lift(original, reduced, part.forgotten, stem, exact=not part.any_order)
     selected = set(stem.states if stem else ())
     if stem:
         project = _make_projection(part)
@@ -69,6 +70,7 @@ def _make_projection(part: Reduced) -> Callable[[Any], object]:
     """Return a function that is equal for a reduced state and the original states above it."""
     hidden = {*part.forgotten, *(one.variable for one in part.system.observers)}
     hidden.update(part.system.channels if part.rewriting else ())
+    hidden.update(v.name for v in part.system.variables if v.name.endswith(OPTIONAL))
     shown = tuple(v for v in part.system.variables if v.name not in hidden)
     system = replace(part.system, variables=shown, observers=())
     return Canonical(

@@ -112,6 +112,8 @@ def alone(text: str) -> tuple[tuple[str, ...], list[str]]:
     return tuple(of.name for of in found.types), [r.text for r in found.reasons]
 
 
+FOLD = """var m: map<S, 0..2>; var n: 0..2 = 1
+action b(s in S, v in 0..2) {{ m[s] := v }}; action a {{ for s in S {{ {} }} }}"""
 SYMMETRIC = (
     "var x: S in S",
     "var m: map<S, 0..3>\naction a { for s in S { m[s] := m[s] + 1 } }",
@@ -124,6 +126,10 @@ SYMMETRIC = (
     "var m: set<S>\naction a { m := {the s in m: true} }",
     "var m: seq<S, 3> = []\naction a(s in S) { for q in m { m += s } }",
     "var m: set<S>\naction a { for s in S { either { m += s } or { skip } } }",
+    *(
+        FOLD.format(code)
+        for code in ("n := max(n, m[s])", "if m[s] < n { n := m[s] }", "if m[s] > 0 { n := 0 }")
+    ),
 )
 
 
@@ -165,6 +171,8 @@ NOT_SYMMETRIC = {
     "var m: map<S, option<S>>\naction a when forall s in S: m[s]? == s { skip }": f"`forall` {EARLY}",
     "var m: map<S, option<S>>\ninvariant i { not forall s in S: m[s]? == s }": f"`forall` {EARLY}",
     "var m: set<S>\naction a { for s in S { if s in m { return } } }": ORDER,
+    FOLD.format("if m[s] > 0 { n := 0 } else { n := 1 }"): ORDER,
+    FOLD.format("if m[s] > n { n := m[s] }; if m[s] < n { n := m[s] }"): ORDER,
 }  # fmt: skip
 
 

@@ -12,7 +12,7 @@ from dsmc.engine.outcome import Explored, Pump
 from dsmc.engine.search import FIRST_FOUND
 from dsmc.engine.stop import Cause
 from dsmc.reduce.monitors.rewrite import add_monitors
-from dsmc.traces.lift import MonitorLift, shows
+from dsmc.traces.lift import EventLift, shows
 
 _NAME = "guarantees checked by monitors"
 
@@ -45,7 +45,7 @@ def search_with_monitors(
     ):
         runs = {n: run for n, run in found.decided.items() if n not in long}
         found = replace(found, decided=runs, not_shortest=found.not_shortest - long)
-    decided, lift = dict(found.decided), MonitorLift(original, machine, ())
+    decided, lift = dict(found.decided), EventLift(original, machine, ())
     with overtime():
         for number in decided.keys() - limits.untold:
             decided[number] = lift.run(decided[number])

@@ -121,7 +121,9 @@ def _reduce_liveness(query: Query) -> Plan:
         is_decided = query.temporal - query.temporal_probes <= verdicts.keys()
         if is_decided or found.statistics.stopped:
             break
-        if part.rewriting:
+        if part.any_order:
+            allowed = replace(allowed, any_order=False)
+        elif part.rewriting:
             allowed = replace(allowed, dead_messages=False)
         elif part.types and (part.left_out or part.forgotten):
             allowed = replace(allowed, dead_messages=False, slices=False, dead_values=False)
@@ -286,7 +288,7 @@ def _search_parts(query: Query, attempt: Attempt, parts: Sequence[Reduced]) -> P
         if found[-1].statistics.stopped:
             break
     merged = merge.merge_parts(found, parts)
-    if not any(part.rewriting for part in parts):
+    if not any(part.rewriting or part.any_order for part in parts):
         return merged
     unconfirmed = frozenset[int]().union(*(one.unconfirmed for one in found))
     return (yield from _confirm_runs(query, attempt, merged, unconfirmed, parts))
@@ -305,8 +307,10 @@ def _confirm_runs(
     A real range error in a merged local step hides the state before that step.
     """
     merges = any(part.rewriting and part.rewriting.merges_local_steps for part in parts)
+    any_order = any(part.any_order for part in parts)
     is_open = not attempt.properties - query.limits.aside <= found.decided.keys()
-    hides_states = merges and is_open and query.error in found.decided and found.statistics.complete
+    has_error = query.error in found.decided and found.statistics.complete
+    hides_states = (merges or any_order) and is_open and has_error
     grows = found.statistics.cause is Cause.UNBOUNDED_CHANNEL
     is_void = grows or hides_states or query.error in doubted
     if not (is_void or doubted & attempt.properties):
@@ -318,6 +322,8 @@ def _confirm_runs(
         part.rewriting and part.rewriting.rejections for part in parts
     ):  # the coarsest goes first
         reductions = replace(query.reductions, rejections=False, after=0)
+    if any_order:
+        reductions = replace(query.reductions, any_order=False, after=0)
     wanted = (attempt.properties | doubted & {query.error}).difference(found.decided, found.proven)
     again = yield from _Escalation(replace(query, wanted=wanted, reductions=reductions)).plan()
     return replace(

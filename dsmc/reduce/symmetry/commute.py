@@ -20,18 +20,19 @@ from dsmc.reduce.total import Functions, total
 class _Access(Frozen):
     """A place that an iteration looks at or changes: the keys on the way into the variable.
 
-    `gathers` is the operator with which it is changed if nothing else is done with it, or None.
+    `gathers` is the operator or constant with which it is changed without being read, or None.
     """
 
     variable: str
     keys: Keys
-    gathers: Op | None
+    gathers: Op | x.Lit | None
     node: Node
 
 
 #: Operators of which several on one place may come in any order (of one sort, not mixed).
 _GATHERING = frozenset({
     Op.UNION, Op.MINUS, Op.INTERSECT, Op.BAG_ADD, Op.BAG_REMOVE, Op.ADD, Op.SUB,
+    Op.GREATEST, Op.LEAST,
 })  # fmt: skip
 
 
@@ -83,7 +84,7 @@ def _shared(loop: str, accesses: list[_Access]) -> Node | None:
     if any(all(_is(a.keys[i], loop) for a in accesses) for i in range(depth)):
         return None
     first, *others = accesses
-    if first.gathers is not None and all(a.gathers is first.gathers for a in others):
+    if first.gathers is not None and all(a.gathers == first.gathers for a in others):
         return None
     return next((a.node for a in accesses if a.gathers is None), accesses[-1].node)
 
@@ -109,6 +110,8 @@ def _accesses(block: s.Block) -> Iterator[_Access]:
                 yield from _assignment(statement)
             case s.If(_, (s.Mark("merge" | "join"),), (s.Assign() as joins,)):
                 yield from map(_joining, _assignment(joins))
+            case s.If(test, (s.Assign() as update,), ()) if extremum := _as_extremum(test, update):
+                yield from _assignment(replace(update, value=extremum))
             case s.Mark():
                 pass
             case _:
@@ -116,6 +119,16 @@ def _accesses(block: s.Block) -> Iterator[_Access]:
                     yield from _reads(e)
                 for inner in s.blocks_of(statement):
                     yield from _accesses(inner)
+
+
+def _as_extremum(test: x.Expr, update: s.Assign) -> x.Expr | None:
+    """The maximum or minimum that `if new > old { old := new }` and its variants compute."""
+    old, new = update.place.value, _uncovered(update.value)
+    match test:
+        case x.Apply(Op.GT | Op.GE | Op.LT | Op.LE as op, args) if set(args) == {old, new}:
+            rises = (op in (Op.GT, Op.GE)) == (args[0] == new)
+            return x.Apply(Op.GREATEST if rises else Op.LEAST, (old, new), old.type)
+    return None
 
 
 def _joining(access: _Access) -> _Access:
@@ -126,7 +139,8 @@ def _joining(access: _Access) -> _Access:
 
 
 def _assignment(assign: s.Assign) -> Iterator[_Access]:
-    place, value, gathers = assign.place, assign.value, None
+    place, value = assign.place, assign.value
+    gathers: Op | x.Lit | None = None
     match _uncovered(value):
         case x.Apply(Op.PUT, (whole, key, entry)) if whole == place.value:
             place, value = s.Place(place.base, (*place.path, s.Key(key))), entry
@@ -134,8 +148,8 @@ def _assignment(assign: s.Assign) -> Iterator[_Access]:
             op in _GATHERING and whole == place.value and _one_way(op, operand)
         ):
             value, gathers = operand, op
-        case x.Lit(True, t.Bool()):
-            gathers = Op.OR
+        case x.Lit() as constant:
+            gathers = constant
     keys = tuple(step.key if isinstance(step, s.Key) else None for step in place.path)
     yield _Access(place.base.name, keys, gathers, assign)
     for e in (*(key for key in keys if key is not None), value):

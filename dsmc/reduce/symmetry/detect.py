@@ -15,6 +15,7 @@ from collections.abc import Iterable
 
 from dsmc.base.frozen import Frozen, replace
 from dsmc.base.source import NOWHERE, Span
+from dsmc.frontend.lower.flow.loops import is_first_of
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
@@ -22,10 +23,10 @@ from dsmc.ir import types as t
 from dsmc.ir.faults import SEPARATING
 from dsmc.ir.history import Observer
 from dsmc.ir.labels import label_variable
-from dsmc.ir.names import own
 from dsmc.ir.ops import Op
 from dsmc.ir.show import show
 from dsmc.reduce.first import never_given
+from dsmc.reduce.symmetry.any_order import allow_any_order
 from dsmc.reduce.symmetry.commute import clash
 from dsmc.reduce.symmetry.local_names import is_optional_local, make_locals_optional
 from dsmc.reduce.symmetry.observed import find_events, find_observed
@@ -73,6 +74,23 @@ def restore_symmetry(system: y.System) -> y.System:
     return optional if gains else system
 
 
+def relax_order(system: y.System) -> y.System | None:
+    """The over-approximation that ignores the order of iterations, if it has more symmetry."""
+    before = symmetry(system)
+    if not before.reasons:
+        return None
+    gained = set(_relaxed_symmetry(system).group).difference(before.group)
+    types = {of.type if isinstance(of, Pinned) else of for of in gained}
+    return allow_any_order(make_locals_optional(system), types) if types else None
+
+
+def _relaxed_symmetry(system: y.System) -> Symmetry:
+    system = make_locals_optional(system)
+    found = symmetry(system)
+    blamed = {reason.type for reason in found.reasons}
+    return symmetry(allow_any_order(system, blamed)) if blamed else found
+
+
 def explain_asymmetry(system: y.System) -> tuple[Reason, ...]:
     """The reasons that remain after the reductions that restore symmetry."""
     if system.observers:
@@ -80,7 +98,7 @@ def explain_asymmetry(system: y.System) -> tuple[Reason, ...]:
 
         monitored = add_monitors(system, range(len(system.properties)))
         system = monitored.system if monitored else system
-    found = symmetry(make_locals_optional(system))
+    found = _relaxed_symmetry(system)
     rest = {of.type: f", so only {of.name} are permuted" for of in found.pinned}
     return tuple(replace(r, text=r.text + rest.get(r.type, "")) for r in found.reasons)
 
@@ -265,7 +283,7 @@ class _Asked:
     def _order_matters(self, e: x.Fold, tolerant: bool, facts: Facts) -> str:
         """How the order in which names come shows; empty if it does not."""
         match e.quantifier:
-            case x.Quantifier.CHOOSE if e.binders[0].name.startswith(own("first")):
+            case x.Quantifier.CHOOSE if is_first_of(e):
                 return "a `for` outside `atomic` visits its values in a fixed order"
             case x.Quantifier.CHOOSE | x.Quantifier.SEQ:
                 return f"`{e.quantifier.value}` depends on the order of its values"

@@ -15,7 +15,7 @@ from dsmc.reduce.fault_schedules.schedules import Schedules
 from dsmc.reduce.plan import Reduced
 from dsmc.traces.duplicates import consume_messages
 from dsmc.traces.expand import Expansion
-from dsmc.traces.lift import Lift, shows
+from dsmc.traces.lift import lift, shows
 from dsmc.traces.replay import ReplayError
 
 
@@ -62,7 +62,7 @@ class PartSearch:
                 decided[number] = (
                     consume_messages(self._original, number, run) if self._part.late else run
                 )
-            elif number in inexact:
+            elif number in inexact or self._part.any_order:
                 unconfirmed.add(number)
             else:
                 raise ReplayError(
@@ -86,11 +86,12 @@ class PartSearch:
         if self._part.schedules is not None:
             run = _with_budgets(run, self._machine, self._unordered, self._part.schedules)
         rewriting, forgotten = self._part.rewriting, self._part.forgotten
+        exact = not self._part.any_order
         if rewriting is None:
-            return Lift(self._original, self._unordered, forgotten).run(run)
+            return lift(self._original, self._unordered, forgotten, run, exact=exact)
         source = PythonMachine(rewriting.source)
         expanded = Expansion(source, self._unordered, rewriting, forgotten).expand(run, name)
-        return expanded and Lift(self._original, source, ()).run(expanded)
+        return expanded and lift(self._original, source, (), expanded, exact=exact)
 
 
 def _with_budgets(

@@ -35,6 +35,11 @@ def first_of(left: x.Expr, statement: s.For) -> x.Expr:
     return x.Fold(x.Quantifier.CHOOSE, (binder,), x.TRUE, statement.type)
 
 
+def is_first_of(e: x.Fold) -> bool:
+    """Was the expression made by `first_of`?"""
+    return e.quantifier is x.Quantifier.CHOOSE and e.binders[0].name.startswith(own("first"))
+
+
 def without(left: x.Expr, taken: x.Local) -> x.Expr:
     """What is left after one more element."""
     if isinstance(left.type, t.Seq):

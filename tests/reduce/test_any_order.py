@@ -1,0 +1,146 @@
+"""Ignoring the order of iterations restores symmetry and changes no verdict."""
+
+import random
+
+import pytest
+
+from dsmc import Options, check, load
+from dsmc.engine.outcome import Limits
+from dsmc.reduce.plan import NO_REDUCTIONS, Reductions
+from dsmc.reduce.symmetry.detect import explain_asymmetry, relax_order
+from tests.support.automorphisms import assert_symmetric
+from tests.support.common import is_evening, system_of, words
+
+STATIC = Reductions(after=0, partial_order=False, dead_steps=False)
+
+
+def compare(path):
+    """Return the reduced report."""
+    (job,) = load(path)
+    plain, reduced = (
+        check(
+            job,
+            Options(
+                reductions=r,
+                compiler="tcc",
+                threads=1,
+                minimise=False,
+                handler_coverage=False,
+                limits=Limits(200_000),
+            ),
+        )
+        for r in (NO_REDUCTIONS, STATIC)
+    )
+    expected = {name: word for name, word in words(plain).items() if word != "unknown"}
+    if "unknown" not in words(plain).values():  # either search may end before a range error
+        expected.pop("no_range_error", None)
+    assert expected.items() <= words(reduced).items(), path.read_text()
+    return reduced
+
+
+LOGS = """role S[2] { var log: seq<bool, 1>; action add(v in bool) when log == [] { log += v } }
+"""
+SENDS = """message M
+role S[3] {{ var got: bool; on M {{ got := true }} }}
+role C {{ {} {{ for p in S {{ send M to p }} }} }}
+faults {{ crash C }}
+"""
+KEPT = {
+    "antecedent": LOGS
+    + "invariant i { forall p in S: forall n in 0..p.log.len - 1: p.log[n] implies p.log.last }",
+    "goal": LOGS + "reachable r { exists p in S: p.log != [] and p.log.last }",
+    "partial map": """symbols S[3]; var m: partial_map<S, bool>
+        fun any(of: partial_map<S, bool>): bool = exists k in of: of[k]
+        action put(k in S, v in bool) when not any(m) { m[k] := v }
+        invariant i { count(k for k in m if m[k]) <= 1 }""",
+    "crash": SENDS.format("on start") + "quiescent q { forall p, r in S: p.got == r.got }",
+    "process": SENDS.format("process") + "eventually e { forall p in S: p.got or not C.1.up }",
+    "lasso": SENDS.format("process") + "eventually e { forall p, r in S: p.got and r.got }",
+}
+
+
+@pytest.mark.parametrize("name", KEPT)
+def test_symmetry_is_kept(spec, name):
+    report = compare(spec(KEPT[name]))
+    assert "symmetry of S" in report.statistics.reductions.rpartition("liveness")[2]
+    assert explain_asymmetry(report.system) == ()
+
+
+FIRST = """symbols S[3]; var m: map<S, option<bool>>; var done: bool
+init { m[S.1] := some(true) }
+"""
+ORDERED = {
+    "lock order": """symbols S[2]; var held: set<S>
+        role T[2] { process { for k in S { atomic { await k not in held; held += k } }; held := {} } }""",
+    "prefix": SENDS.format("on start") + "quiescent q { forall p in S: p.got implies S.1.got }",
+    "liveness": SENDS.format("process") + "l: (exists p in S: p.got) leads to S.1.got",
+    "guard": FIRST + "action a when exists k in S: m[k]? { done := true }\nquiescent q { done }",
+    "invariant": FIRST + "invariant i { exists k in S: m[k]? }",
+    "goal": FIRST + "reachable r { exists k in S: m[k]? }",
+}
+
+
+@pytest.mark.parametrize("name", ORDERED)
+def test_a_spec_that_relies_on_the_order_still_holds(spec, name):
+    report = compare(spec(ORDERED[name]))
+    assert relax_order(report.system) is not None
+    assert set(words(report).values()) <= {"holds", "reachable"}
+
+
+def test_many_processes_keep_their_order():
+    text = "role P[5] { var seen: set<P>; process { for p in others { seen += p } } }"
+    assert relax_order(system_of(text)) is None
+    assert relax_order(system_of(text.replace("5", "3"))) is not None
+
+
+def draw(seed):
+    choice = random.Random(seed).choice
+
+    def condition():
+        entry = choice(
+            [
+                "C.1.got[q]",
+                "q in C.1.got and C.1.got[q]",
+                "q.seen?",
+                "q in C.1.sent",
+                "q.seen != none",
+            ]
+        )
+        domain = choice(["S", "C.1.got", "C.1.sent", "{S.1}"])
+        return f"({choice(['', 'not'])} {choice(['forall', 'exists'])} q in {domain}: {entry})"
+
+    body = choice(
+        [
+            "send M(true) to p",
+            "sent += p; send M(p in got) to p",
+            "if p not in sent { send M(false) to p; sent += p }",
+            "either { send M(true) to p } or { sent += p }",
+            "var v = p in sent; sent += p; send M(v) to p",
+            "for r in {p} { send M(true) to r }",
+        ]
+    )
+    return f"""message M(v: bool); message R(v: bool)
+    network {choice(["unordered", "unordered", "fifo"])}
+    role S[{choice([2, 2, 3])}] {{ var seen: option<bool>
+      on M(v) when seen == none {{ seen := some(v); reply R(v) }} }}
+    role C {{
+      stable sent: set<S>; var got: partial_map<S, bool>; {choice(["var", "stable"])} done: bool
+      {choice(["process", "on start", "timeout t when not done"])} {{ for p in S {{ {body} }}; done := true }}
+      on R(v) from p {{ got[p] := v
+        if {choice(["forall", "exists"])} q in {choice(["got", "got", "sent"])}: got[q] {{ sent -= p }}
+      }}
+    }}
+    faults {{ {choice(["crash C", "restart C", "crash C, S", "lose"])} at most 1 }}
+    invariant i {{ {condition()} implies {condition()} }}
+    {choice(["quiescent", "invariant", "eventually"])} j {{ {condition()} or {condition()} }}
+    reachable k {{ {condition()} and {condition()} }}"""
+
+
+@pytest.mark.parametrize("seed", range(20_000 if is_evening() else 2))
+def test_random_specs(spec, seed):
+    compare(spec(draw(seed)))
+
+
+@pytest.mark.parametrize("name", ["partial map", "crash", "process"])
+def test_permutations_are_automorphisms(name):
+    assert assert_symmetric(relax_order(system_of(KEPT[name])), 1_000) == 1
