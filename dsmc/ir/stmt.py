@@ -414,6 +414,8 @@ def exprs_of(statement: Statement) -> list[Expr]:
 
 def blocks_of(statement: Statement) -> list[Block]:
     """The blocks directly in a statement."""
+    if isinstance(statement, (Assign, Mark, Let, Require)):  # a shortcut for the common ones
+        return []
     return [part for part in _inside(_fields(statement)) if isinstance(part, tuple)]
 
 
