@@ -86,6 +86,15 @@ def test_a_partial_search_for_handlers_is_not_certain(spec):
     assert unused_lines(check(job)) == ([9], True)
 
 
+def test_the_handler_of_an_unsent_message_needs_no_search(spec):
+    text = SHADOWED.replace(
+        "start { send Append(2) to B.1;", "on restart { send Append(2) to B.1 }; start {"
+    )
+    report = check(load(spec(text + "network fifo\n"))[0])
+    assert unused_lines(report) == ([9], True)
+    assert len(report.attempts) == 1
+
+
 def test_unused_handlers_come_from_the_cache(spec, tmp_path, monkeypatch):
     monkeypatch.setenv("DSMC_CACHE", str(tmp_path / "cache"))
     path = str(spec(SHADOWED))

@@ -19,6 +19,7 @@ from dsmc.engine.outcome import Limits
 from dsmc.engine.splitmix import SplitMix
 from dsmc.engine.stop import Cause, cause_of
 from dsmc.frontend.lower import lower
+from dsmc.ir import stmt as s
 from dsmc.ir import system as y
 from dsmc.ir.protocol import Program
 from dsmc.reduce.plan import NO_REDUCTIONS
@@ -58,11 +59,22 @@ def find_unused_handlers(check: Check, program: Program, report: Report) -> Pass
     made = instrument_points(marks, lower(marks.program), spans)
     machine = PythonMachine(made.system)
     points = _walk(machine, made, min(report.statistics.transitions, _RANDOM_STEPS))
-    found = _search(check, machine, points, states) if points else Passed((), certain=True)
+    if points and not _list_possible(made.system).isdisjoint(points):
+        found = _search(check, machine, points, states)
+    else:
+        found = Passed(tuple(points.values()), certain=True)
     if check.cache and cause_of(found.why) in (None, Cause.STATE_LIMIT, Cause.UNBOUNDED_CHANNEL):
         numbers = [marks.points.index(point) for point in found.never]
         check.cache.answers.put(key, {"never": numbers, "certain": found.certain, "why": found.why})
     return found if found.never else None
+
+
+def _list_possible(system: y.System) -> set[int]:
+    """Return the assertions outside the handlers of messages that no code sends."""
+    from dsmc.reduce.protocol.network import Network
+
+    code = (system.init, *(step.body for step in Network(system).steps))
+    return {st.number for block in code for st in s.walk(block) if isinstance(st, s.Assert)}
 
 
 def _walk(machine: PythonMachine, made: Instrumented, steps: int) -> dict[int, Point]:
