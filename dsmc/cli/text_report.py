@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import sys
+import textwrap
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -37,6 +38,8 @@ if TYPE_CHECKING:
 _COLOURS = {Verdict.HOLDS: "green", Verdict.VIOLATED: "red", Verdict.UNKNOWN: "yellow"}
 #: Other attempts are mentioned if they took this many seconds.
 _NOTICEABLE = 5.0
+#: A longer list of reductions gets several lines.
+_WIDTH = 110
 #: Progress is shown at most so often.
 _INTERVAL = 0.2
 
@@ -139,9 +142,20 @@ def title(report: Report | Simulation | Proof | Tolerance) -> str:
 
 def _summary(report: Report) -> str:
     based = _rounds(report) or _covered(report)
-    return _told(
-        report, [*_unused_handlers(report), *report.notes, based, *_other_searches(report)]
-    )
+    notes: list[str] = []
+    for note in report.notes:
+        is_long_list = note == report.statistics.reductions and len(note) > _WIDTH
+        notes += _list_reductions(note) if is_long_list else [note]
+    return _told(report, [*_unused_handlers(report), *notes, based, *_other_searches(report)])
+
+
+def _list_reductions(used: str) -> Iterator[str]:
+    """One reduction per line, under a heading for each search."""
+    for number, item in enumerate(used.split("; ")):
+        search, _, reduction = item.rpartition(": ")
+        if search or not number:
+            yield f"{search}, with reductions:" if search else "reductions:"
+        yield from textwrap.wrap(reduction, _WIDTH, initial_indent="  ", subsequent_indent="    ")
 
 
 def _unused_handlers(report: Report) -> list[str]:

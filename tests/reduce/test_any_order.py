@@ -5,6 +5,7 @@ import random
 import pytest
 
 from dsmc import Options, check, load
+from dsmc.cli.text_report import report_text
 from dsmc.engine.outcome import Limits
 from dsmc.reduce.plan import NO_REDUCTIONS, Reductions
 from dsmc.reduce.symmetry.detect import explain_asymmetry, relax_order
@@ -85,6 +86,11 @@ def test_a_spec_that_relies_on_the_order_still_holds(spec, name):
     report = compare(spec(ORDERED[name]))
     assert relax_order(report.system) is not None
     assert set(words(report).values()) <= {"holds", "reachable"}
+
+
+def test_the_report_lists_reductions_by_search(spec):
+    text = report_text(compare(spec(KEPT["process"])))
+    assert "\n  liveness, with reductions:\n    symmetry of S (" in text
 
 
 def test_many_processes_keep_their_order():

@@ -94,7 +94,7 @@ def test_symmetric_types(model: str, job: str) -> None:
 REASONS = {
     ("partition_handler", "bridge"): "`{(Replica.1, Replica.3), (Replica.3, Replica.1)}` is named",
     ("transfers", "deadlock"): "`Teller.2` is named, line 31",
-    ("hlc_database", "corrected"): "its values are numbered, line 39",
+    ("hlc_database", "corrected"): "its values are converted to or from indices, line 39",
 }
 
 

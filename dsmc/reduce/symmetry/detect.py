@@ -229,7 +229,9 @@ class _Asked:
                             {names}, f"`{_show_named(of, value, names)}` is named", e.span, e
                         )
             case x.Apply(Op.INDEX | Op.NODE_AT):
-                self._blame(names_in(e.args[0].type), "its values are numbered", e.span)
+                self._blame(
+                    names_in(e.args[0].type), "its values are converted to or from indices", e.span
+                )
                 self._children(e, facts)
             case x.Apply(Op.AND, (left, right)):
                 self._expr(left, tolerant=tolerant, facts=facts)
