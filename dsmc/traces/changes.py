@@ -6,14 +6,15 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator
 from typing import TypeGuard, cast
 
-from dsmc.backends.python.machine import Event
+from dsmc.backends.python.machine import Event, TracedStep
 from dsmc.base.frozen import replace
 from dsmc.engine.machine import State
 from dsmc.ir import expr as x
 from dsmc.ir import types as t
-from dsmc.ir.names import UP
+from dsmc.ir.names import UP, own
 from dsmc.ir.show import node_name, show
-from dsmc.ir.system import Storage, System, Variable
+from dsmc.ir.stmt import Mark
+from dsmc.ir.system import Action, Storage, System, Variable
 from dsmc.ir.types import Type, Value
 from dsmc.traces.model import Change
 
@@ -91,6 +92,19 @@ def told(
         if event.kind == "write" and before[event.text] == after[event.text]:
             name = event.text + "".join(f"[{key}]" for key in texts[1:])
             yield Change(name, texts[0], texts[0], None)
+
+
+def completes_quorum(system: System, step: TracedStep) -> bool:
+    """Does the step run the body of a quorum, instead of only collecting a message for it?"""
+
+    def only_collects(action: Action) -> bool:
+        marks = [st for st in action.body if isinstance(st, Mark)]
+        return any(m.text == "collected" for m in marks) and all(m.kind != "send" for m in marks)
+
+    siblings = (a for a in system.actions if a.origin.span == step.action.origin.span)
+    is_late = all(own(word) in step.action.name for word in ("quorum", "late"))
+    is_quorum = is_late or any(map(only_collects, siblings))
+    return is_quorum and all(event.text != "collected" for event in step.events)
 
 
 def turned(system: System, before: Values, after: Values) -> tuple[list[int], list[int]]:

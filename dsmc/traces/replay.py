@@ -28,7 +28,7 @@ from dsmc.ir.system import (
 )
 from dsmc.traces.alike import arrive_as_one, goes_on_by_copies
 from dsmc.traces.broken import explain_lasso
-from dsmc.traces.changes import Values, apart, changes, chosen, told, turned
+from dsmc.traces.changes import Values, apart, changes, chosen, completes_quorum, told, turned
 from dsmc.traces.cuts import cut
 from dsmc.traces.explain import headline, reasons
 from dsmc.traces.faulty import fault_in
@@ -287,6 +287,8 @@ class _Teller:
 
     def _changes(self, step: TracedStep, before: Values, after: Values) -> tuple[Change, ...]:
         given = told(self._lane_of(step), step.events, before, after)
+        if completes_quorum(self._system, step):
+            given = (Change("quorum", "", "reached", self._lane_of(step)), *given)
         return (*given, *changes(self._system, before, after))
 
     def _lane_of(self, step: TracedStep) -> int | None:

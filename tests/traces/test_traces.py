@@ -604,3 +604,15 @@ invariant p { not Learner.1.got }
     trace = traced(text, "p")
     assert titles(trace) == ["on start", "on start"]
     assert "Learner.collected = 1" in render(trace)
+
+
+@pytest.mark.parametrize("counted", ["", "counted"])
+@pytest.mark.parametrize(
+    "form", ["on 2 of M { done := true }", "process { receive 2 of M { done := true } }"]
+)
+def test_a_trace_says_once_that_a_quorum_is_reached(checked, counted, form):
+    report = checked(f"""message M {counted}
+role A[2] {{ on start {{ send M to B.1 }} }}
+role B {{ var done: bool; {form} }}
+reachable r {{ B.1.done }}""")
+    assert render(report.result("r").trace).count("quorum = reached") == 1
