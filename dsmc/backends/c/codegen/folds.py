@@ -6,7 +6,7 @@ from collections.abc import Callable
 from typing import TYPE_CHECKING
 
 from dsmc.backends.c.codegen import conversion
-from dsmc.backends.c.codegen.layout import words
+from dsmc.backends.c.codegen.layout import Form, form, words
 from dsmc.backends.c.codegen.loops import loop
 from dsmc.backends.c.codegen.ops import add_rank, empty
 from dsmc.backends.unroll import unrolled
@@ -132,8 +132,15 @@ def _set(emit: Expressions, e: x.Fold) -> str:
 def _collected(emit: Expressions, e: x.Fold) -> str:
     """Collect the elements in a box; then make of it what it shall be."""
     of = conversion.element_of(e.type)
+    match e:
+        case x.Fold(_, (binder,), x.Local(element), t.Bag() | t.Seq()) if (
+            element == binder.name
+            and binder.domain.type == e.type
+            and (form(e.type), form(of)) == (Form.BOX, Form.WORD)
+        ):
+            return _filter(emit, binder, of)
     name = emit.w.name("t")
-    emit.w.line(f"box *{name} = box_new(c, 0, {words(of)});")
+    emit.w.line(f"box *{name} = box_new(c, 4, {words(of)});")
 
     def body() -> None:
         item = emit.stored(emit.value(e.body), of)
@@ -141,6 +148,18 @@ def _collected(emit: Expressions, e: x.Fold) -> str:
 
     _each(emit, e, body)
     return _made(emit, name, of, e.type)
+
+
+def _filter(emit: Expressions, binder: x.Binder, of: Type) -> str:
+    """Select one-word elements of a box. The result needs neither growing nor sorting."""
+    whole = emit.held(emit.value(binder.domain), binder.domain.type)
+    kept, at = emit.w.number("box *", f"box_new(c, {whole}->count, 1)"), emit.w.name("i")
+    with emit.w.block(f"for (u32 {at} = 0; {at} < {whole}->count; {at}++)"), emit.scope():
+        emit.w.line("CANCEL_POINT(c);")
+        emit.declare(emit.bind(binder.name), of, emit.item(whole, at, of))
+        emit.w.line(f"{kept}->item[{kept}->count] = {whole}->item[{at}];")
+        emit.w.line(f"{kept}->count += !!{emit.test(binder.where)};")
+    return kept
 
 
 def _made(emit: Expressions, name: str, of: Type, type: Type) -> str:

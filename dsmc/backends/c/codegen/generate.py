@@ -68,14 +68,15 @@ class _Module:
         """The whole file."""
         headers = [_header(name) for name in ("model.h", "values.h")]
         deciders = self._deciders
+        functions = Functions(self._system, self._layout, self._pool).lines()
         body = [
-            *Functions(self._system, self._layout, self._pool).lines(),
             *deciders.within(), *deciders.steps(), *self._steps.lines(),
             *deciders.looks(), *deciders.ends("rest", Quiescent), *deciders.ends("stuck", NoDeadlock),
             *self._in_flight(), *self._canonical(), *self._whole_runs(), *self._offered(),
         ]  # fmt: skip
         name = escape_c(f"The system `{self._system.name}`.")
-        return "\n".join([*headers, name, *self._pool.lines, *body]) + "\n"
+        shared = [line for _, lines in self._pool.shared.values() for line in lines]
+        return "\n".join([*headers, name, *self._pool.lines, *functions, *shared, *body]) + "\n"
 
     # ------------------------------------------------------------ whole runs
 

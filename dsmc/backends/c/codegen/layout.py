@@ -150,6 +150,10 @@ def box_register(type: Type, reference: int, leaves: Leaves) -> tuple[Register, 
 
 def _from_leaves(type: Type, found: list[int], leaves: Leaves) -> tuple[Register, ...]:
     match type:
+        case t.Map(key, of) if 0 < (keys := t.size(key) or 0) <= _LEAF_BITS:  # see `fold_sparse`
+            entries = iter(found[1:])
+            references = (next(entries) if found[0] >> i & 1 else 0 for i in range(keys))
+            return tuple(box_register(of, reference, leaves) for reference in references)
         case t.Bag(of) | t.Seq(of) | t.Map(_, of) if bits_in_box(of) <= _LEAF_BITS:
             bits, least = width(of) or 1, low(of)
             return tuple(

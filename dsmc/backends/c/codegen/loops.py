@@ -201,7 +201,9 @@ def _through_box(emit: Expressions, domain: x.Expr, of: Type, each: Each, distin
     emit.declare(whole, domain.type, emit.value(domain))
     at = emit.w.name("i")
     with emit.w.block(f"for (u32 {at} = 0; {at} < {whole}->count; {at}++)"):
-        if distinct:
+        if distinct and isinstance(domain.type, t.Bag) and form(of) is Form.WORD:
+            emit.w.line(f"if ({at} && {whole}->item[{at} - 1] == {whole}->item[{at}]) continue;")
+        elif distinct:
             repeats = "bag_repeats" if isinstance(domain.type, t.Bag) else "box_repeats"
             shape = emit.pool.shape(domain.type)
             emit.w.line(f"if ({repeats}({whole}, {at}, {shape})) continue;")

@@ -21,6 +21,8 @@ class Pool:
         self.observers = list(observers)
         self.lines: list[str] = []
         self._names: dict[object, str] = {}
+        #: The name and lines of each function that holds a statement for several actions.
+        self.shared: dict[object, tuple[str, list[str]]] = {}
 
     def _define(self, key: object, prefix: str, define: str) -> str:
         """The name of a definition; `NAME` stands for it in its text."""
@@ -42,7 +44,8 @@ class Pool:
     def _shape(self, key: object, type: Type) -> None:
         match type:
             case t.Bag(of) | t.Seq(of) | t.Map(_, of):
-                text = f"{{0, {bits_in_box(of)}, {self.shape(of)}, 0, 0}}"
+                keys = t.size(type.key) if isinstance(type, t.Map) else 0
+                text = f"{{0, {bits_in_box(of)}, {self.shape(of)}, 0, 0, {keys}}}"
                 self._define(
                     key, "shape", f"{escape_c(t.show(type))} static const shape NAME = {text};"
                 )
@@ -60,7 +63,7 @@ class Pool:
         listed = self._define(
             ("cases", type), "cases", f"static const part *const NAME[] = {{{', '.join(cases)}}};"
         )
-        text = f"{{{len(cases)}, 0, 0, {counted}, {listed}}}"
+        text = f"{{{len(cases)}, 0, 0, {counted}, {listed}, 0}}"
         self._define(key, "shape", f"{escape_c(t.show(type))} static const shape NAME = {text};")
 
     def _parts(self, type: t.Variant, case: int) -> str:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from dsmc.backends.c.codegen import parts
 from dsmc.backends.c.codegen.layout import Form, form, words
 from dsmc.backends.codec import length_shift, width
 from dsmc.ir import types as t
@@ -25,7 +26,7 @@ class Packed:
     @property
     def count(self) -> str:
         """How many elements it has."""
-        return f"seq_length({self.name}, {self.shift}, {width(self.type) - self.shift})"
+        return f"(i64){parts.count(self.type, result(self))}"
 
     def element(self, emit: Expressions, place: str) -> str:
         """The register of an element."""
@@ -53,9 +54,8 @@ def made(emit: Expressions, type: t.Type, count: str) -> Packed:
     name = emit.w.name("t")
     emit.w.line(f"u64 {name}[{words(type)}] = {{0}};")
     found = Packed(name, type)
-    size = width(type) - found.shift
-    if size:
-        emit.w.line(f"set_bits({name}, {found.shift}, {size}, (u64)({count}));")
+    length = t.Int(0, type.bound or 0)
+    parts.put(emit.w, type, result(found), str(found.shift), length, f"(u64)({count})")
     return found
 
 
@@ -79,10 +79,7 @@ def _write(emit: Expressions, to: Packed, at: str, value: Expr) -> None:
 
 def write_code(emit: Expressions, to: Packed, at: str, code: str) -> None:
     """Put a code at a place."""
-    if form(to.type.of) is Form.WIDE:
-        emit.w.line(f"copy_bits({to.name}, (u64)({at}) * {to.size}, {code}, 0, {to.size});")
-    elif to.size:
-        emit.w.line(f"set_bits({to.name}, (u64)({at}) * {to.size}, {to.size}, {code});")
+    parts.put_element(emit.w, to.type, result(to), f"(u64)({at})", f"({code})")
 
 
 # ---------------------------------------------------------------- the operators

@@ -5,6 +5,7 @@ body is run again for each way, so nothing needs to be remembered but the choice
 from __future__ import annotations
 
 from dsmc.backends.c.codegen.access import Access
+from dsmc.backends.c.codegen.deciders import bound, failed
 from dsmc.backends.c.codegen.expressions import Expressions
 from dsmc.backends.c.codegen.layout import Form, form, words
 from dsmc.backends.c.codegen.loops import numbered
@@ -22,7 +23,16 @@ from dsmc.ir.types import Type
 class Statements:
     """Writes blocks. The state is the array `p`; `end` and `abandon` are labels after them."""
 
-    def __init__(self, e: Expressions, assertions: dict[int, int], end: str, abandon: str) -> None:
+    def __init__(
+        self,
+        e: Expressions,
+        assertions: dict[int, int],
+        end: str,
+        abandon: str,
+        *,
+        shares: bool = True,
+    ) -> None:
+        self._shares = shares  # may statements become functions?
         self.e = e
         self.w = e.w
         self._assertions = assertions  # from an assertion's number to its property's
@@ -34,7 +44,42 @@ class Statements:
     def block(self, block: s.Block) -> None:
         """Write a block."""
         for statement in block:
-            self._statement(statement)
+            params = self._find_parameters(statement)
+            if params is None:
+                self._statement(statement)
+            else:
+                self._call_shared(statement, params)
+
+    def _find_parameters(self, statement: s.Statement) -> tuple[x.Local, ...] | None:
+        """Return the locals that a statement reads, if it should become a function.
+
+        Many actions repeat the loops that filter or reset collections, and compile time grows with
+        each copy.
+        """
+        if not (self._shares and isinstance(statement, s.If | s.For)):
+            return None
+        inner = list(s.walk((statement,)))
+        if not all(isinstance(st, s.If | s.For | s.Let | s.Assign | s.Mark) for st in inner):
+            return None
+        if s.assigned((statement,)).isdisjoint(self.e.layout.boxed):
+            return None
+        exprs = [e for st in inner for e in s.exprs_of(st)]
+        names = set[str]().union(*map(s.binds, inner), *map(x.bound_in, exprs))
+        read = dict.fromkeys(p for e in exprs for p in x.walk(e) if isinstance(p, x.Local))
+        params = tuple(p for p in read if p.name not in names)
+        fits = names.isdisjoint(self.e.locals) and Form.WIDE not in (form(p.type) for p in params)
+        return params if fits else None
+
+    def _call_shared(self, statement: s.Statement, params: tuple[x.Local, ...]) -> None:
+        shared = self.e.pool.shared
+        if statement not in shared:
+            name, e = f"shared_{len(shared)}", Expressions(self.e.pool, self.e.layout, "p")
+            head = f"static int {name}(ctx *c, const u64 *s, u64 *p{bound(e, params)})"
+            Statements(e, {}, "", "", shares=False).block((statement,))
+            ends = ["\treturn 0;", *failed(e, ["\treturn 1;"])]
+            shared[statement] = name, [head, "{", *e.w.lines, *ends, "}", ""]
+        arguments = ", ".join(["c", "s", "p", *map(self.e.value, params)])
+        self.e.fail_if(f"{shared[statement][0]}({arguments})")
 
     def _inner(self, head: str, block: s.Block) -> None:
         with self.w.block(head), self.e.scope():
@@ -96,11 +141,7 @@ class Statements:
 
     def _pick_of(self, pick: s.Pick) -> None:
         """Take the first element, from the chosen one on, that satisfies the condition."""
-        count, wanted = self.w.name("n"), self.w.name("choice")
-        self.w.line(f"u32 {count} = 0;")
-        self.e.loop(pick.domain, pick.name, lambda: self.w.line(f"{count}++;"), distinct=True)
-        with self.w.block(f"if (!{count})"):
-            self._go(self._abandon)
+        count, wanted = self._count_alternatives(pick), self.w.name("choice")
         self.w.line(f"u32 {wanted} = choose(c, {count});")
         chosen, found = self.e.room(pick.type), self.w.name("found")
 
@@ -115,6 +156,24 @@ class Statements:
         self._go(self._abandon)
         self.w.line(f"{found}:;")
         self.e.locals[pick.name] = chosen
+
+    def _count_alternatives(self, pick: s.Pick) -> str:
+        """Count the elements up to the last that may satisfy the condition, if the choice is new."""
+        count, seen = self.w.name("n"), self.w.name("n")
+        self.w.line(f"u32 {count} = 0, {seen} = 0;")
+
+        def each() -> None:
+            with self.w.captured() as lines:
+                test = self.e.test(pick.where)
+            self.w.line(f"{seen}++;")
+            # A condition that needs statements may fail, so it must not be evaluated early.
+            self.w.line(f"if ({'1' if lines else test}) {count} = {seen};")
+
+        with self.w.block("if (c->at == c->made)"):
+            self.e.loop(pick.domain, pick.name, each, distinct=True)
+            with self.w.block(f"if (!{count})"):
+                self._go(self._abandon)
+        return count
 
     def _choose(self, branches: tuple[s.Block, ...]) -> None:
         if not branches:

@@ -288,6 +288,12 @@ static u64 canonical(ctx *c, const u64 *s, u64 *out)
 		if (!t.count || total >= before)
 			return least(c, s, out, &t, to, ways);
 	}
-	rename_all(c, s, out, to);
+	u32 moved = 0;
+	UNROLLED for (u32 i = 0; i < NAMES; i++)
+		moved |= to[i] ^ ordinal_of[i];
+	if (moved)
+		rename_all(c, s, out, to);
+	else /* the boxes stay those of the parent, whose nodes are known */
+		copy(out, s, STATE_WORDS);
 	return total ? all_but_ties(seen, t.order) : ALL;
 }

@@ -11,10 +11,16 @@ int must_stop(search *s)
 	return (int)LOAD(&s->stop);
 }
 
+/* Is the last level worth several threads? Canonical forms make each state more expensive. */
+static int is_parallel(const search *s)
+{
+	return frontier(s) >= (s->stores_forms ? 2 * UNIT : PARALLEL);
+}
+
 /* Each worker has a share of the last level. */
 void share_level(search *s)
 {
-	s->shares = frontier(s) >= PARALLEL ? s->threads : 1;
+	s->shares = is_parallel(s) ? s->threads : 1;
 	memset(s->taken, 0, sizeof s->taken);
 }
 
@@ -129,7 +135,7 @@ void run_workers(search *s, void (*task)(worker *, void *), void *argument, int 
 
 void expand_level(search *s)
 {
-	run_workers(s, work, NULL, frontier(s) >= PARALLEL);
+	run_workers(s, work, NULL, is_parallel(s));
 }
 
 void gather(search *s)

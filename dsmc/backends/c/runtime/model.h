@@ -39,6 +39,7 @@ struct shape {
 	const shape *of;         /* of an element that is a box */
 	const u32 *counts;       /* fields of each case */
 	const part *const *parts; /* of each case */
+	u32 keys;                /* of a map; otherwise 0 */
 };
 
 typedef struct ctx ctx;

@@ -49,14 +49,6 @@ int dsmc_run(search *s, double seconds)
 
 /* ---- beginning and end */
 
-static void measure(search *s)
-{
-	const model *m = s->m;
-	s->alone = m->packed <= 1 && !m->boxes;
-	s->word_nodes = m->packed - (m->packed && (m->bits - 1) % 64 < 32);
-	s->slots = m->words > 2 ? 2 * m->words - 2 : 2;
-}
-
 static u64 *mapped(u64 room)
 {
 	void *p = mmap(NULL, room * sizeof(u64), PROT_READ | PROT_WRITE,
@@ -118,7 +110,7 @@ search *dsmc_open(const model *m, u32 threads, const u64 *wanted, u64 most_state
 	s->m = m;
 	s->most_states = most_states;
 	s->growing = growing;
-	measure(s);
+	s->alone = m->packed <= 1 && !m->boxes;
 	s->hashed = hashed && !s->alone;
 	u32 words = m->properties / 64 + 1, spare = BATCH * threads;
 	s->wanted = malloc(words * sizeof(u64));
@@ -132,7 +124,7 @@ search *dsmc_open(const model *m, u32 threads, const u64 *wanted, u64 most_state
 	s->pairs = reserve(&s->nodes_room);
 	s->states.at = reserve(&s->states.room);
 	u32 bits = !s->alone ? 64 : m->bits < 8 ? 8 : m->bits;
-	if (s->pairs && s->states.at && table_open(&s->set, 1 << 12, bits, 0, spare)
+	if (plan_tree(s) && s->pairs && s->states.at && table_open(&s->set, 1 << 12, bits, 0, spare)
 	    && table_open(&s->nodes, 1 << 10, 64, 1, spare)
 	    && dsmc_adopt(s, threads))
 		return s;
@@ -209,6 +201,8 @@ void dsmc_close(search *s)
 		list_free(&s->way[p]);
 	free(s->way);
 	free(s->nothing);
+	free(s->shapes);
+	free(s->slot_of);
 	free(s->wanted);
 	free(s->level);
 	free(s->kind);

@@ -17,7 +17,7 @@
 #define MOST_THREADS 64
 #define SOON 0.1          /* seconds until it is asked again whether all is over */
 #define FLIGHT 32         /* successors whose places are on their way from memory */
-#define REMEMBERED 16384  /* pairs whose nodes a worker remembers */
+#define CACHE_BITS 13     /* of an index into a worker's cache of nodes */
 #define AHEAD 8           /* states ahead whose parts are asked for */
 #define GROUP 64          /* successors whose keys are computed together: one bit of a word for each */
 #define LEAF_BITS 28      /* of narrow elements in one leaf of a box */
@@ -57,13 +57,19 @@ typedef struct growth {
 	u32 grows[2], next, left;
 } growth;
 
+typedef struct cached_node {
+	u64 pair;
+	u32 node; /* 0: the entry is empty */
+} cached_node;
+
 typedef struct worker {
 	ctx c; /* first: generated code knows only this */
 	search *s;
 	u64 *state;              /* what is expanded */
+	u64 *cells, *spread;     /* its cells; room for those of a successor */
 	u32 *here, *there;       /* its tree; that of a successor */
 	u32 *trees;              /* of the group of successors from `folded` to `begun` */
-	u64 *words, *changed;    /* their words that are nodes; for each slot, which of them differ from `here` */
+	u64 *words, *changed;    /* their cells; for each slot, which of them differ from `here` */
 	u64 *out;                /* the successors' words */
 	u64 room, batch;         /* how many fit; so many words are to be put into the set */
 	u64 begun, folded;       /* how many have the beginning of a key, a key, … */
@@ -75,8 +81,7 @@ typedef struct worker {
 	list next, outside, large;
 	u64 kept;                /* states in `next` */
 	u32 overloaded;          /* has one of them more messages than the limit? */
-	u64 known_pair[REMEMBERED]; /* … */
-	u32 known_node[REMEMBERED]; /* its node; 0: none is remembered */
+	cached_node known[1 << CACHE_BITS];
 	u64 *flags[3];           /* STEP, STATE, OUTSIDE */
 	char **chunk;            /* rooms for boxes */
 	u32 chunks, chunk_at;
@@ -112,10 +117,15 @@ struct search {
 	u32 hashed;              /* are keys fingerprints, and states kept as records? */
 	u32 stores_forms;        /* is the key of a canonical form stored as the handle of its orbit? */
 	u32 word_nodes;          /* words of a state that are nodes */
-	u32 slots;               /* of the tree of a state */
+	u32 cells, slots;        /* of the tree of a state */
+	u32 *slot_of;            /* each cell, then each inner node */
+	const shape **shapes;    /* of each cell that is a box */
 	table set, nodes;
 	u64 *pairs;              /* of each node: its two parts */
-	u64 nodes_room, node_count;
+	u64 nodes_room;
+	char before_count[APART];
+	u64 node_count;          /* every worker writes it often */
+	char after_count[APART];
 	list states, level_at;   /* all states in order; where each level begins */
 	u64 kept, kept_before;   /* states; those before the last level */
 	u64 expanded;            /* states of the level before the last */
@@ -153,9 +163,11 @@ struct search {
 
 /* store.c: between states, handles and keys. A handle is what a state is found again by: its key, or
  * where its record is. */
+/* Choose the tree for the states of the model. False: no memory. */
+int plan_tree(search *s);
 void unfold(worker *w, u64 handle);
 u64 key_of(worker *w, const u64 *words);
-/* Begin the key of the next successor. It is in `keys` after `end_keys`, at the latest. */
+/* Begin the key of the next successor. It is in `keys` after `end_keys`; its boxes must last until then. */
 void begin_key(worker *w, const u64 *words);
 void end_keys(worker *w);
 void ask_for_parts(search *s, u64 handle);

@@ -3,8 +3,9 @@
  * van de Pol, Weber, "Parallel Recursive State Compression for Free", SPIN 2011). A box is a list of
  * nodes: all but its last leaf of 32 bits, and that. A last word of 32 bits or less needs no node.
  *
- * A tree is an array of slots: one for each word, then slot `words + i` for the node of slots `2i` and
- * `2i + 1`. The last two slots are the key.
+ * The cells of a state are its words, except that a map of maps, such as the queues of a network, has
+ * one for each row. A tree is an array of slots, in which slots `2i` and `2i + 1` are the children of
+ * inner node `i`. Children come before their parents, and the last two slots are the key.
  */
 #include "search.h"
 #include "values.h"
@@ -40,16 +41,22 @@ static inline u32 find_node(worker *w, u64 key, u64 hash)
 	return (u32)made;
 }
 
-/* The number of a pair. Few pairs are asked for again and again: the last ones are remembered. */
-static u32 node_of(worker *w, u64 key)
+#define CACHED(w, pair) (&(w)->known[(pair) * 0x9E3779B97F4A7C15ull >> (64 - CACHE_BITS)])
+
+OWN_FRAME static u32 cache_node(worker *w, u64 pair)
 {
-	u64 hash = mix(key, 64), at = hash & (REMEMBERED - 1);
-	if (w->known_pair[at] != key || !w->known_node[at]) {
-		table_ask(&w->s->nodes, hash);
-		w->known_node[at] = find_node(w, key, hash);
-		w->known_pair[at] = key;
-	}
-	return w->known_node[at];
+	u64 hash = mix(pair, 64);
+	table_ask(&w->s->nodes, hash);
+	cached_node found = {pair, find_node(w, pair, hash)};
+	*CACHED(w, pair) = found;
+	return found.node;
+}
+
+/* The number of a pair. */
+static inline u32 node_of(worker *w, u64 pair)
+{
+	const cached_node *known = CACHED(w, pair);
+	return LIKELY(known->pair == pair && known->node) ? known->node : cache_node(w, pair);
 }
 
 static u32 node(worker *w, u32 left, u32 right)
@@ -62,9 +69,9 @@ void ask_for_parts(search *s, u64 key)
 {
 	if (s->hashed)
 		return;
-	if (s->m->words > 2 || s->word_nodes > 0)
+	if (s->cells > 2 || s->word_nodes > 0)
 		PREFETCH(&s->pairs[(u32)key]);
-	if (s->m->words > 2 || s->word_nodes > 1)
+	if (s->cells > 2 || s->word_nodes > 1)
 		PREFETCH(&s->pairs[(u32)(key >> 32)]);
 }
 
@@ -87,21 +94,58 @@ static inline int is_narrow(const shape *s)
 	return !s->cases && !s->of && s->bits <= LEAF_BITS;
 }
 
-static u32 fold_narrow(worker *w, const box *b, u32 width)
+/* Up to LEAF_BITS bits of elements as a leaf. Loops over so few elements mispredict, hence the vectors. */
+static inline u32 pack_leaf(const u64 *item, u32 count, u32 width)
 {
-	u32 list = 0;
-	for (u32 i = 0; i < b->count;) {
-		u32 leaf = 0, used = 0;
-		for (; i < b->count && used + width <= LEAF_BITS; used += width)
-			leaf |= (u32)b->item[i++] << used;
-		leaf |= 1u << used;
-		list = list ? node(w, list, leaf) : INLINE + leaf;
+	u32 leaf = 1u << count * width;
+#ifdef __AVX2__
+	if (LIKELY(count <= 8)) {
+		__m256i all = _mm256_setzero_si256();
+		for (i64 i = 0; i < 8; i += 4) {
+			__m256i at = _mm256_setr_epi64x(i, i + 1, i + 2, i + 3);
+			__m256i some = _mm256_maskload_epi64((const i64 *)item + i, at < (i64)count);
+			all |= _mm256_sllv_epi64(some, _mm256_mul_epu32(at, _mm256_set1_epi64x(width)));
+		}
+		return leaf | (u32)(all[0] | all[1] | all[2] | all[3]);
 	}
+#endif
+	for (u32 i = 0; i < count; i++)
+		leaf |= (u32)item[i] << i * width;
+	return leaf;
+}
+
+static inline u32 fold_narrow(worker *w, const box *b, u32 width)
+{
+	u32 count = b->count;
+	if ((u64)count * width <= LEAF_BITS)
+		return (INLINE + pack_leaf(b->item, count, width)) & -(u32)(count != 0);
+	u32 most = LEAF_BITS / width, list = INLINE + pack_leaf(b->item, most, width);
+	for (u32 i = most; i < count; i += most)
+		list = node(w, list, pack_leaf(b->item + i, count - i < most ? count - i : most, width));
+	return list;
+}
+
+/* Most queues are empty. The first leaf of a small map has a bit for each entry that is not; only those follow. */
+static inline int is_sparse(const shape *s)
+{
+	return s->keys && s->keys <= LEAF_BITS;
+}
+
+static u32 fold_sparse(worker *w, const box *b, const shape *s)
+{
+	u64 filled = 0;
+	for (u32 i = 0; i < s->keys; i++)
+		filled |= (u64)(BOX(b->item[i])->count != 0) << i;
+	u32 list = INLINE + (u32)filled;
+	for (; filled; filled &= filled - 1)
+		list = node(w, list, fold_box(w, BOX(b->item[lowest(filled)]), s->of));
 	return list;
 }
 
 u32 fold_box(worker *w, const box *b, const shape *s)
 {
+	if (is_sparse(s))
+		return fold_sparse(w, b, s);
 	if (is_narrow(s))
 		return fold_narrow(w, b, s->bits + !s->bits);
 	u32 list = 0;
@@ -168,13 +212,33 @@ static const box *unfold_variant(worker *w, const u32 *leaf, const shape *s)
 	return b;
 }
 
+static const box EMPTY_BOX = {0, 0};
+
+static const box *unfold_sparse(worker *w, const u32 *leaf, const shape *s)
+{
+	box *b = box_new(&w->c, s->keys, 1);
+	for (; b->count < s->keys; b->count++)
+		b->item[b->count] = WORD(&EMPTY_BOX);
+	for (u64 filled = *leaf; filled; filled &= filled - 1)
+		b->item[lowest(filled)] = WORD(unfold_box(w, *++leaf, s->of));
+	return b;
+}
+
 static const box *unfold_box(worker *w, u32 reference, const shape *s)
 {
+	if (!reference)
+		return &EMPTY_BOX;
+	if (reference >= INLINE && is_narrow(s)) {
+		u32 only = reference - INLINE;
+		return unfold_narrow(w, &only, 1, s->bits + !s->bits);
+	}
 	u32 count = box_leaves(w->s, reference, NULL);
 	u32 *leaf = (u32 *)box_new(&w->c, count / 2 + 1, 1)->item;
 	box_leaves(w->s, reference, leaf);
 	if (is_narrow(s))
 		return unfold_narrow(w, leaf, count, s->bits + !s->bits);
+	if (is_sparse(s))
+		return unfold_sparse(w, leaf, s);
 	if (s->cases)
 		return unfold_variant(w, leaf, s);
 	u32 leaves = s->of || s->bits <= 32 ? 1 : (s->bits + 31) / 32, words = words_of(s->bits);
@@ -187,6 +251,78 @@ static const box *unfold_box(worker *w, u32 reference, const shape *s)
 
 /* ---- states */
 
+/* The number of rows of a map of maps, if they are cells; otherwise 0. */
+static inline u32 count_rows(const shape *s)
+{
+	return is_sparse(s) && s->keys > 1 && s->of->keys ? s->keys : 0;
+}
+
+/* Assign the slots below the node for `count` cells, and return that node's index in `slot_of`. The tree
+ * is balanced because a half that nearly determines the state would need a node for every state. */
+static u32 plan_subtree(search *s, u32 first, u32 count, u32 *nodes)
+{
+	if (count == 1)
+		return first;
+	u32 half = (count + 1) / 2, left = plan_subtree(s, first, half, nodes);
+	u32 right = plan_subtree(s, first + half, count - half, nodes);
+	s->slot_of[left] = 2 * *nodes;
+	s->slot_of[right] = 2 * *nodes + 1;
+	return s->cells + (*nodes)++;
+}
+
+int plan_tree(search *s)
+{
+	const model *m = s->m;
+	if (!(s->shapes = calloc(m->words + (u64)m->boxes * LEAF_BITS, sizeof *s->shapes)))
+		return 0;
+	s->cells = m->packed;
+	for (u32 i = 0; i < m->boxes; i++) {
+		u32 rows = count_rows(m->shapes[i]);
+		if (!rows)
+			s->shapes[s->cells++] = m->shapes[i];
+		while (rows--)
+			s->shapes[s->cells++] = m->shapes[i]->of;
+	}
+	s->word_nodes = m->packed - (m->packed && (m->bits - 1) % 64 < 32);
+	s->slots = s->cells > 2 ? 2 * s->cells - 2 : 2;
+	if (!(s->slot_of = calloc(s->slots, sizeof(u32))))
+		return 0;
+	u32 nodes = 0;
+	plan_subtree(s, 0, s->cells, &nodes);
+	return 1;
+}
+
+/* The cells of a state. They are valid until the next call. */
+static inline const u64 *split_rows(worker *w, const u64 *words)
+{
+	const model *m = w->s->m;
+	if (w->s->cells == m->words)
+		return words;
+	u64 *cell = w->spread;
+	for (u32 i = 0; i < m->words; i++) {
+		u32 rows = i < m->packed ? 0 : count_rows(m->shapes[i - m->packed]);
+		if (!rows)
+			*cell++ = words[i];
+		for (u32 row = 0; row < rows; row++)
+			*cell++ = BOX(words[i])->item[row];
+	}
+	return w->spread;
+}
+
+/* Build the state to expand from its cells. */
+static void join_rows(worker *w)
+{
+	const model *m = w->s->m;
+	const u64 *cell = w->cells;
+	for (u32 i = 0; i < m->words; i++) {
+		u32 rows = i < m->packed ? 0 : count_rows(m->shapes[i - m->packed]);
+		box *map = rows ? box_new(&w->c, rows, 1) : NULL;
+		w->state[i] = rows ? WORD(map) : *cell++;
+		while (rows--)
+			map->item[map->count++] = *cell++;
+	}
+}
+
 static void unfold_tree(worker *w, u64 key)
 {
 	search *s = w->s;
@@ -195,14 +331,15 @@ static void unfold_tree(worker *w, u64 key)
 	tree[s->slots - 2] = (u32)key;
 	tree[s->slots - 1] = (u32)(key >> 32);
 	for (u32 i = s->slots / 2 - 1; i-- > 0;) {
-		u64 pair = s->pairs[tree[m->words + i]];
+		u64 pair = s->pairs[tree[s->slot_of[s->cells + i]]];
 		tree[2 * i] = (u32)pair;
 		tree[2 * i + 1] = (u32)(pair >> 32);
 	}
 	for (u32 i = 0; i < m->packed; i++)
-		w->state[i] = i < s->word_nodes ? s->pairs[tree[i]] : tree[i];
-	for (u32 i = m->packed; i < m->words; i++)
-		w->state[i] = WORD(unfold_box(w, tree[i], m->shapes[i - m->packed]));
+		w->cells[i] = i < s->word_nodes ? s->pairs[tree[s->slot_of[i]]] : tree[s->slot_of[i]];
+	for (u32 i = m->packed; i < s->cells; i++)
+		w->cells[i] = WORD(unfold_box(w, tree[s->slot_of[i]], s->shapes[i]));
+	join_rows(w);
 }
 
 #define TOLD (1ull << 63) /* of a handle: the record is one of those that are not in `states` */
@@ -218,12 +355,11 @@ void unfold(worker *w, u64 handle)
 		read_record(w, (handle & TOLD ? s->told.at : s->states.at) + (handle & ~TOLD));
 }
 
-static u32 fold_word(worker *w, const u64 *words, u32 i)
+static inline u32 fold_cell(worker *w, u64 cell, u32 i)
 {
-	const model *m = w->s->m;
-	if (i < w->s->word_nodes)
-		return node_of(w, words[i]);
-	return i < m->packed ? (u32)words[i] : fold_box(w, BOX(words[i]), m->shapes[i - m->packed]);
+	if (w->s->shapes[i])
+		return fold_box(w, BOX(cell), w->s->shapes[i]);
+	return i < w->s->word_nodes ? node_of(w, cell) : (u32)cell;
 }
 
 static inline u64 pair_at(const u32 *tree, u32 slot)
@@ -235,49 +371,73 @@ static inline u64 pair_at(const u32 *tree, u32 slot)
 static u64 fold(worker *w, const u64 *words)
 {
 	const search *s = w->s;
-	u32 count = s->m->words, *tree = w->there;
-	for (u32 i = 0; i < count; i++)
-		tree[i] = s->initial && words[i] == w->state[i] ? w->here[i] : fold_word(w, words, i);
+	const u64 *cells = split_rows(w, words);
+	u32 count = s->cells, *tree = w->there;
+	for (u32 i = 0; i < count; i++) {
+		u32 slot = s->slot_of[i];
+		tree[slot] = s->initial && cells[i] == w->cells[i] ? w->here[slot] : fold_cell(w, cells[i], i);
+	}
 	for (u32 i = 0; 2 * i + 2 < s->slots; i++) {
 		u64 pair = pair_at(tree, 2 * i);
-		int is_known = w->here[count + i] && pair == pair_at(w->here, 2 * i);
-		tree[count + i] = is_known ? w->here[count + i] : node_of(w, pair);
+		u32 slot = s->slot_of[count + i];
+		tree[slot] = w->here[slot] && pair == pair_at(w->here, 2 * i) ? w->here[slot] : node_of(w, pair);
 	}
 	return pair_at(tree, s->slots - 2);
 }
 
 /* ---- groups of successors: their trees are filled slot by slot, so that the cache misses overlap */
 
-/* `pairs` has the pair of each successor whose bit is set in `missing`. */
-static inline void fill_slot(worker *w, u32 slot, u64 missing, const u64 *pairs)
+/* Look up the nodes of one slot. `missing` has a bit for each successor in which the slot differs from
+ * its parent's. Their pairs are the `words`, or else those of the slot `left` and the next. */
+static inline void fill_slot(worker *w, u32 slot, u64 missing, const u64 *words, u32 left)
 {
-	u32 slots = w->s->slots, *to = w->trees + slot;
-	u64 hashes[GROUP];
-	for (u64 left = missing; left; left &= left - 1) {
-		u32 i = (u32)lowest(left);
-		table_ask(&w->s->nodes, hashes[i] = mix(pairs[i], 64));
-	}
+	u32 slots = w->s->slots, *trees = w->trees, *to[GROUP], uncached = 0;
+	u64 pairs[GROUP], hashes[GROUP];
 	for (; missing; missing &= missing - 1) {
-		u32 i = (u32)lowest(missing);
-		to[i * slots] = find_node(w, pairs[i], hashes[i]);
+		u32 i = (u32)lowest(missing), *tree = trees + i * slots;
+		u64 pair = pairs[uncached] = words ? words[i] : pair_at(tree, left);
+		cached_node known = *CACHED(w, pair);
+		*(to[uncached] = tree + slot) = known.node;
+		uncached += (known.pair != pair) | !known.node;
 	}
+	for (u32 i = 0; i < uncached; i++)
+		table_ask(&w->s->nodes, hashes[i] = mix(pairs[i], 64));
+	for (u32 i = 0; i < uncached; i++) {
+		cached_node found = {pairs[i], *to[i] = find_node(w, pairs[i], hashes[i])};
+		*CACHED(w, pairs[i]) = found;
+	}
+}
+
+/* Fold one cell of the successors in which it may have changed: a new box can have the old contents. */
+static inline void fill_cell(worker *w, u32 cell, u32 slot)
+{
+	const search *s = w->s;
+	const shape *of = s->shapes[cell];
+	const u64 *cells = w->words + cell * GROUP;
+	u32 slots = s->slots, *trees = w->trees + slot, width = of && is_narrow(of) ? of->bits : 0;
+	u64 changed = 0;
+	for (u64 left = w->changed[slot]; left; left &= left - 1) {
+		u32 i = (u32)lowest(left), before = trees[i * slots];
+		trees[i * slots] = width ? fold_narrow(w, BOX(cells[i]), width) : fold_cell(w, cells[i], cell);
+		changed |= (u64)(trees[i * slots] != before) << i;
+	}
+	if (s->initial)
+		w->changed[slot] = changed;
 }
 
 void end_keys(worker *w)
 {
 	const search *s = w->s;
-	u32 slots = s->slots, words = s->m->words;
-	u64 *changed = w->changed, pairs[GROUP];
+	u32 slots = s->slots, cells = s->cells, *slot = s->slot_of;
+	u64 *changed = w->changed;
 	if (w->folded >= w->begun)
 		return;
 	for (u32 i = 0; i < s->word_nodes; i++)
-		fill_slot(w, i, changed[i], w->words + i * GROUP);
-	for (u32 i = 0; 2 * i + 2 < slots; i++) {
-		u64 missing = changed[words + i] = changed[2 * i] | changed[2 * i + 1];
-		for (u64 left = missing; left; left &= left - 1)
-			pairs[lowest(left)] = pair_at(w->trees + (u32)lowest(left) * slots, 2 * i);
-		fill_slot(w, words + i, missing, pairs);
-	}
+		fill_slot(w, slot[i], changed[slot[i]], w->words + i * GROUP, 0);
+	for (u32 i = s->word_nodes; i < cells; i++)
+		fill_cell(w, i, slot[i]);
+	for (u32 i = 0; 2 * i + 2 < slots; i++)
+		fill_slot(w, slot[cells + i], changed[slot[cells + i]] = changed[2 * i] | changed[2 * i + 1], NULL, 2 * i);
 	for (const u32 *tree = w->trees; w->folded < w->begun; tree += slots)
 		w->keys[w->folded++] = pair_at(tree, slots - 2);
 }
@@ -285,20 +445,14 @@ void end_keys(worker *w)
 void begin_key(worker *w, const u64 *words)
 {
 	const search *s = w->s;
-	u32 row = (u32)(w->begun++ - w->folded), count = s->m->words, is_initial = !s->initial, i = 0;
-	u32 *tree = w->trees + row * s->slots;
+	const u64 *cells = split_rows(w, words), *before = w->cells;
+	u32 row = (u32)(w->begun++ - w->folded), count = s->cells, is_initial = !s->initial;
+	u64 *changed = w->changed, *column = w->words + row;
 	if (!row)
-		clear(w->changed, count);
-	memcpy(tree, w->here, s->slots * sizeof(u32));
-	for (; i < s->word_nodes; i++) {
-		w->words[i * GROUP + row] = words[i];
-		w->changed[i] |= (u64)(is_initial | (words[i] != w->state[i])) << row;
-	}
-	for (; i < count; i++)
-		if (is_initial || words[i] != w->state[i]) {
-			tree[i] = fold_word(w, words, i);
-			w->changed[i] |= (u64)(is_initial | (tree[i] != w->here[i])) << row;
-		}
+		clear(changed, s->slots);
+	memcpy(w->trees + row * s->slots, w->here, s->slots * sizeof(u32));
+	for (u32 i = 0; i < count; i++, column += GROUP)
+		changed[s->slot_of[i]] |= (u64)(is_initial | ((*column = cells[i]) != before[i])) << row;
 	if (row == GROUP - 1)
 		end_keys(w);
 }

@@ -159,12 +159,7 @@ UNUSED static u64 place_of(u64 code, const u64 *codes, const unsigned short *pla
 	return places[low];
 }
 
-/* ---- bounded sequences: `length` bits from the right stands the length, elements of `size` bits */
-
-UNUSED static i64 seq_length(const u64 *v, u32 length, u32 width)
-{
-	return (i64)bits(v, length, width);
-}
+/* ---- bounded sequences with elements of `size` bits */
 
 UNUSED static int seq_has(const u64 *v, i64 count, u32 size, u64 code)
 {
@@ -453,8 +448,6 @@ UNUSED static u64 in_flight(const box *b, const shape *s)
 /* Does the element at a place stand before it as well? In a bag they stand in order. */
 UNUSED static inline int bag_repeats(const box *b, u32 i, const shape *s)
 {
-	if (IS_FLAT(s))
-		return i && b->item[i - 1] == b->item[i];
 	return i && bag_at(b, i - 1, b->item + i * words_of(s->bits), s);
 }
 

@@ -183,14 +183,22 @@ void reset_room(worker *w)
 
 /* ---- beginning and end */
 
+/* Zeroed memory that shares no cache line with that of another worker. */
+static void *padded(u64 count, u64 size)
+{
+	return calloc(count * size + APART, 1);
+}
+
 static int open_trees(worker *w, const search *s)
 {
-	w->here = calloc(s->slots, sizeof(u32));
-	w->there = calloc(s->slots, sizeof(u32));
-	w->trees = calloc(GROUP * s->slots, sizeof(u32));
-	w->words = calloc(GROUP * s->word_nodes + 1, sizeof(u64));
-	w->changed = calloc(s->slots, sizeof(u64));
-	return w->here && w->there && w->trees && w->words && w->changed;
+	w->cells = padded(s->cells, sizeof(u64));
+	w->spread = padded(s->cells, sizeof(u64));
+	w->here = padded(s->slots, sizeof(u32));
+	w->there = padded(s->slots, sizeof(u32));
+	w->trees = padded(GROUP * s->slots, sizeof(u32));
+	w->words = padded(GROUP * s->cells, sizeof(u64));
+	w->changed = padded(s->slots, sizeof(u64));
+	return w->cells && w->spread && w->here && w->there && w->trees && w->words && w->changed;
 }
 
 void adopt_worker(worker *w)
@@ -211,23 +219,23 @@ int open_worker(worker *w, search *s)
 	w->s = s;
 	w->room = 2 * BATCH;
 	w->batch = BATCH * m->words;
-	w->state = calloc(m->words + 1, sizeof(u64));
+	w->state = padded(m->words + 1, sizeof(u64));
 	w->out = malloc(w->room * m->words * sizeof(u64));
 	w->keys = malloc(w->room * sizeof(u64));
 	w->orbit = malloc(w->room * sizeof(u64));
-	w->form = calloc(m->words + 1, sizeof(u64));
+	w->form = padded(m->words + 1, sizeof(u64));
 	w->chunk = calloc(1, sizeof(char *));
 	if (!w->chunk || !(w->chunk[0] = malloc(CHUNK)))
 		return 0;
 	w->chunks = 1;
 	for (u32 i = 0; i < 3; i++)
-		if (!(w->flags[i] = calloc(flags, sizeof(u64))))
+		if (!(w->flags[i] = padded(flags, sizeof(u64))))
 			return 0;
 	w->c.flags = w->flags[STEP];
 	w->c.wanted = s->wanted;
 	w->c.room = 64;
 	w->c.choice = malloc(2 * 64 * sizeof(u32));
-	w->c.depth = calloc(m->functions + 1, sizeof(u32));
+	w->c.depth = padded(m->functions + 1, sizeof(u32));
 	w->c.memory = calloc(1, sizeof(memory));
 	if (!w->state || !w->out || !w->keys || !w->orbit || !w->form || !w->c.choice || !w->c.depth
 	    || !w->c.memory)
@@ -260,6 +268,8 @@ void close_worker(worker *w)
 		free((void *)BOX(w->large.at[--w->large.count]));
 	list_free(&w->large);
 	list_free(&w->outside);
+	free(w->cells);
+	free(w->spread);
 	free(w->here);
 	free(w->there);
 	free(w->trees);

@@ -16,7 +16,7 @@ class CompileError(Exception):
 
 
 class InMemory:
-    """A text compiled by TinyCC. The code lives as long as this object."""
+    """A text compiled by TinyCC. The code is never freed: a search keeps pointers into it."""
 
     def __init__(self, text: str) -> None:
         self._tcc = _tcc()
