@@ -75,6 +75,7 @@ WAYS = (
     _reduced("dead values", replace(NO_REDUCTIONS, dead_values=True)),
     _reduced("slices", replace(NO_REDUCTIONS, slices=True)),
     _reduced("loss as delay", replace(NO_REDUCTIONS, late=True)),
+    _reduced("safe states", replace(NO_REDUCTIONS, safe_states=True)),
     _reduced("monitors", replace(NO_REDUCTIONS, monitors=True)),
     _reduced("dead steps", replace(NO_REDUCTIONS, dead_steps=True)),
     _reduced("dead messages", replace(NO_REDUCTIONS, dead_messages=True)),

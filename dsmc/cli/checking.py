@@ -55,7 +55,8 @@ _SECTIONS = {
     "Cluster": "--cluster --workers",
     "Reductions": "--explain-reductions --always-reduce --no-reductions --no-symmetry"
     " --no-partial-order --no-dead-values --no-dead-steps --no-slices --no-schedules --no-late"
-    " --no-dead-messages --no-rejections --no-quorums --no-local-steps --no-narrowing --no-monitors",
+    " --no-dead-messages --no-rejections --no-quorums --no-local-steps --no-narrowing --no-monitors"
+    " --no-safe-states",
 }
 _EXAMPLES = """\b
 Examples:

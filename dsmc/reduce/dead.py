@@ -142,6 +142,8 @@ class _Pair:
                 case s.If(condition, yes, no) if not moved:
                     yield from self._walk(yes, (*known, *x.conjuncts(condition)))
                     yield from self._walk(no, (*known, x.negation(condition)))
+                    if yes and isinstance(yes[-1], s.Leave):
+                        known = (*known, x.negation(condition))
                 case _:
                     repeats = moves and isinstance(st, s.For | s.While)
                     for inner in s.blocks_of(st):

@@ -8,6 +8,7 @@ from collections.abc import Callable, Collection, Sequence
 from math import factorial, prod
 
 from dsmc.base.frozen import Frozen, replace
+from dsmc.ir import expr as x
 from dsmc.ir import system as y
 from dsmc.ir import types as t
 from dsmc.ir.labels import label_variable
@@ -69,6 +70,7 @@ class Reductions(Frozen):
     #: Use only the reductions under which breadth-first search finds the shortest traces.
     keep_lengths: bool = False
     monitors: bool = True
+    safe_states: bool = True
     #: May symmetry be restored by ignoring the order of iterations?
     any_order: bool = True
 
@@ -76,7 +78,7 @@ class Reductions(Frozen):
     def any(self) -> bool:
         """May one be used?"""
         simple = self.symmetry or self.dead_values or self.slices or self.late or self.monitors
-        return simple or self.partial_order or self.dead_steps or self.protocol
+        return simple or self.partial_order or self.dead_steps or self.safe_states or self.protocol
 
     @property
     def protocol(self) -> bool:
@@ -97,6 +99,7 @@ NO_REDUCTIONS = Reductions(
     local_steps=False,
     monitors=False,
     rejections=False,
+    safe_states=False,
 )
 
 
@@ -123,6 +126,10 @@ class Reduced(Frozen):
     rewriting: Rewriting | None = None
     #: The fairness constraints that the delivery of a discarded message could satisfy.
     relaxed: frozenset[str] = frozenset()
+    #: Unless it is `led`, only the states that satisfy this need to be expanded.
+    within: x.Expr = x.TRUE
+    #: Report phrases for omitted faults and, last, for `within`. Both preserve only the open properties.
+    pruned: tuple[str, ...] = ()
     #: Whether it ignores the order of some iterations, which can add runs.
     any_order: bool = False
 
@@ -143,11 +150,13 @@ def plan(
     first: Callable[[], Sequence[Values]],
     wanted: Collection[int] | None = None,
     proven: Collection[int] = (),
+    undecided: Collection[int] | None = None,
 ) -> tuple[Reduced, ...]:
     """What is searched in the place of a system, before partial-order reduction.
 
     `first` gives the first states of the system: slices are searched apart if they have fewer. Trace
     lengths matter only for the `wanted` properties (None: all). The `proven` ones are left out.
+    Pruning preserves only the `undecided` ones (None: all).
     """
     if reductions.keep_lengths:
         traced = (p for n, p in enumerate(system.properties) if wanted is None or n in wanted)
@@ -159,13 +168,21 @@ def plan(
     searched = tuple(p for p in unproven if not isinstance(p, y.APART))
     asked = replace(system, properties=searched)
     parts = _parts(asked, first) if reductions.slices else (Slice(asked, ()),)
-    return tuple(_reduced(system, part, reductions) for part in parts)
+    names = {p.name for n, p in enumerate(system.properties) if undecided is None or n in undecided}
+    return tuple(_reduced(system, part, reductions, names) for part in parts)
 
 
 def is_less(parts: Sequence[Reduced]) -> bool:
     """Is it less than the system itself?"""
     return len(parts) > 1 or any(
-        r.left_out or r.late or r.forgotten or r.types or r.led or any(r.dead) or r.rewriting
+        r.left_out
+        or r.late
+        or r.forgotten
+        or r.types
+        or r.led
+        or any(r.dead)
+        or r.rewriting
+        or r.pruned
         for r in parts
     )
 
@@ -179,12 +196,27 @@ def symmetrise(system: y.System, allowed: Reductions) -> tuple[y.System, bool]:
     return relaxed or system, relaxed is not None
 
 
-def _reduced(whole: y.System, part: Slice, reductions: Reductions) -> Reduced:
+def _reduced(whole: y.System, part: Slice, reductions: Reductions, undecided: set[str]) -> Reduced:
     system, forgotten = part.system, tuple[str, ...]()
     if reductions.late:
         system = without_losses(system)
     late = system is not part.system
+    within: x.Expr = x.TRUE
+    pruned: tuple[str, ...] = ()
+    if reductions.late and system.channels:
+        from dsmc.reduce.unobserved import omit_unobserved_faults
+
+        fewer = omit_unobserved_faults(
+            system, [p for p in system.properties if p.name in undecided]
+        )
+        system, within, pruned = fewer.system, fewer.within, fewer.notes
     system, any_order = symmetrise(system, reductions)
+    if reductions.safe_states and system.roles:
+        from dsmc.reduce.safe_states import find_safe_states
+
+        safe = find_safe_states(system, [p for p in system.properties if p.name in undecided])
+        if safe != x.FALSE:
+            within, pruned = x.negation(safe), (*pruned, "safe states not expanded")
     rewriter = None
     has_protocol = system.channels or any(v.name.endswith(PC) for v in system.variables)
     if reductions.protocol and has_protocol:
@@ -207,7 +239,15 @@ def _reduced(whole: y.System, part: Slice, reductions: Reductions) -> Reduced:
     system = rewriter.discard_dead(system) if rewriter else system
     left_out = dict.fromkeys(label_variable(whole.variable(name)) for name in part.left_out)
     return Reduced(
-        system, tuple(left_out), forgotten, types, late, rewriting=rewriting, any_order=any_order
+        system,
+        tuple(left_out),
+        forgotten,
+        types,
+        late,
+        rewriting=rewriting,
+        within=within,
+        pruned=pruned,
+        any_order=any_order,
     )
 
 
@@ -241,8 +281,13 @@ def describe(parts: Sequence[Reduced], factor: float = 0) -> str:
     said += dict.fromkeys(w for part in parts if part.rewriting for w in part.rewriting.describe())
     said += _partial_order([part.led for part in parts if part.led])
     said += ["message loss treated as delay"] * any(part.late for part in parts)
+    said += dict.fromkeys(phrase for part in parts for phrase in _list_pruned(part))
     said += ["fault schedules"] * any(part.schedules for part in parts)
     return "; ".join([*said, *_dead(parts), *_slices(parts)])
+
+
+def _list_pruned(part: Reduced) -> tuple[str, ...]:
+    return part.pruned[:-1] if part.led and part.within != x.TRUE else part.pruned
 
 
 def _partial_order(all_led: Sequence[Led]) -> list[str]:

@@ -197,7 +197,7 @@ faults { crash A at most 1 }
 invariant i { not A.1.done }
 """
     (job,) = load(spec(text))
-    said = check(job, Options(reductions=DEAD_VALUES)).statistics.reductions
+    said = check(job, Options(reductions=replace(DEAD_VALUES, late=False))).statistics.reductions
     assert said.split("; ")[0] == "dead values of the `crash A` budget, Answer messages reset"
 
 

@@ -27,10 +27,12 @@ def observations(machine, names, limit):
     kinds = {type(prop) for prop in machine.system.properties}
     for state in states:
         successors = []
-        work, own = machine.expand(state, successors, [])
+        is_expanded = machine.is_within is None or machine.is_within(state)
+        work, own = machine.expand(state, successors, []) if is_expanded else (0, 0)
         values = machine.decode(state)
         for kind, moves in ((y.Invariant, 0), (y.Quiescent, work), (y.NoDeadlock, own)):
-            if kind in kinds and set(successors[:moves]) <= {state}:
+            is_checked = kind in kinds and (is_expanded or kind is y.Invariant)
+            if is_checked and set(successors[:moves]) <= {state}:
                 found.add((kind.__name__, *(values[name] for name in names[kind])))
         states += [one for one in dict.fromkeys(successors) if one not in seen]
         seen.update(successors)

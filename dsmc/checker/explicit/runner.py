@@ -365,7 +365,7 @@ class _Execution:
         system, limits = self._machine.system, self._query.limits
         proven = prove_no_deadlock(system, limits.aside) if allowed.dead_steps else frozenset()
         traced = request.properties - limits.untold - proven
-        parts = reductions.plan(system, allowed, sample, traced, proven)
+        parts = reductions.plan(system, allowed, sample, traced, proven, request.properties)
         ordering = self._make_ordering(request, lambda: None)
         is_solved = all(ordering.is_known(part.system) for part in parts)
         return Prepared(parts, is_solved=is_solved, proven=proven)

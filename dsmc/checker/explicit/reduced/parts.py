@@ -11,6 +11,7 @@ from dsmc.checker.explicit.attempt import Attempt
 from dsmc.engine.machine import State
 from dsmc.engine.outcome import Explored, Limits, Pump, Run
 from dsmc.engine.search import Progress, Watcher
+from dsmc.ir.expr import conjunction
 from dsmc.reduce.fault_schedules.schedules import Schedules
 from dsmc.reduce.plan import Reduced
 from dsmc.traces.duplicates import consume_messages
@@ -29,7 +30,8 @@ class PartSearch:
         self._numbers = [numbers[p.name] for p in (order or part).system.properties]
         if order is not None and attempt.guided:
             order = order.led(self._translate(attempt.properties | {original.error}))
-        self._unordered = PythonMachine(part.system)
+        within = conjunction([part.system.within, part.within])
+        self._unordered = PythonMachine(replace(part.system, within=within))
         self._machine = self._unordered if order is None else GuidedMachine(order)
 
     def run(self, limits: Limits, watch: Watcher | None) -> Explored:
@@ -52,6 +54,8 @@ class PartSearch:
         if attempt.must_confirm(found, self._original.error):
             return found  # the plan discards it
         proven = frozenset(self._numbers if found.statistics.complete else ()).difference(decided)
+        if self._part.pruned:
+            proven &= attempt.properties | {self._original.error}
         rewriting, unconfirmed, inexact = self._part.rewriting, set(), set()
         for number in decided.keys() - untold:
             prop = self._original.system.properties[number]

@@ -1,0 +1,309 @@
+"""Omits or postpones the partitions, crashes and restarts that nothing can tell from delay.
+
+On an asynchronous network, a node that is down or cut off looks like a slow one. docs/fault-reductions.md
+has the conditions and the arguments.
+"""
+
+from __future__ import annotations
+
+import functools
+from collections.abc import Callable, Iterator, Sequence
+
+from dsmc.base.frozen import Frozen, replace
+from dsmc.frontend.lower.build import apply, conj, default, exists, me, read, up_of
+from dsmc.frontend.lower.faults.crash import LOST
+from dsmc.ir import expr as x
+from dsmc.ir import stmt as s
+from dsmc.ir import system as y
+from dsmc.ir import types as t
+from dsmc.ir.names import BUDGET, CUT, CUT_BY, SELF, own
+from dsmc.ir.ops import Op
+from dsmc.ir.simplify import simplify
+from dsmc.reduce.access import reads
+from dsmc.reduce.fault_schedules.budgets import is_only_spent
+from dsmc.reduce.mentions import head_of
+from dsmc.reduce.protocol.formulas import any_of, evaluated, quantify, ranging
+from dsmc.reduce.protocol.network import Envelope, Network, Step
+from dsmc.reduce.protocol.quorums import may_be_collection
+from dsmc.reduce.symmetry.observed import find_observed
+from dsmc.reduce.total import total
+
+_PRESERVED = (y.Invariant, y.Reachable, y.Assertion, y.NoError, y.Fires, *y.AT_REST)
+
+
+class FewerFaults(Frozen):
+    """A system of which only the states `within` need to be expanded, and the phrases for a report."""
+
+    system: y.System
+    within: x.Expr = x.TRUE
+    notes: tuple[str, ...] = ()
+
+
+def omit_unobserved_faults(system: y.System, properties: Sequence[y.Property]) -> FewerFaults:
+    """Reduce the faults of a system for some of its properties."""
+    if not all(isinstance(prop, _PRESERVED) for prop in properties):
+        return FewerFaults(system)
+    network = Network(replace(system, properties=tuple(properties)))
+    budgets = {
+        v.name for v in system.variables if v.name.startswith(BUDGET) and is_only_spent(system, v)
+    }
+    omitted = _find_partitions(network, budgets)
+    notes = ["partitions treated as delay"] * bool(omitted)
+    postponed: dict[t.Role, x.Expr] = {}
+    for step in _find_plain_crashes(network):
+        crash = _Crash(network, step, budgets)
+        if not crash.is_unobserved():
+            continue
+        cuts = {cut for cut in crash.cuts if crash.is_redundant(cut)}
+        if crash.restarts or not network.checks_rest:
+            omitted |= {step.action.name, *cuts}
+            kind = "restarts" if crash.restarts else "crashes"
+            notes.append(f"{kind} of {crash.role.name} treated as delay")
+        elif cuts == crash.cuts and (budget := crash.find_sole_budget()):
+            omitted |= cuts
+            postponed[crash.role] = budget
+    notes += [f"crashes of {', '.join(role.name for role in postponed)} postponed"] * bool(
+        postponed
+    )
+    if not notes or omitted & network.fired:
+        return FewerFaults(system)
+    actions = tuple(action for action in system.actions if action.name not in omitted)
+    within = _may_come_to_rest(network, postponed) if postponed else x.TRUE
+    return FewerFaults(replace(system, actions=actions), within, tuple(notes))
+
+
+def _find_partitions(network: Network, budgets: set[str]) -> set[str]:
+    """The actions that cut and heal links, if a cut link only disables steps."""
+
+    def needs_link(test: x.Expr) -> bool:
+        match test:
+            case x.Apply(Op.NOT, (x.Apply(Op.IN, (link, x.Global())),)):
+                return CUT not in network.reads(link)
+        return False
+
+    system = network.system
+    changing = [action for action in system.actions if CUT in s.assigned(action.body)]
+    if not changing or CUT in network.observed:
+        return set()
+    for action in system.actions:
+        if action in changing:
+            if s.assigned(action.body) - budgets != {CUT} or not total(
+                action.guard, network.functions
+            ):
+                return set()
+            continue
+        rest = replace(
+            action, guard=conj(*(c for c in x.conjuncts(action.guard) if not needs_link(c)))
+        )
+        if CUT in network.reads(*head_of(rest), *evaluated(action.body)):
+            return set()
+    cut = read(system.variable(CUT))
+    is_cut = simplify(apply(Op.NE, cut, default(cut.type)))
+    heals = any(a.origin.kind is y.Kind.RECOVERY and a.guard == is_cut for a in changing)
+    return {action.name for action in changing} if heals or not network.checks_rest else set()
+
+
+def _find_plain_crashes(network: Network) -> Iterator[Step]:
+    """The crashes between steps, provided that extra messages in flight disable nothing."""
+    if {route.channel.name for route in network.routes} == set(network.system.channels):
+        for step in network.steps:
+            is_plain = step.crashes and step.locals and CUT_BY not in step.action.name
+            if is_plain and step.action.origin.fault in ("crash", "restart"):
+                yield step
+
+
+class _Crash:
+    """One `crash` or `restart` fault of a role. `cuts` names the actions that it interrupts."""
+
+    def __init__(self, network: Network, step: Step, budgets: set[str]) -> None:
+        system, role = network.system, step.locals[0].type
+        assert isinstance(role, t.Role)
+        self._network, self.role, self._fault = network, role, step.action.origin.fault
+        self.restarts = self._fault == "restart"
+        self._node, self._up = simplify(me(role)), up_of(role)
+        self._budgets = budgets & step.writes
+        ignoring = {o.variable for o in system.observers if role not in find_observed(system, o)}
+        self._step = step
+        #: What the crash does to variables, apart from its budget.
+        bookkeeping = self._budgets | ignoring | set(system.channels)
+        self._effect = tuple(st for st in step.body if not _only_writes(st, bookkeeping))
+        self._suffix = f"_{CUT_BY}_{self._fault}"
+        ours = (a for a in system.actions if a.origin.role == role.name)
+        self.cuts = {action.name for action in ours if self._suffix in action.name}
+
+    def is_unobserved(self) -> bool:
+        """Can the crash neither affect another node nor bring about a violation or a witness?"""
+        network, step, effect = self._network, self._step, self._effect
+        written, values = s.assigned(effect), evaluated(effect)
+        recoveries = (st.body for st in network.steps if self.restarts and self._is_recovery(st))
+        code = sum(recoveries, effect)
+        if self.restarts and s.assigned(code) != {self._up.name}:
+            return False
+        return (
+            written | network.reads(*values) <= self._private
+            and _always_completes(code)
+            and not any(isinstance(st, s.Assert) for st in s.walk(code))
+            and not any(map(network.sent_by, s.walk(step.body)))
+            and all(total(e, network.functions) for e in evaluated(code))
+            and step.guard == simplify(conj(*self._list_usual_tests()))
+            and all(map(self._preserves, network.system.properties))
+        )
+
+    def _list_usual_tests(self) -> list[x.Expr]:
+        """The guard of a fault without a `when` condition."""
+        budgets = map(self._network.system.variable, self._budgets)
+        return [*(apply(Op.GT, read(v), x.number(0)) for v in budgets), read(self._up, self._node)]
+
+    def _preserves(self, prop: y.Property) -> bool:
+        if not isinstance(prop, y.Invariant | y.Reachable):
+            return True
+        if not self._network.reads(prop.expr) & s.assigned(self._effect):
+            return True
+        from dsmc.smt.abstraction import Prover
+        from dsmc.smt.interrupts import heeded
+
+        safe = prop.expr if isinstance(prop, y.Invariant) else x.negation(prop.expr)
+        with heeded():
+            crash = (*self._step.head, *self._effect)
+            return Prover(self._network.system).proves_after(safe, [crash], safe)
+
+    def _is_recovery(self, step: Step) -> bool:
+        is_ours = step.action.origin.role == self.role.name
+        return (
+            is_ours and step.action.origin.kind is y.Kind.RECOVERY and self._up.name in step.writes
+        )
+
+    @functools.cached_property
+    def _private(self) -> set[str]:
+        """The role's variables that only their own node uses, and only while it runs or restarts."""
+        network, system = self._network, self._network.system
+        shared = network.reads(system.within, *(f.body for f in system.functions))
+        for step in network.steps:
+            runs = read(self._up, self._node) in x.conjuncts(step.guard) or self._is_recovery(step)
+            is_ours = runs and step.action.origin.role == self.role.name
+            block = self._without_drops(step.block)
+            targets = (st.place.value for st in s.walk(block) if isinstance(st, s.Assign))
+            places = (place for e in (*evaluated(block), *targets) for place in reads(e))
+            shared |= {p.variable for p in places if not (is_ours and p.keys[:1] == (self._node,))}
+        return {v.name for v in system.variables if v.owner == self.role} - shared
+
+    def _without_drops(self, block: s.Block) -> s.Block:
+        """The block without the tests whether the receiver of a message has crashed for good."""
+        result: s.Block = ()
+        for st in block:
+            match st:
+                case s.If(_, (s.Mark("send"), s.Mark("drop")), send) if any(
+                    map(self._network.sent_by, send)
+                ):
+                    result += send
+                case _:
+                    result += (s.map_parts(st, lambda e: e, self._without_drops),)
+        return result
+
+    def is_redundant(self, cut: str) -> bool:
+        """Does the interrupted action amount to a crash before or after the whole action?"""
+        network, system = self._network, self._network.system
+        if self.restarts and (network.checks_rest or any(r.is_fifo for r in network.routes)):
+            return False  # it loses messages
+        faults = (st.action.origin for st in _find_plain_crashes(network))
+        is_ambiguous = sum((o.role, o.fault) == (self.role.name, self._fault) for o in faults) > 1
+        whole = [st.body for st in network.steps if st.action.name == cut.replace(self._suffix, "")]
+        if is_ambiguous or network.reads(*evaluated(self._effect)):
+            return False
+        if not (whole and all(map(_always_completes, whole))):
+            return False
+        lost = {v.name for v in system.variables if v.storage in LOST}
+        hidden = set() if self.restarts else self._private - (network.observed - lost)
+
+        def has_effect(st: s.Statement) -> bool:
+            return isinstance(st, s.Assign) and st.place.base.name not in hidden
+
+        def is_visible(st: s.Statement) -> bool:
+            return has_effect(st) and not network.sent_by(st)
+
+        def stops(st: s.Statement) -> bool:
+            return isinstance(st, s.Mark) and st.kind == self._fault
+
+        if network.checks_rest:
+            bodies = [st.body for st in network.steps if st.action.name == cut]
+            return not any(_may_follow(body, has_effect, stops) for body in bodies)
+        return not any(_may_follow(body, has_effect, is_visible) for body in whole)
+
+    def find_sole_budget(self) -> x.Expr | None:
+        """The number of crashes left, if it is limited and no other fault stops the role's nodes."""
+        stopping = {st.action.name for st in self._network.steps if self._up.name in st.writes}
+        if len(self._budgets) != 1 or stopping - self.cuts != {self._step.action.name}:
+            return None
+        return read(self._network.system.variable(*self._budgets))
+
+
+def _only_writes(statement: s.Statement, variables: set[str]) -> bool:
+    written = s.assigned((statement,))
+    checks = any(isinstance(st, s.Assert) for st in s.walk((statement,)))
+    return bool(written) and written <= variables and not checks
+
+
+def _always_completes(block: s.Block) -> bool:
+    return not any(
+        isinstance(st, s.Require | s.Pick | s.While) or st == s.Choose(()) for st in s.walk(block)
+    )
+
+
+def _may_follow(
+    block: s.Block,
+    is_first: Callable[[s.Statement], bool],
+    is_second: Callable[[s.Statement], bool],
+) -> bool:
+    """Can a statement of the second kind run after one of the first, in one execution of the block?"""
+    found = False
+    jumps = any(isinstance(st, s.Leave) and st.name for st in s.walk(block))
+
+    def visit(code: s.Block, seen: bool) -> bool:
+        nonlocal found
+        for st in code:
+            found |= seen and is_second(st)
+            if st == s.Leave() and not jumps:
+                return False
+            for _ in range(2 if isinstance(st, s.For | s.While) else 1):
+                ends = [visit(inner, seen) for inner in s.blocks_of(st)]
+                seen = seen or is_first(st) or any(ends)
+        return seen
+
+    visit(block, False)
+    return found
+
+
+def _may_come_to_rest(network: Network, budgets: dict[t.Role, x.Expr]) -> x.Expr:
+    """No postponed crash has happened, or the crashes that are left can stop all busy nodes."""
+    running, few = [], []
+    for role in network.system.roles:
+        node = x.Local(own(f"{role.name}.busy"), role)
+        if role in budgets:
+            running.append(quantify(x.Quantifier.FORALL, [ranging(node)], read(up_of(role), node)))
+        busy = x.Binder(node.name, role, x.whole(role), any_of(_list_deliveries(network, node)))
+        count = x.Fold(x.Quantifier.SUM, (busy,), x.number(1), t.Int(0, role.size))
+        few.append(apply(Op.LE, count, budgets.get(role, x.number(0))))
+    return any_of((conj(*running), conj(*few)))
+
+
+def _list_deliveries(network: Network, node: x.Local) -> Iterator[x.Expr]:
+    """Conditions under which a plain handler of the node can certainly consume a message."""
+    collections = {v.name for v in network.system.variables if may_be_collection(v)}
+    for number, step in enumerate(network.steps):
+        route = step.route
+        if route is None or route.is_fifo or route.receiver != node.type or step.params:
+            continue
+        if (
+            step.consumes
+            and step.action.origin.kind.is_work
+            and route.channel.name not in step.writes
+            and not network.reads(*evaluated(step.block)) & collections
+            and total(step.guard, network.functions)
+            and _always_completes(step.body)
+        ):
+            element = x.Local(own(f"waiting{number}"), route.element)
+            message = Envelope.in_bag(route.channel, element)
+            names = route.bind(message)
+            guard = x.renamed(step.guard, {n: own(f"{n}.{number}") for n in x.bound_in(step.guard)})
+            tests = route.carries(message), x.equal(names[SELF], node), x.substitute(guard, names)
+            yield exists(element, route.channel, conj(*tests))

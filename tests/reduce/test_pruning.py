@@ -1,0 +1,198 @@
+"""Unobserved faults and safe states against the unreduced search."""
+
+import re
+from contextlib import suppress
+from random import Random
+
+import pytest
+
+from dsmc.backends.python.machine import PythonMachine
+from dsmc.base.frozen import replace
+from dsmc.checker.api import check, load
+from dsmc.checker.options import Options
+from dsmc.engine.search import explore
+from dsmc.ir import system as y
+from dsmc.reduce.mentions import of_property, variables_in
+from dsmc.reduce.plan import NO_REDUCTIONS, at_once, plan
+from tests.support.common import TooLarge, is_evening, system_of, words
+from tests.support.random_quorums import protocol
+from tests.support.rewritten import PROTOCOL, observations
+
+LATE = replace(NO_REDUCTIONS, late=True)
+SAFE = replace(NO_REDUCTIONS, safe_states=True)
+BATCH = 5
+FAULTS = (
+    *["crash S at most 1", "crash S at most 2", "crash C at most 1"] * 2,
+    "crash C at most 1 between steps",
+    "crash S",
+    "restart S at most 1",
+    "restart C at most 1",
+    "partition at most 1",
+    "partition at most 1 heals",
+)
+OTHER_FAULTS = (
+    "lose at most 1",
+    "duplicate at most 1",
+    "byzantine S at most 1",
+    "omit send S at most 1",
+)
+
+
+def lengths(machine):
+    every = frozenset(range(len(machine.system.properties)))
+    return {n: run.length for n, run in explore(machine, every, to_the_end=True).decided.items()}
+
+
+def compare(text, reductions):
+    """Assert that pruning loses nothing, and return what was pruned."""
+    system = system_of(text)
+    if reductions.safe_states:  # these processes never block
+        kept = (p for p in system.properties if not isinstance(p, y.NoDeadlock))
+        system = replace(system, properties=tuple(kept))
+    (part,) = plan(system, reductions, list)
+    if not part.pruned:
+        return ()
+    full, reduced = PythonMachine(system), PythonMachine(replace(part.system, within=part.within))
+    read = sorted(variables_in(e for prop in system.properties for e in of_property(prop)))
+    lasting = [name for name in read if system.variable(name).storage is y.Storage.STABLE]
+    visible = [] if reductions.safe_states or part.rewriting else lasting
+    names = {y.Invariant: visible, y.Quiescent: read, y.NoDeadlock: read}
+    expected, found = (observations(machine, names, 5_000)[0] for machine in (full, reduced))
+    before, after = lengths(full), lengths(reduced)
+    if full.error in before:
+        assert full.error in after, text
+    elif not part.rewriting:
+        assert (expected, before) == (found, after), text
+    elif full.error not in after:
+        assert expected <= found, text
+        assert before.keys() <= after.keys(), text
+    return part.pruned
+
+
+def faulty_protocol(seed):
+    rng = Random(-seed - 1)
+    faults = [rng.choice(FAULTS), *rng.sample(FAULTS + OTHER_FAULTS, rng.random() < 0.4)]
+    declared = "\n".join({tuple(f.split()[:2]): f for f in faults}.values())
+    return re.sub(r"faults \{[^}]*\}", f"faults {{ {declared} }}", protocol(seed))
+
+
+def lease_protocol(seed):
+    """Clients that work until a deadline. Some can start again, renew it or overflow a counter."""
+    rng = Random(seed)
+    held = rng.choice(["c.at(working) and c.now < c.ends", "c.at(working)", "c.now < c.ends"])
+    end = rng.choice(
+        ["ends := 0", "skip", "ends := now + 1", "uses += 1", "if uses < 1 { uses += 1 }"]
+    )
+    code = f"""ends := now + 1
+    receive {{ Grant {{ working: {end} }}\n timeout {{ skip }} }}"""
+    claims = (
+        f"invariant p {{ count(c for c in C if {held}) <= 1 }}",
+        f"invariant p {{ forall c in C, d in C: c != d and {held} implies not d.at(working) }}",
+        f"reachable p {{ count(c for c in C if {held}) >= 2 }}",
+        f"reachable p {{ exists c in C: {held} and c.uses == 1 }}",
+        f"invariant p {{ exists c in C: not ({held}) or c.now < {rng.randint(0, 2)} }}",
+    )
+    return f"""spec leases
+message Ask
+message Grant
+role S {{
+  clock now: 0..2
+  var ends: 0..3 = 0
+  on Ask {{ if now >= ends {{ ends := now + {rng.choice("011")}; reply Grant }} }}
+}}
+role C[2] {{
+  clock now: 0..2
+  var ends: 0..3 = 0
+  stable uses: 0..1 = {rng.choice("001")}
+  start {{ send Ask to S.1 }}
+  process {{ {rng.choice([code, code, f"loop {{ {code} }}"])} }}
+  {rng.choice(["", "", "action renew when uses == 0 { uses := 1; ends := 3 }"])}
+}}
+faults {{ {rng.choice(["", "", "restart S at most 1", "restart C at most 1", "crash C at most 1"])} }}
+{rng.choice(claims)}
+"""
+
+
+@pytest.mark.parametrize("batch", range(20_000 // BATCH if is_evening() else 1))
+@pytest.mark.parametrize(
+    ("draw", "flag"), [(faulty_protocol, "late"), (lease_protocol, "safe_states")]
+)
+def test_random_protocols(draw, flag, batch):
+    """Each batch compares `BATCH` pruned protocols, some under the protocol reductions too."""
+    compared = 0
+    for seed in range(1000 * batch, 1000 * (batch + 1)):
+        reductions = replace(PROTOCOL if seed % 4 == 3 else NO_REDUCTIONS, **{flag: True})
+        with suppress(TooLarge):
+            compared += bool(compare(draw(seed), reductions))
+        if compared == BATCH:
+            break
+    assert compared == BATCH
+
+
+def servers(faults, prop, handler="a := true; reply Ack", storage="stable"):
+    return f"""spec servers
+message Req
+message Ack
+role S[3] {{
+  {storage} a: bool = false
+  {storage} b: bool = false
+  on Req {{ {handler} }}
+}}
+role C {{
+  stable done: bool = false
+  start {{ broadcast Req to S }}
+  on quorum of Ack from S {{ done := true }}
+}}
+faults {{ {faults} }}
+{prop}
+"""
+
+
+STORED = "invariant p { C.1.done implies exists s in S: s.a }"
+DONE = "quiescent p { C.1.done }"
+ATOMIC = "invariant p { forall s in S: s.a == s.b }"
+
+
+@pytest.mark.parametrize(
+    ("text", "pruned"),
+    [
+        (servers("crash S at most 2", STORED), "crashes of S treated as delay"),
+        (servers("crash S at most 2", STORED, storage="volatile"), ""),
+        (
+            servers("crash S at most 1", ATOMIC, "a := true; b := true; reply Ack"),
+            "crashes of S treated as delay",
+        ),
+        (servers("crash S at most 2", DONE), "crashes of S postponed"),
+        (servers("crash S at most 1", DONE, "reply Ack; reply Ack"), ""),
+        (servers("restart S at most 1", STORED), "restarts of S treated as delay"),
+        (servers("restart S at most 1", ATOMIC, storage="volatile"), ""),
+        (servers("partition at most 1", STORED), "partitions treated as delay"),
+        (servers("partition at most 1", DONE), ""),
+        (servers("partition at most 1 heals", DONE), "partitions treated as delay"),
+    ],
+    ids=range(10),
+)
+def test_which_faults_are_unobserved(text, pruned):
+    assert "".join(compare(text, LATE)) == pruned
+
+
+@pytest.mark.parametrize(("crashes", "word"), [(1, "holds"), (2, "violated")])
+def test_postponed_crashes_still_block_a_quorum(tmp_path, crashes, word):
+    path = tmp_path / "spec.dsm"
+    path.write_text(servers(f"crash S at most {crashes}", DONE))
+    report = check(load(path)[0], Options(reductions=at_once(replace(PROTOCOL, late=True))))
+    assert words(report)["p"] == word
+
+
+@pytest.mark.parametrize(
+    ("last", "is_pruned"), [("n := 0", True), ("n += 1", False), ("assert n == 0", False)]
+)
+def test_safe_states_hide_no_later_error(last, is_pruned):
+    text = f"""spec late_error
+role A {{
+  var n: 0..1 = 0
+  process {{ first: n := 1\n skip\n {last} }}
+}}
+invariant p {{ A.1.at(first) implies A.1.n == 0 }}
+"""
+    assert bool(compare(text, SAFE)) == is_pruned
