@@ -203,6 +203,18 @@ def test_a_handler_that_rejects_extra_votes_can_be_stuck():
     assert not compare(system_of(votes(picky, "quiescent q { C.1.got == 2 }")))["quorums"]
 
 
+@pytest.mark.parametrize(
+    ("sends", "word"), [(("Note", "Vote(1)"), "holds"), (("Vote(1)", "Note"), "violated")]
+)
+def test_quorums_in_queues_respect_the_order_of_messages(tmp_path, sends, word):
+    client = """on Note { ready := true }
+  on 2 of Vote(v) from S when got == 0 { got := if ready then 1 else 3 }"""
+    text = votes(client, "network fifo\nmessage Note")
+    text = text.replace("send Vote(0) to C.1", "; ".join(f"send {m} to C.1" for m in sends))
+    assert compare(system_of(text))["quorums"]
+    assert words(checked(tmp_path, text, at_once(PROTOCOL)))["few"] == word
+
+
 def test_only_invisible_steps_are_merged():
     process = "process { got := 1\n ready := true\n ready := false\n got := 2 }"
     assert compare(system_of(votes(process)))["local"]

@@ -122,10 +122,12 @@ def voting_protocol(rng):
     """Two or three voters, some of which vote twice, and a learner with one or two quorums."""
     voters, is_process = rng.choice([2, 2, 3]), rng.random() < 0.3
     counted = rng.random() < (0.1 if is_process else 0.6)
-    votes = (
+    notes = rng.random() < 0.4
+    votes = [
         f"send Ack({rng.choice('112')}, {rng.choice('0vv')}) to C.1"
         for _ in range(rng.randint(1, 4 - voters))
-    )
+    ] + ["send Note to C.1"] * notes
+    rng.shuffle(votes)
 
     def quorum():
         return f"{rng.choice('1222')} of Ack({rng.choice(['_', '_', '1', 'round'])}, v) from S as votes"
@@ -154,7 +156,8 @@ def voting_protocol(rng):
     ] * 4
     lines = [
         "spec voting",
-        "network fifo" * (rng.random() < 0.15),
+        "network fifo" * (rng.random() < 0.35),
+        "message Note" * notes,
         "message Ack(r: 1..2, v: 0..1)" + " counted" * counted,
         f"role S[{voters}] {{\nstable seen: 0..2 = 0",
         f"timeout vote when seen == 0 {{ pick v in 0..1; seen := 1; {'; '.join(votes)} }}",
@@ -162,6 +165,10 @@ def voting_protocol(rng):
         "stable once: bool = false",
         f"{rng.choice(['stable', 'volatile'])} phase: 0..2 = 0\nstable got: 0..3 = 0",
         *parts,
+        rng.choice(
+            ["on Note { once := true }", "on Note { round := 2 }", "on Note when once { got := 3 }"]
+        )
+        * notes,
         *rng.sample(extras, rng.random() < 0.4),
         f"}}\nfaults {{ {rng.choice(FAULTS + ('',) * 8)} }}",
         *_properties(rng, is_process),

@@ -318,6 +318,8 @@ def _confirm_runs(
     found = replace(found, proven=frozenset() if is_void else found.proven - doubted)
     discards = query.reductions.dead_messages and not grows
     reductions = replace(query.reductions, keep_lengths=True, dead_messages=discards, after=0)
+    if any(p.rewriting and p.rewriting.quorums and p.rewriting.shortens_queues for p in parts):
+        reductions = replace(query.reductions, quorums=False, after=0)  # they ignore FIFO order
     if any(
         part.rewriting and part.rewriting.rejections for part in parts
     ):  # the coarsest goes first

@@ -13,7 +13,13 @@ from dsmc.reduce.protocol.notifications import deliver_at_once, find_notificatio
 from dsmc.reduce.protocol.quorums import Quorum, find_quorums, keep_whole_groups
 from dsmc.reduce.protocol.rejections import find_rejections
 from dsmc.reduce.protocol.result import NEED_IDLE_STEPS, Rewriting
-from dsmc.reduce.protocol.transitions import Transitions, can_postpone, preserves_rest
+from dsmc.reduce.protocol.transitions import (
+    Transitions,
+    can_postpone,
+    list_queued,
+    overtake_queued,
+    preserves_rest,
+)
 from dsmc.smt.abstraction import Prover
 from dsmc.smt.interrupts import heeded
 
@@ -115,7 +121,11 @@ class Rewriter:
         if not (self.dead or combined):
             return
         actions.sort(key=lambda action: not action.origin.kind.is_own)  # engines expect faults last
-        self.system = replace(source, actions=(*actions, *self._stuttering()))
+        init, queued = source.init, set[int]().union(*map(list_queued, whole))
+        if queued:
+            init = overtake_queued(network, queued, init)
+            actions = [replace(a, body=overtake_queued(network, queued, a.body)) for a in actions]
+        self.system = replace(source, init=init, actions=(*actions, *self._stuttering()))
         self.emptied = [quorum.variable.name for quorum in whole]
         routes = (step.route for quorum in whole for step in quorum.steps)
         self.rewriting = Rewriting(
@@ -124,7 +134,7 @@ class Rewriter:
             quorums=tuple(sorted({route.kind for route in routes if route})),
             rejections=tuple(sorted({r.route.kind for r in self._rejections})),
             merges_local_steps=merges,
-            shortens_queues=any(route.is_fifo for route in self.dead),
+            shortens_queues=bool(queued) or any(route.is_fifo for route in self.dead),
             collections=frozenset(quorum.variable.name for quorum in (*whole, *stepwise)),
             combined=tuple(combined.items()),
             notifications=tuple(

@@ -7,11 +7,12 @@ message of each, which a Byzantine sender makes up at that moment.
 from __future__ import annotations
 
 import itertools
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterator, Mapping
 from typing import TYPE_CHECKING
 
 from dsmc.base.frozen import Frozen, replace
 from dsmc.frontend.lower.build import apply, assign, conj, default, read
+from dsmc.frontend.lower.network.wire import narrowed
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
@@ -20,7 +21,7 @@ from dsmc.ir.names import SELF, own
 from dsmc.ir.ops import Op
 from dsmc.ir.simplify import simplify, simplify_block
 from dsmc.reduce.dead import followed_by
-from dsmc.reduce.protocol.formulas import any_of, evaluated, implies, picks, ranging
+from dsmc.reduce.protocol.formulas import any_of, evaluated, fields_of, implies, picks, ranging
 from dsmc.reduce.protocol.inert import inert_condition
 from dsmc.reduce.protocol.network import Envelope, Network, Route, Step, blocks
 from dsmc.reduce.protocol.quorums import Collector, Quorum, may_be_collection
@@ -40,27 +41,63 @@ def can_postpone(network: Network, prover: Prover, quorum: Quorum) -> bool:
         if step.route is None:
             continue
         merges = step.route.channel.name in network.merging
-        if step.route.is_fifo or (merges and (network.checks_rest or step.route not in copied)):
+        if merges and (network.checks_rest or step.route not in copied):
             return False
+    if list_queued(quorum) and not _can_wait_in_queues(network, quorum):
+        return False
     if _keeps_messages(network, quorum) and not _fires_once(network, prover, quorum):
         return False
     return (t.size(quorum.number.binders[0].type) or 0) <= _MAX_SENDERS
 
 
+def list_queued(quorum: Quorum) -> set[int]:
+    """The kinds of message that the quorum receives from FIFO queues."""
+    routes = (step.route for step in quorum.steps)
+    return {route.case for route in routes if route and route.case is not None}
+
+
+def _can_wait_in_queues(network: Network, quorum: Quorum) -> bool:
+    """Does no remaining step depend on where in their queues the quorum's messages are?"""
+    routes = (route for route in network.routes if route.case in list_queued(quorum))
+    return (
+        not network.transport
+        and _fires_late(network, quorum)
+        and all(step in quorum.steps for route in routes for step in network.deliveries(route))
+    )
+
+
+def overtake_queued(network: Network, kinds: Collection[int], block: s.Block) -> s.Block:
+    """Make every message that is appended to a queue overtake those of the kinds that wait there."""
+    result: s.Block = ()
+    for st in block:
+        result += (s.map_parts(st, lambda e: e, lambda b: overtake_queued(network, kinds, b)),)
+        sent = network.sent_by(st)
+        if sent and sent.case not in (None, *kinds) and isinstance(st, s.Assign):
+            queue = st.place.value
+            assert isinstance(queue.type, t.Seq)
+            one = x.Local(own("queued"), queue.type.of)
+            waits = any_of(x.IsCase(one, kind) for kind in sorted(kinds))
+            binders = (x.Binder(one.name, one.type, queue, c) for c in (x.negation(waits), waits))
+            halves = tuple(x.Fold(x.Quantifier.SEQ, (b,), one, queue.type) for b in binders)
+            result += (s.Assign(st.place, x.Apply(Op.CONCAT, halves, queue.type)),)
+    return result
+
+
 def _keeps_messages(network: Network, quorum: Quorum) -> bool:
-    """Does a firing leave its `counted` messages in flight? Another quorum may still need them."""
+    """Does a firing leave its messages in flight? It may do so only where repeats are discarded."""
     is_counted = _late_firings(quorum) == list(quorum.firings)
-    return bool(quorum.partners) or (is_counted and network.checks_rest)
+    return bool(quorum.partners or list_queued(quorum)) or (is_counted and network.checks_rest)
 
 
 def _fires_once(network: Network, prover: Prover, quorum: Quorum) -> bool:
-    """Has an immediate second firing with the same messages no effect? If it had, keeping them would
-    add many spurious runs.
+    """Does a firing update its own guard, or make a repetition idle? Otherwise keeping its messages
+    would add many spurious runs.
     """
     idle = _idle_condition(network, quorum)
     return all(
-        _holds_after_firing(prover, quorum, step, lambda _, usable: implies(usable, idle))
-        for step in quorum.firings
+        step.writes & network.reads(quorum.ready)
+        or _holds_after_firing(prover, quorum, step, lambda _, usable: implies(usable, idle))
+        for step in _late_firings(quorum)
         if not step.crashes
     )
 
@@ -68,7 +105,7 @@ def _fires_once(network: Network, prover: Prover, quorum: Quorum) -> bool:
 def _idle_condition(network: Network, quorum: Quorum) -> x.Expr:
     """A condition under which the handler is disabled or changes nothing, whatever the votes."""
     idle = []
-    for step in (step for step in quorum.firings if not step.crashes):
+    for step in (step for step in _late_firings(quorum) if not step.crashes):
         clear = assign(quorum.variable, default(quorum.held.type), quorum.node, *quorum.keys)
         body = tuple(st for st in _drop_unused_votes(quorum, step.body) if st != clear)
         if quorum.is_read_by(*evaluated(body)):
@@ -192,6 +229,12 @@ def _late_firings(quorum: Quorum) -> list[Step]:
     return [step for step, threshold in quorum.firings.items() if not threshold.arriving]
 
 
+def _fires_late(network: Network, quorum: Quorum) -> bool:
+    """Do the late firings suffice, because the others differ only in naming the last message?"""
+    names_last = any(_uses_message(quorum, step) for step in quorum.firings)
+    return bool(_late_firings(quorum)) and not (network.checks_rest or names_last)
+
+
 def _drop_unused_votes(quorum: Quorum, body: s.Block) -> s.Block:
     """The body without the bag of votes, if nothing uses it."""
     used = {name for e in s.all_exprs(body) for name in x.free_names(e)}
@@ -226,6 +269,22 @@ class _Source(Frozen):
         return x.Fold(x.Quantifier.SET, binders, self.sender, t.Set(self.sender.type))
 
 
+def _choose_message(
+    route: Route, element: x.Local, receiver: x.Expr
+) -> tuple[tuple[y.Param, ...], Envelope]:
+    """The parameters that make `element` range over a bag, or over the receiver's queues."""
+    channel = route.channel
+    if route.case is None:
+        return (y.Param(element.name, element.type, channel),), Envelope.in_bag(channel, element)
+    assert isinstance(channel.type, t.Map)
+    sender = x.Local(f"{element.name}.{own('sender')}", route.sender)
+    queue = s.Place(
+        channel, tuple(s.Key(narrowed(end, channel.type.key)) for end in (sender, receiver))
+    )
+    message = Envelope(channel, route.case, sender, receiver, fields_of(element, route.case))
+    return (ranging(sender), y.Param(element.name, element.type, queue.value)), message
+
+
 def _source(quorum: Quorum, collector: Collector, guard: x.Expr, number: int) -> _Source:
     step, route = collector.step, collector.step.route
     chosen = {p.name: x.Local(own(f"vote{number}.{p.name}"), p.type) for p in step.params}
@@ -235,12 +294,14 @@ def _source(quorum: Quorum, collector: Collector, guard: x.Expr, number: int) ->
     take: s.Block = ()
     if route is not None:
         bag, element = route.channel, x.Local(own(f"vote{number}"), route.element)
-        message = Envelope.in_bag(bag, element)
-        params = (y.Param(element.name, element.type, bag), *params)
+        choice, message = _choose_message(route, element, quorum.node)
+        params = (*choice, *params)
         names |= route.bind(message)
         same = (x.equal(names.pop(k.name), k) for k in quorum.keys if isinstance(k, x.Local))
         addressed = conj(route.carries(message), x.equal(names.pop(SELF), quorum.node), *same)
-        if step.consumes:
+        if route.case is not None:
+            addressed = conj(x.IsCase(element, route.case), addressed)
+        elif step.consumes:
             take = (s.Assign(s.Place(bag), x.Apply(Op.BAG_REMOVE, (bag, element), bag.type)),)
     marks = (st for st in step.body if isinstance(st, s.Mark) and st.kind != "set")
     path = (quorum.node, *quorum.keys, collector.sender)
@@ -259,6 +320,7 @@ class Transitions:
     ) -> None:
         self._prover, self._quorum, self._dead = prover, quorum, dead
         self._checks_rest = network.checks_rest
+        self._firings = _late_firings(quorum) if _fires_late(network, quorum) else quorum.firings
         self._keeps_messages = _keeps_messages(network, quorum)
         bodies = (_drop_unused_votes(quorum, step.body) for step in quorum.firings)
         self._only_counts = not _guard_reads_votes(quorum) and not any(
@@ -271,11 +333,8 @@ class Transitions:
     def replacements(self) -> dict[str, tuple[y.Action, ...]]:
         """The actions that replace each of the quorum's actions."""
         quorum = self._quorum
-        firings, late = list(quorum.firings), _late_firings(quorum)
-        if late and not self._checks_rest and not any(_uses_message(quorum, f) for f in firings):
-            firings = late  # the others differ only in naming the message that came last
         made: dict[str, tuple[y.Action, ...]] = {step.action.name: () for step in quorum.steps}
-        for name, steps in itertools.groupby(firings, lambda step: step.action.name):
+        for name, steps in itertools.groupby(self._firings, lambda step: step.action.name):
             made[name] = tuple(self._variants(list(steps)))
         return made
 
