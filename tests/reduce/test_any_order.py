@@ -86,6 +86,7 @@ def test_a_spec_that_relies_on_the_order_still_holds(spec, name):
     report = compare(spec(ORDERED[name]))
     assert relax_order(report.system) is not None
     assert set(words(report).values()) <= {"holds", "reachable"}
+    assert name != "lock order" or "symmetry was restricted" in report_text(report)
 
 
 def test_the_report_lists_reductions_by_search(spec):

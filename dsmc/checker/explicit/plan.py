@@ -45,6 +45,7 @@ SCHEDULED_STATES = 1_000_000
 #: The share of the remaining time reserved for finding the traces of stable violations.
 TRACE_RESERVE = 0.4
 _NEVER_BLOCKS = "no_deadlock: proved without a search, because no process can block"
+_ORDER_MATTERS = "symmetry was restricted, because the order of a loop or quantifier may matter"
 _FULL_HISTORIES = "the monitors were inconclusive, so guarantees were checked on full histories"
 
 Plan: TypeAlias = Generator[Attempt | Preparation | Monitoring, Any, Explored]
@@ -333,6 +334,7 @@ def _confirm_runs(
         decided=found.decided | again.decided,
         proven=found.proven | again.proven,
         not_shortest=found.not_shortest | again.not_shortest,
+        notes=again.notes + (_ORDER_MATTERS,) * any_order,
     )
 
 
