@@ -76,7 +76,7 @@ def test_every_way(spec: Write) -> None:
 
 def test_each_reduction_has_a_row() -> None:
     """Each runs from the first state, with only the reduction that it depends on."""
-    needs = {"schedules": "partial_order", "rejections": "dead_messages"}
+    needs = {"schedules": "partial_order", "rejections": "dead_messages", "any_order": "symmetry"}
     kinds = [name for name in Reductions._fields if getattr(Reductions(), name) is True]
     for kind in kinds:
         used = dict.fromkeys((kind, needs.get(kind, kind)), True)
