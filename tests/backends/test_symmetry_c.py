@@ -49,6 +49,7 @@ RELATIONS = (
     ((t.Bag(t.Tuple((A, S)), 4), t.Set(A)), (A, S)),
     ((t.Map(S, t.Seq(t.Set(A), 2)), A), (A, S)),
     ((t.Bag(t.Tuple((S, t.Set(A))), 4), A), (A, S)),
+    ((t.Map(A, t.Map(A, t.Seq(t.Option(A), None))),), (A,)),
     ((t.Map(FOUR, FOUR),), (FOUR,)),
 )
 
