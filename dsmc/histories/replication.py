@@ -8,8 +8,8 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from itertools import pairwise
+from typing import NamedTuple
 
-from dsmc.base.frozen import Frozen, replace
 from dsmc.histories import words
 from dsmc.histories.model import Value
 from dsmc.histories.observers import BROKEN, Happening, Memory
@@ -17,7 +17,7 @@ from dsmc.histories.observers import BROKEN, Happening, Memory
 _Pairs = frozenset[tuple[Value, Value]]
 
 
-class Replicas(Frozen):
+class Replicas(NamedTuple):
     """Which updates each node has applied, and what was shown where just these had been applied."""
 
     applied: _Pairs = frozenset()
@@ -41,10 +41,10 @@ class StrongConvergence:
         node = what.client[0]
         match what.f:
             case "apply":
-                return replace(memory, applied=memory.applied | {(node, what.value)})
+                return Replicas(memory.applied | {(node, what.value)}, memory.shown)
             case "forget":
                 kept = frozenset(pair for pair in memory.applied if pair[0] != node)
-                return replace(memory, applied=kept)
+                return Replicas(kept, memory.shown)
             case "show":
                 now = (memory.of(node), what.value)
                 return BROKEN if self._other(memory, what) else _with_shown(memory, now)
@@ -70,10 +70,10 @@ class StrongConvergence:
 
 
 def _with_shown(memory: Replicas, now: tuple[Value, Value]) -> Replicas:
-    return replace(memory, shown=memory.shown | {now})
+    return Replicas(memory.applied, memory.shown | {now})
 
 
-class Views(Frozen):
+class Views(NamedTuple):
     """The replicas that have neither shown a value nor crashed, and the last value of the others."""
 
     silent: frozenset[Value]
