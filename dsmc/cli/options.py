@@ -159,7 +159,7 @@ _REDUCTIONS = (
     ("--no-dead-messages", "Keep messages whose delivery can no longer have an effect."),
     ("--no-quorums", "Receive a quorum message by message, not in one step."),
     ("--no-rejections", "Store the rejections of stale requests like any other message."),
-    ("--no-local-steps", "Do not merge the invisible local steps of a process."),
+    ("--no-local-steps", "Do not merge invisible local steps or deliver notifications at once."),
     ("--no-monitors", "Check named guarantees on full histories, not with compact monitors."),
 )
 
