@@ -72,7 +72,8 @@ class SlowProperties:
     def advise(self, attempt: Attempt, now: Snapshot) -> Advice:
         """See `Supervisor`."""
         yield from ()
-        if now.seconds > SHORTEN_SECONDS:
+        # On a cluster the time includes start-up and round trips, which the local search will not have.
+        if now.seconds > SHORTEN_SECONDS and not attempt.config.cluster:
             self.found |= attempt.properties - now.decided
         return False
 
