@@ -408,17 +408,17 @@ static inline void fill_slot(worker *w, u32 slot, u64 missing, const u64 *words,
 	}
 }
 
-/* Fold one cell of the successors in which it may have changed: a new box can have the old contents. */
-static inline void fill_cell(worker *w, u32 cell, u32 slot)
+/* Fold one box of the successors in which it may have changed: a new box can have the old contents. */
+static inline void fill_box(worker *w, u32 cell, u32 slot)
 {
 	const search *s = w->s;
 	const shape *of = s->shapes[cell];
 	const u64 *cells = w->words + cell * GROUP;
-	u32 slots = s->slots, *trees = w->trees + slot, width = of && is_narrow(of) ? of->bits : 0;
+	u32 slots = s->slots, *trees = w->trees + slot, width = is_narrow(of) ? of->bits : 0;
 	u64 changed = 0;
 	for (u64 left = w->changed[slot]; left; left &= left - 1) {
 		u32 i = (u32)lowest(left), before = trees[i * slots];
-		trees[i * slots] = width ? fold_narrow(w, BOX(cells[i]), width) : fold_cell(w, cells[i], cell);
+		trees[i * slots] = width ? fold_narrow(w, BOX(cells[i]), width) : fold_box(w, BOX(cells[i]), of);
 		changed |= (u64)(trees[i * slots] != before) << i;
 	}
 	if (s->initial)
@@ -434,8 +434,8 @@ void end_keys(worker *w)
 		return;
 	for (u32 i = 0; i < s->word_nodes; i++)
 		fill_slot(w, slot[i], changed[slot[i]], w->words + i * GROUP, 0);
-	for (u32 i = s->word_nodes; i < cells; i++)
-		fill_cell(w, i, slot[i]);
+	for (u32 i = s->m->packed; i < cells; i++)
+		fill_box(w, i, slot[i]);
 	for (u32 i = 0; 2 * i + 2 < slots; i++)
 		fill_slot(w, slot[cells + i], changed[slot[cells + i]] = changed[2 * i] | changed[2 * i + 1], NULL, 2 * i);
 	for (const u32 *tree = w->trees; w->folded < w->begun; tree += slots)
@@ -450,7 +450,13 @@ void begin_key(worker *w, const u64 *words)
 	u64 *changed = w->changed, *column = w->words + row;
 	if (!row)
 		clear(changed, s->slots);
-	memcpy(w->trees + row * s->slots, w->here, s->slots * sizeof(u32));
+	u32 *tree = w->trees + row * s->slots;
+	if (s->slots == 2) /* a constant size needs no call */
+		memcpy(tree, w->here, 2 * sizeof(u32));
+	else
+		memcpy(tree, w->here, s->slots * sizeof(u32));
+	if (s->word_nodes < s->m->packed)
+		tree[s->slot_of[s->word_nodes]] = (u32)cells[s->word_nodes];
 	for (u32 i = 0; i < count; i++, column += GROUP)
 		changed[s->slot_of[i]] |= (u64)(is_initial | ((*column = cells[i]) != before[i])) << row;
 	if (row == GROUP - 1)

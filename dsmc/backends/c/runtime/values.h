@@ -30,13 +30,13 @@ static i64 ones(u64 v)
 
 /* ---- integers: division and remainder floor */
 
-UNUSED static i64 quotient(i64 a, i64 b)
+UNUSED static inline i64 quotient(i64 a, i64 b)
 {
 	i64 q = a / b;
 	return q - (a % b != 0 && (a < 0) != (b < 0));
 }
 
-UNUSED static i64 modulo(i64 a, i64 b)
+UNUSED static inline i64 modulo(i64 a, i64 b)
 {
 	i64 r = a % b;
 	return r != 0 && (r < 0) != (b < 0) ? r + b : r;
