@@ -103,10 +103,9 @@ class _Analysis:
         network = self._network
         steps = (step for step in network.steps if step.action.name not in network.transport)
         conditions = (network.system.within, *claims)
-        faults = (a.guard for a in network.system.actions if a.name in network.transport)
         return (
             not self._prover.refutes(safe)
-            and all(self._is_defined(e, []) for e in (*conditions, *faults))
+            and all(self._is_defined(e, []) for e in conditions)
             and all(self._cannot_fail(step.block, []) for step in steps)
         )
 

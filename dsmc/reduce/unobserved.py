@@ -22,8 +22,8 @@ from dsmc.ir.simplify import simplify
 from dsmc.reduce.access import reads
 from dsmc.reduce.fault_schedules.budgets import is_only_spent
 from dsmc.reduce.mentions import head_of
-from dsmc.reduce.protocol.formulas import any_of, evaluated, quantify, ranging
-from dsmc.reduce.protocol.network import Envelope, Network, Step
+from dsmc.reduce.protocol.formulas import any_of, evaluated, picks, quantify, ranging
+from dsmc.reduce.protocol.network import Envelope, Network, Step, without_drop
 from dsmc.reduce.protocol.quorums import may_be_collection
 from dsmc.reduce.symmetry.observed import find_observed
 from dsmc.reduce.total import total
@@ -164,8 +164,10 @@ class _Crash:
 
         safe = prop.expr if isinstance(prop, y.Invariant) else x.negation(prop.expr)
         with heeded():
-            crash = (*self._step.head, *self._effect)
-            return Prover(self._network.system).proves_after(safe, [crash], safe)
+            prover = Prover(self._network.system)
+            if isinstance(prop, y.Reachable) and not prover.proves_defined(safe):
+                return False  # an undefined goal is not reached, but the crash could make it true
+            return prover.proves_after(safe, [(*self._step.head, *self._effect)], safe)
 
     def _is_recovery(self, step: Step) -> bool:
         is_ours = step.action.origin.role == self.role.name
@@ -178,27 +180,19 @@ class _Crash:
         """The role's variables that only their own node uses, and only while it runs or restarts."""
         network, system = self._network, self._network.system
         shared = network.reads(system.within, *(f.body for f in system.functions))
+        is_up = read(self._up, self._node)
         for step in network.steps:
-            runs = read(self._up, self._node) in x.conjuncts(step.guard) or self._is_recovery(step)
+            tests = x.conjuncts(step.guard)
+            if is_up in tests:  # what precedes it can be a range error even while the node is down
+                early = (*evaluated(picks(step.params)), *tests[: tests.index(is_up)])
+                shared |= network.reads(*(e for e in early if not total(e, network.functions)))
+            runs = is_up in tests or self._is_recovery(step)
             is_ours = runs and step.action.origin.role == self.role.name
-            block = self._without_drops(step.block)
+            block = _without_drops(step.block)
             targets = (st.place.value for st in s.walk(block) if isinstance(st, s.Assign))
             places = (place for e in (*evaluated(block), *targets) for place in reads(e))
             shared |= {p.variable for p in places if not (is_ours and p.keys[:1] == (self._node,))}
         return {v.name for v in system.variables if v.owner == self.role} - shared
-
-    def _without_drops(self, block: s.Block) -> s.Block:
-        """The block without the tests whether the receiver of a message has crashed for good."""
-        result: s.Block = ()
-        for st in block:
-            match st:
-                case s.If(_, (s.Mark("send"), s.Mark("drop")), send) if any(
-                    map(self._network.sent_by, send)
-                ):
-                    result += send
-                case _:
-                    result += (s.map_parts(st, lambda e: e, self._without_drops),)
-        return result
 
     def is_redundant(self, cut: str) -> bool:
         """Does the interrupted action amount to a crash before or after the whole action?"""
@@ -235,6 +229,10 @@ class _Crash:
         if len(self._budgets) != 1 or stopping - self.cuts != {self._step.action.name}:
             return None
         return read(self._network.system.variable(*self._budgets))
+
+
+def _without_drops(block: s.Block) -> s.Block:
+    return tuple(s.map_parts(without_drop(st), lambda e: e, _without_drops) for st in block)
 
 
 def _only_writes(statement: s.Statement, variables: set[str]) -> bool:

@@ -196,3 +196,31 @@ role A {{
 invariant p {{ A.1.at(first) implies A.1.n == 0 }}
 """
     assert bool(compare(text, SAFE)) == is_pruned
+
+
+@pytest.mark.parametrize(
+    ("member", "fault", "goal", "word"),
+    [
+        ("", "crash S", "not S.1.up or 1 div S.1.n == 1", "reachable"),
+        ("action a(i in 0..top?) { n := i }", "crash S", "false", "unknown"),
+        ("action a(i in 0..1 where i < top?) { n := i }", "crash S", "false", "unknown"),
+        ("", "lose M at most 1 when 1 div v == 1", "false", "unknown"),
+        ("", "omit send S when 1 div n == 1", "false", "unknown"),
+    ],
+    ids=["goal", "domain", "filter", "loss", "omission"],
+)
+def test_reduced_faults_respect_undefined_expressions(spec, member, fault, goal, word):
+    (job,) = load(
+        spec(f"""message M(v: 0..1)
+        role S {{
+          var top: option<0..1>
+          stable n: 0..1
+          start {{ top := some(1); send M(0) to self }}
+          on M(_) {{ skip }}
+          {member}
+        }}
+        faults {{ {fault} }}
+        reachable p {{ {goal} }}""")
+    )
+    for reductions in (NO_REDUCTIONS, at_once(replace(PROTOCOL, late=True))):
+        assert words(check(job, Options(reductions=reductions, narrow=False)))["p"] == word

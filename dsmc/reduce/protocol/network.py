@@ -19,11 +19,12 @@ from dsmc.ir import stmt as s
 from dsmc.ir import system as y
 from dsmc.ir import types as t
 from dsmc.ir.faults import OMISSIONS, STOPPING
-from dsmc.ir.names import FROM, NETWORK, SELF, UP, own
+from dsmc.ir.names import FROM, NETWORK, PLACE, SELF, UP, own
 from dsmc.ir.ops import Op
 from dsmc.ir.simplify import simplify, simplify_block
 from dsmc.reduce.mentions import head_of, of_property
 from dsmc.reduce.protocol.formulas import evaluated, fields_of, has_mark, picks, ranging, rewrite
+from dsmc.reduce.total import total
 
 #: Faults that remove, copy or move one message and never change its content.
 _TRANSPORT = ("lose", "duplicate", "reorder", *OMISSIONS)
@@ -192,14 +193,32 @@ class Network:
         return None
 
     def _transport_faults(self) -> set[str]:
-        """The transport faults whose bookkeeping (budgets, who omits) nothing else depends on."""
+        """The transport faults whose bookkeeping (budgets, who omits) nothing else depends on.
+
+        Their conditions must be defined for every message, including those that a reduction removes.
+        """
         actions = self.system.actions
         faults = {a.name: a for a in actions if a.origin.fault in _TRANSPORT and not a.origin.node}
         others = (a for a in actions if faults and a.name not in faults)
         read = self.reads(*(e for a in others for e in (*head_of(a), *evaluated(a.body))))
         read = (read | self.observed).difference(self.system.channels)
         noticed = any(s.assigned(a.body) & read or a.name in self.fired for a in faults.values())
-        return set() if noticed else set(faults)
+        are_defined = all(total(self._condition_of(a), self.functions) for a in faults.values())
+        return set(faults) if are_defined and not noticed else set()
+
+    def _condition_of(self, fault: y.Action) -> x.Expr:
+        """The guard of a transport fault, with names for the parts of its message, which always exist."""
+
+        def name_parts(e: x.Expr) -> x.Expr:
+            match e:
+                case x.Field(x.Apply(Op.AT, (_, x.Local(name)))) if name == PLACE:
+                    return x.Local(own("field"), e.type)
+                case x.Convert(node, t.Role() as role):
+                    if simplify(is_node_of(node, role)) == x.conjuncts(fault.guard)[0]:
+                        return x.Local(own("node"), role)
+            return x.map_children(name_parts, e)
+
+        return name_parts(fault.guard)
 
     def _routes_of(self, message: Envelope) -> Iterator[Route]:
         ends = (message.sender.type, message.receiver.type)
