@@ -111,6 +111,46 @@ def test_stale_messages(text, discards):
     assert compare(system_of(text))["dead"] == discards
 
 
+@pytest.mark.parametrize(
+    ("kind", "make", "handler"),
+    [
+        ("type Ballot = (0..3, 0..1)", "", "on Ack(b) { if b == ballot { acked := not acked } }"),
+        ("record Ballot { n: 0..3, id: 0..1 }", "Ballot", "on Ack(self.ballot) { acked := true }"),
+    ],
+)
+@pytest.mark.parametrize("faults", ["", "faults { restart A }"])
+def test_stale_messages_with_compound_ballots(kind, make, handler, faults):
+    number = "ballot.n" if make else "ballot.0"
+    text = f"""spec ballots
+{kind}
+message Ack(b: Ballot)
+role A {{
+  var ballot: Ballot
+  var acked: bool
+  start {{ send Ack({make}(1, 1)) to self; send Ack({make}(2, 1)) to self }}
+  timeout retry when {number} < 3 {{ ballot := {make}({number} + 1, 1); acked := false }}
+  timeout forget when acked {{ acked := false }}
+  {handler}
+}}
+invariant early {{ not A.1.acked or A.1.{number} < 3 }}
+{faults}
+"""
+    assert compare(system_of(text))["smaller"] == (not faults)
+
+
+def test_discarding_keeps_the_verified_depth(spec):
+    counter = (
+        "var n: 0..5000\naction up when n < 5000 { n += 1 }\ninvariant low { n < 4000 + B.1.last }"
+    )
+    reductions = Reductions(after=0, slices=False, partial_order=False)
+    options = Options(limits=Limits(100), reductions=reductions, engine="python")
+    report = check(load(spec(epochs(rest=counter)))[0], options)
+    assert "dead messages" in report.statistics.reductions
+    assert report.result("low").verified == (
+        f"within {report.statistics.complete_depth - 1} steps",
+    )
+
+
 def test_a_blocked_queue_is_still_quiescent(tmp_path):
     text = epochs(GUARDED, rest=f"network fifo\n{SETTLES}").replace(
         "send Set(2) to B.1; send Set(1) to B.1",

@@ -57,10 +57,10 @@ def rewrite(e: x.Expr, replacements: Mapping[x.Expr, x.Expr]) -> x.Expr:
 
 
 def fields_of(value: x.Expr, case: int = 0) -> tuple[x.Expr, ...]:
-    """The fields of a record, or of one case of a message."""
+    """The fields of a tuple or record, or of one case of a message."""
     if isinstance(value, x.Make):
         return value.args
-    assert isinstance(value.type, t.Record | t.Message)
+    assert isinstance(value.type, t.Tuple | t.Record | t.Message)
     types = t.field_types(value.type, case)
     return tuple(simplify(x.Field(value, case, n, of)) for n, of in enumerate(types))
 

@@ -13,7 +13,7 @@ from dsmc.ir import expr as x
 from dsmc.ir import types as t
 from dsmc.ir.names import SELF
 from dsmc.ir.ops import Op
-from dsmc.reduce.protocol.formulas import unbound
+from dsmc.reduce.protocol.formulas import fields_of, unbound
 from dsmc.reduce.protocol.network import Network, Route
 
 if TYPE_CHECKING:
@@ -76,6 +76,9 @@ def _deciding_tests(prover: Prover, e: x.Expr, context: x.Expr) -> list[x.Expr] 
             no = x.TRUE
         case x.Cond(test, yes, no):
             pass
+        case x.Apply(Op.EQ | Op.NE as op, (left, right)) if _is_counter_tuple(left.type):
+            same = conj(*map(x.equal, fields_of(left), fields_of(right)))
+            return _deciding_tests(prover, same if op is Op.EQ else x.negation(same), context)
         case _:
             if prover.refutes(conj(context, e)):
                 return False
@@ -90,6 +93,13 @@ def _deciding_tests(prover: Prover, e: x.Expr, context: x.Expr) -> list[x.Expr] 
     if branches[0] is branches[1]:
         return branches[0]
     return [*first, *(one for branch in branches if isinstance(branch, list) for one in branch)]
+
+
+def _is_counter_tuple(of: t.Type) -> bool:
+    """Does the type look like a ballot `(round, node)`? Its fields are then compared one by one."""
+    return isinstance(of, t.Tuple | t.Record) and any(
+        isinstance(field, t.Int) or _is_counter_tuple(field) for field in t.field_types(of, 0)
+    )
 
 
 def _feature(test: x.Expr) -> Feature:
