@@ -6,8 +6,11 @@ import functools
 import time
 from collections import defaultdict
 from collections.abc import Iterator
+from contextlib import suppress
 
 from dsmc.backends.python.machine import PythonMachine
+from dsmc.base.frozen import replace
+from dsmc.base.limits import LimitReached
 from dsmc.checker.options import Explosion, Report
 from dsmc.engine.growing import some_of
 from dsmc.engine.machine import State
@@ -28,17 +31,21 @@ _LISTED = 5
 
 
 def explain_explosion(report: Report) -> Explosion | None:
-    """Explain a large search that a limit or Ctrl-C left undecided."""
+    """Explain a large search that a limit or Ctrl-C left undecided, as far as time allows."""
     s = report.statistics
     unknown = [r.prop for r in report.results if r.verdict is Verdict.UNKNOWN]
     has_other_cause = s.cause in (None, Cause.FIRST_FOUND, Cause.UNBOUNDED_CHANNEL)
     if not unknown or has_other_cause or s.states < LEAST_STATES:
         return None
-    sampler = _Sampler(report.system)
-    sample = sampler.walk()
-    steps, faults = sampler.weigh_faults()
-    advice = tuple(_advise(report, unknown, faults))
-    return Explosion(len(sample), sampler.count_values(sample), steps, faults, advice)
+    found = Explosion(0, (), 0, (), tuple(_advise(report, unknown, ())))
+    with suppress(LimitReached, MemoryError):
+        sampler = _Sampler(report.system)
+        sample = sampler.walk()
+        found = replace(found, sample=len(sample), values=sampler.count_values(sample))
+        steps, faults = sampler.weigh_faults()
+        advice = tuple(_advise(report, unknown, faults))
+        found = replace(found, steps=steps, faults=faults, advice=advice)
+    return found
 
 
 class _Sampler:
@@ -113,6 +120,9 @@ def _advise(
         isinstance(p, y.Quiescent | y.NoDeadlock | y.Transition) for p in system.properties
     ):
         yield f"check invariants alone, which allows more reductions: -p {invariant.name}"
+    temporal = next((p for p in unknown if isinstance(p, y.Temporal)), None)
+    if invariant and temporal:
+        yield f"check liveness alone, so that it does not wait for safety: -p {temporal.name}"
     if faults:
         yield f"lower the `{faults[0][0]}` budget with --faults"
     largest = max(system.roles, key=lambda role: role.size, default=None)
@@ -120,4 +130,5 @@ def _advise(
     yield f"use {nodes}smaller ranges (-D sets a constant)"
     if report.statistics.cause in (Cause.MEMORY_LIMIT, Cause.OUT_OF_MEMORY):
         yield "save memory with --store fingerprint"
-    yield "look for bugs only: dsmc simulate --scheduler swarm"
+    if not all(isinstance(p, y.Temporal) for p in unknown):
+        yield "look for bugs only: dsmc simulate --scheduler swarm"

@@ -7,8 +7,10 @@ from click.testing import CliRunner
 
 from dsmc import Limits, Mistakes, Options, Reductions, check, load
 from dsmc.base.frozen import replace
+from dsmc.base.limits import LimitReached
 from dsmc.cli import main
-from dsmc.reduce.plan import at_once
+from dsmc.cli.text_report import report_text
+from dsmc.reduce.plan import NO_REDUCTIONS, at_once
 
 SHADOWED = """spec s
 message Append(term: 0..2)
@@ -132,6 +134,30 @@ def test_unknown_says_what_was_verified_and_what_to_try(spec):
     )
     assert (report.explosion.values[0][0], report.explosion.faults[0][0]) == ("A.n", "crash")
     assert report.explosion.advice[0].startswith("make A symmetric: `A.1` is named")
+
+
+def exceed_time(*_):
+    error = LimitReached()
+    error.resource, error.limit = "time", 60
+    raise error
+
+
+def test_unknown_gives_advice_even_without_time_to_sample(spec, monkeypatch):
+    monkeypatch.setattr("dsmc.checker.explosion._Sampler", exceed_time)
+    (job,) = load(spec(COUNTERS + "eventually done { A.1.n == 9 }\n"))
+    options = Options(engine="c", limits=Limits(10_000), reductions=NO_REDUCTIONS)
+    text = report_text(check(job, options))
+    assert "low: no violation within" in text
+    assert "-p done" in text
+    assert "sampled" not in text
+
+
+def test_a_limit_in_the_cycle_search_is_not_taken_for_a_spurious_lasso(spec, monkeypatch):
+    monkeypatch.setattr("dsmc.engine.liveness.decide.Decider.decide", exceed_time)
+    text = COUNTERS.replace("[5]", "[3]") + "eventually done { forall a in A: a.n == 9 }\n"
+    report = check(load(spec(text))[0], Options(reductions=Reductions(after=0)))
+    assert [r.word for r in report.results] == ["holds", "unknown"]
+    assert (report.statistics.states, report.statistics.stopped) == (220, "the limit of 60 seconds")
 
 
 def test_a_model_names_its_strategy_and_limits(spec):

@@ -192,11 +192,15 @@ class _Execution:
 
     def _note_depth(self, attempt: Attempt, found: Explored) -> None:
         part, properties = attempt.part, self._machine.system.properties
-        if not attempt.traces or (part and (part.rewriting or part.schedules)):
+        if not attempt.traces or (part and part.schedules):
             return  # its levels are not the lengths of runs
         names = {p.name for p in (part or self._machine).system.properties}
-        for n in attempt.properties.difference(found.decided):
-            if properties[n].name in names:
+        rewriting = part.rewriting if part else None
+        if self._query.error in found.unconfirmed:
+            return  # a spurious range error hides steps
+        for n in attempt.properties.difference(found.decided, found.unconfirmed):
+            prop = properties[n]
+            if prop.name in names and (not rewriting or rewriting.keeps_length(prop)):
                 self._safe_steps[n] = max(
                     self._safe_steps.get(n, 0), found.statistics.complete_depth - 1
                 )
@@ -220,7 +224,9 @@ class _Execution:
             if has_levels and now.depth > level.depth:
                 growth = (now.frontier / (level.frontier or 1)) ** (1 / (now.depth - level.depth))
                 level = now
-            self._searched += clock() - resumed
+            elapsed = clock() - resumed
+            # `now.seconds` leaves out the start of the workers, which says nothing about the size.
+            self._searched += min(elapsed, now.seconds) if attempt.config.cluster else elapsed
             snapshot = Snapshot(now.states, growth, self._searched, self._hunted, now.decided)
             began = time.perf_counter()
             advice = (

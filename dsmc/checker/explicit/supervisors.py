@@ -72,7 +72,7 @@ class SlowProperties:
     def advise(self, attempt: Attempt, now: Snapshot) -> Advice:
         """See `Supervisor`."""
         yield from ()
-        # On a cluster the time includes start-up and round trips, which the local search will not have.
+        # On a cluster the time includes round trips, which the local search will not have.
         if now.seconds > SHORTEN_SECONDS and not attempt.config.cluster:
             self.found |= attempt.properties - now.decided
         return False

@@ -26,7 +26,7 @@ from dsmc.engine.search import (
     memory_limit,
     time_limit,
 )
-from dsmc.engine.stop import stop_of
+from dsmc.engine.stop import Cause, cause_of, stop_of
 from dsmc.engine.time_left import TimeLeft
 from dsmc.ir.expr import Expr
 from dsmc.ir.system import System, Temporal
@@ -40,6 +40,8 @@ Asked: TypeAlias = Sequence[tuple[int, Temporal]]
 
 _CUT_OFF = "a range error cut off some runs"
 _BOUND = "a run beyond the `explore while` bound may violate it"
+#: What a search with fewer reductions would run into as well.
+_LIMITS = (Cause.TIME_LIMIT, Cause.INTERRUPTED, Cause.MEMORY_LIMIT, Cause.OUT_OF_MEMORY)
 
 
 def lives(
@@ -108,7 +110,7 @@ def check_reduced(
         left = replace(limits, seconds=seconds_left(), states=None)
         built = _Built(explore_along(original, machine, part, lasso, left, fair=fair))
         lived = _lived(built, Decider(lambda: built.labelled.graph, tick=tick), prop, conditions)
-        return lived if lived.run else Lived(Verdict.UNKNOWN)
+        return lived if lived.run or cause_of(lived.note) in _LIMITS else Lived(Verdict.UNKNOWN)
 
     def decide(driver: Driver, stopped: str) -> Lives:
         if stopped or not is_whole(driver, part.system):
@@ -138,6 +140,9 @@ def check_reduced(
         whole=decide,
     )
     s = found.statistics
+    for lived in found.lives.found.values() if found.lives else ():
+        if cause_of(lived.note) in _LIMITS:  # reached while looking for cycles
+            s = replace(s, complete=False, stopped=lived.note)
     probes = {numbers[n]: run for n, run in found.decided.items() if numbers[n] in limits.untold}
     used = describe([part], s.unreduced / max(s.states, 1))
     return Explored(probes, replace(s, reductions=f"liveness: {used}"), lives=found.lives)
