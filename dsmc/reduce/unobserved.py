@@ -47,8 +47,8 @@ def omit_unobserved_faults(system: y.System, properties: Sequence[y.Property]) -
     budgets = {
         v.name for v in system.variables if v.name.startswith(BUDGET) and is_only_spent(system, v)
     }
-    omitted = _find_partitions(network, budgets)
-    notes = ["partitions treated as delay"] * bool(omitted)
+    partitions = _find_partitions(network, budgets)
+    omitted, notes = set(partitions), ["partitions treated as delay"] * bool(partitions)
     postponed: dict[t.Role, x.Expr] = {}
     for step in _find_plain_crashes(network):
         crash = _Crash(network, step, budgets)
@@ -68,19 +68,28 @@ def omit_unobserved_faults(system: y.System, properties: Sequence[y.Property]) -
     if not notes or omitted & network.fired:
         return FewerFaults(system)
     actions = tuple(action for action in system.actions if action.name not in omitted)
+    if partitions:  # later analyses do not know that no link is ever cut
+        actions = tuple(_drop_link_tests(network, action) for action in actions)
     within = _may_come_to_rest(network, postponed) if postponed else x.TRUE
     return FewerFaults(replace(system, actions=actions), within, tuple(notes))
 
 
-def _find_partitions(network: Network, budgets: set[str]) -> set[str]:
-    """The actions that cut and heal links, if a cut link only disables steps."""
+def _drop_link_tests(network: Network, action: y.Action) -> y.Action:
+    """The action without the conjuncts of its guard that require an uncut link."""
 
     def needs_link(test: x.Expr) -> bool:
         match test:
-            case x.Apply(Op.NOT, (x.Apply(Op.IN, (link, x.Global())),)):
-                return CUT not in network.reads(link)
+            case x.Apply(Op.NOT, (x.Apply(Op.IN, (link, x.Global(name))),)) if name == CUT:
+                return CUT not in network.reads(link) and total(link, network.functions)
         return False
 
+    tests = x.conjuncts(action.guard)
+    kept = [test for test in tests if not needs_link(test)]
+    return action if kept == tests else replace(action, guard=conj(*kept))
+
+
+def _find_partitions(network: Network, budgets: set[str]) -> set[str]:
+    """The actions that cut and heal links, if a cut link only disables steps."""
     system = network.system
     changing = [action for action in system.actions if CUT in s.assigned(action.body)]
     if not changing or CUT in network.observed:
@@ -92,9 +101,7 @@ def _find_partitions(network: Network, budgets: set[str]) -> set[str]:
             ):
                 return set()
             continue
-        rest = replace(
-            action, guard=conj(*(c for c in x.conjuncts(action.guard) if not needs_link(c)))
-        )
+        rest = _drop_link_tests(network, action)
         if CUT in network.reads(*head_of(rest), *evaluated(action.body)):
             return set()
     cut = read(system.variable(CUT))

@@ -224,3 +224,23 @@ def test_reduced_faults_respect_undefined_expressions(spec, member, fault, goal,
     )
     for reductions in (NO_REDUCTIONS, at_once(replace(PROTOCOL, late=True))):
         assert words(check(job, Options(reductions=reductions, narrow=False)))["p"] == word
+
+
+@pytest.mark.parametrize("network", ["unordered", "fifo"])
+def test_omitted_partitions_make_no_message_dead(network):
+    text = f"""spec flips
+network {network}
+message Flip(n: 0..1)
+var banned: set<0..1> = {{1}}
+fair action lift {{ banned := {{}} }}
+role A[2] {{
+  stable bit: bool = false
+  on start {{ broadcast Flip(1) to others }}
+  on Flip(n) when n not in banned {{ bit := not bit }}
+}}
+faults {{ partition at most 1 }}
+invariant waits {{ forall a in A: a.bit implies banned == {{}} }}
+"""
+    assert compare(text, LATE) == ("partitions treated as delay",)
+    (part,) = plan(system_of(text), replace(LATE, dead_messages=True), list)
+    assert part.rewriting is None
