@@ -382,3 +382,17 @@ def test_steps_that_are_tried_inside_each_other(checked: Checked, more: str) -> 
         "both": "reachable", "handler_is_cut": "reachable", "handler_cuts_sender": "unreachable"
     }  # fmt: skip
     assert size(report) == (20, 23)
+
+
+def test_an_interrupted_step_that_may_block_needs_no_assignment(checked):
+    text = """spec relay
+    message Ask(ok: bool)
+    message Answer(n: 0..1)
+    role S { on Ask(ok) { reply Answer(0); require ok; reply Answer(1) } }
+    role C {
+      var got: set<0..1>
+      start { send Ask(true) to S.1 }
+      on Answer(n) { got += n }
+    }
+    quiescent all_or_none { C.1.got != {0} }"""
+    assert words(checked(text, "crash S at most 1")) == {"all_or_none": "violated"}

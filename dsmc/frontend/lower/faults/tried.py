@@ -76,14 +76,16 @@ class Tried:
         self._known = {v.name: v for v in variables}
         self._stopped = internal(f"{role.name}.{own('stopped')}", t.BOOL, x.FALSE)
         self._kept: dict[str, Variable] = {}
+        self._is_used = False
 
     @property
     def variables(self) -> tuple[Variable, ...]:
         """What steps remember while they run; between steps they have their first values."""
-        return (self._stopped, *self._kept.values()) if self._kept else ()
+        return (self._stopped, *self._kept.values()) if self._is_used else ()
 
     def stopped(self, cut: s.Block, failing: s.Block) -> s.Block:
         """Code with stops, where the node fails at one of them, if the rest is possible."""
+        self._is_used = True
         changed = s.assigned(cut)
         kept = [(self._known[name], self._keep(name)) for name in self._known if name in changed]
         going = x.negation(read(self._stopped))
