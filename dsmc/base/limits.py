@@ -281,6 +281,7 @@ def _count_fragile_frames(frame: FrameType | None) -> int:
     count = 0
     while frame is not None:
         count += frame.f_code.co_name in ("__del__", "_find_and_load")
+        count += frame.f_globals.get("__name__") in ("weakref", "_weakrefset")
         frame = frame.f_back
     return count
 

@@ -3,6 +3,7 @@
 import signal
 import threading
 import time
+import weakref
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
@@ -46,6 +47,18 @@ def test_work_after_a_caught_limit_is_interrupted_again():
         for _ in range(2):
             with pytest.raises(LimitReached):
                 work()
+
+
+def test_a_weak_reference_callback_is_not_interrupted():
+    finished = []
+
+    def collect():
+        weakref.finalize(set(), lambda: finished.append(work(0.2)))
+        work()
+
+    with pytest.raises(LimitReached), enforce(0.01):
+        collect()
+    assert finished
 
 
 def test_memory_limit_leaves_room_to_report():
