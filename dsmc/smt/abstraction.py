@@ -36,6 +36,13 @@ T = TypeVar("T")
 EFFORT = 2_000_000
 #: The most counterexamples by which one predicate abstraction is refined.
 _MAX_REFINEMENTS = 60
+#: A quantifier or call that unrolls to more subexpressions has no encoding. Nested quantifiers over
+#: sets of records would otherwise take longer than the search that the proof is meant to shorten.
+MAX_UNROLLED = 2_000
+
+
+class _TooLargeError(Exception):
+    """`MAX_UNROLLED` was exceeded."""
 
 
 @functools.lru_cache(1024)
@@ -61,6 +68,8 @@ class _HavocEncoder(Encoder):
     def __init__(self, functions: tuple[y.Function, ...]) -> None:
         super().__init__(functions)
         self._havocs = 0
+        self._unrolled: int | None = None
+        self._too_large: set[x.Expr] = set()
         self._inputs: dict[x.Expr, frozenset[x.Local | x.Global]] = {}
         self._values: dict[Hashable, tuple[Symbolic, list[Truth], list[Symbolic]]] = {}
 
@@ -105,9 +114,23 @@ class _HavocEncoder(Encoder):
 
     def _once(self, e: x.Fold | x.Call, world: World) -> Symbolic:
         self._known.clear()  # its entries may be inexact
-        return super()._once(e, world)
+        if self._unrolled is not None:
+            return super()._once(e, world)
+        if e not in self._too_large:
+            self._unrolled = 0
+            try:
+                return super()._once(e, world)
+            except _TooLargeError:
+                self._too_large.add(e)
+            finally:
+                self._unrolled = None
+        raise Unsupported("a large quantifier")
 
     def _encode(self, e: x.Expr, world: World) -> Symbolic:
+        if self._unrolled is not None:
+            self._unrolled += 1
+            if self._unrolled > MAX_UNROLLED:
+                raise _TooLargeError
         path, inside_call = self.path, self._depth > 0
         missing = (
             isinstance(e, x.Observe)

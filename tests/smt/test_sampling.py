@@ -36,3 +36,21 @@ invariant is_locked { locked }
     assert prover.proves_after(x.conjunction([closed, locked]), steps, closed)
     assert prover.stable_region(closed, [closed], steps) == []
     assert prover.stable_region(closed, [closed, locked], steps) == [{0: True, 1: True}]
+
+
+def test_a_huge_quantifier_is_arbitrary_and_other_proofs_go_on():
+    system = system_of("""spec huge
+var held: set<0..99> = {}
+var term: 0..3 = 0
+fun chained(): bool = forall a, b, c, d in held: a + b != c + d + 1
+action advance when term < 3 and chained() { term += 1 }
+invariant huge { chained() }
+invariant started { term > 0 }
+""")
+    huge, started = (prop.expr for prop in system.properties[:2])
+    steps = [(s.Require(action.guard), *action.body) for action in system.actions]
+    prover, idle = Prover(system), x.negation(started)
+    assert not prover.proves(huge)
+    assert not prover.refutes(huge)
+    assert prover.proves_after(started, steps, started)
+    assert not prover.proves_after(idle, steps, idle)
