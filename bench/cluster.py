@@ -182,7 +182,7 @@ def compare_throughput() -> Iterator[bool]:
     with start_nodes(2) as cluster:
         ways = replace(PLAIN, threads=2), replace(PLAIN, cluster=cluster.address)
         for job in load_peer("twophase", "N=9"), load_peer("paxos", "B=4"):
-            rounds = [[check(job, way).statistics.seconds for way in ways] for _ in range(3)]
+            rounds = [[check(job, way).statistics.seconds for way in ways] for _ in range(7)]
             local, remote = map(median, zip(*rounds, strict=True))
             print(
                 f"{job.path.stem} {job.name}: {local:.2f} s / {remote:.2f} s = {local / remote:.2f}"

@@ -37,11 +37,11 @@ PART = Reduced(None, (), (), ())
 NOTHING = nothing_explored(Stop(Cause.ABANDONED))
 
 
-def supervise(supervisor, result, seconds, decided=frozenset()):
-    """The requests during an invented search with equal levels, and when it was abandoned."""
+def supervise(supervisor, result, seconds, decided=frozenset(), growth=1.0):
+    """The requests during an invented search, and when it was abandoned."""
     requests = []
     for second in range(1, seconds + 1):
-        now = Snapshot(second * 10**6, 1.0, second, sum(r.seconds for r in requests), decided)
+        now = Snapshot(second * 10**6, growth, second, sum(r.seconds for r in requests), decided)
         if follow(supervisor.advise(ATTEMPT, now), lambda r: requests.append(r) or result):
             return requests, second
     return requests, None
@@ -56,6 +56,12 @@ def test_fruitless_work_costs_at_most_30_percent(seconds):
     instalments, _ = supervise(finder(), Prepared((), stopped="paused"), seconds)
     hunts, _ = supervise(BugHunter(QUERY), NOTHING, seconds)
     assert instalments[-1].seconds + sum(hunt.seconds for hunt in hunts) <= 0.3 * seconds
+
+
+@pytest.mark.parametrize(("seconds", "least", "most"), [(6, 0, 0), (8, 1, 2.4), (60, 40, 60)])
+def test_fast_growth_earns_hunts_only_as_it_persists(seconds, least, most):
+    hunts, _ = supervise(BugHunter(QUERY), NOTHING, seconds, growth=2.0)
+    assert least <= sum(hunt.seconds for hunt in hunts) <= most
 
 
 def test_a_search_is_abandoned_only_for_an_order_that_pays():
@@ -133,7 +139,6 @@ HUNTING = Options(
 @pytest.fixture
 def impatient(monkeypatch):
     for name, value in {
-        "HUNT_AFTER": 0,
         "HUNT_SHARE": 1000,
         "HUNT_SECONDS": 0.01,
         "SHORTEN_SECONDS": 0,

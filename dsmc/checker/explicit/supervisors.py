@@ -35,8 +35,10 @@ _FAST_GROWTH = _FORECASTS[0][0]
 GROWING_STATES, GROWING_SYMMETRIC_STATES = 500_000, 50_000
 #: The solver's first allowance, which is enough for most systems, and its share after that.
 SOLVER_SECONDS, SOLVER_SHARE = 1.5, 0.12
-#: Bug hunts start after this many seconds of search, and get this share.
-HUNT_AFTER, HUNT_SHARE = 3.0, 0.12
+#: The share of bug hunts.
+HUNT_SHARE = 0.12
+#: For hunts, the factor of the forecast may rise by one for each such period of search.
+_TRUST_SECONDS = 3.0
 #: The length of the first hunt, and the factor from each to the next.
 HUNT_SECONDS, _HUNT_GROWTH = 1.5, 1.2
 #: How long the search for a shorter trace goes on once every property has a trace.
@@ -133,7 +135,9 @@ class BugHunter:
         undecided = attempt.properties - limits.aside - now.decided
         targets = undecided.difference(self.found, self._query.shortest)
         seconds = HUNT_SECONDS * _HUNT_GROWTH**self._count
-        is_due = now.seconds >= HUNT_AFTER and now.hunted + seconds <= HUNT_SHARE * _forecast(now)
+        # Levels can grow fast until shortly before the end, so a young search's forecast counts less.
+        expected = min(_forecast(now), now.seconds * max(1, now.seconds / _TRUST_SECONDS))
+        is_due = now.hunted + seconds <= HUNT_SHARE * expected
         if targets and is_due:
             reason = next(turn for turn in self._turns if turn not in self._exhausted)
             result: Explored = yield Hunt(reason, targets, seconds, self._count, attempt.part)
