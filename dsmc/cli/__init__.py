@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import atexit
 import gc
 import os
 import signal
@@ -99,6 +100,7 @@ def entry() -> None:
     """The program. What we did not foresee is a bug of ours, and says so without a traceback."""
     signal.signal(signal.SIGTERM, signal.default_int_handler)  # as Ctrl-C: what is known is told
     gc.set_threshold(500_000)  # trees have no cycles: looking for some is a tenth of a small check
+    atexit.register(gc.freeze)  # or the interpreter would scan everything once more as it exits
     tolerate_encoding()
     try:
         with _exit_on_closed_pipe():
