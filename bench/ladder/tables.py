@@ -20,7 +20,9 @@ _VERDICT_NOTES = """\
 _SPIN_NOTES = """\
 * Times are from text to verdict, without faults. dsmc uses its default options, including all cores. SPIN
   uses one core, partial-order reduction and `gcc -O2 -DSAFETY`. Bold marks the largest size that SPIN
-  finished.
+  finished within one budget.
+* The goal is 100×. At these sizes dsmc's time is almost all fixed cost: imports, the unreduced first
+  attempt and the solver analysis.
 * The models are `bench/peers/promela/*_channels.pml`: one process per node, one atomic step per handler,
   and sorted channels as unordered networks. For ABD, SPIN checks an assertion on tags that implies
   linearizability.
@@ -28,13 +30,16 @@ _SPIN_NOTES = """\
 
 _FLAG_NOTES = """\
 * The rows are the targets and designs that take over five seconds with default options. Times are in
-  seconds. A run with flags is stopped, and shown as `—`, once it is slower than the best so far.
+  seconds. A run with flags has the best time so far as its limit; `—` means no verdict within it.
 * *ratio* is the default time divided by the best time; the goal is at most 1.3."""
 
 _THROUGHPUT_NOTES = """\
 * Each `target` model is searched on one thread without reductions, up to a state limit or half a budget.
   Compilation is excluded. The baseline is the hand-packed `bench/peers/paxos.dsm`; the goal is a third of
-  its rate."""
+  its rate.
+* Role-level states are wider, so lookups in the state store dominate. Without reductions,
+  `causal_broadcast`, `sessions` and `transactions` also call their observers in Python; default checks
+  use monitors in C."""
 
 
 def find_failures(result: Result, budget: float) -> Iterator[str]:
