@@ -345,7 +345,7 @@ MORE_MUTANTS = [
     ("paxos", "if v.ballot >= promised", "if true"),
     ("paxos", "let last = max", "let last = min"),
     ("paxos", " when proposed == 0", ""),
-    ("abd", "quorum of Stored", "1 of Stored"),
+    ("abd", "WRITE_QUORUM of Stored", "1 of Stored"),
     ("abd", "found := max", "found := min"),
     ("abd", "max(tag, t)", "t"),
     ("pbft", "self == Replica.1 and ", ""),
