@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from dsmc.base.diagnostics import Diagnostic
 from dsmc.base.frozen import Frozen, replace
 from dsmc.checker.coverage.count import Coverage, Passed
 from dsmc.checker.results import LogEntry, Result, Surprise
@@ -124,6 +125,8 @@ class Report(Frozen):
     attempts: tuple[LogEntry, ...] = ()
     unused_handlers: Passed | None = None
     explosion: Explosion | None = None
+    #: The coded warnings that qualify the verdicts: the front end's, and those that the check adds.
+    warnings: tuple[Diagnostic, ...] = ()
 
     @property
     def within(self) -> str:

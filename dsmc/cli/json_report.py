@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from dsmc.base.aliases import forward
-from dsmc.base.diagnostics import Mistakes
+from dsmc.base.diagnostics import Diagnostic, Mistakes
 from dsmc.checker.api import Report
 from dsmc.checker.coverage.annotate import as_data as coverage_data
 from dsmc.checker.coverage.count import Passed
@@ -56,6 +56,7 @@ def as_data(report: Report) -> dict[str, Any]:
         "verified": {r.name: list(r.verified) for r in report.results if r.verified},
         "explosion": report.explosion and _explosion(report.explosion),
         "unused_handlers": _unused_handlers(report.unused_handlers),
+        "warnings": list(map(_diagnostic, report.warnings)),
     }  # fmt: skip
 
 
@@ -180,14 +181,20 @@ def mistakes_as_data(file: Path, mistakes: Mistakes) -> dict[str, Any]:
     """What is wrong with a file, in the place of its reports."""
     return {
         "format": FORMAT, "file": str(file), "as_expected": False,
-        "mistakes": [
-            {
-                "code": d.code, "message": d.message, "help": d.help, "file": d.span.source.name,
-                "line": d.span.line, "start": d.span.start, "end": d.span.end,
-            }
-            for d in mistakes.diagnostics
-        ],
+        "mistakes": list(map(_diagnostic, mistakes.diagnostics)),
     }  # fmt: skip
+
+
+def _diagnostic(d: Diagnostic) -> dict[str, Any]:
+    return {
+        "code": d.code,
+        "message": d.message,
+        "help": d.help,
+        "file": d.span.source.name,
+        "line": d.span.line,
+        "start": d.span.start,
+        "end": d.span.end,
+    }
 
 
 def report_bug(error: BaseException) -> str:

@@ -161,21 +161,16 @@ class _Asked:
         return new
 
 
-def _may_starve(found: Any) -> bool:
-    """Is there a lasso whose cycle receives messages? Starvation can cause no other violation."""
-    traces = (r.trace for r in getattr(found, "results", ()) if r.trace)
-    cycles = (trace.steps[trace.loop + 1 :] for trace in traces if trace.loop is not None)
-    return any(step.received for cycle in cycles for step in cycle)
-
-
 def ask_with_warnings(ask: Callable[[Any], Any], job: Any) -> tuple[Any, tuple[Any, ...]]:
     """Return the answer and the spec's warnings, which are computed under the same limits."""
-    from dsmc.checker.api import warnings
+    from dsmc.checker.options import Report
+    from dsmc.checker.warnings import find_warnings
 
     found = ask(job)
+    if isinstance(found, Report):
+        return found, found.warnings
     try:
-        every = () if found.interrupted else warnings(job)
-        return found, tuple(w for w in every if w.code != "D808" or _may_starve(found))
+        return found, () if found.interrupted else find_warnings(job, getattr(found, "results", ()))
     except (LimitReached, MemoryError) as error:
         click.echo(f"{job.path}: not checked for warnings ({stop_of(error)})", err=True)
         return found, ()
