@@ -14,6 +14,7 @@ from typing import TypeAlias, assert_never
 
 from dsmc.base.frozen import Node, replace
 from dsmc.ir import types as t
+from dsmc.ir.names import own
 from dsmc.ir.ops import Op
 from dsmc.ir.types import Type, Value
 
@@ -321,3 +322,8 @@ def number(value: int) -> Lit:
 def free_names(e: Expr) -> set[str]:
     """The local names that an expression mentions (bound ones too: they are unique)."""
     return {part.name for part in walk(e) if isinstance(part, Local)}
+
+
+def is_first_of(e: Fold) -> bool:
+    """Is it the next element of a loop in a process, which lowering takes in a fixed order?"""
+    return e.quantifier is Quantifier.CHOOSE and e.binders[0].name.startswith(own("first"))

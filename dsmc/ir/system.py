@@ -9,11 +9,11 @@ from __future__ import annotations
 import enum
 from typing import TypeAlias
 
-from dsmc.base.frozen import Frozen, Node
-from dsmc.ir.expr import TRUE, Expr
+from dsmc.base.frozen import Frozen, Node, replace
+from dsmc.ir.expr import TRUE, Expr, Rewrite
 from dsmc.ir.history import Observer
-from dsmc.ir.stmt import Block
-from dsmc.ir.temporal import Formula
+from dsmc.ir.stmt import Block, map_exprs
+from dsmc.ir.temporal import Formula, map_conditions
 from dsmc.ir.types import Role, Type, Value
 
 
@@ -31,6 +31,10 @@ class Storage(enum.Enum):
     CONTROL = "control"
     #: The tool's own: messages in flight, budgets, who is up.
     INTERNAL = "internal"
+
+
+#: The kinds of storage that a crash erases.
+LOST = (Storage.VOLATILE, Storage.LOCAL, Storage.CONTROL)
 
 
 class Start(Node):
@@ -305,3 +309,30 @@ class System(Frozen):
     def variable(self, name: str) -> Variable:
         """The variable of that name."""
         return next(v for v in self.variables if v.name == name)
+
+
+def map_property(prop: Property, f: Rewrite) -> Property:
+    """The property with `f` applied to what it says."""
+    match prop:
+        case NoDeadlock(_, final):
+            return replace(prop, final=f(final))
+        case Temporal(_, _, formula):
+            return replace(prop, formula=map_conditions(f, formula))
+        case _ if hasattr(prop, "expr"):
+            return replace(prop, expr=f(prop.expr))
+        case _ if hasattr(prop, "steps"):
+            steps = tuple(
+                replace(st, expr=f(st.expr)) if hasattr(st, "expr") else st for st in prop.steps
+            )
+            return replace(prop, steps=steps)
+        case _:
+            return prop
+
+
+def map_action(action: Action, f: Rewrite) -> Action:
+    """The action with `f` applied to each of its expressions."""
+    params = tuple(replace(p, domain=f(p.domain), where=f(p.where)) for p in action.params)
+    names = tuple((name, f(value)) for name, value in action.names)
+    return replace(
+        action, params=params, names=names, guard=f(action.guard), body=map_exprs(action.body, f)
+    )

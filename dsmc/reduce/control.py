@@ -12,11 +12,10 @@ from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
 from dsmc.ir import types as t
+from dsmc.ir.access import Keys, variables_in
 from dsmc.ir.ops import Op
 from dsmc.ir.simplify import simplify
 from dsmc.ir.types import Type, Value
-from dsmc.reduce.access import Keys
-from dsmc.reduce.mentions import variables_in
 
 #: More values than this are no control.
 _FEW = 16

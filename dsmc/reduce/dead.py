@@ -20,12 +20,11 @@ from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
 from dsmc.ir import types as t
+from dsmc.ir.access import Keys, Told, of_property, reads, told, variables_in
 from dsmc.ir.names import own, shown
 from dsmc.ir.ops import Op
 from dsmc.ir.types import Type
-from dsmc.reduce.access import Keys, reads
 from dsmc.reduce.control import ONE, WHOLE, Control, Points
-from dsmc.reduce.mentions import Told, of_property, told, variables_in
 from dsmc.reduce.symmetry.permute import is_fixed, names_in
 from dsmc.reduce.total import total
 

@@ -18,10 +18,10 @@ from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
 from dsmc.ir import types as t
+from dsmc.ir.access import head_of, of_property, variables_in
 from dsmc.ir.names import BUDGET
 from dsmc.ir.ops import Op
 from dsmc.reduce.fault_schedules.budgets import is_only_spent
-from dsmc.reduce.mentions import head_of, of_property, variables_in
 from dsmc.reduce.slice import taking
 from dsmc.reduce.total import Functions, total
 

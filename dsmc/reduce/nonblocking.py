@@ -30,7 +30,7 @@ def prove_no_deadlock(system: y.System, probes: Collection[int]) -> frozenset[in
 
 
 def _never_blocks(system: y.System, counters: list[x.Global], final: x.Expr) -> bool:
-    from dsmc.reduce.protocol.formulas import any_of, picks, quantify
+    from dsmc.ir.build import any_of, picks, quantify
     from dsmc.smt.abstraction import Prover
     from dsmc.smt.interrupts import heeded
 

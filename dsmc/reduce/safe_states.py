@@ -10,15 +10,14 @@ from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING
 
 from dsmc.base.frozen import replace
-from dsmc.frontend.lower.build import apply, conj
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
 from dsmc.ir import types as t
+from dsmc.ir.build import any_of, apply, conj, defined, implies
 from dsmc.ir.names import PC
 from dsmc.ir.ops import Op
 from dsmc.ir.simplify import simplify
-from dsmc.reduce.protocol.formulas import any_of, defined, implies
 from dsmc.reduce.protocol.network import Network, blocks
 from dsmc.reduce.protocol.predicates import express
 from dsmc.reduce.total import total

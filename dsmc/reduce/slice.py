@@ -15,8 +15,8 @@ from dsmc.base.frozen import Frozen, replace
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
+from dsmc.ir.access import head_of, of_property, variables_in
 from dsmc.ir.ops import Op
-from dsmc.reduce.mentions import head_of, of_property, variables_in
 from dsmc.reduce.total import total
 
 

@@ -10,19 +10,30 @@ import functools
 from collections.abc import Callable, Iterator, Sequence
 
 from dsmc.base.frozen import Frozen, replace
-from dsmc.frontend.lower.build import apply, conj, default, exists, me, read, up_of
-from dsmc.frontend.lower.faults.crash import LOST
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
 from dsmc.ir import types as t
+from dsmc.ir.access import head_of, reads
+from dsmc.ir.build import (
+    any_of,
+    apply,
+    conj,
+    default,
+    exists,
+    me,
+    picks,
+    quantify,
+    ranging,
+    read,
+    up_of,
+)
 from dsmc.ir.names import BUDGET, CUT, CUT_BY, SELF, own
 from dsmc.ir.ops import Op
 from dsmc.ir.simplify import simplify
-from dsmc.reduce.access import reads
+from dsmc.ir.system import LOST
 from dsmc.reduce.fault_schedules.budgets import is_only_spent
-from dsmc.reduce.mentions import head_of
-from dsmc.reduce.protocol.formulas import any_of, evaluated, picks, quantify, ranging
+from dsmc.reduce.protocol.formulas import evaluated
 from dsmc.reduce.protocol.network import Envelope, Network, Step, without_drop
 from dsmc.reduce.protocol.quorums import may_be_collection
 from dsmc.reduce.symmetry.observed import find_observed

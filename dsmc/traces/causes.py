@@ -16,12 +16,11 @@ from dsmc.base.frozen import Frozen
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
+from dsmc.ir.access import head_of, reads, variables_in
 from dsmc.ir.evaluate import World, evaluate
 from dsmc.ir.ops import RangeError
 from dsmc.ir.system import Action, System
 from dsmc.ir.types import Value
-from dsmc.reduce.access import reads
-from dsmc.reduce.mentions import head_of, variables_in
 from dsmc.traces.ledger import Ledger
 from dsmc.traces.model import Message
 

@@ -9,7 +9,7 @@ from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
 from dsmc.ir import types as t
-from dsmc.reduce.mentions import of_property, variables_in
+from dsmc.ir.access import of_property, variables_in
 from dsmc.traces.changes import HIDDEN, Values, shown
 from dsmc.traces.model import Change, Step
 

@@ -5,7 +5,7 @@ from random import Random
 import pytest
 
 from dsmc.base.frozen import replace
-from dsmc.reduce.mentions import find_observed_channels
+from dsmc.ir.access import find_observed_channels
 from tests.support.agreement import assert_c_agrees, by_reference
 from tests.support.common import is_evening, size, system_of, words
 from tests.support.protocols import Code, Fault, Meaning, Protocol, Quorum, Role

@@ -12,7 +12,7 @@ from dsmc.checker.api import check, load
 from dsmc.checker.options import Options
 from dsmc.engine.search import explore
 from dsmc.ir import system as y
-from dsmc.reduce.mentions import of_property, variables_in
+from dsmc.ir.access import of_property, variables_in
 from dsmc.reduce.plan import NO_REDUCTIONS, at_once, plan
 from tests.support.common import TooLarge, is_evening, system_of, words
 from tests.support.random_quorums import protocol

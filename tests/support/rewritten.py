@@ -8,8 +8,8 @@ from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
 from dsmc.engine.search import explore
 from dsmc.ir import system as y
+from dsmc.ir.access import of_property, variables_in
 from dsmc.ir.stmt import assigned
-from dsmc.reduce.mentions import of_property, variables_in
 from dsmc.reduce.plan import NO_REDUCTIONS, plan
 from dsmc.traces.expand import Expansion
 from tests.support.common import TooLarge, system_of

@@ -24,10 +24,10 @@ from dsmc.engine.stop import Cause
 from dsmc.frontend.lower.faults.copies import JOINED
 from dsmc.frontend.lower.network.wire import told_kind
 from dsmc.ir import stmt as s
+from dsmc.ir.access import find_observed_channels
 from dsmc.ir.protocol import Fault, Program
 from dsmc.ir.system import Action, NoDeadlock, Quiescent, System, Temporal
 from dsmc.reduce import late
-from dsmc.reduce.mentions import find_observed_channels
 
 #: The state limit of an abstraction, which the user did not ask for.
 STATES_WITH_COPIES = 5_000_000

@@ -25,12 +25,12 @@ from dsmc.frontend.project import Job
 from dsmc.frontend.typecheck.models import ExpectProperty
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
+from dsmc.ir.access import find_observed_channels
 from dsmc.ir.expr import TRUE
 from dsmc.ir.faults import FAULTS
 from dsmc.ir.names import SUSPECTS
 from dsmc.ir.protocol import Program
 from dsmc.ir.system import System
-from dsmc.reduce.mentions import find_observed_channels
 from dsmc.smt.solving import Clock, GaveUp
 from dsmc.traces.minimal import minimise_in_time
 

@@ -6,13 +6,13 @@ from collections.abc import Iterable, Iterator
 
 from dsmc.backends.python.machine import TracedStep
 from dsmc.checker.lineage.judging import goal
-from dsmc.checker.lineage.mentions import looked_at
 from dsmc.checker.lineage.parts import Part, conjuncts
 from dsmc.checker.lineage.schedule import Schedule
 from dsmc.checker.lineage.supports import Supports
 from dsmc.checker.lineage.things import Known, Scope, exactly
 from dsmc.ir import expr as x
 from dsmc.ir import system as y
+from dsmc.ir.access import looked_at
 from dsmc.ir.ops import RangeError
 from dsmc.smt.monotone import Id
 

@@ -8,7 +8,6 @@ from dsmc.base.frozen import Frozen
 from dsmc.checker.lineage.assigning import Assigning
 from dsmc.checker.lineage.conditions import Condition
 from dsmc.checker.lineage.gates import Names
-from dsmc.checker.lineage.mentions import looked_at
 from dsmc.checker.lineage.reasons import Reasons
 from dsmc.checker.lineage.slots import Slots, Values, is_budget
 from dsmc.checker.lineage.things import Known, Scope, exactly
@@ -16,6 +15,7 @@ from dsmc.checker.lineage.writes import without_budgets
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
+from dsmc.ir.access import looked_at
 from dsmc.ir.evaluate import members
 from dsmc.ir.expr import Expr
 from dsmc.ir.ops import Op, RangeError

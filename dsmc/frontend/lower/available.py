@@ -12,12 +12,13 @@ from __future__ import annotations
 
 from functools import reduce
 
-from dsmc.frontend.lower.build import apply, as_node, assign, conj, internal, lit, read, up_of
+from dsmc.frontend.lower.build import as_node
 from dsmc.frontend.lower.clients import Clients, said
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import temporal as f
 from dsmc.ir import types as t
+from dsmc.ir.build import apply, assign, conj, internal, lit, read, up_of
 from dsmc.ir.history import Promise
 from dsmc.ir.names import CUT, own
 from dsmc.ir.ops import Op

@@ -1,39 +1,19 @@
-"""Small pieces that the passes put together."""
+"""Constructors that only lowering needs. The general ones are in `dsmc.ir.build`."""
 
 from __future__ import annotations
 
-import functools
 from collections.abc import Iterable
 
+from dsmc.base.aliases import forward
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
-from dsmc.ir.names import BUDGET, FROM, SELF, TO, UP, own
+from dsmc.ir.access import reads_state  # noqa: F401 (its home in earlier releases)
+from dsmc.ir.build import apply, assign, internal, lit, read
+from dsmc.ir.names import BUDGET, FROM, SELF, TO, own
 from dsmc.ir.ops import Op
 from dsmc.ir.protocol import Fault, Program, Step
-from dsmc.ir.system import Action, Param, Start, Storage, Variable
-from dsmc.ir.types import Type
-
-
-def apply(op: Op, *args: x.Expr, type: Type = t.BOOL) -> x.Expr:
-    """An operator applied."""
-    return x.Apply(op, args, type)
-
-
-def conj(*parts: x.Expr) -> x.Expr:
-    """All of the conditions."""
-    return x.conjunction([c for part in parts for c in x.conjuncts(part)])
-
-
-def disj(*parts: x.Expr) -> x.Expr:
-    """One of the conditions, of which there is one at least."""
-    return functools.reduce(lambda one, other: apply(Op.OR, one, other), parts)
-
-
-def exists(name: x.Local, domain: x.Expr, body: x.Expr) -> x.Expr:
-    """`exists name in domain: body`"""
-    binder = x.Binder(name.name, name.type, domain, x.TRUE)
-    return x.Fold(x.Quantifier.EXISTS, (binder,), body, t.BOOL)
+from dsmc.ir.system import Action, Param, Variable
 
 
 def caption(text: str, *values: x.Expr) -> s.Statement:
@@ -41,56 +21,9 @@ def caption(text: str, *values: x.Expr) -> s.Statement:
     return s.Mark("caption", values, text)
 
 
-def lit(value: object, type: Type) -> x.Lit:
-    """A constant."""
-    return x.Lit(value, type)
-
-
-def me(role: t.Role) -> x.Local:
-    """The node that acts."""
-    return x.Local(SELF, role)
-
-
 def all_nodes(role: t.Role, name: str = SELF) -> Param:
     """The acting node as a parameter."""
     return Param(name, role, x.whole(role))
-
-
-def read(variable: Variable, *keys: x.Expr) -> x.Expr:
-    """What a variable holds (at keys)."""
-    e: x.Expr = x.Global(variable.name, variable.type)
-    for key in keys:
-        assert isinstance(e.type, t.Map)
-        e = x.Apply(Op.GET, (e, key), e.type.value)
-    return e
-
-
-def reads_state(e: x.Expr) -> bool:
-    """Does the expression read a state variable?"""
-    return any(isinstance(part, x.Global) for part in x.walk(e))
-
-
-def assign(variable: Variable, value: x.Expr, *keys: x.Expr) -> s.Statement:
-    """`variable[key]… := value`"""
-    base = x.Global(variable.name, variable.type)
-    return s.Assign(s.Place(base, tuple(map(s.Key, keys))), value)
-
-
-def internal(name: str, type: Type, start: x.Expr | None = None) -> Variable:
-    """A variable of the tool's own."""
-    return Variable(name, type, Storage.INTERNAL, Start(start))
-
-
-def of_role(
-    name: str, role: t.Role, type: Type, storage: Storage, start: x.Expr | None = None
-) -> Variable:
-    """A variable that each node of a role has."""
-    return Variable(name, t.Map(role, type), storage, Start(start, None, SELF), owner=role)
-
-
-def up_of(role: t.Role) -> Variable:
-    """`R.up`: which nodes are running?"""
-    return of_role(f"{role.name}.{UP}", role, t.BOOL, Storage.INTERNAL, x.TRUE)
 
 
 class Budget:
@@ -157,6 +90,6 @@ def unique(name: str, taken: set[str]) -> str:
     return result
 
 
-def default(type: Type) -> x.Lit:
-    """The value that a variable of the type has if it was given no other."""
-    return x.Lit(t.default(type), type)
+__getattr__ = forward(
+    __name__, "dsmc.ir.build", "conj", "default", "disj", "exists", "me", "of_role", "up_of"
+)

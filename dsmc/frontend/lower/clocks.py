@@ -9,10 +9,11 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from dsmc.base.frozen import replace
-from dsmc.frontend.lower.build import all_nodes, apply, conj, disj, names_of, unique
+from dsmc.frontend.lower.build import all_nodes, names_of, unique
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
+from dsmc.ir.build import apply, conj, disj
 from dsmc.ir.faults import DRIFT
 from dsmc.ir.names import SELF, own
 from dsmc.ir.ops import Op

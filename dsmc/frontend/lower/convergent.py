@@ -7,12 +7,12 @@ end is asked by the word `ends`.
 
 from __future__ import annotations
 
-from dsmc.frontend.lower.build import assign, internal, read
 from dsmc.frontend.lower.clients import Clients, said
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import temporal as f
 from dsmc.ir import types as t
+from dsmc.ir.build import assign, internal, read
 from dsmc.ir.history import History, Promise
 from dsmc.ir.protocol import Program
 from dsmc.ir.system import Variable

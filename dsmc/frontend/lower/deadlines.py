@@ -10,11 +10,12 @@ from collections.abc import Iterator
 
 from dsmc.base.diagnostics import Diagnostic, Mistakes
 from dsmc.base.frozen import Frozen, replace
-from dsmc.frontend.lower.build import as_node, conj, disj, exists, read
+from dsmc.frontend.lower.build import as_node
 from dsmc.frontend.lower.network.wire import told_kind
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
+from dsmc.ir.build import conj, disj, exists, read
 from dsmc.ir.names import FROM, MESSAGE, SELF, own
 from dsmc.ir.ops import Op
 from dsmc.ir.protocol import Channel, MessageDecl, NetworkKind, Program, Step

@@ -9,23 +9,12 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from dsmc.base.frozen import replace
-from dsmc.frontend.lower.build import (
-    all_nodes,
-    apply,
-    assign,
-    caption,
-    conj,
-    disj,
-    internal,
-    me,
-    names_of,
-    read,
-    up_of,
-)
+from dsmc.frontend.lower.build import all_nodes, caption, names_of
 from dsmc.frontend.lower.faults.byzantine import lies_of
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
+from dsmc.ir.build import apply, assign, conj, disj, internal, me, read, up_of
 from dsmc.ir.faults import BYZANTINE
 from dsmc.ir.names import DETECTOR_STABLE, SELF, SUSPECTS, own
 from dsmc.ir.ops import Op

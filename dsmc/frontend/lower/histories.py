@@ -9,11 +9,12 @@ from __future__ import annotations
 
 from dsmc.base.frozen import replace
 from dsmc.frontend.lower.available import Availability
-from dsmc.frontend.lower.build import apply, as_node, assign, internal, lit, read
+from dsmc.frontend.lower.build import as_node
 from dsmc.frontend.lower.convergent import Convergence
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
+from dsmc.ir.build import apply, assign, internal, lit, read
 from dsmc.ir.history import BROKEN, INITIAL, MOST, RECOVERED, History, Observer, Occasion, Promise
 from dsmc.ir.ops import Op
 from dsmc.ir.protocol import Program

@@ -11,15 +11,16 @@ from functools import reduce
 
 from dsmc.base.diagnostics import Diagnostic, Mistakes
 from dsmc.base.frozen import replace
-from dsmc.frontend.lower.build import as_node, conj, node_type, read
+from dsmc.frontend.lower.build import as_node, node_type
 from dsmc.frontend.lower.faults.copies import is_copied
-from dsmc.frontend.lower.processes import map_property
 from dsmc.ir import expr as x
 from dsmc.ir import types as t
+from dsmc.ir.build import conj, read
 from dsmc.ir.names import NETWORK, own
 from dsmc.ir.ops import Op
 from dsmc.ir.protocol import Channel, MessageDecl, NetworkKind, Program
 from dsmc.ir.simplify import simplify
+from dsmc.ir.system import map_property
 
 #: How the parts of a split quantifier combine, and its value on no messages.
 _SPLITTABLE = {

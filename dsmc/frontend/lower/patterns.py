@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from dsmc.base.frozen import replace
-from dsmc.frontend.lower.build import conj
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
+from dsmc.ir.build import conj
 from dsmc.ir.names import own
 from dsmc.ir.protocol import MessageDecl
 

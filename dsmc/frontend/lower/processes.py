@@ -10,24 +10,14 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from dsmc.base.frozen import Frozen, replace
-from dsmc.frontend.lower.build import (
-    all_nodes,
-    apply,
-    assign,
-    conj,
-    default,
-    me,
-    of_role,
-    read,
-    unique,
-    up_of,
-)
+from dsmc.frontend.lower.build import all_nodes, unique
 from dsmc.frontend.lower.flow import flow
 from dsmc.frontend.lower.flow.graph import DONE, THROWN, Edge, Graph, Point
 from dsmc.frontend.lower.procs import map_all
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
+from dsmc.ir.build import apply, assign, conj, default, me, of_role, read, up_of
 from dsmc.ir.faults import STOPPING
 from dsmc.ir.names import AT, FINISHED, PC, SELF, own, written
 from dsmc.ir.ops import Op
@@ -40,10 +30,9 @@ from dsmc.ir.system import (
     Param,
     Property,
     Storage,
-    Temporal,
     Variable,
+    map_property,
 )
-from dsmc.ir.temporal import map_conditions
 
 
 def processes(program: Program) -> Program:
@@ -94,24 +83,6 @@ def _at_labels(program: Program, labels: dict[str, x.Expr]) -> Program:
     program = replace(program, faults=faults, actions=actions)
     properties = tuple(map_property(p, expression) for p in program.properties)
     return replace(program, steps=steps, properties=properties, within=expression(program.within))
-
-
-def map_property(prop: Property, f: x.Rewrite) -> Property:
-    """The property with `f` applied to what it says."""
-    match prop:
-        case NoDeadlock(_, final):
-            return replace(prop, final=f(final))
-        case Temporal(_, _, formula):
-            return replace(prop, formula=map_conditions(f, formula))
-        case _ if hasattr(prop, "expr"):
-            return replace(prop, expr=f(prop.expr))
-        case _ if hasattr(prop, "steps"):
-            steps = tuple(
-                replace(st, expr=f(st.expr)) if hasattr(st, "expr") else st for st in prop.steps
-            )
-            return replace(prop, steps=steps)
-        case _:
-            return prop
 
 
 class _Store(Frozen):

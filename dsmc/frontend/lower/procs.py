@@ -7,8 +7,8 @@ blocks); in processes no `CallProc` (the others are control flow there).
 from __future__ import annotations
 
 from dsmc.base.frozen import replace
-from dsmc.frontend.lower.fresh import Fresh, code_of, rename_locals
 from dsmc.ir import stmt as s
+from dsmc.ir.fresh import Fresh, code_of, rename_locals
 from dsmc.ir.names import RESULT
 from dsmc.ir.protocol import Handler, Process, Program, QuorumHandler, RoleAction, RoleCode
 

@@ -14,23 +14,13 @@ its quorum handlers always run as separate steps.
 from __future__ import annotations
 
 from dsmc.base.frozen import replace
-from dsmc.frontend.lower.build import (
-    all_nodes,
-    apply,
-    assign,
-    conj,
-    default,
-    disj,
-    me,
-    of_role,
-    read,
-    reads_state,
-    unique,
-)
+from dsmc.frontend.lower.build import all_nodes, unique
 from dsmc.frontend.lower.patterns import accepts, bind_all, rebind, wildcard
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
+from dsmc.ir.access import reads_state
+from dsmc.ir.build import apply, assign, conj, default, disj, me, of_role, read
 from dsmc.ir.names import SELF, own
 from dsmc.ir.ops import Op
 from dsmc.ir.protocol import MessageDecl, Program, QuorumHandler, Step

@@ -8,10 +8,10 @@ from __future__ import annotations
 
 from dsmc.base.frozen import replace
 from dsmc.frontend.lower.build import all_nodes, unique
-from dsmc.frontend.lower.fresh import Fresh, code_of
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
+from dsmc.ir.fresh import Fresh, code_of
 from dsmc.ir.names import SELF, own
 from dsmc.ir.protocol import Handler, Program, RoleAction, RoleCode, Step
 from dsmc.ir.system import Fairness, Kind, Origin, Start, Variable

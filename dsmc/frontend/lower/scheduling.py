@@ -7,11 +7,11 @@ Needs: all code of roles as steps, no faults yet. Leaves: a variable `R.starting
 from __future__ import annotations
 
 from dsmc.base.frozen import replace
-from dsmc.frontend.lower.build import assign, conj, me, of_role, read
 from dsmc.frontend.lower.patterns import rebind, wildcard
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
+from dsmc.ir.build import assign, conj, me, of_role, read
 from dsmc.ir.faults import MISCONFIGURE, MUTATE
 from dsmc.ir.names import ON_START, SELF, own
 from dsmc.ir.protocol import NetworkKind, Program, Step

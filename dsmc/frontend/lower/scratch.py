@@ -7,11 +7,12 @@ add no states. Each node has its own, so that the steps of different nodes stay 
 from __future__ import annotations
 
 from dsmc.base.frozen import replace
-from dsmc.frontend.lower.build import assign, default, internal, names_of, of_role, read, unique
+from dsmc.frontend.lower.build import names_of, unique
 from dsmc.frontend.lower.procs import redirect_exits
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
+from dsmc.ir.build import assign, default, internal, of_role, read
 from dsmc.ir.names import SCRATCH, written
 from dsmc.ir.protocol import Program
 from dsmc.ir.system import Action, Storage, Variable

@@ -7,10 +7,9 @@ Leaves: an update of the record before each send. A node that turns Byzantine si
 from __future__ import annotations
 
 from dsmc.base.frozen import replace
-from dsmc.frontend.lower.build import assign, default
-from dsmc.frontend.lower.network.wire import is_node_of, narrowed
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
+from dsmc.ir.build import assign, default, is_node_of, narrowed
 from dsmc.ir.names import SIGNED, own
 from dsmc.ir.protocol import Program
 from dsmc.ir.system import Variable

@@ -7,7 +7,6 @@ Needs: actions only. Leaves: the same, simpler.
 from __future__ import annotations
 
 from dsmc.base.frozen import replace
-from dsmc.frontend.lower.processes import map_property
 from dsmc.frontend.lower.roles import first_values
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
@@ -25,6 +24,8 @@ from dsmc.ir.system import (
     Temporal,
     Transition,
     Variable,
+    map_action,
+    map_property,
 )
 
 
@@ -101,15 +102,6 @@ def _without_constants(program: Program, initialised: frozenset[str]) -> Program
         actions=tuple(map_action(a, expression) for a in program.actions),
         properties=tuple(map(property_, program.properties)),
         within=expression(program.within),
-    )
-
-
-def map_action(action: Action, f: x.Rewrite) -> Action:
-    """The action with `f` applied to each of its expressions."""
-    params = tuple(replace(p, domain=f(p.domain), where=f(p.where)) for p in action.params)
-    names = tuple((name, f(value)) for name, value in action.names)
-    return replace(
-        action, params=params, names=names, guard=f(action.guard), body=s.map_exprs(action.body, f)
     )
 
 

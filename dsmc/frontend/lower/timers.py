@@ -10,25 +10,13 @@ from collections.abc import Iterator
 
 from dsmc.base.diagnostics import Diagnostic, Mistakes
 from dsmc.base.frozen import replace
-from dsmc.frontend.lower.build import (
-    Budget,
-    all_nodes,
-    apply,
-    caption,
-    conj,
-    disj,
-    exists,
-    me,
-    names_of,
-    read,
-    unique,
-    up_of,
-)
+from dsmc.frontend.lower.build import Budget, all_nodes, caption, names_of, unique
 from dsmc.frontend.lower.clocks import TICK
 from dsmc.frontend.lower.deadlines import find_urgent
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
+from dsmc.ir.build import apply, conj, disj, exists, me, read, up_of
 from dsmc.ir.faults import DRIFT
 from dsmc.ir.names import DUE, SELF, numbered, own
 from dsmc.ir.ops import Op

@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from dsmc.base.diagnostics import Diagnostic
-from dsmc.frontend.lower.build import conj
 from dsmc.frontend.lower.histories import asks_at_rest
 from dsmc.frontend.lower.network.wire import can_be
 from dsmc.frontend.pitfalls.liveness import checks_progress
@@ -14,6 +13,7 @@ from dsmc.frontend.pitfalls.values import may_hold, possible_values
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
+from dsmc.ir.build import conj
 from dsmc.ir.faults import BYZANTINE, CASCADE, SEPARATING, STOPPING
 from dsmc.ir.history import RECOVERED, History
 from dsmc.ir.protocol import Fault, NetworkKind, Program, RoleCode

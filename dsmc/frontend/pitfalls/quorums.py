@@ -8,7 +8,6 @@ from typing import TypeAlias
 
 from dsmc.base.diagnostics import Diagnostic, Note
 from dsmc.base.frozen import replace
-from dsmc.frontend.lower.build import apply, conj
 from dsmc.frontend.lower.patterns import accepts, wildcard
 from dsmc.frontend.pitfalls.liveness import checks_progress
 from dsmc.frontend.pitfalls.traffic import Traffic, advances, max_runs, receives
@@ -16,6 +15,7 @@ from dsmc.frontend.pitfalls.values import may_hold
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
+from dsmc.ir.build import apply, conj
 from dsmc.ir.names import SELF
 from dsmc.ir.ops import Op
 from dsmc.ir.protocol import Handler, Program, QuorumHandler, RoleCode

@@ -7,8 +7,8 @@ from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
 from dsmc.ir import types as t
+from dsmc.ir.access import head_of, of_property, variables_in
 from dsmc.ir.ops import Op
-from dsmc.reduce.mentions import head_of, of_property, variables_in
 
 #: Where a block ends, beside the names of the scopes that it may leave.
 _THROUGH = None

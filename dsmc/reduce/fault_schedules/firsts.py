@@ -15,13 +15,12 @@ from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
 from dsmc.ir import types as t
+from dsmc.ir.access import reads, renamed
 from dsmc.ir.names import own
 from dsmc.ir.ops import Op
 from dsmc.ir.types import Value
-from dsmc.reduce.access import reads
 from dsmc.reduce.fault_schedules.budgets import at, has_to_do, instead, most, one_less
 from dsmc.reduce.fault_schedules.slots import Slot, anyhow, by_nodes, nodes_of, numbers_in
-from dsmc.reduce.mentions import renamed
 
 #: Whose first messages meet with the fault: these do; not these, so far; they did, or something else did.
 _OPEN, _FORCED, _PAST = 0, 1, 2

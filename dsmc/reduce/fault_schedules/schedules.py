@@ -17,14 +17,13 @@ from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
 from dsmc.ir import types as t
+from dsmc.ir.access import head_of, reads, variables_in
 from dsmc.ir.names import BUDGET
 from dsmc.ir.types import Type
-from dsmc.reduce.access import reads
 from dsmc.reduce.fault_schedules.budgets import is_only_spent
 from dsmc.reduce.fault_schedules.dealing import Dealt, dealt_out
 from dsmc.reduce.fault_schedules.firsts import is_possible
 from dsmc.reduce.fault_schedules.slots import Slot
-from dsmc.reduce.mentions import head_of, variables_in
 from dsmc.reduce.por.stubborn import Stubborn
 from dsmc.reduce.symmetry.permute import Values
 

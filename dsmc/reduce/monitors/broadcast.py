@@ -5,10 +5,10 @@ Its only false alarm is a duplicate delivery under a total order.
 
 from __future__ import annotations
 
-from dsmc.frontend.lower.build import apply, assign, conj, disj, read
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
+from dsmc.ir.build import apply, assign, conj, disj, read
 from dsmc.ir.history import Observer
 from dsmc.ir.ops import Op
 from dsmc.reduce.monitors.monitor import (

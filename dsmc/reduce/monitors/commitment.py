@@ -6,10 +6,10 @@ the monitor unchanged too.
 
 from __future__ import annotations
 
-from dsmc.frontend.lower.build import apply, assign, conj, disj, read
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
+from dsmc.ir.build import apply, assign, conj, disj, read
 from dsmc.ir.history import Observer
 from dsmc.ir.ops import Op
 from dsmc.reduce.monitors.monitor import Checks, Event, Monitor, add, combine, has, is_empty, only

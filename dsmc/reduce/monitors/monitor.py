@@ -7,11 +7,11 @@ import itertools
 from collections.abc import Callable
 
 from dsmc.base.frozen import Frozen
-from dsmc.frontend.lower.build import apply, assign, default, internal, read
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
 from dsmc.ir import types as t
+from dsmc.ir.build import apply, assign, default, internal, read
 from dsmc.ir.history import History, Observer
 from dsmc.ir.names import own
 from dsmc.ir.ops import Op

@@ -6,10 +6,10 @@ monitor keeps a single *sample*, chosen nondeterministically, so the search trie
 
 from __future__ import annotations
 
-from dsmc.frontend.lower.build import apply, assign, conj, default, disj, read
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
+from dsmc.ir.build import apply, assign, conj, default, disj, read
 from dsmc.ir.history import History, Observer
 from dsmc.ir.ops import Op
 from dsmc.reduce.monitors.monitor import (

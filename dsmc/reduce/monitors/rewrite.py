@@ -5,17 +5,17 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping, Sequence
 
 from dsmc.base.frozen import Frozen, replace
-from dsmc.frontend.lower.build import disj, read
-from dsmc.frontend.lower.processes import map_property
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
 from dsmc.ir import types as t
+from dsmc.ir.access import of_property, variables_in
+from dsmc.ir.build import disj, read
 from dsmc.ir.history import Observer
 from dsmc.ir.ops import Op
 from dsmc.ir.show import node_name
 from dsmc.ir.simplify import simplify, simplify_block
-from dsmc.reduce.mentions import of_property, variables_in
+from dsmc.ir.system import map_property
 from dsmc.reduce.monitors.broadcast import BroadcastMonitor
 from dsmc.reduce.monitors.commitment import CommitMonitor, SagaMonitor
 from dsmc.reduce.monitors.monitor import Checks, Event, Monitor

@@ -18,10 +18,10 @@ all the other guarantees; a session then needs to know only the last write that 
 
 from __future__ import annotations
 
-from dsmc.frontend.lower.build import assign, disj, read
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
+from dsmc.ir.build import assign, disj, read
 from dsmc.ir.history import History, Observer
 from dsmc.ir.ops import Op
 from dsmc.reduce.monitors.monitor import (

@@ -13,8 +13,8 @@ from dsmc.base.frozen import replace
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
+from dsmc.ir.access import variables_in
 from dsmc.ir.simplify import certain, simplify
-from dsmc.reduce.mentions import variables_in
 
 
 def told_apart(system: y.System) -> y.System:

@@ -17,11 +17,11 @@ from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
 from dsmc.ir import types as t
+from dsmc.ir.access import renamed
 from dsmc.ir.expr import Quantifier
 from dsmc.ir.joining import at_point
 from dsmc.ir.ops import Op
 from dsmc.ir.simplify import certain, simplify, simplify_block
-from dsmc.reduce.mentions import renamed
 from dsmc.reduce.por.goals import apart, values_of
 from dsmc.reduce.por.keys import Field, Uses, uses
 from dsmc.smt.effects import Choice, Fields, Instance, Whole

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
-from dsmc.reduce.mentions import variables_in
+from dsmc.ir.access import variables_in
 from dsmc.reduce.por.alike import Alike
 from dsmc.reduce.por.instances import Instances
 from dsmc.reduce.proofs import Proofs

@@ -16,12 +16,11 @@ from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
 from dsmc.ir import types as t
+from dsmc.ir.access import head_of, of_property, reads, told, variables_in
 from dsmc.ir.faults import OMISSIONS
 from dsmc.ir.names import own
 from dsmc.ir.ops import Op
 from dsmc.ir.simplify import simplify
-from dsmc.reduce.access import reads
-from dsmc.reduce.mentions import head_of, of_property, told, variables_in
 from dsmc.reduce.por.instances import Instances
 from dsmc.reduce.por.questions import NEVER, Questions
 from dsmc.reduce.por.stubborn import NoOrderError

@@ -10,16 +10,15 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING
 
 from dsmc.base.frozen import replace
-from dsmc.frontend.lower.build import conj
-from dsmc.frontend.lower.network.wire import narrowed
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
 from dsmc.ir import types as t
+from dsmc.ir.build import any_of, conj, fields_of, implies, narrowed, quantify
 from dsmc.ir.names import FROM, SELF, own
 from dsmc.ir.simplify import simplify, simplify_block
 from dsmc.reduce.dead import followed_by
-from dsmc.reduce.protocol.formulas import any_of, fields_of, implies, quantify, unbound
+from dsmc.reduce.protocol.formulas import unbound
 from dsmc.reduce.protocol.inert import inert_condition
 from dsmc.reduce.protocol.network import Envelope, Network, Route, blocks
 from dsmc.reduce.protocol.predicates import choose_features, express

@@ -8,13 +8,12 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 
-from dsmc.frontend.lower.build import conj
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
 from dsmc.ir import types as t
+from dsmc.ir.build import conj, defined, implies, quantify
 from dsmc.ir.simplify import simplify
-from dsmc.reduce.protocol.formulas import defined, implies, quantify
 from dsmc.reduce.protocol.network import Envelope, Network, Step
 
 

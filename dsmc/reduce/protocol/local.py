@@ -10,19 +10,18 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from dsmc.base.frozen import replace
-from dsmc.frontend.lower.build import conj, me, read
-from dsmc.frontend.lower.faults.crash import LOST
-from dsmc.frontend.lower.fresh import rename_locals
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
 from dsmc.ir import types as t
+from dsmc.ir.access import of_property, reads
+from dsmc.ir.build import conj, me, read
+from dsmc.ir.fresh import rename_locals
 from dsmc.ir.names import PC, own
 from dsmc.ir.ops import Op
 from dsmc.ir.simplify import simplify
-from dsmc.reduce.access import reads
+from dsmc.ir.system import LOST
 from dsmc.reduce.dead import followed_by
-from dsmc.reduce.mentions import of_property
 from dsmc.reduce.protocol.formulas import evaluated
 from dsmc.reduce.protocol.network import Network, Step, without_drop
 

@@ -12,18 +12,17 @@ import itertools
 from collections.abc import Iterable, Iterator
 
 from dsmc.base.frozen import Frozen, replace
-from dsmc.frontend.lower.build import conj
-from dsmc.frontend.lower.network.wire import is_node_of, narrowed
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
 from dsmc.ir import types as t
+from dsmc.ir.access import head_of, looked_at, of_property, reads_state
+from dsmc.ir.build import conj, fields_of, is_node_of, narrowed, picks, ranging
 from dsmc.ir.faults import OMISSIONS, STOPPING
 from dsmc.ir.names import FROM, NETWORK, PLACE, SELF, UP, own
 from dsmc.ir.ops import Op
 from dsmc.ir.simplify import simplify, simplify_block
-from dsmc.reduce.mentions import head_of, of_property
-from dsmc.reduce.protocol.formulas import evaluated, fields_of, has_mark, picks, ranging, rewrite
+from dsmc.reduce.protocol.formulas import evaluated, has_mark, rewrite
 from dsmc.reduce.total import total
 
 #: Faults that remove, copy or move one message and never change its content.
@@ -159,15 +158,7 @@ class Network:
 
     def reads(self, *expressions: x.Expr) -> set[str]:
         """The variables that expressions read, directly or in the functions that they call."""
-        found, called, waiting = set(), set(), list(expressions)
-        while waiting:
-            for part in x.walk(waiting.pop()):
-                if isinstance(part, x.Global):
-                    found.add(part.name)
-                elif isinstance(part, x.Call) and part.function not in called:
-                    called.add(part.function)
-                    waiting.append(self.functions[part.function].body)
-        return found
+        return set(looked_at(expressions, self.functions))
 
     def writers(self, *expressions: x.Expr) -> list[Step]:
         """The steps that may change the value of one of the expressions."""
@@ -331,7 +322,7 @@ def _delivery(action: y.Action, route: Route) -> Step | None:
         return simplify(rewrite(x.substitute(e, names), known))
 
     for name, value in action.names:
-        if any(isinstance(part, x.Global) for part in x.walk(value)):
+        if reads_state(value):
             return None
         names[name] = x.substitute(value, names)
     guard = translate(conj(where, action.guard))

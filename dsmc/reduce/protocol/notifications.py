@@ -11,14 +11,15 @@ from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING
 
 from dsmc.base.frozen import replace
-from dsmc.frontend.lower.fresh import rename_locals
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
+from dsmc.ir.access import of_property
+from dsmc.ir.build import picks, ranging
+from dsmc.ir.fresh import rename_locals
 from dsmc.ir.names import own
 from dsmc.ir.simplify import simplify_block
-from dsmc.reduce.mentions import of_property
-from dsmc.reduce.protocol.formulas import evaluated, picks, ranging
+from dsmc.reduce.protocol.formulas import evaluated
 from dsmc.reduce.protocol.network import Network, Route, Step
 
 if TYPE_CHECKING:

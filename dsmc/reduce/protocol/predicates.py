@@ -8,12 +8,12 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING, TypeAlias
 
-from dsmc.frontend.lower.build import apply, conj
 from dsmc.ir import expr as x
 from dsmc.ir import types as t
+from dsmc.ir.build import apply, conj, fields_of
 from dsmc.ir.names import SELF
 from dsmc.ir.ops import Op
-from dsmc.reduce.protocol.formulas import fields_of, unbound
+from dsmc.reduce.protocol.formulas import unbound
 from dsmc.reduce.protocol.network import Network, Route
 
 if TYPE_CHECKING:

@@ -16,26 +16,29 @@ from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from dsmc.base.frozen import Frozen, replace
-from dsmc.frontend.lower.build import apply, assign, conj, default, me, read
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
 from dsmc.ir import types as t
-from dsmc.ir.names import SELF, own
-from dsmc.ir.ops import Op
-from dsmc.ir.simplify import simplify
-from dsmc.reduce.access import reads
-from dsmc.reduce.dead import followed_by
-from dsmc.reduce.protocol.formulas import (
+from dsmc.ir.access import reads
+from dsmc.ir.build import (
+    apply,
+    assign,
+    conj,
+    default,
     defined,
-    evaluated,
     implies,
+    me,
     picks,
     quantify,
     ranging,
-    rewrite,
-    unbound,
+    read,
 )
+from dsmc.ir.names import SELF, own
+from dsmc.ir.ops import Op
+from dsmc.ir.simplify import simplify
+from dsmc.reduce.dead import followed_by
+from dsmc.reduce.protocol.formulas import evaluated, rewrite, unbound
 from dsmc.reduce.protocol.network import Network, Step, blocks
 
 if TYPE_CHECKING:

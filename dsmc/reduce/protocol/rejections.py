@@ -11,17 +11,17 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING
 
 from dsmc.base.frozen import Frozen, replace
-from dsmc.frontend.lower.build import apply, conj, default, me
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
 from dsmc.ir import types as t
+from dsmc.ir.build import apply, conj, default, me, ranging
 from dsmc.ir.faults import STOPPING
 from dsmc.ir.names import FROM, own
 from dsmc.ir.ops import Op
 from dsmc.ir.simplify import simplify, simplify_block
 from dsmc.reduce.dead import followed_by
-from dsmc.reduce.protocol.formulas import evaluated, has_mark, ranging
+from dsmc.reduce.protocol.formulas import evaluated, has_mark
 from dsmc.reduce.protocol.network import Envelope, Network, Route, Step, without_drop
 from dsmc.reduce.protocol.quorums import may_be_collection
 

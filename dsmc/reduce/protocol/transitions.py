@@ -11,17 +11,28 @@ from collections.abc import Callable, Collection, Iterator, Mapping
 from typing import TYPE_CHECKING
 
 from dsmc.base.frozen import Frozen, replace
-from dsmc.frontend.lower.build import apply, assign, conj, default, read
-from dsmc.frontend.lower.network.wire import narrowed
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
 from dsmc.ir import types as t
+from dsmc.ir.build import (
+    any_of,
+    apply,
+    assign,
+    conj,
+    default,
+    fields_of,
+    implies,
+    narrowed,
+    picks,
+    ranging,
+    read,
+)
 from dsmc.ir.names import SELF, own
 from dsmc.ir.ops import Op
 from dsmc.ir.simplify import simplify, simplify_block
 from dsmc.reduce.dead import followed_by
-from dsmc.reduce.protocol.formulas import any_of, evaluated, fields_of, implies, picks, ranging
+from dsmc.reduce.protocol.formulas import evaluated
 from dsmc.reduce.protocol.inert import inert_condition
 from dsmc.reduce.protocol.network import Envelope, Network, Route, Step, blocks
 from dsmc.reduce.protocol.quorums import Collector, Quorum, may_be_collection

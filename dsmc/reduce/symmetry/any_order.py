@@ -9,17 +9,16 @@ from __future__ import annotations
 from math import factorial, log2, prod
 
 from dsmc.base.frozen import replace
-from dsmc.frontend.lower.build import apply
-from dsmc.frontend.lower.flow.loops import is_first_of
-from dsmc.frontend.lower.fresh import rename_locals
-from dsmc.frontend.lower.processes import map_property
-from dsmc.frontend.lower.simplify import map_action
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
 from dsmc.ir import types as t
+from dsmc.ir.build import apply
+from dsmc.ir.expr import is_first_of
+from dsmc.ir.fresh import rename_locals
 from dsmc.ir.names import own
 from dsmc.ir.ops import Op
+from dsmc.ir.system import map_action, map_property
 from dsmc.reduce.symmetry.permute import Named, names_in
 from dsmc.reduce.total import total
 

@@ -12,8 +12,8 @@ from dsmc.base.frozen import Frozen, Node, replace
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
+from dsmc.ir.access import Keys, reads
 from dsmc.ir.ops import Op
-from dsmc.reduce.access import Keys, reads
 from dsmc.reduce.total import Functions, total
 
 

@@ -15,11 +15,11 @@ from collections.abc import Iterable
 
 from dsmc.base.frozen import Frozen, replace
 from dsmc.base.source import NOWHERE, Span
-from dsmc.frontend.lower.flow.loops import is_first_of
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
 from dsmc.ir import types as t
+from dsmc.ir.expr import is_first_of
 from dsmc.ir.faults import SEPARATING
 from dsmc.ir.history import Observer
 from dsmc.ir.labels import label_variable

@@ -7,16 +7,15 @@ becomes an option that is `none` instead. The two systems have the same states a
 from __future__ import annotations
 
 from dsmc.base.frozen import replace
-from dsmc.frontend.lower.build import default
-from dsmc.frontend.lower.processes import map_property
-from dsmc.frontend.lower.simplify import map_action
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
 from dsmc.ir import types as t
+from dsmc.ir.access import variables_in
+from dsmc.ir.build import default
 from dsmc.ir.names import OPTIONAL
 from dsmc.ir.ops import Op
-from dsmc.reduce.mentions import variables_in
+from dsmc.ir.system import map_action, map_property
 from dsmc.reduce.symmetry.permute import is_fixed, names_in
 
 

@@ -13,10 +13,11 @@ from collections.abc import Iterator
 
 from dsmc.base.diagnostics import Diagnostic, Mistakes
 from dsmc.base.frozen import replace
-from dsmc.frontend.lower.build import between, conj, disj, of_role, read
-from dsmc.frontend.lower.network.wire import can_be, is_node_of, mark, narrowed, receiving
+from dsmc.frontend.lower.build import between
+from dsmc.frontend.lower.network.wire import can_be, mark, receiving
 from dsmc.ir import expr as x
 from dsmc.ir import types as t
+from dsmc.ir.build import conj, disj, is_node_of, narrowed, of_role, read
 from dsmc.ir.faults import BYZANTINE
 from dsmc.ir.names import FROM, SELF, own
 from dsmc.ir.protocol import Fault, MessageDecl, Program, Step

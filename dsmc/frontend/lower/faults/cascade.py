@@ -6,10 +6,11 @@ Needs: the crash step (see `crash.py`) and the channels. Leaves: the load in the
 from __future__ import annotations
 
 from dsmc.base.frozen import replace
-from dsmc.frontend.lower.build import apply, as_node, caption, conj, me, read
+from dsmc.frontend.lower.build import as_node, caption
 from dsmc.frontend.lower.network.wire import can_be
 from dsmc.ir import expr as x
 from dsmc.ir import types as t
+from dsmc.ir.build import apply, conj, me, read
 from dsmc.ir.faults import CASCADE
 from dsmc.ir.names import own
 from dsmc.ir.ops import Op

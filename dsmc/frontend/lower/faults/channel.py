@@ -10,23 +10,13 @@ from functools import partial
 from typing import TypeAlias
 
 from dsmc.base.frozen import replace
-from dsmc.frontend.lower.build import (
-    Budget,
-    apply,
-    assign,
-    between,
-    conj,
-    default,
-    disj,
-    names_of,
-    read,
-    unique,
-)
+from dsmc.frontend.lower.build import Budget, between, names_of, unique
 from dsmc.frontend.lower.faults.copies import any_number, is_copied
 from dsmc.frontend.lower.network.wire import mark
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
+from dsmc.ir.build import apply, assign, conj, default, disj, read
 from dsmc.ir.faults import DELAY
 from dsmc.ir.names import FROM, MESSAGE, PLACE, TO, own
 from dsmc.ir.ops import Op

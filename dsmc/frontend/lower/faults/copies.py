@@ -9,11 +9,12 @@ from __future__ import annotations
 from typing import NamedTuple, TypeAlias
 
 from dsmc.base.frozen import replace
-from dsmc.frontend.lower.build import apply, names_of, unique
+from dsmc.frontend.lower.build import names_of, unique
 from dsmc.frontend.lower.network.wire import told_kind
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
+from dsmc.ir.build import apply
 from dsmc.ir.names import own
 from dsmc.ir.ops import Op
 from dsmc.ir.protocol import Fault, MessageDecl, Program

@@ -5,12 +5,12 @@ Needs: the channels. Leaves: a step for each kind of message that may change.
 
 from __future__ import annotations
 
-from dsmc.frontend.lower.build import apply, disj
 from dsmc.frontend.lower.faults.byzantine import anything
 from dsmc.frontend.lower.faults.channel import Message, counted, keep
 from dsmc.frontend.lower.faults.copies import is_copied
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
+from dsmc.ir.build import apply, disj
 from dsmc.ir.faults import CORRUPT
 from dsmc.ir.ops import Op
 from dsmc.ir.protocol import Fault, Program

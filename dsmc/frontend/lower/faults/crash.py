@@ -13,40 +13,25 @@ from __future__ import annotations
 import functools
 
 from dsmc.base.frozen import Frozen, replace
-from dsmc.frontend.lower.build import (
-    Budget,
-    all_nodes,
-    apply,
-    as_node,
-    assign,
-    conj,
-    lit,
-    me,
-    names_of,
-    node_type,
-    of_role,
-    read,
-    unique,
-    up_of,
-)
+from dsmc.frontend.lower.build import Budget, all_nodes, as_node, names_of, node_type, unique
 from dsmc.frontend.lower.faults.byzantine import lies_of
 from dsmc.frontend.lower.faults.cuts import Cutter, stops_in
 from dsmc.frontend.lower.faults.disk import Disk
 from dsmc.frontend.lower.faults.noticed import noticed
 from dsmc.frontend.lower.faults.tried import Tried, refused_later, stopped, without_asserts
-from dsmc.frontend.lower.fresh import Fresh, code_of
 from dsmc.frontend.lower.roles import set_first
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
+from dsmc.ir.build import apply, assign, conj, lit, me, of_role, read, up_of
 from dsmc.ir.faults import BYZANTINE, CASCADE, INTERRUPTED, STOPPING
+from dsmc.ir.fresh import Fresh, code_of
 from dsmc.ir.history import RECOVERED
 from dsmc.ir.names import CUT_BY, SELF, TO, own
 from dsmc.ir.ops import Op
 from dsmc.ir.protocol import Fault, Hook, Program, RoleCode, Step
-from dsmc.ir.system import Fairness, Kind, Origin, Storage, Variable
+from dsmc.ir.system import LOST, Fairness, Kind, Origin, Storage, Variable
 
-LOST = (Storage.VOLATILE, Storage.LOCAL, Storage.CONTROL)
 _TITLES = {"outage": "outage", BYZANTINE: "turns byzantine"}
 #: Each node that an outage stops.
 _NODE = own("node")

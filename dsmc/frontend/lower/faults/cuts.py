@@ -9,11 +9,11 @@ place the crash is one before the step or after it.
 from __future__ import annotations
 
 from dsmc.base.frozen import replace
-from dsmc.frontend.lower.build import apply, conj, lit
-from dsmc.frontend.lower.fresh import Fresh
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
+from dsmc.ir.build import apply, conj, lit
+from dsmc.ir.fresh import Fresh
 from dsmc.ir.ops import Op
 
 #: Here the node stops.

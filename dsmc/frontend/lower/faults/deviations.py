@@ -10,19 +10,9 @@ from typing import TypeVar
 
 from dsmc.base.diagnostics import Diagnostic, Mistakes
 from dsmc.base.frozen import replace
-from dsmc.frontend.lower.build import (
-    Budget,
-    all_nodes,
-    apply,
-    assign,
-    caption,
-    conj,
-    me,
-    names_of,
-    read,
-    unique,
-)
+from dsmc.frontend.lower.build import Budget, all_nodes, caption, names_of, unique
 from dsmc.ir import expr as x
+from dsmc.ir.build import apply, assign, conj, me, read
 from dsmc.ir.faults import MISCONFIGURE, MUTATE
 from dsmc.ir.names import CONFIGURED, SELF, own
 from dsmc.ir.ops import Op

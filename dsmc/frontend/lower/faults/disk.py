@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from dsmc.base.frozen import replace
-from dsmc.frontend.lower.build import apply, assign, conj, read
-from dsmc.frontend.lower.fresh import Fresh
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
+from dsmc.ir.build import apply, assign, conj, read
+from dsmc.ir.fresh import Fresh
 from dsmc.ir.names import SELF, own
 from dsmc.ir.ops import Op
 from dsmc.ir.system import Start, Storage, Variable

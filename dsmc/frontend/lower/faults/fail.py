@@ -8,9 +8,10 @@ from __future__ import annotations
 from dsmc.base.diagnostics import Diagnostic, Mistakes, Note
 from dsmc.base.frozen import replace
 from dsmc.base.source import Span
-from dsmc.frontend.lower.build import Budget, conj, names_of
+from dsmc.frontend.lower.build import Budget, names_of
 from dsmc.frontend.lower.procs import map_all
 from dsmc.ir import stmt as s
+from dsmc.ir.build import conj
 from dsmc.ir.protocol import Fault, Program
 
 

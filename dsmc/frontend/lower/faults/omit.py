@@ -6,12 +6,13 @@ such a node may send, or get.
 
 from __future__ import annotations
 
-from dsmc.frontend.lower.build import Budget, assign, conj, disj, names_of, of_role, read, unique
+from dsmc.frontend.lower.build import Budget, names_of, unique
 from dsmc.frontend.lower.faults.channel import Message, striking
-from dsmc.frontend.lower.network.wire import can_be, is_node_of, narrowed
+from dsmc.frontend.lower.network.wire import can_be
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
+from dsmc.ir.build import assign, conj, disj, is_node_of, narrowed, of_role, read
 from dsmc.ir.faults import OMISSIONS, OMIT_SEND
 from dsmc.ir.names import SELF, own
 from dsmc.ir.protocol import Fault, Program

@@ -8,21 +8,11 @@ What was in flight stays in flight.
 from __future__ import annotations
 
 from dsmc.base.frozen import replace
-from dsmc.frontend.lower.build import (
-    Budget,
-    apply,
-    assign,
-    conj,
-    internal,
-    lit,
-    names_of,
-    node_type,
-    read,
-    unique,
-)
+from dsmc.frontend.lower.build import Budget, names_of, node_type, unique
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
+from dsmc.ir.build import apply, assign, conj, internal, lit, read
 from dsmc.ir.faults import FLAP, SEPARATING, separated
 from dsmc.ir.names import CUT, FROM, TO, own
 from dsmc.ir.ops import Op

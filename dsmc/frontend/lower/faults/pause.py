@@ -6,10 +6,11 @@ Needs: steps, no crashes yet, because a crash ends a pause. Leaves: the variable
 from __future__ import annotations
 
 from dsmc.base.frozen import replace
-from dsmc.frontend.lower.build import all_nodes, assign, conj, me, of_role, read
+from dsmc.frontend.lower.build import all_nodes
 from dsmc.frontend.lower.faults.slow import add_flag_faults
 from dsmc.ir import expr as x
 from dsmc.ir import types as t
+from dsmc.ir.build import assign, conj, me, of_role, read
 from dsmc.ir.faults import PAUSE
 from dsmc.ir.names import SELF, own
 from dsmc.ir.protocol import Fault, Program, Step

@@ -9,19 +9,10 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from dsmc.base.frozen import replace
-from dsmc.frontend.lower.build import (
-    Budget,
-    all_nodes,
-    assign,
-    conj,
-    me,
-    names_of,
-    of_role,
-    read,
-    unique,
-)
+from dsmc.frontend.lower.build import Budget, all_nodes, names_of, unique
 from dsmc.ir import expr as x
 from dsmc.ir import types as t
+from dsmc.ir.build import assign, conj, me, of_role, read
 from dsmc.ir.faults import SLOW
 from dsmc.ir.names import SELF, own
 from dsmc.ir.protocol import Fault, Program, Step

@@ -10,11 +10,11 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 
 from dsmc.base.frozen import replace
-from dsmc.frontend.lower.build import assign, default, internal, me, read
 from dsmc.frontend.lower.faults.cuts import STOP, stops_in
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
+from dsmc.ir.build import assign, default, internal, me, read
 from dsmc.ir.names import own
 from dsmc.ir.system import Variable
 

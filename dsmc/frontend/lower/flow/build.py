@@ -8,7 +8,6 @@ may do something between two operations of a client.
 from __future__ import annotations
 
 from dsmc.base.frozen import Frozen, replace
-from dsmc.frontend.lower.build import conj, default, reads_state
 from dsmc.frontend.lower.flow import loops, mutexes
 from dsmc.frontend.lower.flow.graph import DONE, THROWN, Edge, Graph, Point
 from dsmc.frontend.lower.flow.titles import title, unlabelled
@@ -16,6 +15,8 @@ from dsmc.frontend.lower.procs import atomic
 from dsmc.frontend.lower.quorums import Collection, grouped_type, said_type, select, store
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
+from dsmc.ir.access import reads_state
+from dsmc.ir.build import conj, default
 from dsmc.ir.faults import FAULTS
 from dsmc.ir.names import SELF, numbered
 from dsmc.ir.protocol import Program

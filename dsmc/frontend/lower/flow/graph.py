@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Callable
 
 from dsmc.base.frozen import Node, replace
-from dsmc.frontend.lower.build import conj
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
+from dsmc.ir.build import conj
 from dsmc.ir.types import Type
 
 #: The point where a process has ended.

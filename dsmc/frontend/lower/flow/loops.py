@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dsmc.base.aliases import forward
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
@@ -35,13 +36,11 @@ def first_of(left: x.Expr, statement: s.For) -> x.Expr:
     return x.Fold(x.Quantifier.CHOOSE, (binder,), x.TRUE, statement.type)
 
 
-def is_first_of(e: x.Fold) -> bool:
-    """Was the expression made by `first_of`?"""
-    return e.quantifier is x.Quantifier.CHOOSE and e.binders[0].name.startswith(own("first"))
-
-
 def without(left: x.Expr, taken: x.Local) -> x.Expr:
     """What is left after one more element."""
     if isinstance(left.type, t.Seq):
         return x.Apply(Op.REMOVE, (left, x.number(0)), left.type)
     return x.Apply(Op.MINUS, (left, x.Make(left.type, (taken,))), left.type)
+
+
+__getattr__ = forward(__name__, "dsmc.ir.expr", "is_first_of")

@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 from dsmc.base.frozen import replace
-from dsmc.frontend.lower.build import apply, conj, default
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
+from dsmc.ir.build import apply, conj, default
 from dsmc.ir.ops import Op
 
 

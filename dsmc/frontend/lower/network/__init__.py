@@ -9,14 +9,16 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 
 from dsmc.base.frozen import replace
-from dsmc.frontend.lower.build import between, default, node_type, reads_state
+from dsmc.frontend.lower.build import between, node_type
 from dsmc.frontend.lower.faults.byzantine import made_up
-from dsmc.frontend.lower.fresh import Fresh, code_of
 from dsmc.frontend.lower.network import fifo, synchronous, unordered
 from dsmc.frontend.lower.network.wire import Wire, mark
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
+from dsmc.ir.access import reads_state
+from dsmc.ir.build import default
+from dsmc.ir.fresh import Fresh, code_of
 from dsmc.ir.protocol import MessageDecl, NetworkKind, Program, Step
 from dsmc.ir.system import Action
 

@@ -5,11 +5,12 @@ A head that no handler accepts blocks the queue.
 
 from __future__ import annotations
 
-from dsmc.frontend.lower.build import apply, as_node, assign, between, conj, default, internal, read
+from dsmc.frontend.lower.build import as_node, between
 from dsmc.frontend.lower.network.wire import Handling, full_delay, mark, receiving
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
+from dsmc.ir.build import apply, assign, conj, default, internal, read
 from dsmc.ir.names import FROM, NETWORK, SELF, own
 from dsmc.ir.ops import Op
 from dsmc.ir.protocol import Channel, MessageDecl, NetworkKind, Program, Step

@@ -7,21 +7,13 @@ part of the sender's step. To a node that is down, or cut off, nothing is sent.
 from __future__ import annotations
 
 from dsmc.base.frozen import replace
-from dsmc.frontend.lower.build import between, conj
-from dsmc.frontend.lower.fresh import Fresh, code_of, rename_locals
-from dsmc.frontend.lower.network.wire import (
-    Handling,
-    bound_names,
-    can_be,
-    guarded,
-    is_node_of,
-    mark,
-    matches,
-    narrowed,
-)
+from dsmc.frontend.lower.build import between
+from dsmc.frontend.lower.network.wire import Handling, bound_names, can_be, guarded, mark, matches
 from dsmc.frontend.lower.procs import redirect_exits
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
+from dsmc.ir.build import conj, is_node_of, narrowed
+from dsmc.ir.fresh import Fresh, code_of, rename_locals
 from dsmc.ir.protocol import MessageDecl, Program, Step
 from dsmc.ir.system import Action, Variable
 

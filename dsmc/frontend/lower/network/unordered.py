@@ -6,22 +6,21 @@ of its messages have the types of that kind.
 
 from __future__ import annotations
 
-from dsmc.frontend.lower.build import as_node, assign, between, conj, internal, read
+from dsmc.frontend.lower.build import as_node, between
 from dsmc.frontend.lower.network.wire import (
     Handling,
     bound_names,
     can_be,
     full_delay,
     guarded,
-    is_node_of,
     mark,
     matches,
-    narrowed,
     record_of,
 )
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
+from dsmc.ir.build import assign, conj, internal, is_node_of, narrowed, read
 from dsmc.ir.names import MESSAGE, NETWORK, SELF, own
 from dsmc.ir.ops import Op
 from dsmc.ir.protocol import Channel, MessageDecl, NetworkKind, Program, Step

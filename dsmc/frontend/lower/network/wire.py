@@ -5,12 +5,13 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Protocol
 
-from dsmc.frontend.lower.build import apply, conj
+from dsmc.base.aliases import forward
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
+from dsmc.ir.access import reads_state
+from dsmc.ir.build import conj, narrowed
 from dsmc.ir.names import FROM, SELF
-from dsmc.ir.ops import Op
 from dsmc.ir.protocol import Channel, MessageDecl, Program, Step
 from dsmc.ir.simplify import certain
 from dsmc.ir.stmt import Pattern
@@ -61,22 +62,9 @@ def full_delay(decl: MessageDecl) -> tuple[x.Expr, ...]:
     return tuple(x.Make(of, (x.number(decl.delay),), 1) for _, of in added)
 
 
-def narrowed(node: x.Expr, to: Type) -> x.Expr:
-    """A node as a value of another type of nodes."""
-    return node if node.type == to else x.Convert(node, to)
-
-
 def can_be(node: Type, role: Type) -> bool:
     """May a node of one type be of a role? No message goes to another role than it is sent to."""
     return node == role or isinstance(node, t.NodeId)
-
-
-def is_node_of(node: x.Expr, role: Type) -> x.Expr:
-    """Is the node one of the role's?"""
-    if node.type == role:
-        return x.TRUE
-    nodes = x.Convert(x.whole(role), t.Set(node.type))
-    return apply(Op.IN, node, nodes)
 
 
 def matches(pattern: Pattern, fields: tuple[x.Expr, ...], sender: x.Expr) -> x.Expr:
@@ -112,7 +100,7 @@ def _has_late_senders(pattern: Pattern) -> bool:
     e = pattern.senders
     if x.free_names(e) - {SELF, pattern.sender, *x.bound_in(e)}:
         return True
-    return any(isinstance(part, x.Global) for part in x.walk(e)) and not certain(e)
+    return reads_state(e) and not certain(e)
 
 
 def _is_late(value: x.Expr) -> bool:
@@ -165,3 +153,6 @@ def told_kind(statement: s.Statement, what: str) -> str:
             return message.type.kinds[case].name
         case _:
             return ""
+
+
+__getattr__ = forward(__name__, "dsmc.ir.build", "is_node_of")

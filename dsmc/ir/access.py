@@ -1,19 +1,44 @@
-"""Which variables the parts of a system look at."""
+"""Which variables, and which places in them, the parts of a system read and write."""
 
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping
+from typing import TypeAlias
 
 from dsmc.base.frozen import Frozen, replace
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
+from dsmc.ir.ops import Op
 from dsmc.ir.temporal import conditions
 
 
 def variables_in(expressions: Iterable[x.Expr]) -> set[str]:
-    """The variables that some expressions look at."""
+    """The variables that the expressions read directly. `looked_at` also follows calls."""
     return {part.name for e in expressions for part in x.walk(e) if isinstance(part, x.Global)}
+
+
+def looked_at(
+    expressions: Iterable[x.Expr], functions: Mapping[str, y.Function]
+) -> tuple[str, ...]:
+    """The variables that the expressions read, directly or in the functions that they call."""
+    found: dict[str, None] = {}
+    called: set[str] = set()
+    waiting = list(expressions)
+    while waiting:
+        for part in x.walk(waiting.pop()):
+            match part:
+                case x.Global(name):
+                    found[name] = None
+                case x.Call(name) if name not in called:
+                    called.add(name)
+                    waiting.append(functions[name].body)
+    return tuple(found)
+
+
+def reads_state(e: x.Expr) -> bool:
+    """Does the expression read a state variable?"""
+    return any(isinstance(part, x.Global) for part in x.walk(e))
 
 
 def of_property(prop: y.Property) -> Iterator[x.Expr]:
@@ -87,3 +112,44 @@ def _plain(action: y.Action) -> y.Action:
             known[name] = x.substitute(value, known)
     guard = x.substitute(action.guard, known)
     return replace(action, guard=guard, body=s.substitute_in(action.body, known))
+
+
+#: The keys on the way into a variable; None for a step into a field.
+Keys: TypeAlias = "tuple[x.Expr | None, ...]"
+
+
+class Read(Frozen):
+    """A place that is looked at: `e` is the expression that says so."""
+
+    variable: str
+    keys: Keys
+    e: x.Expr
+
+
+def reads(e: x.Expr) -> Iterator[Read]:
+    """The places that an expression looks at, each with the keys that are written there."""
+    way = _way(e)
+    if way is None:
+        for child in x.children(e):
+            yield from reads(child)
+        return
+    base, keys = way
+    yield Read(base.name, keys, e)
+    for key in keys:
+        if key is not None:
+            yield from reads(key)
+
+
+def _way(e: x.Expr) -> tuple[x.Global, Keys] | None:
+    """The variable and the keys, if the expression is a place."""
+    match e:
+        case x.Global():
+            return e, ()
+        case x.Apply(Op.GET, (of, key)):
+            way = _way(of)
+            return way and (way[0], (*way[1], key))
+        case x.Field(of):
+            way = _way(of)
+            return way and (way[0], (*way[1], None))
+        case _:
+            return None

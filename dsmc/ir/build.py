@@ -1,0 +1,136 @@
+"""Constructors of expressions, statements and variables, for lowering passes and reductions."""
+
+from __future__ import annotations
+
+import functools
+from collections.abc import Iterable
+
+from dsmc.ir import expr as x
+from dsmc.ir import stmt as s
+from dsmc.ir import types as t
+from dsmc.ir.names import SELF, UP
+from dsmc.ir.ops import Op
+from dsmc.ir.simplify import simplify
+from dsmc.ir.system import Param, Start, Storage, Variable
+from dsmc.ir.types import Type
+
+
+def apply(op: Op, *args: x.Expr, type: Type = t.BOOL) -> x.Expr:
+    """An operator applied."""
+    return x.Apply(op, args, type)
+
+
+def conj(*parts: x.Expr) -> x.Expr:
+    """All of the conditions."""
+    return x.conjunction([c for part in parts for c in x.conjuncts(part)])
+
+
+def disj(*parts: x.Expr) -> x.Expr:
+    """One of the conditions, of which there is one at least."""
+    return functools.reduce(lambda one, other: apply(Op.OR, one, other), parts)
+
+
+def exists(name: x.Local, domain: x.Expr, body: x.Expr) -> x.Expr:
+    """`exists name in domain: body`"""
+    binder = x.Binder(name.name, name.type, domain, x.TRUE)
+    return x.Fold(x.Quantifier.EXISTS, (binder,), body, t.BOOL)
+
+
+def lit(value: object, type: Type) -> x.Lit:
+    """A constant."""
+    return x.Lit(value, type)
+
+
+def default(type: Type) -> x.Lit:
+    """The value that a variable of the type has if it was given no other."""
+    return x.Lit(t.default(type), type)
+
+
+def me(role: t.Role) -> x.Local:
+    """The node that acts."""
+    return x.Local(SELF, role)
+
+
+def read(variable: Variable, *keys: x.Expr) -> x.Expr:
+    """What a variable holds (at keys)."""
+    e: x.Expr = x.Global(variable.name, variable.type)
+    for key in keys:
+        assert isinstance(e.type, t.Map)
+        e = x.Apply(Op.GET, (e, key), e.type.value)
+    return e
+
+
+def assign(variable: Variable, value: x.Expr, *keys: x.Expr) -> s.Statement:
+    """`variable[key]… := value`"""
+    base = x.Global(variable.name, variable.type)
+    return s.Assign(s.Place(base, tuple(map(s.Key, keys))), value)
+
+
+def internal(name: str, type: Type, start: x.Expr | None = None) -> Variable:
+    """A variable of the tool's own."""
+    return Variable(name, type, Storage.INTERNAL, Start(start))
+
+
+def of_role(
+    name: str, role: t.Role, type: Type, storage: Storage, start: x.Expr | None = None
+) -> Variable:
+    """A variable that each node of a role has."""
+    return Variable(name, t.Map(role, type), storage, Start(start, None, SELF), owner=role)
+
+
+def up_of(role: t.Role) -> Variable:
+    """`R.up`: which nodes are running?"""
+    return of_role(f"{role.name}.{UP}", role, t.BOOL, Storage.INTERNAL, x.TRUE)
+
+
+def narrowed(node: x.Expr, to: Type) -> x.Expr:
+    """A node as a value of another type of nodes."""
+    return node if node.type == to else x.Convert(node, to)
+
+
+def is_node_of(node: x.Expr, role: Type) -> x.Expr:
+    """Is the node one of the role's?"""
+    if node.type == role:
+        return x.TRUE
+    nodes = x.Convert(x.whole(role), t.Set(node.type))
+    return apply(Op.IN, node, nodes)
+
+
+def any_of(parts: Iterable[x.Expr]) -> x.Expr:
+    """The disjunction; false if there are no parts."""
+    return simplify(disj(x.FALSE, *parts))
+
+
+def implies(premise: x.Expr, conclusion: x.Expr) -> x.Expr:
+    """The conclusion is evaluated only where the premise holds."""
+    return apply(Op.OR, x.negation(premise), conclusion)
+
+
+def defined(*values: x.Expr) -> x.Expr:
+    """True, unless evaluating one of the values is a range error."""
+    return conj(*(x.equal(value, value) for value in values))
+
+
+def quantify(quantifier: x.Quantifier, params: Iterable[Param], body: x.Expr) -> x.Expr:
+    """`forall` or `exists` over parameters, of which there may be none."""
+    binders = tuple(x.Binder(p.name, p.type, p.domain, p.where) for p in params)
+    return x.Fold(quantifier, binders, body, t.BOOL) if binders else body
+
+
+def ranging(local: x.Local) -> Param:
+    """A parameter that takes every value of its type."""
+    return Param(local.name, local.type, x.whole(local.type))
+
+
+def picks(params: Iterable[Param]) -> s.Block:
+    """The statements that choose the parameters."""
+    return tuple(s.Pick(p.name, p.type, p.domain, p.where) for p in params)
+
+
+def fields_of(value: x.Expr, case: int = 0) -> tuple[x.Expr, ...]:
+    """The fields of a tuple or record, or of one case of a message."""
+    if isinstance(value, x.Make):
+        return value.args
+    assert isinstance(value.type, t.Tuple | t.Record | t.Message)
+    types = t.field_types(value.type, case)
+    return tuple(simplify(x.Field(value, case, n, of)) for n, of in enumerate(types))
