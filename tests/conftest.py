@@ -25,6 +25,8 @@ pytest.register_assert_rewrite(
     "tests.support.agreement", "tests.support.liveness_c", "tests.support.reduced"
 )
 
+collect_ignore = ["data"]  # stored files include models that are meant to fail
+
 os.environ["DSMC_CACHE"] = ""  # collection and module fixtures must not use the user's cache either
 gc.set_threshold(100_000)  # most allocations are acyclic trees and states
 

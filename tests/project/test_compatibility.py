@@ -47,8 +47,9 @@ def key_paths(value, path=""):
             yield from key_paths(item, path)
 
 
-def test_every_module_path_imports_and_shadows_nothing():
-    for name in Path("modules.txt").read_text().split():
+@pytest.mark.parametrize("release", ["release", "release_08d4483a"])
+def test_every_module_path_imports_and_shadows_nothing(release):
+    for name in (ROOT / "tests/data" / release / "modules.txt").read_text().split():
         package, _, child = name.rpartition(".")
         names = vars(importlib.import_module(package or name))
         before = names.get(child)
