@@ -22,7 +22,7 @@ from dsmc.cli.options import or_mistakes
 def examples(names: tuple[str, ...], every: bool, folder: Path | None) -> None:
     """List or copy the example protocols.
 
-    Each of NAMES is copied to specs/NAME.dsm and models/NAME.dsm, with the specs that it imports.
+    Each of NAMES is copied into specs/, with the specs that it imports, and its models into models/.
     Existing files are never overwritten.
     """
     from dsmc.cli.shipped_examples import copy_examples, list_names, render_list

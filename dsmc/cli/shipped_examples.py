@@ -6,6 +6,7 @@ import os
 import re
 import shutil
 import textwrap
+import tomllib
 from collections.abc import Iterable
 from itertools import takewhile
 from pathlib import Path
@@ -19,25 +20,37 @@ _HERE = Path(__file__).resolve().parent
 _ROOT = _HERE / "shipped" if (_HERE / "shipped").is_dir() else _HERE.parent.parent
 
 
+def read_groups() -> dict[str, list[str]]:
+    """Return the names of the examples under each heading."""
+    return tomllib.loads((_ROOT / "specs" / "groups.toml").read_text(encoding="utf-8"))
+
+
 def list_names() -> list[str]:
     """Return the names of all examples."""
-    return sorted(path.stem for path in (_ROOT / "specs").iterdir() if path.suffix == ".dsm")
+    return [name for names in read_groups().values() for name in names]
 
 
 def render_list() -> str:
-    """Return a line for each example, fitted to the terminal."""
-    names = list_names()
-    column = max(map(len, names)) + 2
-    room = max(30, shutil.get_terminal_size((120, 0)).columns - column)
-    return "".join(
-        f"{name:{column}}{textwrap.shorten(_summarise(name), room, placeholder='…')}\n"
-        for name in names
-    )
+    """Return a heading for each group and a line for each example, fitted to the terminal."""
+    column = max(map(len, list_names())) + 2
+    room = max(30, shutil.get_terminal_size((120, 0)).columns - column - 2)
+    lines = []
+    for heading, names in read_groups().items():
+        lines += ["", f"{heading}:"]
+        for name in names:
+            summary = textwrap.shorten(_summarise(name), room, placeholder="…")
+            lines.append(f"  {name:{column}}{summary}")
+    return "\n".join(lines[1:]) + "\n"
+
+
+def _find_file(folder: str, name: str) -> Path:
+    (path,) = (_ROOT / folder).rglob(f"{name}.dsm")
+    return path
 
 
 def _summarise(name: str) -> str:
     """Return the first sentence of the spec's doc comment, without citations."""
-    lines = (_ROOT / "specs" / f"{name}.dsm").read_text(encoding="utf-8").splitlines()
+    lines = _find_file("specs", name).read_text(encoding="utf-8").splitlines()
     doc = " ".join(line.strip("# ") for line in takewhile(lambda line: line[:1] == "#", lines))
     return re.sub(r" \([^)]*\)", "", doc).partition(". ")[0].removesuffix(".")
 
@@ -46,7 +59,7 @@ def copy_examples(names: Iterable[str], folder: Path) -> list[Path]:
     """Copy examples and return the new files. Raises `Mistakes` before anything is written."""
     problems, known = Problems(), list_names()
     copies: dict[Path, bytes] = {}
-    for name in (name.removesuffix(".dsm") for name in names):
+    for name in (name.removeprefix("guide/").removesuffix(".dsm") for name in names):
         if name in known:
             copies |= {folder / f.relative_to(_ROOT): f.read_bytes() for f in _list_files(name)}
         else:
@@ -69,6 +82,6 @@ def _list_files(name: str) -> list[Path]:
     """Return the specs that the example's models need, and the file of those models."""
     from dsmc.frontend.compile import load
 
-    models = _ROOT / "models" / f"{name}.dsm"
+    models = _find_file("models", name)
     sources = {Path(parsed.source.name) for job in load(models) for parsed in job.files}
     return [*sorted(path for path in sources if path.is_relative_to(_ROOT)), models]

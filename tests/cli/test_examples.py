@@ -12,6 +12,7 @@ from click.testing import CliRunner
 
 from dsmc.checker.api import load
 from dsmc.cli import main
+from dsmc.cli.shipped_examples import read_groups
 from tests.support.common import ROOT, SPECS
 from tests.support.manual import read_page
 
@@ -25,10 +26,21 @@ def run(*args):
     return CliRunner().invoke(main, ["examples", *args], catch_exceptions=False)
 
 
-def test_every_spec_is_listed_with_a_summary_and_has_models():
-    rows = dict(line.split(maxsplit=1) for line in run().stdout.splitlines()[:-2])
-    assert set(rows) == {path.stem for path in SPECS}
-    assert set(rows) <= {path.stem for path in (ROOT / "models").iterdir()}
+def test_every_spec_is_listed_once_with_a_summary_and_the_guide_comes_first():
+    names = re.findall(r"(?m)^  (\w+) +\S", run().stdout)
+    assert sorted(names) == sorted(path.stem for path in SPECS)
+    assert set(names[:5]) == {path.stem for path in ROOT.glob("specs/guide/*.dsm")}
+
+
+def test_the_manual_has_the_same_groups():
+    sections = [text.partition("\n") for text in read_page("specs").split("\n## ")[1:]]
+    groups = {title: re.findall(r"(?m)^\| \[(\w+)\]", rows) for title, _, rows in sections}
+    assert groups == read_groups()
+
+
+def test_a_guide_example_is_copied_with_its_models():
+    assert run("write_skew").stdout.count("Wrote") == 2
+    assert [job.name for job in load("models/guide/write_skew.dsm")] == ["bug", "fixed"]
 
 
 def test_imports_are_copied_too():

@@ -4,10 +4,11 @@ from __future__ import annotations
 
 import pytest
 
+from dsmc.analyses.cap import cap
 from dsmc.checker.api import Options, check, load
-from dsmc.engine.outcome import Statistics
+from dsmc.engine.outcome import Statistics, Verdict
 from dsmc.frontend.project import Overrides
-from tests.support.common import ROOT
+from tests.support.common import MODELS, ROOT, SPECS
 
 
 def explored(name: str, *constants: str) -> Statistics:
@@ -51,5 +52,20 @@ def test_distinct_states(name: str, states: int) -> None:
 
 def test_every_spec_has_models() -> None:
     """A spec whose expectations nobody states is not checked."""
-    specs = {path.name for path in (ROOT / "specs").glob("*.dsm")}
-    assert specs == {path.name for path in (ROOT / "models").glob("*.dsm")}
+    specs = {path.relative_to(ROOT / "specs") for path in SPECS}
+    assert specs == {path.relative_to(ROOT / "models") for path in MODELS}
+
+
+@pytest.mark.parametrize("path", sorted(ROOT.glob("specs/guide/*.dsm")), ids=lambda p: p.stem)
+def test_a_plain_check_of_a_guide_spec_passes_without_warnings(path) -> None:
+    (job,) = load(path)
+    report = check(job)
+    assert {result.verdict for result in report.results} == {Verdict.HOLDS}
+    assert not report.warnings
+    assert not report.unused_handlers
+
+
+@pytest.mark.parametrize(("size", "kind"), [(1, "AP"), (2, "CP")])
+def test_quorum_sizes_decide_between_consistency_and_availability(size, kind) -> None:
+    (job,) = load(ROOT / "specs/guide/quorum_reads.dsm", Overrides((f"R={size}", f"W={size}")))
+    assert cap(job, Options()).summary.startswith(kind)

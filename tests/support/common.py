@@ -24,8 +24,8 @@ from dsmc.frontend.typecheck.program import check_spec
 from dsmc.ir.system import System
 
 ROOT = Path(__file__).parents[2]
-SPECS = sorted((ROOT / "specs").glob("*.dsm"))
-MODELS = sorted((ROOT / "models").glob("*.dsm"))
+SPECS = sorted((ROOT / "specs").rglob("*.dsm"))
+MODELS = sorted((ROOT / "models").rglob("*.dsm"))
 
 
 def is_evening() -> bool:

@@ -17,13 +17,19 @@ from dsmc.frontend.typecheck.models import ExpectAll, ExpectProperty
 from dsmc.traces.render import RENDERERS
 
 ROOT = Path(__file__).resolve().parents[2]
-MODELS = ROOT / "models"
+#: The file of each spec's models, by the spec's name.
+MODELS = {path.stem: path for path in (ROOT / "models").rglob("*.dsm")}
 FOLDER = ROOT / "counterexamples"
 INDEX = FOLDER / "README.md"
 FORMATS = ("txt", "svg", "dot", "json")
 
 #: The caption of each `SPEC/MODEL/PROPERTY` that is stored in every format.
 GALLERY = {
+    "causal_chat/bug/causal_order": "An answer is shown before its question.",
+    "atomic_commit/bug/atomic_commit": "A restarted coordinator aborts what it had committed.",
+    "order_saga/bug/all_or_compensated_at_rest": "A lost refund request is never repeated.",
+    "quorum_reads/bug/linearizable": "A read across a partition misses a completed write.",
+    "write_skew/bug/serializable": "Two doctors go off call at once.",
     "two_phase_commit/unlogged_restart/agreement": "A restart loses the coordinator's decision.",
     "two_phase_commit/unfenced_no_faults/agreement": "A backup takes over from a slow coordinator.",
     "two_phase_commit_ends/logged_crash/not_blocked": "A coordinator crash blocks a participant.",
@@ -90,9 +96,8 @@ def render_index() -> str:
     for entry, caption in GALLERY.items():
         spec, model, name = entry.split("/")
         links = " ".join(f"[{f}]({entry}.{f})" for f in FORMATS)
-        rows.append(
-            f"| [{spec}](../specs/{spec}.dsm) | `{model}` | `{name}` | {caption} | {links} |\n"
-        )
+        path = MODELS[spec].relative_to(ROOT / "models").as_posix()
+        rows.append(f"| [{spec}](../specs/{path}) | `{model}` | `{name}` | {caption} | {links} |\n")
     return _INTRODUCTION + "".join(rows)
 
 
@@ -100,7 +105,7 @@ def regenerate(spec: str) -> None:
     """Check the models of a spec, then replace its counterexamples."""
     files = {
         FOLDER / spec / job.name / name: text
-        for job in filter(may_be_violated, load(MODELS / f"{spec}.dsm"))
+        for job in filter(may_be_violated, load(MODELS[spec]))
         for name, text in counterexamples(check(job), f"{spec}/{job.name}").items()
     }
     shutil.rmtree(FOLDER / spec, ignore_errors=True)
@@ -115,7 +120,7 @@ def main() -> None:
     parser.add_argument(
         "specs", nargs="*", metavar="SPEC", help="a name such as raft (default: all)"
     )
-    known = {path.stem for path in MODELS.glob("*.dsm")}
+    known = set(MODELS)
     chosen = set(parser.parse_args().specs) or known
     if chosen - known:
         parser.error(f"unknown spec: {', '.join(sorted(chosen - known))}")
