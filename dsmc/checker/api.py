@@ -30,7 +30,7 @@ from dsmc.checker.explicit.verdicts import shown
 from dsmc.checker.limited import limited
 from dsmc.checker.options import Options, Report, apply_settings, within
 from dsmc.checker.results import LogEntry, Surprise, refuse_no_start
-from dsmc.checker.warnings import add_warnings
+from dsmc.checker.warnings import add_basis
 from dsmc.engine.outcome import Verdict
 from dsmc.engine.search import Watcher
 from dsmc.engine.stop import stop_of
@@ -79,7 +79,7 @@ def check(
 
             rest = replace(options, limits=options.limits.with_left(seconds_left()))
             report = add_pins(report, rest, check_program, watch)
-    report = add_warnings(report, options.limits.with_left(seconds_left()))
+    report = add_basis(report, options.limits.with_left(seconds_left()), fair=options.fair)
     if report.statistics.stopped:
         from dsmc.checker.explosion import explain_explosion
 

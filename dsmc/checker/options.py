@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING
 
 from dsmc.base.diagnostics import Diagnostic
 from dsmc.base.frozen import Frozen, replace
+from dsmc.checker.configuration import Configuration
 from dsmc.checker.coverage.count import Coverage, Passed
 from dsmc.checker.results import LogEntry, Result, Surprise
 from dsmc.engine.outcome import Limits, Rounds, SearchConfig, Statistics
@@ -127,6 +128,7 @@ class Report(Frozen):
     explosion: Explosion | None = None
     #: The coded warnings that qualify the verdicts: the front end's, and those that the check adds.
     warnings: tuple[Diagnostic, ...] = ()
+    configuration: Configuration = Configuration()
 
     @property
     def within(self) -> str:

@@ -1,4 +1,4 @@
-"""Collects the warnings that qualify a verdict."""
+"""Adds to a report the warnings and the configuration that qualify its verdicts."""
 
 from __future__ import annotations
 
@@ -7,6 +7,7 @@ from collections.abc import Iterable
 from dsmc.base.diagnostics import Diagnostic
 from dsmc.base.frozen import replace
 from dsmc.base.limits import enforce
+from dsmc.checker.configuration import evaluate_configuration, read_configuration
 from dsmc.checker.options import Report
 from dsmc.checker.results import Result
 from dsmc.engine.outcome import Limits
@@ -21,20 +22,25 @@ def find_warnings(job: Job, results: Iterable[Result] = ()) -> tuple[Diagnostic,
     return tuple(w for w in warnings(job) if w.code != "D808" or may_starve)
 
 
-def add_warnings(report: Report, limits: Limits) -> Report:
-    """Merge the front end's warnings into those of the check, in source order and each once."""
-    if report.interrupted:
-        return report
+def add_basis(report: Report, limits: Limits, *, fair: bool) -> Report:
+    """Record the configuration, and merge the front end's warnings into those of the check."""
+    configuration, found = read_configuration(report.job), report.warnings
     total = None if limits.seconds is None else limits.all_seconds
     try:
-        with enforce(total, limits.memory, limits.all_seconds - (limits.seconds or 0)):
-            found = find_warnings(report.job, report.results)
+        if not report.interrupted:
+            with enforce(total, limits.memory, limits.all_seconds - (limits.seconds or 0)):
+                found = (*find_warnings(report.job, report.results), *found)
+                if configuration.constants:
+                    configuration = evaluate_configuration(report.job)
     except (KeyboardInterrupt, MemoryError) as error:
         stop = stop_of(error)
         notes = (*report.notes, f"not checked for warnings ({stop})")
-        return replace(report, notes=notes, interrupted=stop.cause is Cause.INTERRUPTED)
-    merged = sorted(dict.fromkeys((*found, *report.warnings)), key=lambda w: w.order)
-    return replace(report, warnings=tuple(merged))
+        report = replace(report, notes=notes, interrupted=stop.cause is Cause.INTERRUPTED)
+    return replace(
+        report,
+        warnings=tuple(sorted(dict.fromkeys(found), key=lambda w: w.order)),
+        configuration=replace(configuration, fair=fair),
+    )
 
 
 def _may_starve(results: Iterable[Result]) -> bool:

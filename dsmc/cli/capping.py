@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import sys
 from collections.abc import Sequence
 from functools import partial
@@ -33,7 +34,7 @@ def cap(jobs: Sequence[Any], options: Any, out: Path | None, as_json: bool) -> N
     """
     reporter = AsJson(_as_data, out, _drawn) if as_json else AsText(_text, out, _drawn)
     with_page = WithPage(reporter, "build_cap_section")
-    sys.exit(each(jobs, partial(_table, options=options), _code, with_page))
+    sys.exit(each(jobs, partial(_table, options=options), _code, with_page, _find_basis))
 
 
 def _table(job: Any, options: Any) -> Any:
@@ -42,6 +43,21 @@ def _table(job: Any, options: Any) -> Any:
 
     with progress(job.name or job.path.stem) as watch:
         return asked(job, options, watch)
+
+
+def _find_basis(table: Any) -> Any:
+    """State the faults of the second column, in which a partition never heals."""
+    from dsmc.base.frozen import replace
+    from dsmc.cli.basis import find_basis
+    from dsmc.ir.faults import PARTITION, SEPARATING
+
+    basis = find_basis(table.job, reports=table.reports)
+    declared = basis.configuration.faults
+    cuts = [line for line in declared if line.startswith(SEPARATING)]
+    lasting = [re.sub(r"^\w+", PARTITION, re.sub(r" heals\b", "", line)) for line in cuts]
+    others = [line for line in declared if line not in cuts]
+    faults = (*others, *(lasting or [f"{PARTITION} at most 1"]))
+    return replace(basis, configuration=replace(basis.configuration, faults=faults))
 
 
 def _code(table: Any) -> int:

@@ -54,7 +54,7 @@ _SECTIONS = {
     "Search": "--engine --threads --search --store --no-hunt --depth --strategy --rounds --fault-rounds",
     "Cluster": "--cluster --workers",
     "Reductions": "--explain-reductions --always-reduce --no-reductions --no-symmetry"
-    " --no-partial-order --no-dead-values --no-dead-steps --no-slices --no-schedules --no-late"
+    " --no-partial-order --no-dead-values --no-dead-steps --no-slices --no-schedules --no-loss-as-delay"
     " --no-dead-messages --no-rejections --no-quorums --no-local-steps --no-narrowing --no-monitors"
     " --no-safe-states",
 }
@@ -166,7 +166,7 @@ Examples:
     "--coverage", is_flag=True, help="Report how often each line of the spec was executed."
 )
 def check(
-    files: tuple[Path, ...], model: str | None, properties: tuple[str, ...], define: tuple[str, ...],
+    files: tuple[Path, ...], model: tuple[str, ...], properties: tuple[str, ...], define: tuple[str, ...],
     faults: str | None, out: Path | None, max_states: int | None, max_time: float | None,
     max_memory: int | None, store: str, order: str, checkpoint: str, resume: bool,
     to_the_end: bool, first: bool, no_cache: bool, no_minimise: bool, no_narrowing: bool, fairness: str,

@@ -6,12 +6,20 @@ from pathlib import Path
 
 import click
 
-from dsmc.cli.options import DEFINE, FAULTS, FILE, MODEL, chosen, finite_seconds, or_mistakes
+from dsmc.cli.options import (
+    DEFINE,
+    FAULTS,
+    FILE,
+    chosen,
+    finite_seconds,
+    or_mistakes,
+    single_option,
+)
 
 
 @click.command()
 @FILE
-@MODEL
+@single_option("--model", "-m", metavar="NAME", help="Start with this model.")
 @DEFINE
 @FAULTS
 @click.option(
@@ -59,7 +67,7 @@ def explore(
     def check_arguments() -> None:
         """Errors inside a file are shown in the page, where they can be fixed without a restart."""
         try:
-            chosen(file, model, overrides)
+            chosen(file, [model] if model else [], overrides)
         except Mistakes as errors:
             if not all(Path(d.span.source.name).is_file() for d in errors.diagnostics):
                 raise

@@ -22,6 +22,7 @@ from dsmc.cli.options import (
     SURPRISE,
     complain,
     finite_seconds,
+    single_option,
     worst,
 )
 from dsmc.cli.pictures import HISTORY_TRACE_FORMAT, Pictures, write_cycle
@@ -48,11 +49,11 @@ def history() -> None:
     help="Guarantee to check (see `dsmc history guarantees`), or `all` to find the strongest"
     " ones that hold. Repeatable.",
 )
-@click.option(
+@single_option(
     "--object", "-o", metavar="NAME", help="Object type, such as cas_register. Default: inferred."
 )
-@click.option("--initial", metavar="VALUE", help="Initial value of the object, in EDN.")
-@click.option("--format", "form", metavar="NAME", help="Input format. Default: detected.")
+@single_option("--initial", metavar="VALUE", help="Initial value of the object, in EDN.")
+@single_option("--format", "form", metavar="NAME", help="Input format. Default: detected.")
 @click.option("--keyed", is_flag=True, help="Read each value as a [key value] pair.")
 @click.option(
     "--max-time",

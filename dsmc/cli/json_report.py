@@ -9,13 +9,14 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from dsmc.base.aliases import forward
-from dsmc.base.diagnostics import Diagnostic, Mistakes
+from dsmc.base.diagnostics import Mistakes
 from dsmc.checker.api import Report
 from dsmc.checker.coverage.annotate import as_data as coverage_data
 from dsmc.checker.coverage.count import Passed
 from dsmc.checker.coverage.vacuity import Vacuity
 from dsmc.checker.options import Explosion
 from dsmc.checker.results import LogEntry
+from dsmc.cli.basis import diagnostic_data, get_basis
 from dsmc.engine.outcome import Engine
 from dsmc.frontend.project import Job
 from dsmc.ir.names import shown
@@ -56,7 +57,7 @@ def as_data(report: Report) -> dict[str, Any]:
         "verified": {r.name: list(r.verified) for r in report.results if r.verified},
         "explosion": report.explosion and _explosion(report.explosion),
         "unused_handlers": _unused_handlers(report.unused_handlers),
-        "warnings": list(map(_diagnostic, report.warnings)),
+        **get_basis(report).as_data(),
     }  # fmt: skip
 
 
@@ -181,20 +182,8 @@ def mistakes_as_data(file: Path, mistakes: Mistakes) -> dict[str, Any]:
     """What is wrong with a file, in the place of its reports."""
     return {
         "format": FORMAT, "file": str(file), "as_expected": False,
-        "mistakes": list(map(_diagnostic, mistakes.diagnostics)),
+        "mistakes": list(map(diagnostic_data, mistakes.diagnostics)),
     }  # fmt: skip
-
-
-def _diagnostic(d: Diagnostic) -> dict[str, Any]:
-    return {
-        "code": d.code,
-        "message": d.message,
-        "help": d.help,
-        "file": d.span.source.name,
-        "line": d.span.line,
-        "start": d.span.start,
-        "end": d.span.end,
-    }
 
 
 def report_bug(error: BaseException) -> str:

@@ -37,8 +37,12 @@ def mutate(jobs: Sequence[Any], options: Any, as_json: bool) -> None:
     if all mutants are killed, 1 if one survives, and otherwise 3.
     """
     from dsmc.base.diagnostics import Mistakes
+    from dsmc.base.diagnostics.render import render
+    from dsmc.cli.basis import find_basis
 
-    found = or_mistakes(lambda: _mutated(jobs, options), len(jobs))
+    found, bases = or_mistakes(
+        lambda: (_mutated(jobs, options), {job.name: find_basis(job) for job in jobs}), len(jobs)
+    )
     mistakes = Mistakes(found.mistakes)
     if found.mistakes:
         complain(mistakes)
@@ -48,9 +52,15 @@ def mutate(jobs: Sequence[Any], options: Any, as_json: bool) -> None:
 
         data = as_data(str(jobs[0].path), [job.name for job in jobs], found)
         data["mistakes"] = mistakes_as_data(jobs[0].path, mistakes)["mistakes"]
+        data["configurations"] = [{"model": name, **one.as_data()} for name, one in bases.items()]
         click.echo(json.dumps(data, indent=1, ensure_ascii=False))
     else:
         click.echo(_text(found, several=len(jobs) > 1), nl=False)
+        for name, basis in bases.items():
+            for line in basis.render_lines():
+                click.echo(f"  {name}: {line}" if len(jobs) > 1 else f"  {line}")
+    for warning in dict.fromkeys(w for basis in bases.values() for w in basis.warnings):
+        click.echo(render(warning), err=True)
     sys.exit(_code(found))
 
 

@@ -8,7 +8,7 @@ import math
 import re
 import sys
 import time
-from collections.abc import Callable, Collection
+from collections.abc import Callable, Collection, Sequence
 from contextlib import AbstractContextManager
 from pathlib import Path
 from typing import Any
@@ -26,14 +26,37 @@ _WORST = (BUG, MISTAKE, SURPRISE, LIMIT, OK)
 #: Context key: the time spent parsing a file, which counts towards the limit of its first model.
 _PARSE_SECONDS = "dsmc.parse_seconds"
 
+
+def join_faults(_: click.Context, __: click.Parameter, texts: Sequence[str]) -> str | None:
+    """Return the lines of one `faults` block, or None if the option is absent."""
+    return "\n".join(texts) if texts else None
+
+
+def single_option(*names: str, default: str | None = None, **settings: Any) -> Callable[..., Any]:
+    """Return an option that rejects a second value, where click would drop the first."""
+
+    def take_only(_: click.Context, __: click.Parameter, values: Sequence[str]) -> str | None:
+        if len(set(values)) > 1:
+            raise click.BadParameter(f"give one value, not {' and '.join(map(repr, values))}")
+        return values[0] if values else default
+
+    return click.option(*names, multiple=True, callback=take_only, **settings)
+
+
 FILES = click.argument("files", nargs=-1, required=True, type=click.Path(path_type=Path))
 FILE = click.argument("file", type=click.Path(path_type=Path))
-MODEL = click.option("--model", "-m", metavar="NAME", help="Use only the model with this name.")
+MODEL = click.option(
+    "--model", "-m", multiple=True, metavar="NAME", help="Use only this model. Repeatable."
+)
 DEFINE = click.option(
     "-D", "define", multiple=True, metavar="NAME=VALUE", help="Set a constant. Repeatable."
 )
 FAULTS = click.option(
-    "--faults", metavar="TEXT", help='Replace the declared faults, e.g. "crash Replica at most 1".'
+    "--faults",
+    multiple=True,
+    callback=join_faults,
+    metavar="TEXT",
+    help='Replace the declared faults, e.g. "crash Replica at most 1". Repeated options add up.',
 )
 PROPERTY = click.option(
     "--property", "-p", "properties", multiple=True, metavar="NAME",
@@ -120,7 +143,7 @@ THREADS = click.option(
     metavar="N",
     help="Threads for the C engine. 0 (default) chooses by the available cores.",
 )
-FAIRNESS = click.option(
+FAIRNESS = single_option(
     "--fairness",
     type=click.Choice(["declared", "none"]),
     default="declared",
@@ -162,6 +185,7 @@ _REDUCTIONS = (
     ("--no-local-steps", "Do not merge invisible local steps or deliver notifications at once."),
     ("--no-monitors", "Check named guarantees on full histories, not with compact monitors."),
 )
+_ALIASES = {"--no-late": ("--no-loss-as-delay",)}
 
 
 def reductions(command: Callable[..., Any]) -> Callable[..., Any]:
@@ -178,18 +202,21 @@ def reductions(command: Callable[..., Any]) -> Callable[..., Any]:
 
     found: Callable[..., Any] = with_reductions
     for name, help in reversed(_REDUCTIONS):
-        found = click.option(name, is_flag=True, help=help)(found)
+        found = click.option(name, *_ALIASES.get(name, ()), is_flag=True, help=help)(found)
     return found
 
 
 def models(command: Callable[..., Any]) -> Callable[..., Any]:
-    """Gives a command a FILE, and options that say which of its models, with what set in them; it gets
-    their `jobs`. Mistakes end the program.
-    """
+    """Add FILE, --model, -D and --faults to a command, which gets the `jobs`. Errors end the program."""
 
     @functools.wraps(command)
     def with_jobs(
-        *, file: Path, model: str | None, define: tuple[str, ...], faults: str | None, **rest: Any
+        *,
+        file: Path,
+        model: tuple[str, ...],
+        define: tuple[str, ...],
+        faults: str | None,
+        **rest: Any,
     ) -> Any:
         from dsmc.frontend.project import Overrides
 
@@ -197,6 +224,15 @@ def models(command: Callable[..., Any]) -> Callable[..., Any]:
         return command(jobs=jobs, **rest)
 
     return FILE(MODEL(DEFINE(FAULTS(with_jobs))))
+
+
+def take_first(jobs: Sequence[Any]) -> Any:
+    """Return the job of a command that shows one model, and say which if the file has several."""
+    if len(set(click.get_current_context().params["model"])) > 1:
+        raise click.UsageError("this command shows one model; give --model once")
+    if len(jobs) > 1:
+        click.echo(f"showing the model `{jobs[0].name}`; choose another with --model", err=True)
+    return jobs[0]
 
 
 def many_checks(command: Callable[..., Any]) -> Callable[..., Any]:
@@ -263,8 +299,8 @@ def known_answers() -> Any:
     return cache()
 
 
-def chosen(file: Path, model: str | None, overrides: Any) -> tuple[Any, ...]:
-    """The jobs of a file, or the one of a model. Raises `Mistakes`."""
+def chosen(file: Path, names: Sequence[str], overrides: Any) -> tuple[Any, ...]:
+    """Return the jobs of the named models, or all jobs of the file. Raises `Mistakes`."""
     from dsmc.base.diagnostics import Diagnostic, Mistakes, did_you_mean
     from dsmc.base.source import NOWHERE
     from dsmc.checker.api import load
@@ -272,15 +308,13 @@ def chosen(file: Path, model: str | None, overrides: Any) -> tuple[Any, ...]:
     began = time.monotonic()
     jobs = load(file, overrides)
     click.get_current_context().meta[_PARSE_SECONDS] = time.monotonic() - began
-    if model is None:
-        return jobs
-    found = tuple(job for job in jobs if job.name == model)
-    if not found:
-        known = [job.name for job in jobs if job.name]
-        help = did_you_mean(model, known) or (f"its models are {', '.join(known)}" if known else "")
-        message = f"`{file}` has no model `{model}`"
-        raise Mistakes((Diagnostic("D705", message, NOWHERE, "", help),))
-    return found
+    known = [job.name for job in jobs if job.name]
+    for name in names:
+        if name not in known:
+            listed = f"its models are {', '.join(known)}" if known else ""
+            message, help = f"`{file}` has no model `{name}`", did_you_mean(name, known) or listed
+            raise Mistakes((Diagnostic("D705", message, NOWHERE, "", help),))
+    return tuple(job for job in jobs if not names or job.name in names)
 
 
 def complain(mistakes: Any) -> None:

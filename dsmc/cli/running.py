@@ -1,4 +1,4 @@
-"""Asking something of one model after the other, and saying what was found: what commands share."""
+"""Runs a check or an analysis on each model in turn, and reports the results."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ import contextlib
 from collections.abc import Callable, Iterable, Sequence
 from functools import partial
 from pathlib import Path
-from typing import Any, Protocol
+from typing import TYPE_CHECKING, Any, Protocol, TypeAlias
 
 import click
 
@@ -24,13 +24,17 @@ from dsmc.cli.options import (
     worst,
 )
 from dsmc.cli.pictures import Pictures
-from dsmc.engine.stop import stop_of
+
+if TYPE_CHECKING:
+    from dsmc.cli.basis import Basis
+
+FindBasis: TypeAlias = Callable[[Any], "Basis"]
 
 
 class Reporter(Protocol):
     """Says what was found: of each model at once, or at the end."""
 
-    def add(self, report: Any) -> None:
+    def add(self, report: Any, basis: Basis) -> None:
         """One model was checked."""
 
     def mistaken(self, file: Path, mistakes: Any) -> None:
@@ -48,20 +52,30 @@ def _itself(report: Any) -> tuple[Any]:
 
 
 class AsText:
-    """Prints each report at once, and where its traces are: those of the reports that are `drawn`."""
+    """Prints each report at once: its `text`, its basis, its `appendix`, and the files of the traces in
+    the reports that are `drawn`.
+    """
 
     def __init__(
-        self, text: Callable[[Any], str], out: Path | None = None,
+        self,
+        text: Callable[[Any], str],
+        out: Path | None = None,
         drawn: Callable[[Any], Iterable[Any]] = _itself,
-    ) -> None:  # fmt: skip
-        self._text, self._drawn = text, drawn
+        appendix: Callable[[Any], str] = lambda _: "",
+    ) -> None:
+        self._text, self._drawn, self._appendix = text, drawn, appendix
         self._pictures = Pictures(out)
 
-    def add(self, report: Any) -> None:
-        """Print it."""
+    def add(self, report: Any, basis: Basis) -> None:
+        """Print the report. That of a check states its own basis."""
+        from dsmc.checker.options import Report
+
         click.echo(self._text(report), nl=False)
+        for line in () if isinstance(report, Report) else basis.render_lines():
+            click.echo(f"  {line}")
+        click.echo(self._appendix(report), nl=False)
         for written in filter(None, map(self._pictures.of, self._drawn(report))):
-            click.echo(f"  pictures: {written}")
+            click.echo(f"  traces: {written}")
         click.echo()
 
     def mistaken(self, file: Path, mistakes: Any) -> None:
@@ -86,11 +100,12 @@ class AsJson:
         self._pictures = Pictures(out)
         self._data: list[Any] = []
 
-    def add(self, report: Any) -> None:
+    def add(self, report: Any, basis: Basis) -> None:
         """Keep it for the end."""
         for one in self._drawn(report):
             self._pictures.of(one)
-        self._data.append(self._as_data(report))
+        data = self._as_data(report)
+        self._data.append(data | basis.as_data() | data)  # its own keys keep their place and value
 
     def mistaken(self, file: Path, mistakes: Any) -> None:
         """Keep it for the end."""
@@ -111,9 +126,7 @@ class AsJson:
 
 
 class _Asked:
-    """Does what may show that a file has mistakes. They are told once, for all models that they are in, and
-    so are warnings.
-    """
+    """Runs the work on files and models. A diagnostic that several models share is printed once."""
 
     def __init__(self, reporter: Reporter) -> None:
         self._reporter = reporter
@@ -139,41 +152,34 @@ class _Asked:
                 self._reporter.mistaken(file, Mistakes(new))
             return None
 
-    def job(self, job: Any, ask: Callable[[Any], Any], code: Callable[[Any], int]) -> None:
-        """Ask something of a job, and say what is found. Raises `_Told`."""
+    def job(
+        self, job: Any, ask: Callable[[Any], Any], code: Callable[[Any], int], base: FindBasis
+    ) -> None:
+        """Analyse a job and report the result. Raises `_Told`."""
         from dsmc.base.diagnostics.render import render
 
-        answer = self.of(job.path, partial(ask_with_warnings, ask, job))
+        answer = self.of(job.path, lambda: (found := ask(job), base(found)))
         if answer is None:
             return
-        found, warnings = answer
-        self._reporter.add(found)
-        for warning in self._new(warnings):
+        found, basis = answer
+        self._reporter.add(found, basis)
+        for warning in self._new(basis.warnings):
             click.echo(render(warning), err=True)
         self.codes.append(code(found))
         if found.interrupted:
             raise _Told
 
     def _new(self, diagnostics: Iterable[Any]) -> tuple[Any, ...]:
-        """Those that were not told yet."""
+        """Return the diagnostics that were not printed yet."""
         new = tuple(one for one in diagnostics if one not in self._known)
         self._known.update(new)
         return new
 
 
-def ask_with_warnings(ask: Callable[[Any], Any], job: Any) -> tuple[Any, tuple[Any, ...]]:
-    """Return the answer and the spec's warnings, which are computed under the same limits."""
-    from dsmc.checker.options import Report
-    from dsmc.checker.warnings import find_warnings
+def _find_plain_basis(found: Any) -> Basis:
+    from dsmc.cli.basis import find_basis
 
-    found = ask(job)
-    if isinstance(found, Report):
-        return found, found.warnings
-    try:
-        return found, () if found.interrupted else find_warnings(job, getattr(found, "results", ()))
-    except (LimitReached, MemoryError) as error:
-        click.echo(f"{job.path}: not checked for warnings ({stop_of(error)})", err=True)
-        return found, ()
+    return find_basis(found.job, getattr(found, "results", ()))
 
 
 class _Told(KeyboardInterrupt):
@@ -181,13 +187,20 @@ class _Told(KeyboardInterrupt):
 
 
 def each(
-    jobs: Sequence[Any], ask: Callable[[Any], Any], code: Callable[[Any], int], reporter: Reporter
+    jobs: Sequence[Any],
+    ask: Callable[[Any], Any],
+    code: Callable[[Any], int],
+    reporter: Reporter,
+    base: FindBasis = _find_plain_basis,
 ) -> int:
-    """Ask something of each job, and say what is found; the exit code."""
+    """Analyse and report each job, and return the exit code.
+
+    An analysis that varies the job's constants or faults states them with its own `base`.
+    """
     asked = _Asked(reporter)
     with contextlib.suppress(KeyboardInterrupt):
         for job in jobs:
-            asked.job(job, ask, code)
+            asked.job(job, ask, code, base)
     if len(asked.codes) < len(jobs):
         click.echo(f"interrupted: {len(asked.codes)} of {len(jobs)} models were checked", err=True)
         asked.codes.append(LIMIT)
@@ -196,16 +209,18 @@ def each(
 
 
 def run(
-    files: tuple[Path, ...], model: str | None, overrides: Any, options: Any, reporter: Reporter,
+    files: tuple[Path, ...], model: tuple[str, ...], overrides: Any, options: Any, reporter: Reporter,
     cache: Any,
 ) -> int:  # fmt: skip
     """Check every job of the files; the exit code."""
+    from dsmc.cli.basis import get_basis
+
     asked = _Asked(reporter)
     check = partial(check_with_progress, options=options, cache=cache)
     try:
         for file in files:
             for job in asked.of(file, partial(chosen, file, model, overrides)) or ():
-                asked.job(job, check, code_of)
+                asked.job(job, check, code_of, get_basis)
     except KeyboardInterrupt as interrupt:
         asked.codes.append(LIMIT)
         if not isinstance(interrupt, _Told):

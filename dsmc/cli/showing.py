@@ -10,7 +10,17 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from dsmc.cli.encoding import use_utf8
-from dsmc.cli.options import LIMIT, MAX_MEMORY, MAX_TIME, MISTAKE, OK, models, or_mistakes
+from dsmc.cli.options import (
+    LIMIT,
+    MAX_MEMORY,
+    MAX_TIME,
+    MISTAKE,
+    OK,
+    models,
+    or_mistakes,
+    single_option,
+    take_first,
+)
 
 if TYPE_CHECKING:
     from dsmc.ir.system import System
@@ -26,7 +36,7 @@ def lower(jobs: Sequence[Any], to: str) -> None:
     """Print the transition system that a spec compiles to."""
     from dsmc.checker.api import compile_job
 
-    click.echo(or_mistakes(lambda: _LOWERED[to](compile_job(jobs[0]))), nl=False)
+    click.echo(or_mistakes(lambda: _LOWERED[to](compile_job(take_first(jobs)))), nl=False)
 
 
 def _core(system: System) -> str:
@@ -55,7 +65,7 @@ _LOWERED: dict[str, Callable[[System], str]] = {"core": _core, "python": _python
 
 @click.command()
 @models
-@click.option(
+@single_option(
     "--property",
     "-p",
     "property_",
@@ -86,7 +96,7 @@ def graph(
 
     def drawn() -> Any:
         check_suffix(out)
-        return draw(jobs[0], property_, max_states)
+        return draw(take_first(jobs), property_, max_states)
 
     drawing = or_mistakes(drawn)
     if drawing.note:

@@ -26,6 +26,7 @@ from dsmc.cli.options import (
 )
 from dsmc.cli.pictures import TRACE_FORMAT
 from dsmc.cli.running import AsJson, AsText, each
+from dsmc.cli.viewing import WithPage, page_options
 from dsmc.cli.workers import parallel_options
 from dsmc.engine.stop import Cause, cause_of
 
@@ -60,6 +61,7 @@ from dsmc.engine.stop import Cause, cause_of
 @PROPERTY
 @OUT
 @TRACE_FORMAT
+@page_options
 @MAX_TIME
 @MAX_MEMORY
 @ENGINE
@@ -94,7 +96,8 @@ def simulate(
     from dsmc.engine.simulate import Plan
 
     plan = Plan(runs, depth, seed, scheduler, max_time)
-    reporter = AsJson(simulation_data, out) if as_json else AsText(simulation_text, out)
+    printer = AsJson(simulation_data, out) if as_json else AsText(simulation_text, out)
+    reporter = WithPage(printer, "build_check_section")
     options = Options(
         properties,
         Limits(memory=max_memory),

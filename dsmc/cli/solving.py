@@ -28,9 +28,11 @@ from dsmc.cli.running import AsJson, AsText, each
 from dsmc.cli.workers import parallel_options
 
 
-def _names(_: click.Context, __: click.Parameter, value: str) -> tuple[str, ...]:
+def _names(_: click.Context, __: click.Parameter, value: tuple[str, ...]) -> tuple[str, ...]:
     """Names between commas, each once."""
-    names = tuple(dict.fromkeys(filter(None, (part.strip() for part in value.split(",")))))
+    names = tuple(
+        dict.fromkeys(filter(None, (part.strip() for part in ",".join(value).split(","))))
+    )
     if not names:
         raise click.BadParameter('expected constant names, such as "R, W"')
     return names
@@ -44,7 +46,8 @@ def _ranges(_: click.Context, __: click.Parameter, value: tuple[str, ...]) -> di
         values = range(int(parts[2]), int(parts[3]) + 1) if parts else range(0)
         if parts is None or not values:
             raise click.BadParameter(f"`{text}` is not a range; write for example R=1..5")
-        found[parts[1]] = values
+        if found.setdefault(parts[1], values) != values:
+            raise click.BadParameter(f"{parts[1]} has two different ranges")
     return found
 
 
@@ -55,8 +58,8 @@ def _ranges(_: click.Context, __: click.Parameter, value: tuple[str, ...]) -> di
 @MAX_TIME
 @MAX_MEMORY
 @click.option(
-    "--for", "names", required=True, callback=_names, metavar="NAMES",
-    help='The constants to vary, e.g. "R, W".',
+    "--for", "names", required=True, multiple=True, callback=_names, metavar="NAMES",
+    help='The constants to vary, e.g. "R, W". Repeatable.',
 )  # fmt: skip
 @click.option(
     "--range", "ranges", multiple=True, callback=_ranges, metavar="NAME=A..B",
@@ -95,7 +98,7 @@ def solve(
     ask = partial(_solved, names=names, ranges=ranges, options=asked, cache=cache)
     text = partial(_text, traces=traces)
     reporter = AsJson(_as_data, out, _drawn) if as_json else AsText(text, out, _drawn)
-    sys.exit(each(jobs, ask, lambda table: LIMIT if table.is_open else OK, reporter))
+    sys.exit(each(jobs, ask, lambda table: LIMIT if table.is_open else OK, reporter, _find_basis))
 
 
 def _solved(job: Any, *, names: Sequence[str], ranges: Any, options: Any, cache: Any) -> Any:
@@ -104,6 +107,17 @@ def _solved(job: Any, *, names: Sequence[str], ranges: Any, options: Any, cache:
 
     with progress(job.name or job.path.stem) as watch:
         return asked(job, names, ranges, options, watch, cache)
+
+
+def _find_basis(table: Any) -> Any:
+    """State the values that were tried. Other constants may depend on them, so they stay as written."""
+    from dsmc.checker.configuration import read_configuration
+    from dsmc.cli.basis import Basis
+
+    tried = {name: sorted({row.values[name] for row in table.rows}) for name in table.names}
+    values = {name: " or ".join(map(str, numbers)) for name, numbers in tried.items()}
+    warnings = (warning for row in table.rows if row.report for warning in row.report.warnings)
+    return Basis(read_configuration(table.job, values), tuple(dict.fromkeys(warnings)))
 
 
 def _drawn(table: Any) -> list[Any]:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import sys
 import textwrap
 import time
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from typing import TYPE_CHECKING
 
@@ -17,12 +17,13 @@ from dsmc.base.source import COMMAND_LINE, Span
 from dsmc.checker.api import Report, within
 from dsmc.checker.coverage.annotate import Row, never_received, pages
 from dsmc.checker.results import LogEntry, Result
+from dsmc.cli.basis import get_basis
 from dsmc.engine.liveness.graph import many
 from dsmc.engine.outcome import Engine, Verdict
 from dsmc.engine.search import Progress, Watcher
 from dsmc.ir import types as t
 from dsmc.ir.names import shown
-from dsmc.ir.system import Action, System
+from dsmc.ir.system import Action, NoError, System
 from dsmc.reduce.symmetry.detect import explain_asymmetry
 from dsmc.traces.render.text import render
 from dsmc.traces.why import said
@@ -36,6 +37,7 @@ if TYPE_CHECKING:
     from dsmc.engine.simulate import Simulated
 
 _COLOURS = {Verdict.HOLDS: "green", Verdict.VIOLATED: "red", Verdict.UNKNOWN: "yellow"}
+_NO_PROPERTIES = "the spec has no properties; add one, such as `invariant NAME { … }`"
 #: Other attempts are mentioned if they took this many seconds.
 _NOTICEABLE = 5.0
 #: A longer list of reductions gets several lines.
@@ -85,6 +87,11 @@ def _traces(report: Report | Simulation | Proof) -> list[str]:
 
 def simulation_text(simulation: Simulation) -> str:
     """A simulation: traces, verdicts, and how often each action was taken."""
+    return "\n".join([*_traces(simulation), summarise_simulation(simulation), _actions(simulation)])
+
+
+def summarise_simulation(simulation: Simulation) -> str:
+    """Return the verdicts of a simulation and the runs behind them."""
     plan, found = simulation.plan, simulation.simulated
     rate = found.steps / max(found.seconds, 1e-9)
     runs = f"{found.runs:,} run{'s' * (found.runs != 1)} of up to {plan.depth:,} steps"
@@ -95,7 +102,7 @@ def simulation_text(simulation: Simulation) -> str:
         f"in {found.seconds:.2f} s{_engine(found.engine, rate, 'steps')}",
         *filter(None, [found.engine.note]),
     ]
-    return "\n".join([*_traces(simulation), _told(simulation, covered), _actions(simulation)])
+    return _told(simulation, covered)
 
 
 def proof_text(proof: Proof) -> str:
@@ -146,7 +153,8 @@ def _summary(report: Report) -> str:
     for note in report.notes:
         is_long_list = note == report.statistics.reductions and len(note) > _WIDTH
         notes += _list_reductions(note) if is_long_list else [note]
-    return _told(report, [*_unused_handlers(report), *notes, based, *_other_searches(report)])
+    covered = [*_unused_handlers(report), *notes, based, *_other_searches(report)]
+    return _told(report, covered, get_basis(report).render_lines())
 
 
 def _list_reductions(used: str) -> Iterator[str]:
@@ -190,14 +198,16 @@ def _rounds(report: Report) -> str:
     )
 
 
-def _told(report: Report | Simulation | Proof, covered: list[str]) -> str:
+def _told(
+    report: Report | Simulation | Proof, covered: list[str], basis: Sequence[str] = ()
+) -> str:
     """The verdicts, what they are based on, and what was expected."""
     width = max((len(r.name) for r in report.results), default=0)
     lines = [click.style(title(report), bold=True)]
     lines += [f"  {r.name:<{width}}  {outcome(r)}" for r in report.results]
-    lines += [f"  {line}" for line in covered]
-    bounds = _bounds(report.system)
-    lines += [f"  {bounds}"] if bounds else []
+    if not report.results and all(isinstance(p, NoError) for p in report.system.properties):
+        lines.append(click.style(f"  {_NO_PROPERTIES}", fg="yellow"))
+    lines += [f"  {line}" for line in (*covered, _bounds(report.system), *basis) if line]
     lines += [
         click.style(f"  expected: {s.expected}; found: {s.found}", fg="red") for s in report.surprises
         if report.job.expectations or not s.property

@@ -24,8 +24,8 @@ _MAX_DRAWN = 36
 _COLOURS = {Verdict.HOLDS: "#d7f0dc", Verdict.VIOLATED: "#fadbd8", Verdict.UNKNOWN: "#fdf0c8"}
 
 
-def render_text(found: Tolerance, *, traces: bool, pin: bool) -> str:
-    """Return the table of boundaries, optionally with the counterexamples and `expect` lines."""
+def render_text(found: Tolerance, *, traces: bool) -> str:
+    """Return the table of boundaries, optionally with the counterexamples."""
     lines: list[str] = []
     rows: list[tuple[str, ...]] = []
     for profile in found.profiles:
@@ -38,9 +38,13 @@ def render_text(found: Tolerance, *, traces: bool, pin: bool) -> str:
     lines.append(click.style(title(found), bold=True))
     lines.append(table(rows, ("property", "verdict", "faults")).rstrip("\n"))
     lines += [f"  {note}" for note in list_notes(found)]
-    if pin:
-        lines += ["", f"faults {{ {'; '.join(found.lattice.list_lines(found.lattice.top))} }}"]
-        lines += filter(None, map(_write_expectation, found.profiles))
+    return "\n".join(lines) + "\n"
+
+
+def render_pins(found: Tolerance) -> str:
+    """Return the lines that make a model expect this result."""
+    lines = ["", f"faults {{ {'; '.join(found.lattice.list_lines(found.lattice.top))} }}"]
+    lines += filter(None, map(_write_expectation, found.profiles))
     return "\n".join(lines) + "\n"
 
 

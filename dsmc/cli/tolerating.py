@@ -18,6 +18,7 @@ from dsmc.cli.options import (
     MAX_TIME,
     OK,
     PROPERTY,
+    join_faults,
     many_checks,
     max_states,
     worst,
@@ -41,10 +42,12 @@ def _add_up_to(command: Callable[..., Any]) -> Callable[..., Any]:
 
     @click.option(
         "--up-to",
+        multiple=True,
+        callback=join_faults,
         metavar="TEXT",
         help='The largest budgets, e.g. "restart Coordinator at most 2; lose at most 2". Default: the'
         " declared faults, or else one of each common fault, for at most"
-        f" {_DEFAULT_SECONDS:g} seconds.",
+        f" {_DEFAULT_SECONDS:g} seconds. Repeated options add up.",
     )
     @wraps(command)
     def with_faults(*, up_to: str | None, faults: str | None, **rest: Any) -> Any:
@@ -91,19 +94,20 @@ def tolerate(
     only if a model's `tolerates` expectation is not met, and with 3 if a result is unknown.
     """
     from dsmc.base.frozen import replace
-    from dsmc.cli.tolerance_report import render_data, render_text
+    from dsmc.cli.tolerance_report import render_data, render_pins, render_text
 
     lattices = Pictures(out)
 
-    def to_text(found: Tolerance) -> str:
+    def to_appendix(found: Tolerance) -> str:
         written = "".join(f"  lattice: {files}\n" for files in _write_lattices(found, lattices))
-        return render_text(found, traces=traces, pin=pin) + written
+        return (render_pins(found) if pin else "") + written
 
     def to_data(found: Tolerance) -> dict[str, Any]:
         _write_lattices(found, lattices)
         return render_data(found)
 
-    reporter = AsJson(to_data, out, _list_runs) if as_json else AsText(to_text, out, _list_runs)
+    as_text = AsText(partial(render_text, traces=traces), out, _list_runs, to_appendix)
+    reporter = AsJson(to_data, out, _list_runs) if as_json else as_text
     analyse = partial(_analyse, replace(options, properties=properties), is_overridden)
     code = each(jobs, analyse, _choose_exit_code, WithPage(reporter, "build_tolerance_section"))
     lattices.end()
@@ -113,14 +117,15 @@ def tolerate(
 def _analyse(options: Options, is_overridden: bool, job: Job) -> Tolerance:
     from dsmc.base.frozen import replace
     from dsmc.checker.api import check_program
+    from dsmc.checker.configuration import list_fault_clauses
     from dsmc.checker.options import apply_settings
-    from dsmc.checker.tolerance.lattice import add_default_faults, list_clauses
+    from dsmc.checker.tolerance.lattice import add_default_faults
     from dsmc.checker.tolerance.pins import compare_pins
     from dsmc.checker.tolerance.search import find_tolerance
     from dsmc.cli.text_report import progress
 
     options = apply_settings(job, options)
-    is_default = not (is_overridden or list_clauses(job))
+    is_default = not (is_overridden or list_fault_clauses(job))
     if is_default:
         job, seconds = add_default_faults(job), options.limits.seconds or _DEFAULT_SECONDS
         options = replace(options, limits=replace(options.limits, seconds=seconds))

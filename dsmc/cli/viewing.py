@@ -15,6 +15,7 @@ from dsmc.engine.stop import stop_of
 if TYPE_CHECKING:
     from dsmc.base.diagnostics import Mistakes
     from dsmc.checker.options import Report
+    from dsmc.cli.basis import Basis
     from dsmc.cli.running import Reporter
     from dsmc.traces.page.document import Section
 
@@ -127,15 +128,17 @@ class WithPage:
         self._folder: Path | None = _recall("save_scenarios")
         self._to_save: list[Report] = []
 
-    def add(self, report: Any) -> None:
+    def add(self, report: Any, basis: Basis) -> None:
         """Add the results of a model."""
-        self._reporter.add(report)
+        self._reporter.add(report, basis)
         if self._folder is not None:
             self._to_save.append(report)
         if self._page.wanted:
             from dsmc.cli.viewer import sections
 
-            self._page.sections.append(getattr(sections, self._builder)(report))
+            self._page.sections.append(
+                sections.add_basis(getattr(sections, self._builder)(report), basis)
+            )
 
     def mistaken(self, file: Path, mistakes: Any) -> None:
         """Add the errors of a file."""
@@ -163,6 +166,10 @@ def _save_scenarios(report: Report, folder: Path) -> None:
 
     spec = Path(os.path.relpath(report.system.file, folder)).as_posix()
     for trace in (r.trace for r in report.results if r.trace and r.trace.verdict == "violated"):
+        if trace.loop is not None and not report.configuration.fair:
+            message = "a model cannot ignore fairness, so its test could pass"
+            click.echo(f"warning: {trace.name} was not saved: {message}", err=True)
+            continue
         text = export_scenario(report.job, trace, spec)
         if not reproduces(report.job, text):
             click.echo(f"warning: {trace.name} was not saved: no scenario reproduces it", err=True)

@@ -248,7 +248,7 @@ def _overridden(overrides: Overrides, problems: Problems) -> Instance:
     """What the command line sets, parsed as a model's lines."""
     lines = [f"const {text.replace('=', ' = ', 1)}" for text in overrides.constants]
     if overrides.faults is not None:
-        lines.append(f"faults {{ {overrides.faults} }}")
+        lines.append(f"faults {{ {overrides.faults}\n}}")  # the text may end in a comment
     wrong = [text for text in overrides.constants if not _is_constant(text, problems)]
     if not lines or wrong:
         return Instance()

@@ -423,5 +423,5 @@ def _files(folder: Path, seed: str) -> dict[str, bytes]:
     done = subprocess.run(
         command, cwd=folder, env=environment, capture_output=True, text=True, check=False
     )
-    assert f"pictures: {out}/calls/half.{{txt,svg,dot,json,itf.json}}" in done.stdout
+    assert f"traces: {out}/calls/half.{{txt,svg,dot,json,itf.json}}" in done.stdout
     return {path.name: path.read_bytes() for path in sorted((out / "calls").iterdir())}

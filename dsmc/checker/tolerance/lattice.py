@@ -10,6 +10,7 @@ from typing import TypeAlias
 from dsmc.base.diagnostics import Diagnostic, Mistakes
 from dsmc.base.frozen import Frozen, replace
 from dsmc.base.source import COMMAND_LINE, NOWHERE, Source
+from dsmc.checker.configuration import list_fault_clauses
 from dsmc.frontend.compile import program_of
 from dsmc.frontend.project import Job
 from dsmc.frontend.syntax import ast
@@ -121,7 +122,7 @@ def _sort(points: Iterable[Point]) -> tuple[Point, ...]:
 def build_lattice(job: Job, program: Program, system: System) -> Lattice:
     """Return the lattice whose top is the job's faults. Raises `Mistakes` if it is too large."""
     axes, branching = [], set(_find_branching_faults(system))
-    for clause in list_clauses(job):
+    for clause in list_fault_clauses(job):
         start = clause.span.source, clause.span.start
         faults = tuple(f for f in program.faults if (f.span.source, f.span.start) == start)
         axes.append(Axis(clause, faults, faults[0].name in branching))
@@ -142,13 +143,6 @@ def _find_branching_faults(system: System) -> Iterator[str]:
             yield from (
                 st.kind for st in walk(action.body) if isinstance(st, Mark) and st.kind in FAULTS
             )
-
-
-def list_clauses(job: Job) -> list[ast.FaultClause]:
-    """Return the fault lines of the model, or else of its spec."""
-    declared = [i for parsed in job.files for i in parsed.file.items if isinstance(i, ast.Faults)]
-    blocks = [job.instance.faults] if job.instance.faults else declared
-    return [c for block in blocks for c in block.clauses if isinstance(c, ast.FaultClause)]
 
 
 def replace_faults(job: Job, faults: ast.Faults) -> Job:

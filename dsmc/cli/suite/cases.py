@@ -5,7 +5,6 @@ from __future__ import annotations
 import enum
 import time
 from collections.abc import Iterable
-from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -19,9 +18,10 @@ from dsmc.base.source import NOWHERE, Source, Span
 from dsmc.checker import api
 from dsmc.checker.options import Options, Report, apply_settings
 from dsmc.checker.results import Surprise
+from dsmc.cli.basis import get_basis
 from dsmc.cli.json_report import as_data
 from dsmc.cli.options import LIMIT, OK, SURPRISE, known_answers
-from dsmc.cli.running import ask_with_warnings, check_with_progress, code_of
+from dsmc.cli.running import check_with_progress, code_of
 from dsmc.cli.suite.update import Update, find_updates
 from dsmc.cli.text_report import report_text, title
 from dsmc.engine.outcome import Statistics
@@ -122,7 +122,7 @@ def run_case(settings: Settings, job: Job) -> Case:
     check = check_with_progress if settings.show_search else api.check
     try:
         with enforce(options.limits.seconds, options.limits.memory):
-            report, warnings = ask_with_warnings(partial(check, options=options, cache=cache), job)
+            report = check(job, options=options, cache=cache)
     except (LimitReached, MemoryError) as error:
         error.__traceback__ = None  # frees the memory of the abandoned work
         return make_stopped_case(job, stop_of(error))
@@ -133,8 +133,8 @@ def run_case(settings: Settings, job: Job) -> Case:
         job.path,
         job.name,
         {OK: Status.PASSED, SURPRISE: Status.FAILED, LIMIT: Status.UNKNOWN}[code_of(report)],
-        (*unmet, *(_describe_diagnostic(job, warning) for warning in warnings)),
-        warnings,
+        (*unmet, *(_describe_diagnostic(job, warning) for warning in report.warnings)),
+        report.warnings,
         seconds=time.perf_counter() - began,
         title=title(report),
         text=report_text(report, traces=bool(report.surprises)),
@@ -150,9 +150,9 @@ def run_case(settings: Settings, job: Job) -> Case:
 
 
 def _build_section(report: Report) -> Section:
-    from dsmc.cli.viewer.sections import build_check_section
+    from dsmc.cli.viewer.sections import add_basis, build_check_section
 
-    return build_check_section(report)
+    return add_basis(build_check_section(report), get_basis(report))
 
 
 def make_error_case(subject: Job | Path, mistakes: Mistakes) -> Case:

@@ -8,9 +8,12 @@ from typing import TYPE_CHECKING
 
 import click
 
+from dsmc.base.diagnostics.render import render_all
+from dsmc.base.frozen import replace
 from dsmc.checker.options import Report
 from dsmc.checker.results import Result
-from dsmc.cli.text_report import outcome, report_text, title
+from dsmc.cli.basis import Basis
+from dsmc.cli.text_report import outcome, report_text, summarise_simulation, title
 from dsmc.engine.outcome import Verdict
 from dsmc.traces.model import Trace
 from dsmc.traces.page.document import Cell, Data, Section
@@ -20,11 +23,20 @@ from dsmc.traces.scenario_export import export_scenario
 if TYPE_CHECKING:
     from dsmc.analyses.cap import Table
     from dsmc.analyses.classify import Matrix
+    from dsmc.analyses.simulation import Simulation
     from dsmc.checker.tolerance.results import Tolerance
 
 
-def build_check_section(report: Report, view: Callable[[Trace], Data] = view_trace) -> Section:
-    """List the verdicts of a model. Each trace comes with its scenario."""
+def add_basis(section: Section, basis: Basis) -> Section:
+    """State the configuration below the verdicts, unless it is there, and the warnings in full."""
+    missing = [line for line in basis.render_lines() if line not in section.notes]
+    return replace(section, notes=[*section.notes, *missing], errors=render_all(basis.warnings))
+
+
+def build_check_section(
+    report: Report | Simulation, view: Callable[[Trace], Data] = view_trace
+) -> Section:
+    """List the verdicts of a check or simulation. Each trace comes with its scenario."""
 
     def with_scenario(trace: Trace) -> Data:
         spec = PurePath(report.system.file).name
@@ -37,7 +49,12 @@ def build_check_section(report: Report, view: Callable[[Trace], Data] = view_tra
             is_unknown = all(surprise.unknown for surprise in report.surprises)
             summary = Cell("not as expected", "unknown" if is_unknown else "violated")
     rows = [(Cell(result.name), build_cell(result, with_scenario)) for result in report.results]
-    footer = click.unstyle(report_text(report, traces=False)).splitlines()[len(rows) + 1 :]
+    text = (
+        report_text(report, traces=False)
+        if isinstance(report, Report)
+        else summarise_simulation(report)
+    )
+    footer = click.unstyle(text).splitlines()[len(rows) + 1 :]
     notes = [line.removeprefix("  ") for line in footer]
     return Section(title(report), summary, ("property", "verdict"), rows, notes)
 

@@ -9,10 +9,10 @@ from dsmc.analyses.explorer.paths import encode_path
 from dsmc.analyses.explorer.session import Session
 from dsmc.base.diagnostics import Mistakes
 from dsmc.base.diagnostics.render import render_all
-from dsmc.base.frozen import replace
-from dsmc.checker.api import Options, check, load, warnings
+from dsmc.checker.api import Options, check, load
+from dsmc.cli.basis import get_basis
 from dsmc.cli.options import describe_stop, known_answers
-from dsmc.cli.viewer.sections import build_check_section
+from dsmc.cli.viewer.sections import add_basis, build_check_section
 from dsmc.engine.outcome import Limits
 from dsmc.frontend.project import Job, Overrides
 from dsmc.traces.model import Trace
@@ -78,7 +78,7 @@ def check_model(file: Path, model: str, overrides: Overrides, seconds: float) ->
         job = Workspace(file, model, overrides).find_job(model)
         report = check(job, Options(limits=Limits(seconds=seconds)), cache=known_answers())
         section = build_check_section(report, _view_with_path)
-        return pack_sections([replace(section, errors=render_all(warnings(job)))])
+        return pack_sections([add_basis(section, get_basis(report))])
     except Mistakes as errors:
         return {"errors": render_all(errors.diagnostics)}
     except (KeyboardInterrupt, MemoryError) as error:

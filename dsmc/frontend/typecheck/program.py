@@ -44,6 +44,7 @@ class Checked(Frozen):
 
     program: Program | None
     problems: tuple[Diagnostic, ...]
+    constants: tuple[tuple[str, x.Lit], ...] = ()
 
 
 def check_spec(files: tuple[Parsed, ...], instance: Instance) -> Checked:
@@ -57,7 +58,7 @@ def check_spec(files: tuple[Parsed, ...], instance: Instance) -> Checked:
         problems.add("D104", where, "this spec is nested too deeply to type-check")
         return Checked(None, problems.sorted())
     found = problems.sorted()
-    return Checked(None if found else program, found)
+    return Checked(None, found) if found else Checked(program, (), tuple(scope.constants.items()))
 
 
 def scope_of(

@@ -1,0 +1,94 @@
+"""The constants, faults and network to which a verdict applies."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+
+from dsmc.base.frozen import Frozen, Node
+from dsmc.frontend.project import Job
+from dsmc.frontend.syntax import ast
+from dsmc.frontend.typecheck.program import check_spec
+from dsmc.ir.show import show
+
+#: A constant with a longer value is given by its definition.
+_LONGEST_VALUE = 80
+
+
+class Configuration(Frozen):
+    """An instance of a spec, in the words of the language.
+
+    `network` is empty for a spec without messages, and `detector` if none is declared. `fair` is
+    false if the declared fairness was ignored.
+    """
+
+    constants: tuple[tuple[str, str], ...] = ()
+    faults: tuple[str, ...] = ()
+    network: str = ""
+    detector: str = ""
+    fair: bool = True
+    has_roles: bool = False
+
+    def describe(self) -> dict[str, str]:
+        """Return a line of text for each part that applies to the spec."""
+        parts = {
+            "constants": ", ".join(f"{name} = {value}" for name, value in self.constants),
+            "faults": "; ".join(self.faults) or ("none" if self.has_roles else ""),
+            "network": self.network,
+            "detector": self.detector,
+            "fairness": "" if self.fair else "none",
+        }
+        return {name: text for name, text in parts.items() if text}
+
+    def __str__(self) -> str:
+        return "; ".join(f"{name}: {text}" for name, text in self.describe().items())
+
+
+def evaluate_configuration(job: Job) -> Configuration:
+    """Return the configuration with the values of its constants, which may take long to compute."""
+    constants = check_spec(job.files, job.instance).constants
+    values = {name: show(literal.type, literal.value) for name, literal in constants}
+    return read_configuration(job, {n: v for n, v in values.items() if len(v) <= _LONGEST_VALUE})
+
+
+def read_configuration(job: Job, values: Mapping[str, str] | None = None) -> Configuration:
+    """Return the configuration as written, except for the constants that have one of the `values`."""
+    instance = job.instance
+    items = [item for parsed in job.files for item in parsed.file.items]
+    definitions = {item.name.text: item.value for item in items if isinstance(item, ast.Const)}
+    definitions |= {name.text: value for name, value in instance.constants}
+    constants = {name: _quote(value) if value else "?" for name, value in definitions.items()}
+    detectors = [item for item in (*items, instance.detector) if isinstance(item, ast.Detector)]
+    return Configuration(
+        tuple({**constants, **(values or {})}.items()),
+        tuple(map(_quote, list_fault_clauses(job))),
+        "; ".join(_describe_network(job, items)),
+        detectors[-1].kind if detectors else "",
+        has_roles=any(isinstance(item, ast.Role) for item in items),
+    )
+
+
+def list_fault_clauses(job: Job) -> list[ast.FaultClause]:
+    """Return the fault lines of the model, or else of its spec."""
+    declared = [i for parsed in job.files for i in parsed.file.items if isinstance(i, ast.Faults)]
+    blocks = [job.instance.faults] if job.instance.faults else declared
+    return [c for block in blocks for c in block.clauses if isinstance(c, ast.FaultClause)]
+
+
+def _describe_network(job: Job, items: list[ast.Declaration]) -> Iterator[str]:
+    """Yield the kind of network, and then the messages that have options of their own."""
+    messages = [item for item in items if isinstance(item, ast.Message)]
+    if not messages:
+        return
+    networks = [item for item in (*items, job.instance.network) if isinstance(item, ast.Network)]
+    yield _quote(networks[-1]).removeprefix("network ") if networks else "unordered"
+    by_options: dict[str, list[str]] = {}
+    for message in messages:
+        if options := " ".join(_quote(one) for one in (*message.options, message.delay) if one):
+            by_options.setdefault(options, []).append(message.name.text)
+    yield from (f"{options} for {', '.join(names)}" for options, names in by_options.items())
+
+
+def _quote(node: Node) -> str:
+    """Return the source of a node on one line, without comments."""
+    rows = node.span.text.splitlines()
+    return " ".join(word for row in rows for word in row.partition("#")[0].split())

@@ -1,0 +1,97 @@
+"""The configuration and warnings behind a result, which every report format states."""
+
+from __future__ import annotations
+
+import textwrap
+from collections.abc import Iterable
+from typing import Any
+
+import click
+
+from dsmc.base.diagnostics import Diagnostic
+from dsmc.base.frozen import Frozen
+from dsmc.base.limits import LimitReached
+from dsmc.checker.configuration import Configuration, evaluate_configuration, read_configuration
+from dsmc.checker.options import Report
+from dsmc.checker.results import Result
+from dsmc.checker.warnings import find_warnings
+from dsmc.engine.stop import stop_of
+from dsmc.frontend.project import Job
+
+_WIDTH = 110
+
+
+class Basis(Frozen):
+    """What a result applies to, and the warnings that qualify it."""
+
+    configuration: Configuration
+    warnings: tuple[Diagnostic, ...] = ()
+
+    def render_lines(self) -> list[str]:
+        """Return the lines for a summary. A warning is only named, since it is printed in full once."""
+        parts = self.configuration.describe()
+        if self.warnings:
+            parts["warnings"] = ", ".join(map(name_warning, self.warnings))
+        return [
+            line
+            for name, text in parts.items()
+            for line in textwrap.wrap(
+                f"{name}: {text}",
+                _WIDTH,
+                subsequent_indent="  ",
+                break_long_words=False,
+                break_on_hyphens=False,
+            )
+        ]
+
+    def as_data(self) -> dict[str, Any]:
+        """Return the keys that every JSON report has."""
+        configuration = self.configuration
+        return {
+            "constants": dict(configuration.constants),
+            "faults": list(configuration.faults),
+            "network": configuration.network or None,
+            "detector": configuration.detector or None,
+            "fairness": "declared" if configuration.fair else "none",
+            "warnings": list(map(diagnostic_data, self.warnings)),
+        }
+
+
+def get_basis(report: Report) -> Basis:
+    """Return the basis that a check recorded."""
+    return Basis(report.configuration, report.warnings)
+
+
+def find_basis(job: Job, results: Iterable[Result] = (), reports: Iterable[Report] = ()) -> Basis:
+    """Return the basis of an analysis that has these `results`, or consists of these `reports`.
+
+    A limit must not lose the analysis, so it only leaves the constants as written.
+    """
+    reports = tuple(reports)
+    added = tuple(warning for report in reports for warning in report.warnings)
+    try:
+        found = find_warnings(job, (*results, *(r for report in reports for r in report.results)))
+        return Basis(evaluate_configuration(job), tuple(dict.fromkeys((*found, *added))))
+    except (LimitReached, MemoryError) as error:
+        click.echo(f"{job.path}: not checked for warnings ({stop_of(error)})", err=True)
+        return Basis(read_configuration(job), added)
+
+
+def name_warning(warning: Diagnostic) -> str:
+    """Return the code and the place, such as `D806 (spec.dsm:4)`."""
+    span = warning.span
+    return f"{warning.code} ({span.source.name}:{span.line})" if span.source.name else warning.code
+
+
+def diagnostic_data(diagnostic: Diagnostic) -> dict[str, Any]:
+    """Return an error or warning as JSON data."""
+    span = diagnostic.span
+    return {
+        "code": diagnostic.code,
+        "message": diagnostic.message,
+        "help": diagnostic.help,
+        "file": span.source.name,
+        "line": span.line,
+        "start": span.start,
+        "end": span.end,
+    }
