@@ -11,6 +11,7 @@ from dsmc.ir import system as y
 from dsmc.ir.system import Property
 from dsmc.traces.model import Need, Trace
 from dsmc.traces.scenario import Enacted
+from dsmc.traces.validate import Artefact
 
 
 class Result(Frozen):
@@ -33,6 +34,8 @@ class Result(Frozen):
     shortest: bool = True
     #: For an unknown result, where there is certainly no violation, such as "without faults".
     verified: tuple[str, ...] = ()
+    #: How the trace may depend on the merging of identical messages.
+    artefacts: frozenset[Artefact] = frozenset()
 
     @property
     def name(self) -> str:

@@ -242,6 +242,8 @@ class Program(Frozen):
     detector: Detector = Detector.UNRELIABLE
     #: See `System`.
     watched: tuple[str, ...] = ()
+    #: Whether a send that merges with an identical message in flight changes the state.
+    counts_merges: bool = False
 
     def message(self, kind: str) -> MessageDecl:
         """The declaration of a kind of message."""

@@ -54,12 +54,12 @@ def _reasons(system: System, world: World, message: Message) -> Iterator[str]:
     """Of each step that would take it what is false; nothing if its process is elsewhere."""
     counters = {v.name for v in system.variables if is_counter(v)}
     for action in system.actions:
-        received = [st for st in s.walk(action.body) if _is_receipt(st)]
-        if not received or action.origin.kind is Kind.FAULT:
+        received = _find_receipt(action)
+        if received is None or action.origin.kind is Kind.FAULT:
             continue
         for names in choices(world, action):
             wrong = _wrong(world, action, names)
-            if wrong is None or not _is_it(world, received[0], names, message):
+            if wrong is None or not _is_it(world, received, names, message):
                 continue
             if any(isinstance(part, x.Global) and part.name in counters for part in x.walk(wrong)):
                 yield ""
@@ -67,8 +67,14 @@ def _reasons(system: System, world: World, message: Message) -> Iterator[str]:
                 yield why
 
 
-def _is_receipt(statement: s.Statement) -> bool:
-    return isinstance(statement, s.Mark) and statement.kind == "receive"
+def _find_receipt(action: Action) -> s.Mark | None:
+    """The receipt of the message in flight that an action takes, before any of its code runs.
+
+    A receipt after a send is that of a synchronous message, and may use names that the code binds.
+    """
+    marks = (st for st in s.walk(action.body) if isinstance(st, s.Mark))
+    first = next((mark for mark in marks if mark.kind in ("send", "receive")), None)
+    return first if first and first.kind == "receive" else None
 
 
 def _wrong(world: World, action: Action, names: Names) -> x.Expr | None:
@@ -82,9 +88,8 @@ def _wrong(world: World, action: Action, names: Names) -> x.Expr | None:
     return None
 
 
-def _is_it(world: World, receipt: s.Statement, names: Names, message: Message) -> bool:
+def _is_it(world: World, receipt: s.Mark, names: Names, message: Message) -> bool:
     """Does the step take the message?"""
-    assert isinstance(receipt, s.Mark)
     values: list[Value] = []
     try:
         values = [evaluate(part, world, names) for part in receipt.args]

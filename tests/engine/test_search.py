@@ -168,7 +168,7 @@ role A {
   on Answer { heard := true }
 }
 role B { var said: bool = false; on Ask from a when not said { said := true; send Answer to a } }
-quiescent told { A.1.heard }
+eventually told { A.1.heard }
 invariant fine { not A.1.heard or B.1.said }
 """
 

@@ -169,7 +169,7 @@ def _replay(
     check: Check, target: Subject, found: Findings, *, cached: bool = False, note: str = ""
 ) -> Checked:
     """Turn findings into results with traces. Raises `ReplayError` if they are not this system's."""
-    verdicts = Verdicts(target, found, check.options.properties)
+    verdicts = Verdicts(target, found, check.options.properties, fair=check.options.fair)
     pump, statistics = found.explored.pump, found.explored.statistics
     notes = (
         growth.describe(target.machine, pump) if pump else "",

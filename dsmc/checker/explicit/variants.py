@@ -3,12 +3,13 @@
 Like the search plan, this is pure: it yields variants and receives their reports.
 
 Refinement. Under unlimited duplication, a message that is sent again merges with its copy in flight.
-Fewer messages then arrive, so a counterexample about the end of a run may be spurious. It is checked
-again with more identical messages distinguished.
+Fewer messages then arrive, and a step that only sends changes nothing. If the validator finds that a
+counterexample depends on this, or if a fair run may have been missed, the program is checked again with
+more identical messages distinguished, or with merged sends counted as steps.
 
 Abstraction. A node that retransmits forever makes a channel unbounded. Allowing those messages to be
-duplicated (see `lower.faults.copies`) merges them and over-approximates the program: what holds then
-holds, and a run without duplication is a real run. The same goes for allowing more losses.
+duplicated (see `lower.faults.copies`) merges them and over-approximates the program: what holds after
+refinement holds, and a run without duplication is a real run. The same goes for allowing more losses.
 """
 
 from __future__ import annotations
@@ -22,18 +23,20 @@ from dsmc.checker.results import Result
 from dsmc.engine.outcome import Verdict
 from dsmc.engine.stop import Cause
 from dsmc.frontend.lower.faults.copies import JOINED
+from dsmc.frontend.lower.merged_sends import may_miss_runs
 from dsmc.frontend.lower.network.wire import told_kind
 from dsmc.ir import stmt as s
 from dsmc.ir.access import find_observed_channels
 from dsmc.ir.protocol import Fault, Program
-from dsmc.ir.system import Action, NoDeadlock, Quiescent, System, Temporal
+from dsmc.ir.system import Action, System, Temporal
 from dsmc.reduce import late
+from dsmc.traces.validate import Artefact
 
 #: The state limit of an abstraction, which the user did not ask for.
 STATES_WITH_COPIES = 5_000_000
-#: How many identical messages the successive refinements distinguish.
-_REFINEMENTS = (2, 4, 8, 16)
-MOST_ALIKE = _REFINEMENTS[-1]
+#: Each refinement distinguishes twice as many identical messages, up to this number.
+MOST_ALIKE = 16
+_SUSPECT = frozenset({Artefact.MISSING_ARRIVAL, Artefact.MISSING_STEP})
 _MERGED = "channels are unbounded; checked with an abstraction that merges identical messages"
 _SPURIOUS = "the only counterexample found may be spurious: it merges identical messages"
 
@@ -71,7 +74,7 @@ def plan_variants(original: Variant) -> Plan:
 
 def believed(result: Result) -> Result:
     """Return the result, or "unknown" if its counterexample may be spurious."""
-    return Result(result.prop, Verdict.UNKNOWN, note=_SPURIOUS) if _is_suspect(result) else result
+    return _give_up(result) if result.artefacts & _SUSPECT else result
 
 
 def _decide(variant: Variant, notes: list[str]) -> Plan:
@@ -98,29 +101,51 @@ def _decide(variant: Variant, notes: list[str]) -> Plan:
 
 
 def _refine(variant: Variant, report: Report) -> Plan:
-    for copies in _REFINEMENTS:
-        suspect = [result.name for result in report.results if _is_suspect(result)]
-        if not suspect or report.interrupted:
-            break
-        label = f"up to {copies} identical messages distinguished"
-        program = replace(variant.program, alike=copies)
+    """Check again, each time with a finer program, while a verdict may be due to merging."""
+    program, note = variant.program, ""
+    refined: dict[str, None] = {}
+    while doubts := _find_doubts(report, replace(variant, program=program)):
+        misses_step = any(Artefact.MISSING_STEP in artefacts for artefacts in doubts.values())
+        if report.interrupted or not (misses_step or program.alike < MOST_ALIKE):
+            results = (_give_up(r) if r.name in doubts else r for r in report.results)
+            return replace(report, results=tuple(results))
+        if misses_step:
+            assert not program.counts_merges
+            program, label = replace(program, counts_merges=True), "merged sends counted as steps"
+        else:
+            program = replace(program, alike=2 * program.alike)
+            label = f"up to {program.alike} identical messages distinguished"
         other = (yield replace(variant, program=program, label=label, system=None)).report
         known = {result.name: result for result in other.results}
-        results = tuple(
-            known.get(r.name, r) if r.name in suspect or r.verdict is Verdict.UNKNOWN else r
+        results = (
+            known.get(r.name, r) if r.name in doubts or r.verdict is Verdict.UNKNOWN else r
             for r in report.results
+            if r.name in known or r.name not in doubts  # `no_range_error` is not listed if it holds
         )
-        report = replace(report, results=results, interrupted=other.interrupted)
-        if not any(map(_is_suspect, results)):
-            note = f"{', '.join(suspect)}: checked again with {label}, {other.statistics.states:,} states"
-            return replace(report, notes=(*report.notes, note))
-    return replace(report, results=tuple(map(believed, report.results)))
+        report = replace(report, results=tuple(results), interrupted=other.interrupted)
+        refined |= dict.fromkeys(doubts)
+        note = (
+            f"{', '.join(refined)}: checked again with {label}, {other.statistics.states:,} states"
+        )
+    return replace(report, notes=(*report.notes, note)) if note else report
 
 
-def _is_suspect(result: Result) -> bool:
-    """Merging matters only at the end of a run: before that, a message may just be late."""
-    is_about_end = isinstance(result.prop, Quiescent | NoDeadlock | Temporal)
-    return is_about_end and result.trace is not None and result.trace.as_one
+def _find_doubts(report: Report, variant: Variant) -> dict[str, frozenset[Artefact]]:
+    """The verdicts that may be due to merging, by property name."""
+    doubts = {r.name: r.artefacts for r in report.results if r.artefacts & _SUSPECT}
+    if variant.program.counts_merges or variant.under_approximates:
+        return doubts
+    held = (r.prop for r in report.results if r.verdict is Verdict.HOLDS)
+    return doubts | {
+        prop.name: frozenset({Artefact.MISSING_STEP})
+        for prop in held
+        if isinstance(prop, Temporal) and may_miss_runs(report.system, prop)
+    }
+
+
+def _give_up(result: Result) -> Result:
+    note = _SPURIOUS if result.trace else "it may hold only because identical messages are merged"
+    return Result(result.prop, Verdict.UNKNOWN, note=note)
 
 
 def _carry_over(report: Report, variant: Variant, other: Report) -> tuple[Result, ...]:
@@ -130,6 +155,7 @@ def _carry_over(report: Report, variant: Variant, other: Report) -> tuple[Result
         if result.trace is None:
             return result.verdict is not Verdict.UNKNOWN and not variant.under_approximates
         loses = any(step.fault == "lose" for step in result.trace.steps)
+        loses |= Artefact.IMPLICIT_LOSS in result.artefacts
         return not result.trace.copies and not (loses and variant.loses_more)
 
     valid = {result.name: result for result in other.results if is_valid(result)}

@@ -16,6 +16,7 @@ from dsmc.traces.beginning import beginning
 from dsmc.traces.minimal.budget import SPENT
 from dsmc.traces.replay import replay, retell
 from dsmc.traces.scenario import Enacted
+from dsmc.traces.validate import validate
 
 #: What a search has covered that was not begun.
 NOTHING = Statistics(0, 0, 0, 0, 0, 0.0, complete=False, stopped=FIRST_FOUND)
@@ -23,13 +24,22 @@ _UNTOLD = "some histories are inconclusive"
 _LAST = "the previous counterexample, replayed"
 
 
-def shown(job: Job, machine: PythonMachine, prop: Property, verdict: Verdict, run: Run) -> Result:
-    """The result that a run shows. Raises `ReplayError` if the run cannot be taken."""
+def shown(
+    job: Job,
+    machine: PythonMachine,
+    prop: Property,
+    verdict: Verdict,
+    run: Run,
+    *,
+    fair: bool = True,
+) -> Result:
+    """The result that a run shows. Raises `ReplayError` if the validator rejects the run."""
+    artefacts = validate(machine, machine.system.properties.index(prop), run, fair=fair)
     if not run.states:
         return Result(prop, verdict, 0, None, beginning(machine, prop))
     trace = replay(machine, prop, run, spec=machine.system.name, model=job.name)
     steps = trace.length if run.start is None else run.length  # a trace may unroll its cycle
-    return Result(prop, verdict, steps, trace)
+    return Result(prop, verdict, steps, trace, artefacts=artefacts)
 
 
 class Verdicts:
@@ -37,13 +47,16 @@ class Verdicts:
     `chosen`. Each call may raise `ReplayError`: then what was found is not of this system.
     """
 
-    def __init__(self, subject: Subject, found: Findings, chosen: tuple[str, ...] = ()) -> None:
+    def __init__(
+        self, subject: Subject, found: Findings, chosen: tuple[str, ...] = (), *, fair: bool = True
+    ) -> None:
         self._job = subject.job
         self._system = subject.system
         self._machine = subject.machine
         self._probed = subject.probed
         self._found = found
         self._chosen = chosen
+        self._fair = fair
 
     def results(self) -> tuple[Result, ...]:
         """One for each property about which there is something to say."""
@@ -123,7 +136,7 @@ class Verdicts:
             holds = lived.verdict is Verdict.HOLDS
             vacuity = self._vacuity(number, self._found.explored) if holds else None
             return Result(prop, lived.verdict, note=lived.note, vacuity=vacuity)
-        return shown(self._job, self._machine, prop, lived.verdict, lived.run)
+        return shown(self._job, self._machine, prop, lived.verdict, lived.run, fair=self._fair)
 
     def _hidden(self, prop: Property, explored: Explored) -> bool:
         """Did a range error cut off runs that might have decided the property?"""

@@ -22,6 +22,7 @@ from dsmc.frontend.lower.faults.pause import pause
 from dsmc.frontend.lower.faults.slow import slow
 from dsmc.frontend.lower.histories import histories
 from dsmc.frontend.lower.in_flight import in_flight
+from dsmc.frontend.lower.merged_sends import count_merges
 from dsmc.frontend.lower.network import network
 from dsmc.frontend.lower.processes import processes
 from dsmc.frontend.lower.procs import jumps, procs
@@ -42,7 +43,7 @@ Pass = Callable[[Program], Program]
 PASSES: tuple[Pass, ...] = (
     fail, procs, jumps, roles, quorums, deviations, deadlines, processes, schedule, pause, detectors,
     crash, signatures, slow, clocks, partition, histories, network, lose, omit,
-    corrupt, duplicate, reorder, delay, cascade, timers, in_flight, scratch, simplified,
+    corrupt, duplicate, reorder, delay, cascade, timers, in_flight, scratch, simplified, count_merges,
 )  # fmt: skip
 
 
