@@ -191,6 +191,13 @@ def separated(
     )
 
 
+def restrict_cut(
+    cut: frozenset[tuple[int, int, int]], nodes: frozenset[int]
+) -> frozenset[tuple[int, int, int]]:
+    """The pairs of a cut that lie among some nodes."""
+    return frozenset(pair for pair in cut if nodes.issuperset(pair[1:]))
+
+
 #: The faults by which nodes lose messages: each node may lose as many as it likes.
 OMISSIONS = (OMIT_SEND, OMIT_RECEIVE) = ("omit send", "omit receive")
 #: The faults that cut nodes off from each other.
@@ -199,6 +206,8 @@ SEPARATING = (PARTITION, FLAP) = ("partition", "flap")
 BYZANTINE = "byzantine"
 #: Ends the title of a step during which its node crashes.
 INTERRUPTED = ", interrupted by a crash"
+#: The faults that make a labelled statement throw.
+THROWING = (FAIL, LOSE_REPLY) = ("fail", "lose reply of")
 CORRUPT = "corrupt"
 SLOW = "slow"
 DRIFT = "drift"

@@ -242,6 +242,8 @@ class Program(Frozen):
     detector: Detector = Detector.UNRELIABLE
     #: See `System`.
     watched: tuple[str, ...] = ()
+    #: The steps of quorum handlers that time waits for, each with the condition that it has a message.
+    timely_quorums: tuple[tuple[str, Expr], ...] = ()
     #: Whether a send that merges with an identical message in flight changes the state.
     counts_merges: bool = False
 

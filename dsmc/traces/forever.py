@@ -9,7 +9,8 @@ from dsmc.base.frozen import Frozen, replace
 from dsmc.engine.outcome import Run
 from dsmc.ir import types as t
 from dsmc.ir.evaluate import World
-from dsmc.ir.names import CUT, UP
+from dsmc.ir.faults import SLOW
+from dsmc.ir.names import CUT, UP, own
 from dsmc.ir.show import node_name, show
 from dsmc.ir.system import Fairness, Kind
 from dsmc.ir.types import Value
@@ -96,10 +97,13 @@ class Missed(Frozen):
     fairness: Fairness
     possible: tuple[int, ...]
     impossible: tuple[int, ...]
+    needs_slow_node: bool = False
 
     @property
     def sentence(self) -> str:
         """What it is, and why a fair run may leave it undone."""
+        if self.needs_slow_node:
+            return f"{self.title} is enabled, but involves a slow node and so need not run"
         if self.fairness is Fairness.NONE:
             return f"{self.title} is enabled, but no fairness constraint requires it to run"
         if not self.impossible:
@@ -133,7 +137,7 @@ def _missed(machine: PythonMachine, told: Told) -> list[Missed]:
     return [
         Missed(
             _title(step), step.action.fairness, tuple(at),
-            tuple(place for place in places if place not in at),
+            tuple(place for place in places if place not in at), own(SLOW) in step.action.name,
         )
         for identity, (step, at) in found.items() if identity not in done
     ]  # fmt: skip

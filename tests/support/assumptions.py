@@ -110,6 +110,43 @@ reachable overtaken {{ B.1.got == {{1}} }}
     return Case(text, _Timed(1, 0, 4, frozenset(), (), "up", 1), successors)
 
 
+def late_start(fault):
+    """A node with `on start` has a deadline, and a quorum handler for a bounded message."""
+    text = f"""message Vote counted delay at most 2
+role A {{ start {{ send Vote to B.1 }} }}
+role B {{
+  timer lease: 0..3 = 3
+  stable won: bool = false
+  stable expired: bool = false
+  on start {{ skip }}
+  on 1 of Vote {{ won := true }}
+  deadline expire when lease == 0 and not expired {{ expired := true }}
+}}
+faults {{ {fault} }}
+reachable late {{ B.1.lease == 0 and not B.1.won }}
+reachable both {{ B.1.won and B.1.expired }}
+"""
+
+    def successors(state):
+        lease, vote, started, expired, paused, budget = state
+        in_flight = isinstance(vote, int)
+        is_due = lease == 0 and not expired
+        if not paused and not started:
+            yield put(state, 2, True)
+        if not paused and started:
+            yield put(state, 1, "held" if in_flight else "lost" if vote == "lost" else "won")
+            yield put(state, 3, expired or is_due)
+        if paused or not (is_due or vote in (0, "held")):
+            yield (max(lease - 1, 0), max(vote - 1, 0) if in_flight else vote, *state[2:])
+        yield put(state, 4, False)
+        if budget and fault.startswith("pause"):
+            yield (*state[:4], True, 0)
+        if budget and fault.startswith("lose") and in_flight:
+            yield (lease, "lost", started, expired, paused, 0)
+
+    return Case(text, (3, 2, False, False, False, 1), successors)
+
+
 def detector(kind):
     """Two nodes note when they suspect each other; one may restart."""
     text = f"""detector {kind}
@@ -218,6 +255,9 @@ CASES = {
         for network, fault in product(("unordered", "fifo"), _TIMING_FAULTS)
     },
     **{kind: detector(kind) for kind in ("perfect", "eventually perfect", "unreliable")},
+    "late start": late_start(""),
+    "late start, pause": late_start("pause B at most 1"),
+    "late start, lose": late_start("lose at most 1"),
     "equal values": equal_values(),
     "one node": workers("crash A.2", lambda p, *_: p == 1),
     "shared": workers("crash A.1, B at most 1", lambda p, *_: p != 1),

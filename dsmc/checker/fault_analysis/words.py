@@ -9,8 +9,10 @@ from dsmc.base.frozen import Frozen
 from dsmc.checker.fault_analysis.fewer import Group, copies, first_of
 from dsmc.checker.results import Result
 from dsmc.engine.outcome import Verdict
-from dsmc.ir.faults import BYZANTINE, CORRUPT, FAULTS, INTERRUPTED, OMISSIONS, SLOW, STOPPING
+from dsmc.ir.faults import BYZANTINE, CORRUPT, FAULTS, OMISSIONS, SLOW, STOPPING, THROWING
+from dsmc.ir.show import show
 from dsmc.traces.model import Need, Step, Trace
+from dsmc.traces.titles import throws
 
 #: What a node is after a fault that does not stop it.
 _TURNED = {BYZANTINE: "byzantine", SLOW: "slow"}
@@ -114,9 +116,19 @@ def _fault(trace: Trace, step: Step) -> str:
         return f"duplicate of {_way(trace, copies(trace, step)[0])}"
     if step.lane is None:
         return step.title
+    events = trace.execution.steps[step.number - 1].events if trace.execution else ()
+    if stops := [event for event in events if event.kind in STOPPING]:
+        # The node may be a synchronous receiver rather than the one that takes the step.
+        return " and ".join(
+            f"{e.kind} of {show(e.types[0], e.values[0])} in `{e.text}`" for e in stops
+        )
     node = trace.lanes[step.lane].name
     if step.fault in _TURNED:
         return f"{node} {_TURNED[step.fault]} {_moment(trace, step)}"
+    if step.fault in THROWING and any(
+        trace.message(n).receiver != step.lane for n in step.received
+    ):
+        return throws(events)
     if step.fault not in STOPPING:
         return f"{step.title} at {node}"
     return f"{step.fault} of {node} {_moment(trace, step)}"
@@ -130,8 +142,10 @@ def _way(trace: Trace, number: int) -> str:
 
 def _moment(trace: Trace, step: Step) -> str:
     """When a node stops, by what it did before."""
-    during, cut, _ = step.title.partition(INTERRUPTED)
-    if cut:
-        return f"in `{during}`"
-    before = [s.title for s in trace.steps[1 : step.number] if s.lane == step.lane]
-    return f"after `{before[-1]}`" if before else "before its first step"
+    for earlier in reversed(trace.steps[1 : step.number]):
+        if earlier.lane == step.lane:
+            return f"after `{earlier.title}`"
+        for message in map(trace.message, reversed(earlier.received)):
+            if message.receiver == step.lane:  # synchronously, in the sender's step
+                return f"after `on {message.label} from {trace.lanes[message.sender].name}`"
+    return "before its first step"

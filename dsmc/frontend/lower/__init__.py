@@ -19,7 +19,7 @@ from dsmc.frontend.lower.faults.fail import fail
 from dsmc.frontend.lower.faults.omit import omit
 from dsmc.frontend.lower.faults.partition import partition
 from dsmc.frontend.lower.faults.pause import pause
-from dsmc.frontend.lower.faults.slow import slow
+from dsmc.frontend.lower.faults.slow import slow, slow_receivers
 from dsmc.frontend.lower.histories import histories
 from dsmc.frontend.lower.in_flight import in_flight
 from dsmc.frontend.lower.merged_sends import count_merges
@@ -42,7 +42,7 @@ Pass = Callable[[Program], Program]
 #: In this order: each pass says at the top of its file what it needs and what it leaves.
 PASSES: tuple[Pass, ...] = (
     fail, procs, jumps, roles, quorums, deviations, deadlines, processes, schedule, pause, detectors,
-    crash, signatures, slow, clocks, partition, histories, network, lose, omit,
+    crash, signatures, slow, clocks, partition, histories, network, slow_receivers, lose, omit,
     corrupt, duplicate, reorder, delay, cascade, timers, in_flight, scratch, simplified, count_merges,
 )  # fmt: skip
 

@@ -5,14 +5,16 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from dsmc.base.aliases import forward
+from dsmc.base.frozen import replace
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
-from dsmc.ir.access import reads_state  # noqa: F401 (its home in earlier releases)
-from dsmc.ir.build import apply, assign, internal, lit, read
+from dsmc.ir.access import looked_at, reads_state  # noqa: F401 (its home in earlier releases)
+from dsmc.ir.build import apply, assign, conj, internal, lit, read
 from dsmc.ir.names import BUDGET, FROM, SELF, TO, own
 from dsmc.ir.ops import Op
 from dsmc.ir.protocol import Fault, Program, Step
+from dsmc.ir.simplify import certain
 from dsmc.ir.system import Action, Param, Variable
 
 
@@ -60,6 +62,32 @@ class Budget:
         )
 
 
+def restrict(step: Step, condition: x.Expr, program: Program) -> Step:
+    """The step of a node for which `condition` holds. Other nodes evaluate none of its expressions."""
+    step = replace(step, guard=conj(condition, step.guard))
+    ranges = (e for param in step.params[1:] for e in (param.domain, param.where))
+    if not any(may_be_undefined(e, program) for e in ranges):
+        return step
+    node, *others = step.params  # parameters are chosen before the guard is evaluated
+    return replace(step, params=(replace(node, where=conj(condition, node.where)), *others))
+
+
+def may_be_undefined(e: x.Expr, program: Program) -> bool:
+    """Could the expression be a range error in some states? Code that lowering made has no span."""
+    functions = {function.name: function for function in program.functions}
+    parts, unseen = list(x.walk(e)), dict(functions)
+    for part in parts:
+        if isinstance(part, x.Call):
+            parts += x.walk(unseen.pop(part.function).body) if part.function in unseen else ()
+        elif part.span.source.name and not certain(x.map_children(_placeholder, part)):
+            return bool(looked_at((e,), functions))
+    return False
+
+
+def _placeholder(e: x.Expr) -> x.Expr:
+    return x.Local(own("operand"), e.type)
+
+
 def node_type(program: Program) -> t.NodeId:
     """`Node`"""
     return t.NodeId(program.roles)
@@ -91,5 +119,5 @@ def unique(name: str, taken: set[str]) -> str:
 
 
 __getattr__ = forward(
-    __name__, "dsmc.ir.build", "conj", "default", "disj", "exists", "me", "of_role", "up_of"
+    __name__, "dsmc.ir.build", "default", "disj", "exists", "me", "of_role", "up_of"
 )

@@ -1,4 +1,5 @@
-"""The steps that time waits for: enabled deadlines, and deliveries of messages that are due.
+"""The steps that time waits for: enabled deadlines, deliveries of messages that are due, and the quorum
+handlers that such messages complete. If one of these waits for `on start`, so does time.
 
 A run in which time stops would satisfy timing properties vacuously. So such a step must be able to run
 whenever its guard is true, and a deadline must make its own guard false.
@@ -10,13 +11,15 @@ from collections.abc import Iterator
 
 from dsmc.base.diagnostics import Diagnostic, Mistakes
 from dsmc.base.frozen import Frozen, replace
-from dsmc.frontend.lower.build import as_node
+from dsmc.frontend.lower.build import as_node, may_be_undefined
 from dsmc.frontend.lower.network.wire import told_kind
+from dsmc.frontend.lower.procs import append_to_exits
+from dsmc.frontend.lower.scheduling import starting_of
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
-from dsmc.ir.build import conj, disj, exists, read
-from dsmc.ir.names import FROM, MESSAGE, SELF, own
+from dsmc.ir.build import apply, conj, disj, exists, me, read
+from dsmc.ir.names import FROM, MESSAGE, ON_START, SELF, own
 from dsmc.ir.ops import Op
 from dsmc.ir.protocol import Channel, MessageDecl, NetworkKind, Program, Step
 from dsmc.ir.simplify import simplify_block
@@ -28,13 +31,9 @@ def deadlines(program: Program) -> Program:
 
     def add_check(step: Step) -> Step:
         message = f"the deadline `{step.origin.title}` must make its guard false, or time stops"
-        check = s.Assert(x.negation(step.guard), message=message).at(step.span)
-
-        def before_exits(block: s.Block) -> s.Block:
-            mapped = (s.map_parts(st, lambda e: e, before_exits) for st in block)
-            return tuple(p for st in mapped for p in ((check, st) if st == s.Leave() else (st,)))
-
-        return replace(step, body=(*before_exits(step.body), check))
+        # `x.negation` would take the guard's text, which explanations would then call false.
+        check = s.Assert(apply(Op.NOT, step.guard), message=message).at(step.span)
+        return replace(step, body=append_to_exits(step.body, (check,)))
 
     steps = (add_check(st) if st.name in program.deadlines else st for st in program.steps)
     return replace(program, steps=tuple(steps))
@@ -66,20 +65,42 @@ def find_urgent(program: Program) -> Iterator[Urgent]:
     timed = {
         m.kind.name: c for c in program.channels for m in c.kinds if any(k.delay for k in c.kinds)
     }
+    quorums = dict(program.timely_quorums)
     for action in program.actions:
         kind = next(filter(None, (told_kind(st, "receive") for st in action.body)), "")
         if action.name in program.deadlines:
-            yield Urgent(action, x.TRUE)
+            due: x.Expr = x.TRUE
         elif kind in timed and action.origin.kind.is_work:
-            yield Urgent(action, _is_due(program, timed[kind], action))
+            due = _is_due(program, timed[kind], action)
+        elif action.name in quorums and not _may_block(simplify_block(action.body)):
+            due = quorums[action.name]
         else:
             continue
+        yield Urgent(_ignore_start(program, action), due)
         if _may_block(simplify_block(action.body)):
             message = "time waits for this step, so only its `when` guard may disable it"
             help = (
                 "use `when` or `if` in place of `require` and `pick`, and no synchronous messages"
             )
             raise Mistakes((Diagnostic("D521", message, action.origin.span, "", help),))
+
+
+def _ignore_start(program: Program, action: Action) -> Action:
+    """The action with a guard that also holds while only `on start` keeps it from running.
+
+    Before `on start`, a condition that could be undefined counts as true. Time cannot wait for an
+    `on start` that may block.
+    """
+    start = next((a for a in program.actions if a.name == f"{action.origin.role}.{ON_START}"), None)
+    if start is None or _may_block(simplify_block(start.body)):
+        return action
+    role = next(role for role in program.roles if role.name == action.origin.role)
+    pending = read(starting_of(role), me(role))
+    parts = (part for part in x.conjuncts(action.guard) if part != x.negation(pending))
+    guard = conj(
+        *(disj(pending, part) if may_be_undefined(part, program) else part for part in parts)
+    )
+    return replace(action, guard=guard)
 
 
 def _is_due(program: Program, channel: Channel, action: Action) -> x.Expr:

@@ -40,16 +40,16 @@ class _Inliner:
             target = {RESULT + suffix: call.result}
             body = s.map_local_writes(body, lambda st: (s.rename_binding(st, target),))
         scope = f"proc{suffix}"
-        return (*lets, s.Scoped(scope, _returning(body, scope)).at(call.span))
+        return (*lets, s.Scoped(scope, redirect_returns(body, scope)).at(call.span))
 
 
-def _returning(block: s.Block, scope: str) -> s.Block:
+def redirect_returns(block: s.Block, scope: str) -> s.Block:
     """The block with its `Return`s as jumps out of a scope."""
 
     def one(statement: s.Statement) -> s.Statement:
         if isinstance(statement, s.Return):
             return s.Leave(scope).at(statement.span)
-        return s.map_parts(statement, lambda e: e, lambda b: _returning(b, scope))
+        return s.map_parts(statement, lambda e: e, lambda b: redirect_returns(b, scope))
 
     return tuple(map(one, block))
 
@@ -63,6 +63,16 @@ def redirect_exits(block: s.Block, scope: str) -> s.Block:
         return s.map_parts(statement, lambda e: e, lambda b: redirect_exits(b, scope))
 
     return tuple(map(one, block))
+
+
+def append_to_exits(block: s.Block, last: s.Block) -> s.Block:
+    """The code of a step, which runs `last` however it ends."""
+
+    def insert(inner: s.Block) -> s.Block:
+        mapped = (s.map_parts(st, lambda e: e, insert) for st in inner)
+        return tuple(p for st in mapped for p in ((*last, st) if st == s.Leave() else (st,)))
+
+    return (*insert(block), *last)
 
 
 class _Jumps:
@@ -80,7 +90,7 @@ class _Jumps:
             return self.atomic(block)
         self._count += 1
         scope = f"part{self._count}"
-        return (s.Scoped(scope, self.atomic(_returning(block, scope), scope)),)
+        return (s.Scoped(scope, self.atomic(redirect_returns(block, scope), scope)),)
 
     def _one(self, statement: s.Statement, catch: str) -> s.Block:
         match statement:

@@ -23,7 +23,7 @@ from dsmc.ir.access import reads_state
 from dsmc.ir.build import apply, assign, conj, default, disj, me, of_role, read
 from dsmc.ir.names import SELF, own
 from dsmc.ir.ops import Op
-from dsmc.ir.protocol import MessageDecl, Program, QuorumHandler, Step
+from dsmc.ir.protocol import MessageDecl, NetworkKind, Program, QuorumHandler, Step
 from dsmc.ir.simplify import simplify
 from dsmc.ir.system import Fairness, Kind, Origin, Param, Storage
 
@@ -152,6 +152,7 @@ def quorums(program: Program) -> Program:
     taken = {step.name for step in program.steps}
     steps = list(program.steps)
     variables = list(program.variables)
+    timely: list[tuple[str, x.Expr]] = []
     for code in program.codes:
         counting: dict[MessageDecl, list[_Quorum]] = {}
         for handler in code.quorum_handlers:
@@ -164,10 +165,18 @@ def quorums(program: Program) -> Program:
             silent = quorum.collection.may_complete_silently(handler.count)
             if decl.counted or silent or handler.when != x.TRUE:
                 steps.append(quorum.late_step())
+                if decl.delay or decl.network is NetworkKind.SYNCHRONOUS:
+                    timely.append((steps[-1].name, quorum.collection.enough(x.number(1), 0)))
         for decl, group in counting.items():
             steps = _count_on_arrival(steps, decl, group)
     codes = tuple(replace(code, quorum_handlers=()) for code in program.codes)
-    return replace(program, codes=codes, steps=tuple(steps), variables=tuple(variables))
+    return replace(
+        program,
+        codes=codes,
+        steps=tuple(steps),
+        variables=tuple(variables),
+        timely_quorums=tuple(timely),
+    )
 
 
 class _Quorum:

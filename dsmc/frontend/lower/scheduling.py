@@ -7,15 +7,16 @@ Needs: all code of roles as steps, no faults yet. Leaves: a variable `R.starting
 from __future__ import annotations
 
 from dsmc.base.frozen import replace
+from dsmc.frontend.lower.build import restrict
 from dsmc.frontend.lower.patterns import rebind, wildcard
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
-from dsmc.ir.build import assign, conj, me, of_role, read
+from dsmc.ir.build import assign, me, of_role, read
 from dsmc.ir.faults import MISCONFIGURE, MUTATE
 from dsmc.ir.names import ON_START, SELF, own
 from dsmc.ir.protocol import NetworkKind, Program, Step
-from dsmc.ir.system import Fairness, Storage
+from dsmc.ir.system import Fairness, Storage, Variable
 
 
 def schedule(program: Program) -> Program:
@@ -23,6 +24,11 @@ def schedule(program: Program) -> Program:
     for role in program.roles:
         program = _start_first(program, role)
     return replace(program, steps=tuple(_make_fair(step, program) for step in program.steps))
+
+
+def starting_of(role: t.Role) -> Variable:
+    """`R.starting`: which nodes have yet to run `on start`?"""
+    return of_role(f"{role.name}.{own('starting')}", role, t.BOOL, Storage.INTERNAL, x.TRUE)
 
 
 def _start_first(program: Program, role: t.Role) -> Program:
@@ -33,7 +39,7 @@ def _start_first(program: Program, role: t.Role) -> Program:
     name = f"{role.name}.{ON_START}"
     if all(step.name != name for step in program.steps):
         return program
-    starting = of_role(f"{role.name}.{own('starting')}", role, t.BOOL, Storage.INTERNAL, x.TRUE)
+    starting = starting_of(role)
     pending = read(starting, me(role))
 
     def constrain(step: Step) -> Step:
@@ -46,7 +52,7 @@ def _start_first(program: Program, role: t.Role) -> Program:
         is_code = step.origin.role == role.name and step.origin.fault != MISCONFIGURE
         if not is_code or network is NetworkKind.SYNCHRONOUS:
             return step
-        return replace(step, guard=conj(x.negation(pending), step.guard))
+        return restrict(step, x.negation(pending), program)
 
     steps = tuple(map(constrain, program.steps))
     return replace(program, steps=steps, variables=(*program.variables, starting))

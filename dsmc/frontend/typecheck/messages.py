@@ -316,7 +316,7 @@ def quorum(
     scope: Scope, written: ast.QuorumHandler | ast.Collect, env: Env
 ) -> tuple[Collected, Env] | None:
     """`2 of M(…) from R as acks`, and the environment with `acks` and the agreed fields bound."""
-    count, bound = written.count, written.bound
+    bound = written.bound
     found = matched(scope, written.pattern, written.sender, env)
     if found is None:
         return None
@@ -326,7 +326,7 @@ def quorum(
         element = x.Make(t.Tuple(tuple(b.type for b in found.bound)), tuple(found.bound))
     voters = _voters(found)
     size = t.names_count(voters)
-    wanted = _threshold(scope, count, found.pattern, size, env)
+    wanted = _threshold(scope, written, found.pattern, size, env)
     of = t.Bag(element.type, size)
     name = scope.fresh(bound.text if bound else "replies")
     if bound is not None:
@@ -352,13 +352,18 @@ def _agree(
     return agreed
 
 
-def _threshold(scope: Scope, count: ast.Count, pattern: s.Pattern, size: int, env: Env) -> x.Expr:
+def _threshold(
+    scope: Scope, written: ast.QuorumHandler | ast.Collect, pattern: s.Pattern, size: int, env: Env
+) -> x.Expr:
     """How many senders, of `size` possible ones, a quorum needs."""
+    count, members = written.count, _count_members(scope, pattern, written.sender, size)
     match count.number:
         case None:
-            return x.number(size // 2 + 1).at(count.span)
+            return x.number(members // 2 + 1).at(count.span)
         case ast.Name(ast.Ident("majority") as word) if names.find(scope, word, env, None) is None:
             senders = pattern.senders
+            if senders == x.TRUE and members < size:
+                return x.number(members // 2 + 1).at(count.span)
             among = (
                 senders.args[1] if isinstance(senders, x.Apply) else x.whole(pattern.sender_type)
             )
@@ -379,8 +384,25 @@ def _threshold(scope: Scope, count: ast.Count, pattern: s.Pattern, size: int, en
             return expressions.check(scope, number, env, bounds, "the number of senders")
 
 
+def _count_members(scope: Scope, pattern: s.Pattern, sender: ast.Sender | None, size: int) -> int:
+    """How many nodes a `quorum` is a majority of: those of the role after `from`, or else those of
+    the roles that send the message.
+    """
+    if isinstance(pattern.sender_type, t.Role):
+        return size
+    if isinstance(pattern.senders, x.Apply):
+        nodes = pattern.senders.args[1]
+        of = t.element_of((nodes.of if isinstance(nodes, x.Convert) else nodes).type)
+        if isinstance(of, t.Role):
+            return of.size
+    named = sender and (sender.domain or sender.name)
+    if named and named.span.text == "Node":
+        return size
+    return sum(role.size for role in scope.sending_roles[pattern.kind]) or size
+
+
 def _voters(found: Matched) -> t.Role | t.NodeId:
-    """The nodes whose majority a `quorum` is."""
+    """The type of the nodes that can be counted."""
     match found.pattern.senders:
         case x.Apply(Op.IN, (_, x.Convert(x.Apply(Op.ALL, _, t.Set(t.Role() as role))))):
             return role

@@ -78,8 +78,9 @@ def messages(
     }
     for node in nodes:
         name = node.name.text
-        scope.senders[name] = _ends(scope, sent, {name, traffic.ANY})
-        scope.receivers[name] = _ends(scope, handled, {name})
+        sending = [role for role in scope.roles if sent[role.name] & {name, traffic.ANY}]
+        scope.sending_roles[name], scope.senders[name] = sending, _ends(scope, sending)
+        scope.receivers[name] = _ends(scope, [r for r in scope.roles if name in handled[r.name]])
     scope.messages = tuple(_kind(scope, node) for node in nodes)
     return tuple(
         _message(scope, node, kind, network, delay)
@@ -93,9 +94,8 @@ def _sent(node: ast.Role, procedures: dict[str, ast.Procedure]) -> set[str]:
     return traffic.sent_by(code, {**procedures, **own})
 
 
-def _ends(scope: Scope, traffic_of: dict[str, set[str]], kinds: set[str]) -> t.Role | t.NodeId:
+def _ends(scope: Scope, found: list[t.Role]) -> t.Role | t.NodeId:
     """The one role that sends (or handles) a message, or else any node."""
-    found = [role for role in scope.roles if traffic_of[role.name] & kinds]
     return found[0] if len(found) == 1 else scope.node_type()
 
 

@@ -119,6 +119,7 @@ class Scope:
         self.all_labels: list[str] = []
         self.threads = 1  # the most threads that a node has
         self.senders: dict[str, t.Role | t.NodeId] = {}  # of a kind of message
+        self.sending_roles: dict[str, list[t.Role]] = {}
         self.receivers: dict[str, t.Role | t.NodeId] = {}
         self.histories: dict[str, History] = {}
         self.told_of_none: set[str] = set()  # histories with an event that may be of `none`

@@ -29,6 +29,13 @@ def lies_of(role: t.Role) -> Variable:
     return of_role(f"{role.name}.{own('lies')}", role, t.BOOL, Storage.INTERNAL, x.FALSE)
 
 
+def track_forgers(program: Program, role: t.Role) -> tuple[Variable, ...]:
+    """The variable `R.forges`, if some Byzantine nodes of the role may forge and others may not."""
+    kinds = {"forging" in f.flags for f in program.faults if (f.name, f.role) == (BYZANTINE, role)}
+    forges = of_role(f"{role.name}.{own('forges')}", role, t.BOOL, Storage.INTERNAL, x.FALSE)
+    return (forges,) if len(kinds) > 1 else ()
+
+
 def made_up(program: Program, decl: MessageDecl, step: Step) -> list[Action]:
     """The step, for a message that nobody has sent by his code."""
     sender = x.Local(FROM, decl.sender)
@@ -60,7 +67,9 @@ def _may_say(
 
     if "forging" in fault.flags and not decl.signed:
         liar = x.Binder(own("liar"), role, x.whole(role), x.TRUE)
-        yield x.Fold(x.Quantifier.EXISTS, (liar,), lies(x.Local(liar.name, role)), t.BOOL)
+        node = x.Local(liar.name, role)
+        forges = (read(flag, node) for flag in track_forgers(program, role))
+        yield x.Fold(x.Quantifier.EXISTS, (liar,), conj(*forges, lies(node)), t.BOOL)
     elif can_be(sender.type, role):
         yield conj(is_node_of(sender, role), lies(narrowed(sender, role)))
 

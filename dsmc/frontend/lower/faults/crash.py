@@ -13,8 +13,16 @@ from __future__ import annotations
 import functools
 
 from dsmc.base.frozen import Frozen, replace
-from dsmc.frontend.lower.build import Budget, all_nodes, as_node, names_of, node_type, unique
-from dsmc.frontend.lower.faults.byzantine import lies_of
+from dsmc.frontend.lower.build import (
+    Budget,
+    all_nodes,
+    as_node,
+    names_of,
+    node_type,
+    restrict,
+    unique,
+)
+from dsmc.frontend.lower.faults.byzantine import lies_of, track_forgers
 from dsmc.frontend.lower.faults.cuts import Cutter, stops_in
 from dsmc.frontend.lower.faults.disk import Disk
 from dsmc.frontend.lower.faults.noticed import noticed
@@ -126,7 +134,8 @@ class _Crashing:
     @property
     def _lies(self) -> tuple[Variable, ...]:
         is_one = any(f.fault.name == BYZANTINE for f in self._faults)
-        return (lies_of(self._role),) if is_one else ()
+        forgers = track_forgers(self._program, self._role)
+        return (lies_of(self._role), *forgers) if is_one else ()
 
     def _gone_variable(self) -> tuple[Variable, ...]:
         return (self._gone,) if self._lasting and self._passing else ()
@@ -158,7 +167,7 @@ class _Crashing:
     def _guarded(self, step: Step) -> Step:
         if not self._is_ours(step):
             return step
-        return replace(step, guard=conj(read(self._up, me(self._role)), step.guard))
+        return restrict(step, read(self._up, me(self._role)), self._program)
 
     # ------------------------------------------------------------ what a crash does
 
@@ -186,7 +195,8 @@ class _Crashing:
     def _fails(self, fault: _Fault) -> s.Block:
         """What the fault does to the acting node (an outage: to all)."""
         if fault.fault.name != "outage":
-            lies = (assign(lies_of(self._role), x.TRUE, me(self._role)),)
+            flags = self._lies if "forging" in fault.fault.flags else self._lies[:1]
+            lies = (assign(flag, x.TRUE, me(self._role)) for flag in flags)
             sent = s.Forget(as_node(self._program, me(self._role)), sent=True)
             said = (*lies, sent) if fault.fault.name == BYZANTINE else ()
             return (*fault.budget.spend, *self._stops(me(self._role), fault), *said)

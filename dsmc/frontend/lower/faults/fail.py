@@ -1,59 +1,130 @@
 """`fail charge`: the labelled statement throws. `lose reply of charge`: it throws after it ran.
 
 Needs: labels still in the code. Leaves: a choice with a `Throw` behind each such label.
+
+In a process, a lost reply is one step with the statement's effect. If the effect takes several steps
+that others could observe or disturb, the fault is a step of its own, and they follow one by one.
 """
 
 from __future__ import annotations
+
+from collections.abc import Iterator
 
 from dsmc.base.diagnostics import Diagnostic, Mistakes, Note
 from dsmc.base.frozen import replace
 from dsmc.base.source import Span
 from dsmc.frontend.lower.build import Budget, names_of
-from dsmc.frontend.lower.procs import map_all
+from dsmc.frontend.lower.procs import map_all, redirect_returns
 from dsmc.ir import stmt as s
+from dsmc.ir.access import looked_at
 from dsmc.ir.build import conj
+from dsmc.ir.faults import LOSE_REPLY, THROWING
+from dsmc.ir.names import RESULT, own
 from dsmc.ir.protocol import Fault, Program
+from dsmc.ir.system import Storage
 
 
 def fail(program: Program) -> Program:
     """Let labelled statements throw."""
-    for fault in program.faults:
-        if fault.name in ("fail", "lose reply of"):
-            program = _one(program, fault)
-    return program
-
-
-def _one(program: Program, fault: Fault) -> Program:
     taken = names_of(program.variables)
-    budget = Budget(fault, taken)
-
-    def rewrite(block: s.Block) -> s.Block:
-        return tuple(map(statement, block))
-
-    def statement(one: s.Statement) -> s.Statement:
-        mapped = s.map_parts(one, lambda e: e, rewrite)
-        if isinstance(mapped, s.Labelled) and mapped.label == fault.label:
-            if fault.name == "lose reply of" and _needs_steps(mapped.body, program):
-                raise Mistakes((_no_reply(fault, mapped.span),))
-            thrown = _throwing(mapped, fault, budget).at(mapped.span)
-            return replace(mapped, body=(thrown,))
-        return mapped
-
-    program = map_all(program, rewrite)
-    return replace(program, variables=(*program.variables, *budget.variables))
+    budgets = [(f, Budget(f, taken)) for f in program.faults if f.name in THROWING]
+    if not budgets:
+        return program
+    program = map_all(program, _Throws(program, budgets).rewrite)
+    counters = (v for _, budget in budgets for v in budget.variables)
+    return replace(program, variables=(*program.variables, *counters))
 
 
-def _throwing(labelled: s.Labelled, fault: Fault, budget: Budget) -> s.Statement:
-    """The labelled statement, or the same statement throwing."""
-    body = labelled.body
-    effect = body if fault.name == "lose reply of" else ()
-    told = s.Mark(fault.name, (), fault.label)
-    blow = s.Atomic((s.Require(conj(budget.left, fault.when)), *effect, *budget.spend, told)).at(
-        fault.span
-    )
-    return s.Choose((body, (blow, s.Throw())))
+class _Throws:
+    def __init__(self, program: Program, budgets: list[tuple[Fault, Budget]]) -> None:
+        self._program, self._budgets = program, budgets
+        self._procs = {proc.name: proc.body for proc in program.procs}
+        self._functions = {function.name: function for function in program.functions}
+        self._shared = {v.name for v in program.variables if v.storage is Storage.SHARED}
+        bodies = (process.body for code in program.codes for process in code.processes)
+        self._in_processes = {st for body in bodies for st in self._walk_steps(body)}
+
+    def rewrite(self, block: s.Block) -> s.Block:
+        """The block with a choice to throw at each label that a fault names."""
+        return tuple(map(self._statement, block))
+
+    def _statement(self, written: s.Statement) -> s.Statement:
+        mapped = s.map_parts(written, lambda e: e, self.rewrite)
+        if not isinstance(mapped, s.Labelled):
+            return mapped
+
+        def add(faults: list[tuple[Fault, Budget]], body: s.Block, effect: s.Block = ()) -> s.Block:
+            for fault, budget in faults:
+                thrown = self._throw(fault, budget, effect or body, written)
+                body = (s.Choose((body, thrown)).at(mapped.span),)
+            return body
+
+        body, faults = mapped.body, [one for one in self._budgets if one[0].label == mapped.label]
+        if any(isinstance(st, s.CallProc) and st.result for st in body[:-1]):
+            # A lost reply throws straight after the call, so that nothing uses the result.
+            lost = [one for one in faults if one[0].name == LOSE_REPLY]
+            faults = [one for one in faults if one[0].name != LOSE_REPLY]
+            parts = (
+                add(lost, (st,), (replace(st, result=""),)) if isinstance(st, s.CallProc) else (st,)
+                for st in body
+            )
+            body = tuple(st for part in parts for st in part)
+        return replace(mapped, body=add(faults, body))
+
+    def _throw(self, fault: Fault, budget: Budget, body: s.Block, labelled: s.Statement) -> s.Block:
+        """The branch in which `body` throws."""
+        effect = _without_return(body) if fault.name == LOSE_REPLY else ()
+        if _needs_steps(effect, self._program):
+            raise Mistakes((_no_reply(fault, labelled.span),))
+        later: s.Block = ()
+        if labelled in self._in_processes and self._can_interleave(effect):
+            effect, later = (), effect
+        allowed = s.Require(conj(budget.left, fault.when))
+        strike = s.Atomic((allowed, *effect, *budget.spend, s.Mark(fault.name, (), fault.label)))
+        return (strike.at(fault.span), *later, s.Throw())
+
+    def _walk_steps(self, block: s.Block) -> Iterator[s.Statement]:
+        """Yield the statements outside `atomic` blocks, following calls."""
+        for statement in block:
+            yield statement
+            if not isinstance(statement, s.Atomic):
+                for inner in self._blocks(statement):
+                    yield from self._walk_steps(inner)
+
+    def _blocks(self, statement: s.Statement) -> list[s.Block]:
+        if isinstance(statement, s.CallProc):
+            return [self._procs[statement.procedure]]
+        return s.blocks_of(statement)
+
+    def _can_interleave(self, block: s.Block) -> bool:
+        """Could another step come between two accesses of this code, if it ran in a process?"""
+        return self._count_accesses(block) > 1
+
+    def _count_accesses(self, block: s.Block) -> int:
+        """The most steps on one path that have an effect or read a shared variable."""
+        total = 0
+        for statement in block:
+            inner = max(map(self._count_accesses, self._blocks(statement)), default=0)
+            if isinstance(statement, s.Atomic):
+                inner = min(inner, 1)
+            elif isinstance(statement, s.For | s.While):
+                inner *= 2
+            reads = self._shared.intersection(looked_at(s.exprs_of(statement), self._functions))
+            is_result = isinstance(statement, s.SetLocal) and statement.name == RESULT
+            total += inner + (isinstance(statement, _EFFECTS) or (bool(reads) and not is_result))
+        return total
 
 
+def _without_return(body: s.Block) -> s.Block:
+    """The code of a statement that throws where it would return."""
+    if not any(isinstance(st, s.Return) for st in s.walk(body)):
+        return body
+    scope = own("reply")
+    body = s.map_local_writes(body, lambda st: () if st.name == RESULT else (st,))
+    return (s.Scoped(scope, redirect_returns(body, scope)),)
+
+
+_EFFECTS = (s.Assign, s.Send, s.Broadcast, s.Sync, s.Event, s.Await)
 #: Statements that are no call: they wait, go round or end something, in many steps.
 _NO_CALL = (s.Lock, s.Receive, s.Loop, s.Break, s.Stop)
 

@@ -6,11 +6,11 @@ Needs: steps, no crashes yet, because a crash ends a pause. Leaves: the variable
 from __future__ import annotations
 
 from dsmc.base.frozen import replace
-from dsmc.frontend.lower.build import all_nodes
+from dsmc.frontend.lower.build import all_nodes, restrict
 from dsmc.frontend.lower.faults.slow import add_flag_faults
 from dsmc.ir import expr as x
 from dsmc.ir import types as t
-from dsmc.ir.build import assign, conj, me, of_role, read
+from dsmc.ir.build import assign, me, of_role, read
 from dsmc.ir.faults import PAUSE
 from dsmc.ir.names import SELF, own
 from dsmc.ir.protocol import Fault, Program, Step
@@ -29,9 +29,7 @@ def _pause_role(program: Program, role: t.Role, faults: list[Fault]) -> Program:
     paused = of_role(f"{role.name}.{own('paused')}", role, t.BOOL, Storage.CONTROL, x.FALSE)
     is_paused, nodes = read(paused, me(role)), (all_nodes(role),)
     steps = tuple(
-        replace(st, guard=conj(x.negation(is_paused), st.guard))
-        if st.origin.role == role.name
-        else st
+        restrict(st, x.negation(is_paused), program) if st.origin.role == role.name else st
         for st in program.steps
     )
     program = add_flag_faults(replace(program, steps=steps), paused, faults, PAUSE)

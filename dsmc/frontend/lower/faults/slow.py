@@ -2,21 +2,30 @@
 
 Needs: steps, no network yet. Leaves: the variable `R.slow`; each step that such a node owes is there once
 more, for when it is slow: then nothing is owed, and who waits for it alone has nothing left to do.
+
+A synchronous handler runs inside its sender's step. It only records that it ran on a slow node, and
+`slow_receivers` splits the sender's action once the handlers are inlined.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from typing import TypeVar
 
 from dsmc.base.frozen import replace
 from dsmc.frontend.lower.build import Budget, all_nodes, names_of, unique
+from dsmc.frontend.lower.procs import append_to_exits
 from dsmc.ir import expr as x
+from dsmc.ir import stmt as s
 from dsmc.ir import types as t
-from dsmc.ir.build import assign, conj, me, of_role, read
+from dsmc.ir.build import assign, conj, internal, me, of_role, read
 from dsmc.ir.faults import SLOW
 from dsmc.ir.names import SELF, own
-from dsmc.ir.protocol import Fault, Program, Step
-from dsmc.ir.system import Fairness, Kind, Origin, Storage, Variable
+from dsmc.ir.protocol import Fault, NetworkKind, Program, Step
+from dsmc.ir.system import Action, Fairness, Kind, Origin, Storage, Variable
+
+_Code = TypeVar("_Code", Step, Action)
+#: Set within a step that ran a synchronous handler on a slow node; false between steps.
+_WAITED = internal(own("slow_receiver"), t.BOOL, x.FALSE)
 
 
 def slow(program: Program) -> Program:
@@ -33,8 +42,41 @@ def _of(program: Program, role: t.Role, faults: list[Fault]) -> Program:
     taken = names_of(program.steps)
     who = of_role(f"{role.name}.{own(SLOW)}", role, t.BOOL, Storage.INTERNAL, x.FALSE)
     is_slow = read(who, me(role))
-    steps = tuple(one for step in program.steps for one in _steps(step, role, is_slow, taken))
-    return add_flag_faults(replace(program, steps=steps), who, faults, "becomes slow")
+    steps: list[Step] = []
+    for step in program.steps:
+        network = step.receive and program.message(step.receive.kind).network
+        if (step.origin.role, step.origin.node) != (role.name, SELF):
+            steps.append(step)
+        elif network is NetworkKind.SYNCHRONOUS:
+            record = s.If(is_slow, (assign(_WAITED, x.TRUE),))
+            steps.append(replace(step, body=(record, *step.body)))
+        elif step.origin.kind.is_work:
+            steps.append(replace(step, guard=conj(x.negation(is_slow), step.guard)))
+            steps.append(_make_unfair(replace(step, guard=conj(is_slow, step.guard)), taken))
+        else:
+            steps.append(step)
+    return add_flag_faults(replace(program, steps=tuple(steps)), who, faults, "becomes slow")
+
+
+def slow_receivers(program: Program) -> Program:
+    """Remove fairness from the steps that wait for a slow receiver. Needs: the network."""
+    taken, actions = names_of(program.actions), list[Action]()
+    waited, reset = read(_WAITED), assign(_WAITED, x.FALSE)
+
+    def end(action: Action, *last: s.Statement) -> Action:
+        return replace(action, body=append_to_exits(action.body, last))
+
+    for action in program.actions:
+        if _WAITED.name not in s.assigned(action.body):
+            actions.append(action)
+        elif action.origin.kind.is_work:
+            actions.append(end(action, s.Require(x.negation(waited))))
+            actions.append(_make_unfair(end(action, s.Require(waited), reset), taken))
+        else:
+            actions.append(end(action, reset))
+    if not any(_WAITED.name in s.assigned(b) for b in (program.init, *(a.body for a in actions))):
+        return program
+    return replace(program, actions=tuple(actions), variables=(_WAITED, *program.variables))
 
 
 def add_flag_faults(program: Program, flag: Variable, faults: list[Fault], title: str) -> Program:
@@ -53,13 +95,12 @@ def add_flag_faults(program: Program, flag: Variable, faults: list[Fault], title
     return replace(program, steps=tuple(steps), variables=tuple(variables))
 
 
-def _steps(step: Step, role: t.Role, is_slow: x.Expr, taken: set[str]) -> Iterator[Step]:
-    origin = step.origin
-    if (origin.role, origin.node) != (role.name, SELF) or not origin.kind.is_work:
-        yield step
-        return
-    yield replace(step, guard=conj(x.negation(is_slow), step.guard))
-    yield replace(
-        step, name=unique(f"{step.name}_{own(SLOW)}", taken), guard=conj(is_slow, step.guard),
-        fairness=Fairness.NONE, owed="", origin=replace(origin, kind=Kind.REQUEST),
-    )  # fmt: skip
+def _make_unfair(code: _Code, taken: set[str]) -> _Code:
+    """A copy of a step that need never be taken."""
+    return replace(
+        code,
+        name=unique(f"{code.name}_{own(SLOW)}", taken),
+        fairness=Fairness.NONE,
+        owed="",
+        origin=replace(code.origin, kind=Kind.REQUEST),
+    )
