@@ -26,6 +26,9 @@ from dsmc.ir.protocol import Fault, Program
 #: Histories of what is done, and not asked: nothing is owed an answer.
 _DONE = ("broadcast", "commit", "replicas", "saga", "transactions")
 
+#: The parts of `atomic_commit` that rule out aborting and blocking.
+_PROGRESS = {"ac3", "ac5"}
+
 _NOTHING = Diagnostic(
     "D715", "the spec has no property to check under a partition", NOWHERE, "",
     "declare a `history` with `begin` and `end`, or properties: an `invariant` and a `leads to`",
@@ -150,7 +153,7 @@ def cap(job: Job, options: Options, watch: Watcher | None = None) -> Table:
         raise KeyboardInterrupt(INTERRUPTED)
     during = checked(cut, 1)
     rows = [
-        Row(r.name, _is_availability(r.prop), r, _find_result(during, r))
+        Row(r.name, _is_availability(r.prop, program), r, _find_result(during, r))
         for r in without.results if not isinstance(r.prop, y.NoError | y.Assertion)
     ]  # fmt: skip
     return Table(job, tuple(sorted(rows, key=lambda r: r.availability)), (without, during))
@@ -177,8 +180,14 @@ def _split(program: Program) -> Program:
     return replace(program, faults=(*program.faults, fault))
 
 
-def _is_availability(prop: y.Property) -> bool:
-    return isinstance(prop, y.Temporal)
+def _is_availability(prop: y.Property, program: Program) -> bool:
+    """Does the property require progress, rather than agreement?"""
+    for promise in program.promises:
+        if promise.property == prop.name and promise.guarantee == "convergent":
+            return False
+        if promise.property == prop.name and promise.words and set(promise.words) <= _PROGRESS:
+            return True
+    return isinstance(prop, y.Temporal | y.Quiescent)
 
 
 # ---------------------------------------------------------------- what is asked

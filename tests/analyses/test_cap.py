@@ -575,3 +575,37 @@ def test_a_history_of_which_nothing_is_promised(spec: Callable[[str], Path]) -> 
     (job,) = load(spec("spec b\nhistory h: broadcast<0..1>\nrole C { action ask { skip } }\n"))
     with pytest.raises(Mistakes, match="D715"):
         cap(job, Options())
+
+
+COMMIT = """message Vote counted
+message Commit
+history k: commit<Participant>
+role Participant[2] {
+  on start { k.vote(true); send Vote to Coordinator.1 }
+  on Commit { k.decide(true) }
+}
+role Coordinator { on 2 of Vote { broadcast Commit to Participant } }
+guarantee atomic_commit(k)
+guarantee atomic_commit(k, ac5)"""
+BROADCAST = """message M
+history b: broadcast<0..0>
+role P[2] {
+  on start { if self == P.1 { b.send(0); broadcast M to P } }
+  on M { b.deliver(0) }
+}
+guarantee exactly_once(b)"""
+REPLICAS = """message M
+history c: replicas<0..0, bool>
+role P[2] {
+  on start { if self == P.1 { broadcast M to P } }
+  on M { c.apply(0); c.show(true) }
+}
+guarantee convergent(c)"""
+
+
+@pytest.mark.parametrize(
+    ("text", "summary"), [(COMMIT, "CP:"), (BROADCAST, "CP:"), (REPLICAS, "consistency is lost")]
+)
+def test_blocking_is_a_loss_of_availability(spec, text, summary):
+    (job,) = load(spec(text))
+    assert cap(job, Options()).summary.startswith(summary)
