@@ -1,25 +1,21 @@
-"""Scenarios: is a scripted schedule possible? Its steps are looked for in the reference.
+"""Scenarios: is a scripted schedule possible? The reference engine supplies the steps.
 
-The script is followed for all runs at once: after each of its lines there is a stage, the states
-that some run can be in then, each with the state that it came from.
+The script is followed for all runs at once. After each line there is a stage: the positions that some
+run can be in, each with the one that it came from.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
-from typing import Any
+from typing import Any, NamedTuple
 
 from dsmc.backends.python.machine import PythonMachine, TracedStep
 from dsmc.base.frozen import Frozen
 from dsmc.engine.machine import State
 from dsmc.ir import system as y
-from dsmc.ir import types as t
 from dsmc.ir.evaluate import World, evaluate
-from dsmc.ir.faults import BYZANTINE, OMISSIONS, SLOW
-from dsmc.ir.names import SELF
 from dsmc.ir.ops import RangeError
-from dsmc.ir.types import Value
-from dsmc.traces.faulty import fault_in
+from dsmc.traces.matching import Remainder, continue_step, find_matches
 
 
 class Enacted(Frozen):
@@ -38,18 +34,32 @@ class Enacted(Frozen):
     vacuous: bool = False
 
 
+class _Position(NamedTuple):
+    """A state, and the parts of the step into it that further lines can match."""
+
+    state: State
+    remainder: Remainder = Remainder()
+
+
 class _Stage(Frozen):
-    """Where runs are after a line of the script (None: at the start). `came_from` says for each
-    state from which state of the stage before it was reached, or of this one (`inside`).
+    """Where runs are after a line of the script. `came_from` gives the position in the previous stage,
+    and the step from it if there is one. `inside` gives the predecessors of the states that `...` adds.
     """
 
-    line: y.ScriptStep | None
-    came_from: dict[State, State]
-    inside: dict[State, State]
+    came_from: dict[_Position, tuple[_Position, TracedStep | None]]
+    inside: dict[State, _Position]
+    #: Is it the stage of a `...`, which can stand for the first part of the next step?
+    is_open: bool = False
 
-    def states(self) -> Iterator[State]:
+    def positions(self) -> Iterator[_Position]:
         yield from self.came_from
-        yield from self.inside
+        yield from map(_Position, self.inside)
+
+
+def match_steps(machine: PythonMachine, state: State, line: y.Take) -> list[TracedStep]:
+    """Return the steps from a state that a line of a scenario matches without a further line."""
+    matches = find_matches(machine, state, line)
+    return [step for step, remainder in matches if not remainder.is_interrupted]
 
 
 def enact(
@@ -71,68 +81,80 @@ class _Play:
 
     def enact(self, scenario: y.Scenario) -> Enacted:
         initial, _ = self._machine.initial()
-        stages = [_Stage(None, {state: state for state in initial}, {})]
+        stages = [_Stage({start: (start, None) for start in map(_Position, initial)}, {})]
         for number, line in enumerate(scenario.steps):
-            stage = self._after(list(stages[-1].states()), line)
-            if not stage.came_from:
+            stage = self._after(stages[-1], line, loosely=scenario.impossible)
+            is_last = number == len(scenario.steps) - 1
+            if all(is_last and one.remainder.is_interrupted for one in stage.came_from):
                 return self._result(stages, number)
             stages.append(stage)
         return self._result(stages, None)
 
     def _result(self, stages: list[_Stage], stuck: int | None) -> Enacted:
-        """The run to the first state of the last stage."""
-        state = next(stages[-1].states())
+        """The run to a position of the last stage, preferably one whose last step is complete."""
+        position = min(stages[-1].positions(), key=lambda one: one.remainder.is_interrupted)
         steps: list[TracedStep] = []
         for stage in reversed(stages):
-            while state in stage.inside:
-                before = stage.inside[state]
-                steps.append(self._taken(before, state, None))
-                state = before
-            before = stage.came_from[state]
-            if isinstance(stage.line, y.Take):
-                steps.append(self._taken(before, state, stage.line))
-            state = before
+            while position not in stage.came_from:
+                after, position = position.state, stage.inside[position.state]
+                candidates = self._machine.steps_from(position.state)
+                steps.append(next(step for step in candidates if step.target == after))
+            position, taken = stage.came_from[position]
+            steps += [taken] if taken else []
         return Enacted(
-            state, tuple(reversed(steps)), stuck, self._complete, self._undefined, self._vacuous
+            position.state,
+            tuple(reversed(steps)),
+            stuck,
+            self._complete,
+            self._undefined,
+            self._vacuous,
         )
-
-    def _taken(self, before: State, after: State, line: y.Take | None) -> TracedStep:
-        machine = self._machine
-        steps = match_steps(machine, before, line) if line else machine.steps_from(before)
-        return next(step for step in steps if step.target == after)
 
     # ------------------------------------------------------------ stages
 
-    def _after(self, states: list[State], line: y.ScriptStep) -> _Stage:
+    def _after(self, stage: _Stage, line: y.ScriptStep, *, loosely: bool) -> _Stage:
+        positions = list(stage.positions())
         match line:
             case y.AnySteps():
-                return _Stage(line, {state: state for state in states}, self._closure(states))
+                kept = {_Position(p.state, Remainder(p.remainder.parts)): p for p in positions}
+                inside = self._closure(list(kept))
+                return _Stage({new: (old, None) for new, old in kept.items()}, inside, is_open=True)
             case y.Expectation():
-                return self._expect(states, line)
+                return self._expect(positions, line)
             case y.Take():
-                found: dict[State, State] = {}
-                for state in states:
-                    if not self._may_go_on():
-                        break
-                    for step in match_steps(self._machine, state, line):
-                        found.setdefault(step.target, state)
-                return _Stage(line, found, {})
+                return self._take(positions, line, after_gap=stage.is_open, loosely=loosely)
 
-    def _closure(self, states: list[State]) -> dict[State, State]:
-        """What any steps lead to, breadth-first: each further state and the one before it."""
-        known, found = set(states), {}
-        level = states
+    def _take(
+        self, positions: list[_Position], line: y.Take, *, after_gap: bool, loosely: bool
+    ) -> _Stage:
+        found: dict[_Position, tuple[_Position, TracedStep | None]] = {}
+        for position in positions:
+            if not self._may_go_on():
+                break
+            state, remainder = position
+            for rest in continue_step(self._machine.system, remainder, line):
+                found.setdefault(_Position(state, rest), (position, None))
+            if not remainder.is_interrupted:
+                for step, rest in find_matches(
+                    self._machine, state, line, after_gap=after_gap, loosely=loosely
+                ):
+                    found.setdefault(_Position(step.target, rest), (position, step))
+        return _Stage(found, {})
+
+    def _closure(self, level: list[_Position]) -> dict[State, _Position]:
+        """What any steps lead to, breadth-first: each further state and the position before it."""
+        known, found = {position.state for position in level}, {}
         while level:
-            reached: list[State] = []
-            for state in level:
+            reached: list[_Position] = []
+            for position in level:
                 successors: list[State] = []
                 if self._may_go_on():
-                    self._machine.expand(state, successors, [])
+                    self._machine.expand(position.state, successors, [])
                 for target in successors:
                     if target not in known:
                         known.add(target)
-                        found[target] = state
-                        reached.append(target)
+                        found[target] = position
+                        reached.append(_Position(target))
             level = reached
         return found
 
@@ -141,114 +163,20 @@ class _Play:
         self._complete = self._complete and self._within(self._seen)
         return self._complete
 
-    def _expect(self, states: list[State], line: y.Expectation) -> _Stage:
-        good, errors = {}, []
-        for state in states:
+    def _expect(self, positions: list[_Position], line: y.Expectation) -> _Stage:
+        good, errors = [], []
+        for position in positions:
             try:
-                if evaluate(line.expr, World(self._functions, self._machine.decode(state))):
-                    good[state] = state
+                if evaluate(
+                    line.expr, World(self._functions, self._machine.decode(position.state))
+                ):
+                    good.append(position)
             except RangeError as error:
                 errors.append(error.reason)
         if errors:
-            self._vacuous = len(errors) == len(states)
+            self._vacuous = len(errors) == len(positions)
             where = "" if self._vacuous else " in some states"
             self._undefined += (
                 f"the `expect` on line {line.span.line} is undefined{where} ({errors[0]})",
             )
-        return _Stage(line, good, {})
-
-
-# ---------------------------------------------------------------- does a step fit a line?
-
-_PLAIN = (y.Kind.ACTION, y.Kind.REQUEST, y.Kind.TIMEOUT)
-#: What a script calls a fault, where that is not its title.
-_CALLED = {
-    "turns byzantine": BYZANTINE,
-    "becomes slow": SLOW,
-    "time passes": "tick",
-    **dict.fromkeys(OMISSIONS, "lose"),
-}
-_OF_PROCESS = (y.Kind.STEP, y.Kind.HANDLER, y.Kind.TIMEOUT)
-
-
-def match_steps(machine: PythonMachine, state: State, line: y.Take) -> list[TracedStep]:
-    """Return the steps from a state that match a line of a scenario."""
-    system = machine.system
-    if (line.sort, line.name) == ("fault", "fault") and line.role:
-        role = next(role for role in system.roles if role.name == line.role)
-        node = dict(line.labels)[SELF]
-        steps = [s for s in machine.steps_from(state) if fault_in(s) and _affects(s, role, node)]
-    else:
-        actions = [action for action in system.actions if _may_fit(line, action)]
-        steps = [step for step in machine.steps_from(state, actions) if _fits(line, step)]
-    return [step for step in steps if step.target is not None]
-
-
-def _affects(step: TracedStep, role: t.Role, node: int) -> bool:
-    """Is the fault in the node's own step, in its whole role, or on a link or message to it?"""
-    origin, labels = step.action.origin, _labels(step)
-    if origin.role:
-        return origin.role == role.name and labels.get(origin.node, node) == node
-    return role.first + node in {labels.get("to"), *(to for _, _, to in labels.get("cut", ()))}
-
-
-def _is_global_tick(line: y.Take, origin: y.Origin) -> bool:
-    """Clocks without drift tick together, and a detector stabilises, in a step of no node."""
-    called = _CALLED.get(origin.title, origin.title)
-    return line.sort == "fault" and line.name == called in ("tick", "stabilise") and not origin.role
-
-
-def _may_fit(line: y.Take, action: y.Action) -> bool:
-    """Are some of the steps of an action what the script asks for?"""
-    origin = action.origin
-    if line.role and origin.role != line.role:
-        return _is_global_tick(line, origin)
-    match line.sort:
-        case "action":
-            return origin.kind in _PLAIN and origin.title == line.name
-        case "message":
-            return origin.fault in ("", BYZANTINE)  # what is made up arrives, too
-        case "process":
-            label = action.name.rpartition(".")[2].partition("~")[0]
-            return origin.kind in _OF_PROCESS and line.name in ("", label)
-        case _:
-            names = (origin.title, _CALLED.get(origin.title))
-            return line.name in names or (line.name == origin.fault == "duplicate")
-
-
-def _fits(line: y.Take, step: TracedStep) -> bool:
-    """Is a step of an action that fits the one that the script asks for?"""
-    if line.sort == "message" and _received(step) != line.name:
-        return False
-    if _is_global_tick(line, step.action.origin):
-        return True
-    known = _labels(step)
-    return all(known.get(name) == value for name, value in line.labels)
-
-
-def _received(step: TracedStep) -> str:
-    for event in step.events:
-        if event.kind == "receive":
-            return _kind(event.types[2], event.values[2])
-    return ""
-
-
-def _kind(of: t.Type, content: Value) -> str:
-    assert isinstance(of, t.Message)
-    return str(of.kinds[content[0]].name)
-
-
-def _labels(step: TracedStep) -> dict[str, Value]:
-    """Everything that a script can say of a step."""
-    found = {name: value for name, value, _ in step.labels}
-    for event in step.events:
-        if event.kind in ("receive", "lose", "duplicate", "reorder", "delay"):
-            sender, receiver, content = event.values
-            of = event.types[2]
-            assert isinstance(of, t.Message)
-            fields = [f".{name}" for name, _ in of.kinds[content[0]].fields]
-            found |= dict(zip(fields, content[1:], strict=True))
-            found |= {"from": sender, "to": receiver, "message": _kind(of, content)}
-        if event.kind == "partition":
-            found["cut"] = event.values[0]
-    return found
+        return _Stage({position: (position, None) for position in good}, {})

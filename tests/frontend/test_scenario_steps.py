@@ -3,7 +3,7 @@
 import pytest
 
 from dsmc.base.diagnostics import Mistakes
-from dsmc.checker.api import check, load, warnings
+from dsmc.checker.api import warnings
 from tests.support.common import words
 
 SPEC = """message M(a: 0..1, to: 0..3) fifo
@@ -60,24 +60,90 @@ def test_argument_is_converted_to_the_parameter_type(checked):
     assert words(report) == {"s": "violated", "out_of_range": "holds"}
 
 
-@pytest.mark.parametrize(
-    ("script", "remark"),
-    [
-        ("expect v? == 1", "but vacuously: the `expect` on line 3 is undefined ("),
-        ("...; expect v? == 1", "in part vacuously: the `expect` on line 3 is undefined in some"),
-    ],
-)
-def test_an_undefined_expectation_is_reported(spec, script, remark):
-    text = "var v: option<0..1>\naction a { v := some(0) }\n"
-    (job,) = load(spec(f"{text}scenario s impossible {{ {script} }}"))
-    result = check(job).result("s")
-    assert result.word == "holds"
-    assert result.vacuity.text.startswith(remark)
+def test_an_undefined_expectation_is_reported(checked):
+    report = checked("""var v: option<0..1>
+        action a { v := some(0) }
+        scenario never impossible { expect v? == 1 }
+        scenario sometimes impossible { ...; expect v? == 1 }""")
+    assert words(report) == {"never": "unknown", "sometimes": "holds"}
+    assert report.result("never").note.startswith("the `expect` on line 3 is undefined (")
+    remark = report.result("sometimes").vacuity.text
+    assert remark.startswith("in part vacuously: the `expect` on line 4 is undefined in some")
 
 
 @pytest.mark.parametrize("fault", ["partition", "flap asymmetric", "partition {1} | {2}"])
 @pytest.mark.parametrize("groups", ["{2} | {1}", "{2} | {1, 3}", "{1} | {2} | {3}"])
 def test_a_partition_gets_a_warning_exactly_if_it_cannot_occur(checked, fault, groups):
-    text = f"role A[3] {{}}\nscenario s impossible {{ partition {groups} }}"
+    text = f"role A[3] {{}}\nscenario s {{ partition {groups} }}"
     report = checked(text, f"{fault} at most 1")
-    assert [w.code for w in warnings(report.job)] == ["D812"] * (words(report)["s"] == "holds")
+    assert [w.code for w in warnings(report.job)] == ["D812"] * (words(report)["s"] == "impossible")
+
+
+PARTS = """message Erase synchronous
+message Log(n: 0..1) synchronous
+message Commit
+role Client {{
+  stable logged: bool = false
+  on start {{ send Commit to Store.1; send Erase to Store.1; logged := true }}
+}}
+role Store {{
+  stable erased: bool = false
+  stable committed: bool = false
+  on Erase {{ erased := true; send Log(0) to Audit.1 }}
+  on Commit {{ committed := true; send Log(1) to Audit.1 }}
+}}
+role Audit {{
+  stable seen: set<0..1> = {{}}
+  on Log(n) {{ seen += n }}
+  process {{ call: seen += 0 }}
+}}
+scenario s impossible {{ {} }}"""
+UNLOGGED = "...; expect Store.1.committed and not Client.1.logged"
+
+
+@pytest.mark.parametrize(
+    ("script", "faults", "is_possible"),
+    [
+        ("...; Store on Erase from Client", "", True),
+        ("Client.start; Store on Erase; Audit on Log(0) from Store", "", True),
+        ("Client.start; ...; Store on Erase", "", True),
+        ("Client.start; Store on Commit from Client; Audit on Log(1)", "", True),
+        ("...; Audit on Log(0); ...; Store on Erase", "", False),
+        ("...; Store on Erase; ...; Store on Erase", "", False),
+        ("...; Client on Erase", "", False),
+        (f"...; crash Client.1; {UNLOGGED}", "crash Client", True),
+        (f"Client.start; crash Client.1; {UNLOGGED}", "restart Client at most 1", True),
+        (f"...; outage Client.1; {UNLOGGED}", "outage Client at most 1", True),
+        (f"crash Client.1; {UNLOGGED}", "crash Client", False),
+        ("Client.start; expect not Client.1.logged", "crash Client", False),
+        ("Store on Erase; crash Store.1; expect Audit.1.seen == {}", "crash Store", True),
+        ("fault Store.1; expect Store.1.erased", "crash Store", True),
+        ("Client.start; Store on Commit; Store on Commit", "duplicate Commit", True),
+        ("slow Audit.1; Audit step call", "slow Audit", True),
+        ("Audit step call; expect Audit.1.seen == {}", "fail call", True),
+        ("partition {Client} | {Store}", "partition at most 1", True),
+        ("partition {Client, Audit} | {Store}", "partition {Client} | {Store, Audit}", False),
+    ],
+)
+def test_lines_match_the_parts_of_a_step(checked, script, faults, is_possible):
+    result = checked(PARTS.format(script), faults or None).result("s")
+    assert result.word == ("violated" if is_possible else "holds")
+
+
+@pytest.mark.parametrize(
+    ("step", "faults", "is_vacuous"),
+    [
+        ("crash R.1", "", True),
+        ("crash R.1", "crash R.2", True),
+        ("crash R.1; R.1.go(0)", "crash R.1", False),
+        ("crash R.1; restart R.1", "crash R", True),
+        ("lose M", "duplicate at most 1", True),
+        ("lose M; lose M", "lose at most 1", False),
+        ("heal", "partition at most 1", True),
+        ("fault R.1", "", True),
+    ],
+)
+def test_a_fault_that_the_model_lacks_is_reported(checked, step, faults, is_vacuous):
+    result = checked(SPEC.format(step), faults or None).result("s")
+    assert result.word == "holds"
+    assert bool(result.vacuity and result.vacuity.whole) == is_vacuous

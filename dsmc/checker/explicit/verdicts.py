@@ -13,10 +13,12 @@ from dsmc.frontend.project import Job
 from dsmc.ir import system as y
 from dsmc.ir.system import Property
 from dsmc.traces.beginning import beginning
+from dsmc.traces.matching import find_unmatchable
 from dsmc.traces.minimal.budget import SPENT
 from dsmc.traces.replay import replay, retell
 from dsmc.traces.scenario import Enacted
 from dsmc.traces.validate import validate
+from dsmc.traces.why import said
 
 #: What a search has covered that was not begun.
 NOTHING = Statistics(0, 0, 0, 0, 0, 0.0, complete=False, stopped=FIRST_FOUND)
@@ -162,11 +164,22 @@ class Verdicts:
         good = (enacted.stuck is None) is not scenario.impossible
         verdict = Verdict.HOLDS if good else Verdict.VIOLATED
         if enacted.stuck is not None and scenario.impossible:
-            vacuity = Vacuity(enacted.undefined, enacted.vacuous) if enacted.undefined else None
-            return Result(scenario, verdict, vacuity=vacuity)
+            return self._impossible(scenario, enacted)
         trace = retell(
             self._machine, scenario, enacted.first, list(enacted.steps), stuck=enacted.stuck,
             spec=self._system.name, model=self._job.name,
         )  # fmt: skip
         steps = trace.length if enacted.stuck is None else None
         return Result(scenario, verdict, steps, trace)
+
+    def _impossible(self, scenario: y.Scenario, enacted: Enacted) -> Result:
+        """The result of an `impossible` scenario that no run follows to its end."""
+        if enacted.vacuous:
+            return Result(scenario, Verdict.UNKNOWN, note=enacted.undefined[-1])
+        lines = dict.fromkeys(
+            f"`{said(st.span)}`" for st in find_unmatchable(self._system, scenario)
+        )
+        missing = (f"no step of this model can match {' or '.join(lines)}",) if lines else ()
+        reasons = (*missing, *enacted.undefined)
+        vacuity = Vacuity(reasons, bool(missing)) if reasons else None
+        return Result(scenario, Verdict.HOLDS, vacuity=vacuity)
