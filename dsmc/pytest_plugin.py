@@ -1,11 +1,13 @@
 """pytest collects models as tests: `pytest models/`.
 
-A model fails as a test if something is not as it expects, and shows the trace. Nothing of dsmc is
-imported before there is a `.dsm` file to collect.
+A model with an unmet expectation fails and shows its trace. Nothing of dsmc is imported before there
+is a `.dsm` file to collect.
 """
 
 from __future__ import annotations
 
+import argparse
+import math
 from collections.abc import Iterable
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -15,12 +17,48 @@ import pytest
 if TYPE_CHECKING:
     from dsmc.frontend.project import Job
 
+#: The names under which an item records its configuration and warnings. They also reach `--junitxml`.
+_CONFIGURATION, _WARNING = "dsmc configuration", "dsmc warning"
+
+
+def _parse_seconds(text: str) -> float:
+    if not 0 < float(text) < math.inf:
+        raise argparse.ArgumentTypeError(f"{text} is not a positive number of seconds")
+    return float(text)
+
 
 def pytest_addoption(parser: pytest.Parser) -> None:
-    """Tests search, unless they are told not to."""
-    parser.getgroup("dsmc").addoption(
+    """Add the options for the cache and the time limit."""
+    group = parser.getgroup("dsmc")
+    group.addoption(
         "--dsmc-cache", action="store_true", help="reuse cached verdicts for unchanged models"
     )
+    group.addoption(
+        "--dsmc-max-time",
+        type=_parse_seconds,
+        metavar="SECONDS",
+        help="time limit for each model; an unknown result fails",
+    )
+
+
+def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> None:
+    """List each model's configuration, unless `-q` is given, and each warning once.
+
+    They are not Python warnings, which `-W error` would turn into failures.
+    """
+    stats = terminalreporter.stats
+    reports = [report for outcome in ("passed", "failed") for report in stats.get(outcome, ())]
+    recorded = [(r.nodeid, *pair) for r in reports for pair in getattr(r, "user_properties", ())]
+    is_quiet = terminalreporter.config.getoption("verbose") < 0
+    lines = [
+        f"{node}: {text}"
+        for node, name, text in recorded
+        if name == _CONFIGURATION and not is_quiet
+    ]
+    lines += dict.fromkeys(text for _, name, text in recorded if name == _WARNING)
+    if lines:
+        terminalreporter.section("dsmc")
+        terminalreporter.line("\n".join(lines))
 
 
 def pytest_collect_file(file_path: Path, parent: pytest.Collector) -> pytest.Collector | None:
@@ -36,14 +74,14 @@ def pytest_collect_file(file_path: Path, parent: pytest.Collector) -> pytest.Col
 
 
 class NotAsExpected(Exception):
-    """A model is not as it expects; the text is the report."""
+    """A model does not meet its expectations. The text is its report."""
 
 
 class ModelFile(pytest.File):
     """A file with models."""
 
     def collect(self) -> Iterable[pytest.Item]:
-        """A test for each model; one that fails if the file has mistakes."""
+        """A test for each model; a collection error if the file cannot be loaded."""
         from dsmc.base.diagnostics import Mistakes
         from dsmc.base.diagnostics.render import render_all
         from dsmc.checker.api import load
@@ -64,6 +102,14 @@ def _shown(path: Path, config: pytest.Config) -> Path:
         return path
 
 
+def _needs_minimising(job: Job) -> bool:
+    """An expected counterexample is never shown, and a default search finds its true length."""
+    from dsmc.frontend.typecheck.models import ExpectProperty
+
+    expected = (e.word for e in job.expectations if isinstance(e, ExpectProperty))
+    return bool(job.settings) or "violated" not in expected
+
+
 class ModelItem(pytest.Item):
     """A model as a test."""
 
@@ -74,24 +120,28 @@ class ModelItem(pytest.Item):
 
     def runtest(self) -> None:
         """Check the model."""
-        from click import unstyle
+        from dsmc.base.diagnostics.render import render
+        from dsmc.checker.options import Options
+        from dsmc.cli.suite.cases import UNDECIDED, UNMET, Settings, run_case
+        from dsmc.engine.outcome import Limits
 
-        from dsmc.base.diagnostics import Mistakes
-        from dsmc.base.diagnostics.render import render_all
-        from dsmc.checker.api import Options, check
-        from dsmc.checker.cache.store import cache
-        from dsmc.cli.text_report import report_text
-
-        try:
-            known = cache() if self.config.getoption("dsmc_cache") else None
-            report = check(self._job, Options(minimise=False, handler_coverage=False), cache=known)
-            if report.surprises:  # only what is shown is worth to be made small
-                report = check(self._job, cache=known)
-        except Mistakes as mistakes:
-            raise NotAsExpected(render_all(mistakes.diagnostics)) from None
-        if report.surprises:
-            told = "\n".join(f"expected: {s.expected}; found: {s.found}" for s in report.surprises)
-            raise NotAsExpected(unstyle(f"{told}\n\n{report_text(report)}"))
+        limits = Limits(seconds=self.config.getoption("dsmc_max_time"))
+        options = Options(
+            limits=limits, handler_coverage=False, minimise=_needs_minimising(self._job)
+        )
+        use_cache = self.config.getoption("dsmc_cache")
+        case = run_case(Settings(options, use_cache, show_search=False), self._job)
+        if case.interrupted:
+            raise KeyboardInterrupt
+        if case.scope:
+            self.user_properties.append((_CONFIGURATION, case.scope))
+        warnings = (render(one).rstrip() for one in case.diagnostics if one.is_warning)
+        uncovered = (f"{case.file.as_posix()}::{line}" for line in case.uncovered)
+        self.user_properties += [(_WARNING, text) for text in (*warnings, *uncovered)]
+        if not case.passed:
+            unmet = (one.text for one in case.findings if one.rule in (UNMET, UNDECIDED))
+            lines = "".join(f"{text.removeprefix(f'{self.name}: ')}\n" for text in unmet)
+            raise NotAsExpected(f"{lines}\n{case.details}".lstrip())
 
     def repr_failure(self, excinfo: pytest.ExceptionInfo[BaseException], style: Any = None) -> Any:
         """The report, without a traceback."""
@@ -101,4 +151,4 @@ class ModelItem(pytest.Item):
 
     def reportinfo(self) -> tuple[Path, int, str]:
         """Where the model is."""
-        return self.path, 0, f"model {self.name}"
+        return self.path, self._job.span.line - 1, f"model {self.name}"

@@ -52,6 +52,13 @@ def fence_markdown(text: str, language: str = "text") -> str:
     return f"{fence}{language}\n{show_controls(text.rstrip())}\n{fence}"
 
 
+def escape_workflow_commands(text: str) -> str:
+    """Keep the GitHub Actions runner from reading a command in a log: `::` that begins a line, or
+    `##[` anywhere.
+    """
+    return re.sub(r"(?m)^(\s*:)(?=:)", r"\1 ", text).replace("##[", "## [")
+
+
 def escape_mermaid(text: str) -> str:
     """Escape text for a label or note of a Mermaid sequence diagram."""
     # Mermaid reads `wrap:` as a directive, and strips a `;` after `style…:#…`.

@@ -1,9 +1,10 @@
-"""Atomic file writes, and the location of the cache."""
+"""Atomic file writes, the search for specs in a folder, and the location of the cache."""
 
 from __future__ import annotations
 
 import os
 import stat
+from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path
 
@@ -53,6 +54,28 @@ def rewrite_file(path: Path, data: bytes) -> None:
         file.seek(0)
         file.write(data)
         file.truncate()
+
+
+def find_specs(root: Path, skip: Callable[[Path, str], object] = lambda *_: None) -> list[Path]:
+    """Return the `.dsm` files below a folder. `skip` gets each place that is left out, and why."""
+    found = []
+    for folder, children, names in os.walk(
+        root, onerror=lambda error: skip(Path(error.filename), f"cannot be read: {error.strerror}")
+    ):
+        if "site-packages" in children:  # a virtual environment contains dsmc's own examples
+            children.remove("site-packages")
+            skip(Path(folder, "site-packages"), "holds installed packages")
+        for link in (Path(folder, name) for name in children):
+            if link.is_symlink() and not link.resolve().is_relative_to(root.resolve()):
+                skip(link, "is a link to another folder")
+        for path in (Path(folder, name) for name in names if name.lower().endswith(".dsm")):
+            if not path.name.endswith(".dsm"):
+                skip(path, "does not end in lower-case `.dsm`")
+            elif os.path.isfile(path):  # noqa: PTH113 - never raises
+                found.append(path)
+            else:
+                skip(path, "is not a readable file")
+    return sorted(found)
 
 
 def describe_os_error(error: OSError) -> str:

@@ -77,6 +77,29 @@ def unexpected(job: Job, results: tuple[Result, ...]) -> list[Surprise]:
     return [s for result in results for s in _of_result(job, result)]
 
 
+def list_unmentioned(job: Job, results: tuple[Result, ...]) -> list[Result]:
+    """Return the violations that pass only because no expectation covers them."""
+    covered = {e.name for e in _list_named(job)} | set(_find_regressions(job))
+    return [
+        result
+        for result in results
+        if result.verdict is Verdict.VIOLATED
+        and result.name not in covered
+        and not _expected_to_hold(job, result)
+    ]
+
+
+def _find_regressions(job: Job) -> dict[str, str]:
+    """Map each scenario that `--save-scenarios` wrote to the property that its run violated."""
+    return {
+        item.name.text: found[1]
+        for parsed in job.files
+        for item in parsed.file.items
+        if isinstance(item, ast.Scenario)
+        and (found := re.fullmatch(r"A run that violated (\w+)\.", parsed.doc(item)))
+    }
+
+
 def vacuous(results: tuple[Result, ...]) -> list[Surprise]:
     """What holds, but has nothing to say."""
     return [
@@ -131,6 +154,8 @@ def _expected_to_hold(job: Job, result: Result) -> bool:
         return False  # the model knows of the limit
     if any(pin.name == result.name for pin in list_pins(job)):
         return False
+    if _find_regressions(job).get(job.name) == result.name:
+        return True  # a model saved by 0.2.0 has no line for its invariant
     all_ = not job.expectations or any(isinstance(e, ExpectAll) for e in job.expectations)
     if cause_of(result.note) is Cause.FIRST_FOUND:  # the user chose to leave the implicit ones open
         return all_ and not isinstance(result.prop, y.NoError)

@@ -66,11 +66,9 @@ def _format_file(path: Path, *, only_check: bool) -> int:
 
 
 def _dsm_files(paths: Iterable[Path]) -> list[Path]:
-    found: list[Path] = []
-    for path in paths:
-        inside = (one for one in path.rglob("*.dsm") if one.is_file())
-        found += sorted(inside) if path.is_dir() else [path]
-    return found
+    from dsmc.base.files import find_specs
+
+    return [file for path in paths for file in (find_specs(path) if path.is_dir() else [path])]
 
 
 def _read(path: Path) -> tuple[bytes, str]:

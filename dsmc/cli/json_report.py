@@ -14,6 +14,7 @@ from dsmc.checker.api import Report
 from dsmc.checker.coverage.annotate import as_data as coverage_data
 from dsmc.checker.coverage.count import Passed
 from dsmc.checker.coverage.vacuity import Vacuity
+from dsmc.checker.expectations import list_unmentioned
 from dsmc.checker.options import Explosion
 from dsmc.checker.results import LogEntry
 from dsmc.cli.basis import diagnostic_data, get_basis
@@ -57,6 +58,7 @@ def as_data(report: Report) -> dict[str, Any]:
         "verified": {r.name: list(r.verified) for r in report.results if r.verified},
         "explosion": report.explosion and _explosion(report.explosion),
         "unused_handlers": _unused_handlers(report.unused_handlers),
+        "uncovered_violations": [r.name for r in list_unmentioned(report.job, report.results)],
         **get_basis(report).as_data(),
     }  # fmt: skip
 

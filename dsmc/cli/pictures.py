@@ -1,17 +1,18 @@
-"""What `--out` asks for: the files of traces"""
+"""The trace files that `--out` writes."""
 
 from __future__ import annotations
 
 import errno
 from collections.abc import Callable, Iterator, Sequence
 from functools import partial
-from itertools import count
+from itertools import count, takewhile
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import click
 
 if TYPE_CHECKING:
+    from dsmc.cli.stale_traces import Settled
     from dsmc.traces.model import Anomaly
 
 _DEFAULT = ("txt", "svg", "dot", "json", "itf.json")
@@ -69,6 +70,7 @@ class Pictures:
         if selected and out is None:
             raise click.UsageError("--trace-format needs --out DIR.")
         self.extensions = selected or default
+        self.wanted = out is not None
         self._out = out
         self._refused: OSError | None = None
         self._written: set[Path] = set()
@@ -76,6 +78,10 @@ class Pictures:
     def of(self, report: Any) -> str:
         """Write every trace of a report in the selected formats; where they are."""
         return self.drawn(lambda out: write_traces(report, out, self._written, self.extensions))
+
+    def remove_stale(self, settled: Settled) -> str:
+        """Remove the stale traces that an earlier command wrote, and return their file names."""
+        return self.drawn(lambda out: _remove_stale(out, settled, self._written))
 
     def add_graph(self, stem: Path, render: Callable[[], str]) -> str:
         """Write a Graphviz graph in the selected formats, and return the file names."""
@@ -141,6 +147,22 @@ def write_traces(
     return " ".join(filter(None, [f"{base / _brace(names)}.{_brace(extensions)}", *cycles]))
 
 
+def _remove_stale(out: Path, settled: Settled, written: set[Path]) -> str:
+    from dsmc.cli.stale_traces import list_stems, remove_trace
+
+    fresh = {(path.parent, path.name.partition(".")[0]) for path in written}
+    removed = []
+    for folder in takewhile(Path.is_dir, (out / name for name in _number(settled.folder))):
+        for name in sorted(list_stems(folder, settled)):
+            if (folder, name) in fresh or not _may_overwrite(folder / f"{name}.json", settled.spec):
+                continue
+            if paths := list(remove_trace(folder, name, _EXTENSIONS.values())):
+                removed.append(
+                    f"{folder / name}.{_brace([p.name.partition('.')[2] for p in paths])}"
+                )
+    return " ".join(removed)
+
+
 def write_cycle(
     stem: Path, guarantee: str, anomaly: Anomaly, extensions: Sequence[str] = _DEFAULT
 ) -> str:
@@ -185,9 +207,11 @@ def _write_image(path: Path, source: str) -> None:
     import graphviz
 
     from dsmc.base.files import write_file
+    from dsmc.cli.stale_traces import mark_image
 
+    extension = path.suffix[1:]
     try:
-        write_file(path, graphviz.pipe("dot", path.suffix[1:], source.encode()))
+        write_file(path, mark_image(graphviz.pipe("dot", extension, source.encode()), extension))
     except (graphviz.CalledProcessError, graphviz.ExecutableNotFound) as error:
         raise OSError(errno.EIO, "Graphviz could not draw the file", str(path)) from error
 

@@ -51,6 +51,20 @@ def _itself(report: Any) -> tuple[Any]:
     return (report,)
 
 
+def _update_traces(pictures: Pictures, reports: Iterable[Any]) -> list[str]:
+    """Write the traces of the reports, remove the stale ones, and return what to say of the files."""
+    from dsmc.cli.stale_traces import find_settled
+
+    lines = []
+    for report in reports if pictures.wanted else ():
+        if written := pictures.of(report):
+            lines.append(f"traces: {written}")
+        settled = find_settled(report.job.name, report.system, report.results, traces=True)
+        if removed := pictures.remove_stale(settled):
+            lines.append(f"removed stale traces: {removed}")
+    return lines
+
+
 class AsText:
     """Prints each report at once: its `text`, its basis, its `appendix`, and the files of the traces in
     the reports that are `drawn`.
@@ -74,8 +88,8 @@ class AsText:
         for line in () if isinstance(report, Report) else basis.render_lines():
             click.echo(f"  {line}")
         click.echo(self._appendix(report), nl=False)
-        for written in filter(None, map(self._pictures.of, self._drawn(report))):
-            click.echo(f"  traces: {written}")
+        for line in _update_traces(self._pictures, self._drawn(report)):
+            click.echo(f"  {line}")
         click.echo()
 
     def mistaken(self, file: Path, mistakes: Any) -> None:
@@ -102,8 +116,7 @@ class AsJson:
 
     def add(self, report: Any, basis: Basis) -> None:
         """Keep it for the end."""
-        for one in self._drawn(report):
-            self._pictures.of(one)
+        _update_traces(self._pictures, self._drawn(report))
         data = self._as_data(report)
         self._data.append(data | basis.as_data() | data)  # its own keys keep their place and value
 

@@ -132,7 +132,8 @@ def _as_data(table: Any) -> dict[str, Any]:
     from dsmc.analyses.solve.report import as_data
     from dsmc.cli.json_report import of_job
 
-    return {**of_job("solution", table.job), **as_data(table)}
+    values = dict(_find_basis(table).configuration.constants)  # `constants` names the varied ones
+    return {**of_job("solution", table.job), **as_data(table), "constant_values": values}
 
 
 # ---------------------------------------------------------------- in words

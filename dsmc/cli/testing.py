@@ -118,8 +118,10 @@ def test(
         strict=vacuity == "error", minimise=not no_minimise, handler_coverage=False,
         workers=workers, cluster=cluster,
     )  # fmt: skip
-    items = collect(paths or (Path(),), patterns)
+    items, skipped = collect(paths or (Path(),), patterns)
     if not items:
+        for one in skipped:
+            click.echo(f"skipped: {one}", err=True)
         none = "No models found. To check a spec without a `model` block, use `dsmc check`."
         click.echo(f"No models match -k {' or '.join(patterns)}." if patterns else none, err=True)
         sys.exit(MISTAKE)
@@ -133,4 +135,4 @@ def test(
         with_section=page.wanted,
     )
     outputs = Outputs(Pictures(out), junit, sarif, markdown, github, page)
-    sys.exit(run_suite(items, settings, outputs))
+    sys.exit(run_suite(items, skipped, settings, outputs))

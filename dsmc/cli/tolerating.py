@@ -154,4 +154,4 @@ def _list_runs(found: Tolerance) -> Iterator[SimpleNamespace]:
         budget = "_".join(re.findall(r"\w+", found.lattice.describe(point).replace("at most", "")))
         job = replace(found.job, name=f"{found.job.name or found.system.name}/{budget[:200]}")
         results = [p.evidence[point].result for p in found.profiles if point in p.smallest]
-        yield SimpleNamespace(job=job, results=results)
+        yield SimpleNamespace(job=job, system=found.system, results=results)

@@ -27,6 +27,8 @@ _DECLARATION = (
     rb"(?m)(^|[;}])[ \t\f\x80-\xff]{0,200}"
     rb'(model\b([^\n{]|\n\s*#)*+\s*\{|model\s+\S+\s+of\s*"|spec +\w+ *([;#]|$)|expect +\w)'
 )
+#: What only a model contains, whatever became of the word `model`.
+_MISSPELT_MODEL = rb'\bof\s*"[^"\n]*\.dsm"|\bexpect +(all +hold|\w+ +(holds|violated|tolerates))\b'
 
 
 class Overrides(Frozen):
@@ -87,7 +89,8 @@ def has_models(path: Path) -> bool:
         if not path.is_file():
             return False
         text = path.read_bytes().replace(b"\0", b"").replace(b"\r", b"\n")  # UTF-16 too
-        if b"model" not in text or not re.search(_DECLARATION, text):
+        resembles = b"model" in text and re.search(_DECLARATION, text)
+        if not (resembles or re.search(_MISSPELT_MODEL, text)):
             return False
         parsed = _parsed(str(path), Source.read(path).text)
     except (OSError, UnicodeDecodeError):

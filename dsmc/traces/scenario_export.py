@@ -50,7 +50,7 @@ def export_scenario(job: Job, trace: Trace, spec_path: str) -> str:
         instance.network,
         instance.detector,
         *instance.explore,
-        *_find_settings(job),
+        *_find_settings(job, trace),
     )
     lines = [
         *([f"## A run that violated {trace.name}."] if is_violation else []),
@@ -77,22 +77,33 @@ def reproduces(job: Job, exported: str) -> bool:
     return enact(PythonMachine(system), scenario, within=lambda n: n <= _STATE_LIMIT).stuck is None
 
 
-def _find_settings(job: Job) -> Iterator[ast.Setting]:
-    """Yield the model's limits and search settings, without which its check might not end."""
+def _find_settings(job: Job, trace: Trace) -> Iterator[ast.Setting]:
+    """Yield the model's limits and search settings, without which its check might not end.
+
+    No line can expect an assertion by name, so stopping at another violation would let it pass.
+    """
     for model in parse(job.span.source).file.items if job.settings else ():
         if isinstance(model, ast.Model) and model.name.text == job.name:
-            yield from (item for item in model.items if isinstance(item, ast.Setting))
+            settings = (item for item in model.items if isinstance(item, ast.Setting))
+            yield from (s for s in settings if not (_is_assertion(trace) and "until" in s.words))
+
+
+def _is_assertion(trace: Trace) -> bool:
+    return trace.name.startswith("assert_line_")
 
 
 def _write_expectations(job: Job, trace: Trace, name: str) -> list[str]:
-    """Expect only what every correct fix satisfies."""
+    """Expect only what every correct fix satisfies.
+
+    The property itself is always expected, since any edit may make this one run impossible.
+    """
     if trace.verdict != "violated":
         return [f"expect {name} possible"]
-    if _negate_invariant(job, trace):
-        return [f"expect {name} impossible"]
     # An assertion's name changes with its line, and every model expects assertions to hold.
-    guard = "no_range_error" if trace.name.startswith("assert_line_") else trace.name
-    return [f"expect {guard} holds", *_REVIEW, f"# expect {name} impossible"]
+    guard = f"expect {'no_range_error' if _is_assertion(trace) else trace.name} holds"
+    if _negate_invariant(job, trace):
+        return [guard, f"expect {name} impossible"]
+    return [guard, *_REVIEW, f"# expect {name} impossible"]
 
 
 def _write_script(job: Job, trace: Trace) -> list[str]:

@@ -5,6 +5,8 @@ from __future__ import annotations
 import pytest
 from click.testing import CliRunner
 
+from dsmc.base.frozen import replace
+from dsmc.checker import api
 from dsmc.cli import main
 
 pytest_plugins = ["pytester"]
@@ -130,3 +132,39 @@ def test_models_that_cannot_be_read(models: pytest.Pytester) -> None:
     models.runpytest().assert_outcomes(errors=1)
     told = CliRunner().invoke(main, ["test", str(models.path)])
     assert (told.exit_code, "latin.dsm` is not UTF-8 text" in told.output) == (2, True)
+
+
+def test_the_summary_states_configurations_and_warnings(models):
+    text = """const N = 2
+message Ping
+role A { action ping when N == 0 { send Ping to self } }
+invariant wrong { false }
+model m { faults { crash A at most 1 }; expect initial 1; expect states 2 }"""
+    result = run(models, text)
+    result.assert_outcomes(passed=1)
+    result.stdout.fnmatch_lines([
+        "models.dsm::m: constants: N = 2; faults: crash A at most 1; network: unordered; warnings: D801*",
+        "warning[[]D801]*",
+        "models.dsm::m: wrong is violated, and no `expect` line covers it",
+    ])  # fmt: skip
+
+
+def test_a_failing_model_is_searched_once_and_ctrl_c_stops_pytest(models, monkeypatch):
+    reports = []
+
+    def check_until_interrupt(job, options, cache, check=api.check):
+        reports.append(replace(check(job, options), interrupted=job.name == "b"))
+        return reports[-1]
+
+    monkeypatch.setattr(api, "check", check_until_interrupt)
+    text = "".join(f'model {name} of "counter.dsm" {{ expect all hold }}\n' for name in "abc")
+    (models.path / "models.dsm").write_text(text)
+    assert models.runpytest(no_reraise_ctrlc=True).ret == pytest.ExitCode.INTERRUPTED
+    assert [report.job.name for report in reports] == ["a", "b"]
+
+
+def test_the_time_limit_fails_a_model(models):
+    result = run(models, 'model m of "counter.dsm" { expect all hold }', "--dsmc-max-time", "1e-9")
+    result.assert_outcomes(failed=1)
+    result.stdout.fnmatch_lines(["*unknown*limit of*"])
+    assert models.runpytest("--dsmc-max-time", "0").ret == pytest.ExitCode.USAGE_ERROR

@@ -56,6 +56,31 @@ def test_a_saved_scenario_guards_the_fix(spec, tmp_path, text, fix):
     assert run("test", tmp_path / "saved").exit_code == 0
 
 
+@pytest.mark.parametrize("is_old", [False, True])
+def test_a_saved_test_fails_while_another_run_violates_the_property(spec, tmp_path, is_old):
+    text = COUNTER + "invariant small { n < 3 }"
+    run("check", spec(text), "-DMOST=3", "--save-scenarios", tmp_path / "saved")
+    (saved,) = (tmp_path / "saved").iterdir()
+    assert "  expect small holds\n" in saved.read_text()
+    if is_old:
+        saved.write_text(saved.read_text().replace("  expect small holds\n", ""))
+    spec(text.replace("in 0..1", "= 0"))
+    result = run("test", saved)
+    assert (result.exit_code, "expected: small holds; found: violated" in result.stdout) == (
+        1,
+        True,
+    )
+    spec(text.replace("n < MOST", "n < 2"))
+    assert run("test", saved).exit_code == 0
+
+
+def test_a_violation_without_fairness_is_not_saved(spec, tmp_path):
+    path = spec(COUNTER + "eventually one { n == 1 }")
+    result = run("check", path, "--fairness", "none", "--save-scenarios", tmp_path / "saved")
+    assert "one was not saved" in result.stderr
+    assert not (tmp_path / "saved").exists()
+
+
 def test_an_edited_scenario_is_not_overwritten(spec, tmp_path):
     folder = tmp_path / "saved"
     command = ("check", spec(COUNTER + "invariant zero { n == 0 }"), "--save-scenarios", folder)

@@ -16,24 +16,27 @@ from dsmc.base.frozen import Frozen, replace
 from dsmc.base.limits import LimitReached, enforce
 from dsmc.base.source import NOWHERE, Source, Span
 from dsmc.checker import api
+from dsmc.checker.expectations import list_unmentioned
 from dsmc.checker.options import Options, Report, apply_settings
-from dsmc.checker.results import Surprise
-from dsmc.cli.basis import get_basis
+from dsmc.checker.results import Result, Surprise
+from dsmc.cli.basis import Basis, get_basis
 from dsmc.cli.json_report import as_data
 from dsmc.cli.options import LIMIT, OK, SURPRISE, known_answers
 from dsmc.cli.running import check_with_progress, code_of
+from dsmc.cli.stale_traces import Settled, find_settled
 from dsmc.cli.suite.update import Update, find_updates
 from dsmc.cli.text_report import report_text, title
 from dsmc.engine.outcome import Statistics
 from dsmc.engine.stop import stop_of
 from dsmc.frontend.project import Job
 from dsmc.frontend.typecheck.models import ExpectAll, ExpectCount, ExpectProperty, ExpectTolerance
+from dsmc.ir.system import Assertion
 
 if TYPE_CHECKING:
     from dsmc.traces.page.document import Section
 
 #: The rules of findings that are not diagnostics.
-UNMET, UNDECIDED = "unmet-expectation", "unknown-result"
+UNMET, UNDECIDED, UNCOVERED = "unmet-expectation", "unknown-result", "uncovered-violation"
 
 
 class Status(enum.Enum):
@@ -48,12 +51,31 @@ class Status(enum.Enum):
 
 
 class Finding(Frozen):
-    """A message about a place in a file. `rule` is a diagnostic code, `UNMET` or `UNDECIDED`."""
+    """A message about a place in a file. `rule` is a diagnostic code or one of the rules above."""
 
     rule: str
     message: str
     span: Span
     level: str = "error"
+    #: The message of a failed assertion.
+    detail: str = ""
+    #: The place and title of each step of the counterexample.
+    steps: tuple[tuple[Span, str], ...] = ()
+
+    @property
+    def text(self) -> str:
+        """The message with its detail."""
+        return f"{self.message}\n{self.detail}".rstrip()
+
+
+class Skipped(Frozen):
+    """A file or folder that was found but not tested."""
+
+    path: Path
+    reason: str
+
+    def __str__(self) -> str:
+        return f"{self.path.as_posix()} {self.reason}"
 
 
 class Case(Frozen):
@@ -77,6 +99,8 @@ class Case(Frozen):
     data: dict[str, Any] | None = None
     report: Report | None = None
     section: Section | None = None
+    basis: Basis | None = None
+    settled: Settled | None = None
 
     @property
     def name(self) -> str:
@@ -89,9 +113,25 @@ class Case(Frozen):
         return self.status in (Status.PASSED, Status.UPDATED)
 
     @property
+    def scope(self) -> str:
+        """The configuration and the codes of the warnings, on one line."""
+        if self.basis is None:
+            return ""
+        codes = ", ".join(dict.fromkeys(warning.code for warning in self.basis.warnings))
+        return "; ".join(
+            filter(None, [str(self.basis.configuration), codes and f"warnings: {codes}"])
+        )
+
+    @property
+    def uncovered(self) -> list[str]:
+        """A sentence for each violation that no expectation covers."""
+        return [finding.message for finding in self.findings if finding.rule == UNCOVERED]
+
+    @property
     def details(self) -> str:
         """The counterexamples, verdicts and diagnostics as plain text."""
-        return click.unstyle(self.text) + render_all(self.diagnostics) or self.stopped
+        uncovered = "".join(f"{line}\n" for line in self.uncovered)
+        return click.unstyle(self.text) + uncovered + render_all(self.diagnostics) or self.stopped
 
 
 class Settings(Frozen):
@@ -99,9 +139,9 @@ class Settings(Frozen):
 
     options: Options
     use_cache: bool
-    with_data: bool
-    with_report: bool
-    with_updates: bool
+    with_data: bool = False
+    with_report: bool = False
+    with_updates: bool = False
     show_search: bool = True
     #: The memory limit if neither the options nor the model set one.
     default_memory: int | None = None
@@ -128,14 +168,23 @@ def run_case(settings: Settings, job: Job) -> Case:
         return make_stopped_case(job, stop_of(error))
     except Mistakes as mistakes:
         return make_error_case(job, mistakes)
-    unmet = (_describe_surprise(job, surprise) for surprise in report.surprises)
+    return _summarise_report(report, settings, time.perf_counter() - began)
+
+
+def _summarise_report(report: Report, settings: Settings, seconds: float) -> Case:
+    job = report.job
+    findings = (
+        *(_describe_surprise(report, surprise) for surprise in report.surprises),
+        *(_describe_uncovered(job, result) for result in list_unmentioned(job, report.results)),
+        *(_describe_diagnostic(job, warning) for warning in report.warnings),
+    )
     return Case(
         job.path,
         job.name,
         {OK: Status.PASSED, SURPRISE: Status.FAILED, LIMIT: Status.UNKNOWN}[code_of(report)],
-        (*unmet, *(_describe_diagnostic(job, warning) for warning in report.warnings)),
+        findings,
         report.warnings,
-        seconds=time.perf_counter() - began,
+        seconds=seconds,
         title=title(report),
         text=report_text(report, traces=bool(report.surprises)),
         statistics=report.statistics,
@@ -146,6 +195,10 @@ def run_case(settings: Settings, job: Job) -> Case:
         data=as_data(report) if settings.with_data else None,
         report=report if settings.with_report and report.surprises else None,
         section=_build_section(report) if settings.with_section else None,
+        basis=get_basis(report),
+        settled=find_settled(
+            job.name, report.system, report.results, traces=bool(report.surprises)
+        ),
     )
 
 
@@ -168,8 +221,12 @@ def make_stopped_case(subject: Job | Path, reason: str, status: Status = Status.
 
 
 def list_findings(cases: Iterable[Case]) -> list[Finding]:
-    """Return all findings. One that several models of a spec share is listed once."""
-    return list({(str(f.span), f.message): f for case in cases for f in case.findings}.values())
+    """Return all findings. One that several models of a spec share is listed once.
+
+    An uncovered violation is a finding only where it hides behind a pass.
+    """
+    every = (f for case in cases for f in case.findings if case.passed or f.rule != UNCOVERED)
+    return list({(str(f.span), f.message): f for f in every}.values())
 
 
 def _identify(subject: Job | Path) -> tuple[Path, str]:
@@ -189,9 +246,34 @@ def _describe_diagnostic(subject: Job | Path, diagnostic: Diagnostic) -> Finding
     return Finding(diagnostic.code, render_message(diagnostic), span, level)
 
 
-def _describe_surprise(job: Job, surprise: Surprise) -> Finding:
+def _describe_surprise(report: Report, surprise: Surprise) -> Finding:
+    job = report.job
     message = f"{job.name or job.path.stem}: expected: {surprise.expected}; found: {surprise.found}"
-    return Finding(UNDECIDED if surprise.unknown else UNMET, message, _find_line(job, surprise))
+    finding = Finding(UNDECIDED if surprise.unknown else UNMET, message, _find_line(job, surprise))
+    result = next((r for r in report.results if r.name == surprise.property), None)
+    return finding if result is None else _add_counterexample(finding, result)
+
+
+def _describe_uncovered(job: Job, result: Result) -> Finding:
+    message = f"{job.name}: {result.name} is {result.word}, and no `expect` line covers it"
+    return _add_counterexample(Finding(UNCOVERED, message, _locate(job), "warning"), result)
+
+
+def _add_counterexample(finding: Finding, result: Result) -> Finding:
+    trace = result.trace
+    if trace is None or trace.execution is None:
+        return finding
+    steps = tuple(
+        (
+            taken.action.origin.span,
+            step.title
+            if step.lane is None
+            else f"{trace.lanes[step.lane].name} {step.title}".strip(),
+        )
+        for taken, step in zip(trace.execution.steps, trace.steps[1:], strict=False)
+    )
+    detail = result.prop.doc if isinstance(result.prop, Assertion) else ""
+    return replace(finding, detail=detail, steps=steps)
 
 
 def _find_line(job: Job, surprise: Surprise) -> Span:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import os
 import sys
 from collections import Counter
 from collections.abc import Iterator, Sequence
@@ -13,53 +14,65 @@ import click
 
 from dsmc.base.diagnostics import Diagnostic, Mistakes
 from dsmc.base.diagnostics.render import render
+from dsmc.base.escaping import escape_workflow_commands
 from dsmc.cli.json_report import FORMAT, mistakes_as_data
-from dsmc.cli.options import complain
 from dsmc.cli.pictures import Pictures
-from dsmc.cli.suite.cases import Case, Status
+from dsmc.cli.suite.cases import Case, Skipped, Status
 from dsmc.cli.text_report import table
 
 
 class Console:
     """Prints results. A diagnostic that several models share is printed once."""
 
-    def __init__(self, pictures: Pictures, *, as_json: bool) -> None:
+    def __init__(self, pictures: Pictures, *, as_json: bool, github: bool) -> None:
         self._pictures = pictures
         self._as_json = as_json
+        self._in_workflow = github or "GITHUB_ACTIONS" in os.environ
         self._seen: set[str] = set()
 
     def add(self, case: Case) -> None:
-        """Print what is wrong with a finished case, and write its traces."""
+        """Print what is wrong with a finished case, and update its trace files."""
         if case.stopped:
-            click.echo(f"{case.name}: unknown: {case.findings[0].message}", err=True)
+            self._echo(f"{case.name}: unknown: {case.findings[0].message}", err=True)
         if case.text and not case.passed and not case.updates:
             written = self._pictures.of(case.report) if case.report else ""
             if not self._as_json:
-                click.echo(case.text + (written and f"  pictures: {written}\n"))
+                self._echo(case.text + (written and f"  traces: {written}\n"))
+        if case.settled and (removed := self._pictures.remove_stale(case.settled)):
+            self._echo(f"removed stale traces: {removed}", err=self._as_json)
         new = _take_new(case, self._seen)
-        if case.status is not Status.ERROR:
-            for warning in new:
-                click.echo(render(warning), err=True)
-        elif new:
-            complain(Mistakes(new))
+        for diagnostic in new:
+            self._echo(render(diagnostic), err=True)
+        if new and case.status is Status.ERROR:
+            self._echo(f"{len(new)} error{'s' * (len(new) != 1)}.", err=True)
 
     def show_diff(self, diff: str) -> None:
         """Print a unified diff in colour."""
         for line in (*diff.split("\n"), ""):
-            click.secho(line, fg={"+": "green", "-": "red"}.get(line[:1]), err=self._as_json)
+            self._echo(
+                click.style(line, fg={"+": "green", "-": "red"}.get(line[:1])), err=self._as_json
+            )
 
-    def finish(self, cases: Sequence[Case]) -> None:
-        """Print the results of all cases."""
+    def finish(self, cases: Sequence[Case], skipped: Sequence[Skipped]) -> None:
+        """Print the results of all cases, and what they leave unchecked."""
+        has_table = not self._as_json and any(case.title for case in cases)
         if self._as_json:
-            click.echo(json.dumps(list(_list_data(cases)), indent=1, ensure_ascii=False))
-        elif any(case.title for case in cases):
+            text = json.dumps(list(_list_data(cases)), indent=1, ensure_ascii=False)
+            click.echo(text.replace("##[", "##\\u005b") if self._in_workflow else text)
+        elif has_table:
             ran = (case for case in cases if case.status is not Status.NOT_RUN)
-            rows = ((c.title or c.name, _style_status(c), *format_counts(c)) for c in ran)
-            click.echo(table([*rows], ("model", "", "states", "transitions", "seconds")), nl=False)
-            for case in cases:
-                for line in case.vacuous:
-                    click.secho(f"{case.title}: {line}", fg="yellow")
-            click.echo(summarise(cases))
+            rows = [(c.title or c.name, _style_status(c), *format_counts(c), c.scope) for c in ran]
+            self._echo(table(rows, ("model", "", "states", "transitions", "seconds", "")).rstrip())
+            for line in (f"{case.title}: {line}" for case in cases for line in case.vacuous):
+                self._echo(click.style(line, fg="yellow"))
+        uncovered = (f"{case.file.as_posix()}::{line}" for case in cases for line in case.uncovered)
+        for line in (*uncovered, *(f"skipped: {one}" for one in skipped)):
+            self._echo(click.style(line, fg="yellow"), err=not has_table)
+        if has_table:
+            self._echo(summarise(cases))
+
+    def _echo(self, text: str, *, err: bool = False) -> None:
+        click.echo(escape_workflow_commands(text) if self._in_workflow else text, err=err)
 
 
 def summarise(cases: Sequence[Case]) -> str:

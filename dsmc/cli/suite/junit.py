@@ -7,16 +7,19 @@ from itertools import groupby
 from xml.etree import ElementTree as ET
 
 from dsmc.base.escaping import show_controls
-from dsmc.cli.suite.cases import Case, Status
+from dsmc.cli.suite.cases import Case, Skipped, Status
 
 
-def render_junit(cases: Sequence[Case]) -> str:
+def render_junit(cases: Sequence[Case], skipped: Sequence[Skipped] = ()) -> str:
     """Return the XML document. An unknown result is an error, since a skipped test would pass."""
     root = ET.Element("testsuites", _count(cases), name="dsmc")
     for file, group in groupby(cases, lambda case: case.file.as_posix()):
         members = list(group)
         suite = ET.SubElement(root, "testsuite", _count(members), name=file, skipped="0")
         suite.extend([_build_case(case, file) for case in members])
+    if skipped:  # not test cases: a spec without models is no test that could be enabled
+        suite = ET.SubElement(root, "testsuite", _count(()), name="skipped files", skipped="0")
+        ET.SubElement(suite, "system-out").text = "".join(f"{one}\n" for one in skipped)
     ET.indent(root)
     body = show_controls(ET.tostring(root, encoding="unicode"))
     return f'<?xml version="1.0" encoding="UTF-8"?>\n{body}\n'
@@ -45,7 +48,7 @@ def _build_case(case: Case, file: str) -> ET.Element:
     else:
         errors = [finding for finding in case.findings if finding.level == "error"]
         tag = "failure" if case.status is Status.FAILED else "error"
-        message = "\n".join(finding.message for finding in errors)
+        message = "\n".join(finding.text for finding in errors)
         child = ET.SubElement(element, tag, message=message, type=case.findings[0].rule)
     child.text = case.details
     return element

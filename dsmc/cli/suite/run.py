@@ -15,7 +15,7 @@ from dsmc.base.frozen import Frozen, replace
 from dsmc.checker.parallel import is_parallel, share_machine
 from dsmc.cli.options import LIMIT, MISTAKE, OK, SURPRISE, worst
 from dsmc.cli.pictures import Pictures
-from dsmc.cli.suite.cases import UNMET, Case, Settings, Status, make_stopped_case, run_case
+from dsmc.cli.suite.cases import UNMET, Case, Settings, Skipped, Status, make_stopped_case, run_case
 from dsmc.cli.suite.console import Console, ProgressBar
 from dsmc.cli.suite.github import append_summary, render_annotations
 from dsmc.cli.suite.junit import render_junit
@@ -46,9 +46,11 @@ class Outputs(Frozen):
     page: Page
 
 
-def run_suite(items: Sequence[Job | Case], settings: Settings, outputs: Outputs) -> int:
+def run_suite(
+    items: Sequence[Job | Case], skipped: Sequence[Skipped], settings: Settings, outputs: Outputs
+) -> int:
     """Test the models and return the exit code. One unwritable file does not stop the others."""
-    console = Console(outputs.pictures, as_json=settings.with_data)
+    console = Console(outputs.pictures, as_json=settings.with_data, github=outputs.github)
     cases = _run_cases(items, settings, console.add)
     codes: list[int] = []
     for file in dict.fromkeys(case.file for case in cases if case.updates):
@@ -64,20 +66,20 @@ def run_suite(items: Sequence[Job | Case], settings: Settings, outputs: Outputs)
         if path is not None:
             with _report_os_error(codes):
                 path.parent.mkdir(parents=True, exist_ok=True)
-                path.write_text(render(cases), encoding="utf-8", errors="backslashreplace")
+                path.write_text(render(cases, skipped), encoding="utf-8", errors="backslashreplace")
     if outputs.github:
         click.echo(render_annotations(cases), nl=False, err=settings.with_data)
         with _report_os_error(codes):
-            append_summary(cases)
-    console.finish(cases)
+            append_summary(cases, skipped)
+    console.finish(cases, skipped)
     with _report_os_error(codes):
-        _write_page(outputs.page, cases)
+        _write_page(outputs.page, cases, skipped)
     with _report_os_error(codes):
         outputs.pictures.end()
     return worst([*codes, *(_EXIT_CODES[case.status] for case in cases)])
 
 
-def _write_page(page: Page, cases: Sequence[Case]) -> None:
+def _write_page(page: Page, cases: Sequence[Case], skipped: Sequence[Skipped]) -> None:
     for case in cases:
         if case.section is None:
             status = "violated" if case.status is Status.ERROR else "unknown"
@@ -87,6 +89,8 @@ def _write_page(page: Page, cases: Sequence[Case]) -> None:
             page.sections.append(replace(case.section, summary=summary))
         else:
             page.sections.append(case.section)
+    if skipped:
+        page.add_failure("Skipped files", "\n".join(map(str, skipped)), "unknown")
     page.write()
 
 

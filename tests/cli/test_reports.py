@@ -1,0 +1,237 @@
+"""Reports state what their verdicts apply to, and hide nothing that was left unchecked."""
+
+import json
+import shutil
+from pathlib import Path
+
+import pytest
+from click.testing import CliRunner
+
+from dsmc.cli import main
+from dsmc.cli.suite import github
+
+SPEC = """spec store
+const N: 1..2 = 1
+const TWICE = 2 * N
+network fifo
+message Put lossy
+message Unheard
+history reg: register<0..1> = 0
+role Client { action put when false { send Put to Server.1; send Unheard to Server.1 } }
+role Server[N] {
+  var n: 0..1 = 0
+  on Put { n := 1 }
+  action read when n == 0 { begin reg.read(); end reg.read() -> 0; n := 1 }
+}
+invariant small { forall s in Server: s.n <= TWICE }
+"""
+MODEL = "model m { faults { crash Client at most 1 # why\n }; expect all hold }\n"
+COUNTER = "spec c\nvar n: 0..3 = 0\naction up when n < 2 { n += 1 }\n"
+FACTS = ("TWICE", "crash Client at most 1", "fifo; lossy for Put", "D801")
+
+
+@pytest.fixture(autouse=True)
+def _in_tmp_path(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setenv("GITHUB_STEP_SUMMARY", "summary.md")
+    Path("s.dsm").write_text(SPEC + MODEL)
+
+
+def run(command, *args):
+    return CliRunner().invoke(main, [*command.split(), *args], catch_exceptions=False)
+
+
+@pytest.mark.parametrize(
+    "command",
+    [
+        "check",
+        "test",
+        "simulate --runs 2",
+        "tolerate",
+        "cap",
+        "solve --for N",
+        *(pytest.param(c, marks=pytest.mark.slow) for c in ("classify", "prove", "mutate")),
+    ],
+)
+def test_every_command_states_its_basis(command):
+    outputs = [run(command, "s.dsm").stdout]
+    has_page = "--html" in run(command, "--help").stdout
+    outputs.append(run(command, "s.dsm", "--json", *["--html", "p.html"] * has_page).stdout)
+    outputs += [Path("p.html").read_text()] if has_page else []
+    assert [fact for text in outputs for fact in FACTS if fact not in text] == []
+
+
+def test_every_file_of_a_test_run_states_the_basis_and_the_gaps():
+    Path("gap.dsm").write_text(COUNTER + "invariant zero { n == 0 }\nmodel gap { expect states 3 }")
+    Path("unused.dsm").write_text(COUNTER)
+    result = run("test --junit j.xml --sarif s.sarif --markdown m.md --html p.html --github")
+    assert result.exit_code == 0
+    assert "gap.dsm::gap: zero is violated, and no `expect` line covers it" in result.stdout
+    assert "skipped: unused.dsm declares no model" in result.stdout
+    for name in ("j.xml", "s.sarif", "m.md", "p.html", "summary.md"):
+        text = Path(name).read_text()
+        assert [
+            fact for fact in (*FACTS, "unused.dsm", "zero is violated") if fact not in text
+        ] == []
+    result = run("test --json")
+    assert json.loads(result.stdout)[0]["uncovered_violations"] == ["zero"]
+    assert "unused.dsm" in result.stderr
+
+
+def test_json_has_the_values_of_constants():
+    (data,) = json.loads(run("check s.dsm -D N=2 --json --fairness none").stdout)
+    assert (data["constants"], data["fairness"]) == ({"N": "2", "TWICE": "4"}, "none")
+
+
+def test_a_spec_without_properties_says_so():
+    Path("c.dsm").write_text(COUNTER)
+    assert "has no properties" in run("check c.dsm").stdout
+    assert "has no properties" not in run("check s.dsm").stdout
+
+
+@pytest.mark.parametrize(
+    ("command", "flag"),
+    [("check", "--faults"), ("simulate --runs 1", "--faults"), ("tolerate", "--up-to")],
+)
+def test_faults_add_up(command, flag):
+    result = run(
+        command, "s.dsm", "--json", flag, "crash Server at most 1 # a", flag, "lose at most 1 # b"
+    )
+    assert json.loads(result.stdout)[0]["faults"] == ["crash Server at most 1", "lose at most 1"]
+
+
+def test_models_and_varied_constants_add_up():
+    Path("c.dsm").write_text(
+        f"{COUNTER}const A: 0..1 = 0\nconst B: 0..1 = 0\ninvariant i {{ A <= B }}\n"
+    )
+    assert json.loads(run("solve c.dsm --for A --for B --json").stdout)[0]["constants"]
+    assert "A = 0 or 1, B = 0 or 1" in run("solve c.dsm --for A --for B").stdout
+    Path("c.dsm").write_text(COUNTER + "model a {}\nmodel b {}\nmodel c {}")
+    assert [one["model"] for one in json.loads(run("check c.dsm -m a -m c --json").stdout)] == [
+        "a",
+        "c",
+    ]
+    assert run("check c.dsm -m absent -m a").exit_code == 2
+
+
+@pytest.mark.parametrize(
+    "command",
+    [
+        "check s.dsm --fairness none --fairness declared",
+        "lower two.dsm -m a -m b",
+        "graph s.dsm -p small -p other",
+        "explore two.dsm -m a -m b",
+        "solve s.dsm --for N --range N=1..1 --range N=2..2",
+        "history check h.edn --initial 0 --initial 1",
+    ],
+)
+def test_a_second_value_is_never_dropped(command):
+    Path("two.dsm").write_text(COUNTER + "model a {}\nmodel b {}")
+    result = run(command)
+    assert (result.exit_code, "Usage:" in result.stderr) == (2, True)
+
+
+def test_only_files_that_no_model_uses_are_skipped():
+    Path("s.dsm").write_text('import "part.dsm"\ninvariant small { n < 3 }')
+    Path("part.dsm").write_text(COUNTER)
+    Path("m.dsm").write_text('model m of "s.dsm" {}')
+    Path("upper.DSM").write_text("")
+    Path("dangling.dsm").symlink_to("absent")
+    Path("env/site-packages").mkdir(parents=True)
+    lines = [line.split() for line in run("test").stdout.splitlines()]
+    skipped = [words[1] for words in lines if words[0] == "skipped:"]
+    assert skipped == ["dangling.dsm", "env/site-packages", "upper.DSM"]
+
+
+@pytest.mark.parametrize("text", ['Model m of "s.dsm" {}', COUNTER + "modle m { expect all hold }"])
+def test_a_misspelt_model_is_an_error(text):
+    Path("typo.dsm").write_text(text)
+    result = run("test")
+    assert (result.exit_code, "typo.dsm" in result.stderr) == (2, True)
+
+
+def test_fmt_leaves_installed_packages():
+    Path("env/site-packages").mkdir(parents=True)
+    Path("env/site-packages/other.dsm").write_text("spec   other")
+    assert run("fmt --check env").exit_code == 0
+
+
+def test_ci_formats_carry_assertion_messages_and_counterexamples():
+    text = '## ::stop-commands::x\naction test { assert n < 2, "{n} ##[group] big" }\nmodel m {}'
+
+    def observe(prefix):
+        Path("s.dsm").write_text(prefix + COUNTER + text)
+        output = run("test --github --sarif s.sarif").output
+        return output, json.loads(Path("s.sarif").read_text())["runs"][0]["results"][0]
+
+    output, result = observe("")
+    (annotation,) = (line for line in output.splitlines() if line.lstrip().startswith("::"))
+    assert annotation.endswith("%0A{n} ## [group] big")
+    assert "##[" not in output
+    assert "{{n}}" in result["message"]["text"]
+    steps = [step["location"] for step in result["codeFlows"][0]["threadFlows"][0]["locations"]]
+    assert [step["physicalLocation"]["region"]["startLine"] for step in steps] == [3, 3, 5]
+    assert observe("\n")[1]["partialFingerprints"] == result["partialFingerprints"]
+    assert "##[" not in run("test --github --json").output
+
+
+def test_github_limits(monkeypatch):
+    models = "".join(f"model m{n} {{ expect all hold }}\n" for n in range(11))
+    Path("s.dsm").write_text(f"{COUNTER}invariant zero {{ n == 0 }}\n{models}")
+    Path("summary.md").write_text("x" * 500)
+    monkeypatch.setattr(github, "_MAX_SUMMARY", 3000)
+    assert "only 10 of 11 errors" in run("test --github --no-minimise").stdout
+    summary = Path("summary.md").read_text()
+    assert 2500 < len(summary.encode()) <= 3000
+    assert ("Omitted" in summary, summary.count("### ")) == (True, 11)
+
+
+@pytest.mark.parametrize("command", ["check", "test"])
+@pytest.mark.parametrize(
+    "prop",
+    [
+        "invariant p { n < 2 }",
+        "action a { assert n < 2 }",
+        "action a when n == 2 { n += 2 }",
+        "eventually always p { n < 2 }",
+        "final { n < 2 }\nno deadlock",
+    ],
+)
+def test_out_removes_its_own_stale_traces(command, prop):
+    formats = "text,svg,dot,json,itf,itf-py,mermaid"
+    Path("s.dsm").write_text(f"{COUNTER}{prop}\nmodel m {{ expect all hold }}")
+    assert run(command, "s.dsm", "--out", "out", "--trace-format", formats).exit_code == 1
+    name = next(Path("out/m").glob("*.txt")).stem
+    assert len([*Path("out/m").iterdir()]) == 7
+    Path(f"out/m/{name}.txt").write_text(f"my notes: {name} is violated")
+    Path(f"out/m/{name}.png").write_text("mine")
+    Path("s.dsm").write_text(
+        "\n" + Path("s.dsm").read_text().replace("up when n < 2", "up when n < 1")
+    )
+    assert "removed stale traces" in run(command, "s.dsm", "--out", "out").stdout
+    assert sorted(path.suffix for path in Path("out/m").iterdir()) == [".png", ".txt"]
+
+
+def test_out_keeps_traces_that_may_be_current():
+    text = f"{COUNTER}invariant p {{ n < 2 }}\ninvariant q {{ true }}\naction a {{ assert n < 2 }}\nmodel m {{}}"
+    Path("s.dsm").write_text(text)
+    Path("other.dsm").write_text("spec other\nvar b: bool\ninvariant p { true }\nmodel m {}")
+    run("check s.dsm --out out")
+    before = sorted(Path("out/m").iterdir())
+    for command in (
+        "check s.dsm -p q",
+        "check s.dsm --max-states 1",
+        "check other.dsm",
+        "simulate s.dsm --depth 1",
+    ):
+        run(command, "--out", "out")
+        assert sorted(Path("out/m").iterdir()) == before, command
+
+
+@pytest.mark.skipif(not shutil.which("dot"), reason="needs Graphviz")
+def test_out_removes_stale_images():
+    Path("s.dsm").write_text(COUNTER + "const N = 2\ninvariant p { n < N }")
+    run("check s.dsm --out out --trace-format png,pdf")
+    assert len([*Path("out/c").iterdir()]) == 2
+    run("check s.dsm --out out -D N=3")
+    assert [*Path("out/c").iterdir()] == []
