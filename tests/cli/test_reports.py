@@ -213,8 +213,8 @@ def test_out_removes_its_own_stale_traces(command, prop):
 
 
 def test_out_keeps_traces_that_may_be_current():
-    text = f"{COUNTER}invariant p {{ n < 2 }}\ninvariant q {{ true }}\naction a {{ assert n < 2 }}\nmodel m {{}}"
-    Path("s.dsm").write_text(text)
+    text = "invariant p { n < 2 }\ninvariant q { true }\naction a { assert n < 2 }\nmodel m {}"
+    Path("s.dsm").write_text(COUNTER + text)
     Path("other.dsm").write_text("spec other\nvar b: bool\ninvariant p { true }\nmodel m {}")
     run("check s.dsm --out out")
     before = sorted(Path("out/m").iterdir())
