@@ -230,12 +230,15 @@ class _Watchdog:
             with suppress(MemoryError, OSError, ImportError):  # the target reports lack of memory
                 self._check_scopes()
             with self.lock:
-                if (section := self.section) is None:
-                    continue
-                if self.was_signalled():  # Python runs no signal handler during a native call
-                    section._hold(KeyboardInterrupt)
-                if section.pending and time.monotonic() > section._since + _CANCEL_AFTER:
-                    section.cancel()
+                if self.section is not None:
+                    self._check_section(self.section)
+
+    def _check_section(self, section: Interrupts) -> None:
+        """Called with the lock held. A reference that outlived it could free a solver in this thread."""
+        if self.was_signalled():  # Python runs no signal handler during a native call
+            section._hold(KeyboardInterrupt)
+        if section.pending and time.monotonic() > section._since + _CANCEL_AFTER:
+            section.cancel()
 
     def _check_scopes(self) -> None:
         for scope in self.scopes:

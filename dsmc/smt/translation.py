@@ -17,6 +17,8 @@ from dsmc.smt.scalar import Scalar, is_truth, known
 
 _CONTEXT = z3.main_ctx()
 _MAIN = _CONTEXT.ref()
+# Python may collect garbage in any thread. With this, Z3 frees objects only in the thread that uses it.
+z3.Z3_enable_concurrent_dec_ref(_MAIN)
 
 
 def term(scalar: Scalar) -> Any:
