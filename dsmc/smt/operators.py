@@ -32,9 +32,9 @@ Row: TypeAlias = Callable[[Refuses, x.Apply, tuple[Symbolic, ...]], Symbolic]
 
 def index_of(type: Type, key: Symbolic) -> list[tuple[int, Truth]]:
     """The places in type order that a value may have, each with when it has it."""
-    if all(map(sc.known, v.leaves(key))):
-        place = v.places(type).get(key)
-        return [] if place is None else [(place, True)]
+    # Only a shortcut: a constant with other padding, such as a widened `none`, is not in the table.
+    if all(map(sc.known, v.leaves(key))) and key in v.places(type):
+        return [(v.places(type)[key], True)]
     if isinstance(type, t.Option | t.Tuple | t.Record | t.Message):
         return [found for found in _index_of_fields(type, key) if found[1] is not False]
     found = ((n, v.equal(type, key, value)) for n, value in enumerate(v.constants(type)))
