@@ -13,7 +13,7 @@ from dsmc.ir.joining import is_in, same
 from dsmc.ir.ops import Op
 from dsmc.ir.simplify import simplify
 from dsmc.ir.system import Param
-from dsmc.reduce.total import fits
+from dsmc.ir.total import fits
 
 #: To try so many values is as fast as to go through a set.
 FEW = 32

@@ -17,8 +17,8 @@ from dsmc.ir import types as t
 from dsmc.ir.ops import Op
 from dsmc.ir.simplify import simplify
 from dsmc.ir.system import Action, System
+from dsmc.ir.total import NO_FACTS, Facts, Functions, facts_of, take_total, total
 from dsmc.reduce.por.goals import conjuncts
-from dsmc.reduce.total import NO_FACTS, Facts, Functions, facts_of, total
 
 
 class Staged(Node):
@@ -68,16 +68,8 @@ def _picks(block: s.Block, functions: Functions) -> s.Block:
 def _pick(statement: s.Statement, functions: Functions) -> s.Statement:
     if not isinstance(statement, s.Pick):
         return s.map_parts(statement, lambda e: e, lambda block: _picks(block, functions))
-    tests = _surely(x.conjuncts(statement.where), functions)
+    tests = take_total(x.conjuncts(statement.where), functions)
     return replace(statement, domain=Range(tests, (), functions, NO_FACTS).narrowed(statement))
-
-
-def _surely(parts: list[x.Expr], functions: Functions) -> list[x.Expr]:
-    """The first parts of a condition, up to one that may have no value."""
-    for done, part in enumerate(parts):
-        if not total(part, functions, _facts(parts[:done])):
-            return parts[:done]
-    return parts
 
 
 def _is_free(action: Action, functions: Functions) -> bool:

@@ -15,8 +15,8 @@ from dsmc.ir.ops import OPS, Op
 from dsmc.ir.signatures import WIDEST
 from dsmc.ir.simplify import simplify
 from dsmc.ir.system import Param
+from dsmc.ir.total import Facts, Functions, total
 from dsmc.reduce.por.goals import alternatives, conjuncts
-from dsmc.reduce.total import Facts, Functions, total
 
 #: The same comparison with its sides exchanged.
 _TURNED = {Op.EQ: Op.EQ, Op.LT: Op.GT, Op.GT: Op.LT, Op.LE: Op.GE, Op.GE: Op.LE}

@@ -94,6 +94,7 @@ MOVED = {
     "reduce.signature": "reduce.symmetry.signature",
     "reduce.slots": "reduce.fault_schedules.slots",
     "reduce.stubborn": "reduce.por.stubborn",
+    "reduce.total": "ir.total",
     "reductions": "checker.explicit.reduced",
     "reductions.ahead": "checker.explicit.reduced.pausable",
     "reductions.foreseen": "checker.explicit.supervisors",

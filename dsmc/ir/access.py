@@ -92,7 +92,7 @@ class Told(Frozen):
 
 def told(action: y.Action) -> Told:
     """What an action does."""
-    action = _plain(action)
+    action = inline_names(action)
     conditions = (*(param.where for param in action.params), action.guard)
     return Told(
         tuple(head_of(action)),
@@ -104,7 +104,8 @@ def told(action: y.Action) -> Told:
     )
 
 
-def _plain(action: y.Action) -> y.Action:
+def inline_names(action: y.Action) -> y.Action:
+    """The action with the names that read no variable replaced by their values."""
     known: dict[str, x.Expr] = {}
     lets = [(st.name, st.value) for st in s.walk(action.body) if isinstance(st, s.Let)]
     for name, value in (*action.names, *lets):

@@ -60,7 +60,9 @@ def at_point(e: x.Expr) -> x.Expr:
             parts = [
                 part for one in (*(b.where for b in binders), body) for part in x.conjuncts(one)
             ]
-            for binder in binders if all(map(certain, parts)) else ():
+            for binder in (
+                binders if all(map(certain, (*parts, *(b.domain for b in binders)))) else ()
+            ):
                 value = _value_of(binder, binders, parts)
                 if value is not None:
                     return _at(binder, value, binders, parts)

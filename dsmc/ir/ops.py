@@ -96,12 +96,26 @@ class Form(enum.Enum):
 Spelling: TypeAlias = tuple[Form, str]
 
 
+def _never(_: tuple[t.Type, ...]) -> bool:
+    return False
+
+
+def _for_any_types(_: tuple[t.Type, ...]) -> bool:
+    return True
+
+
+def _if_divisor_may_be_zero(args: tuple[t.Type, ...]) -> bool:
+    return not isinstance(args[1], t.Int) or args[1].low <= 0 <= args[1].high
+
+
 class OpInfo(Frozen):
     """A row of the table.
 
     `spellings` is how it may be written; `rule` gives the types of its arguments and result;
     `evaluate` is its meaning on plain values (it raises `RangeError` where there is none);
     `examples` are true; `lazy` operators evaluate their second argument only if it matters.
+    `can_fail` says whether arguments of the given types can cause a range error. Reductions drop and
+    reorder operators that cannot, so a row that leaves it out is taken to fail.
     """
 
     spellings: tuple[Spelling, ...]
@@ -110,6 +124,7 @@ class OpInfo(Frozen):
     doc: str
     examples: tuple[str, ...]
     lazy: bool = False
+    can_fail: Callable[[tuple[t.Type, ...]], bool] = _for_any_types
 
 
 def _infix(symbol: str) -> tuple[Spelling, ...]:
@@ -195,6 +210,7 @@ OPS: dict[Op, OpInfo] = {
         operator.add,
         "Integer addition.",
         ("2 + 3 == 5", "-2 + 2 == 0"),
+        can_fail=_never,
     ),
     Op.SUB: OpInfo(
         _infix("-"),
@@ -202,6 +218,7 @@ OPS: dict[Op, OpInfo] = {
         operator.sub,
         "Integer subtraction.",
         ("2 - 3 == -1",),
+        can_fail=_never,
     ),
     Op.MUL: OpInfo(
         _infix("*"),
@@ -209,6 +226,7 @@ OPS: dict[Op, OpInfo] = {
         operator.mul,
         "Integer multiplication.",
         ("-2 * 3 == -6", "0 * -3 == 0"),
+        can_fail=_never,
     ),
     Op.DIV: OpInfo(
         _infix("div"),
@@ -216,6 +234,7 @@ OPS: dict[Op, OpInfo] = {
         _divide,
         "Integer division, rounded down. Division by 0 is a range error.",
         ("7 div 2 == 3", "-7 div 2 == -4", "7 div -2 == -4", "-7 div -2 == 3", "0 div 5 == 0"),
+        can_fail=_if_divisor_may_be_zero,
     ),
     Op.MOD: OpInfo(
         _infix("mod"),
@@ -223,6 +242,7 @@ OPS: dict[Op, OpInfo] = {
         _remainder,
         "The remainder of `div`, with the sign of the divisor. Division by 0 is a range error.",
         ("7 mod 2 == 1", "-7 mod 2 == 1", "7 mod -2 == -1", "-7 mod -2 == -1", "0 mod 5 == 0"),
+        can_fail=_if_divisor_may_be_zero,
     ),
     Op.NEG: OpInfo(
         ((Form.PREFIX, "-"),),
@@ -230,6 +250,7 @@ OPS: dict[Op, OpInfo] = {
         operator.neg,
         "Integer negation.",
         ("-(2 - 5) == 3",),
+        can_fail=_never,
     ),
     Op.LEAST: OpInfo(
         _function("min"),
@@ -237,6 +258,7 @@ OPS: dict[Op, OpInfo] = {
         min,
         "The smaller of two values.",
         ("min(2, 3) == 2", "min(3, -2) == -2"),
+        can_fail=_never,
     ),
     Op.GREATEST: OpInfo(
         _function("max"),
@@ -244,6 +266,7 @@ OPS: dict[Op, OpInfo] = {
         max,
         "The larger of two values.",
         ("max(2, 3) == 3", "max(3, -2) == 3"),
+        can_fail=_never,
     ),
     # comparison
     Op.EQ: OpInfo(
@@ -252,6 +275,7 @@ OPS: dict[Op, OpInfo] = {
         operator.eq,
         "Equality.",
         ("1 + 1 == 2", "{1, 2} == {2, 1}", "not (some(1) == none)"),
+        can_fail=_never,
     ),
     Op.NE: OpInfo(
         _infix("!="),
@@ -259,15 +283,49 @@ OPS: dict[Op, OpInfo] = {
         operator.ne,
         "Inequality.",
         ("1 != 2", "[1, 2] != [2, 1]"),
+        can_fail=_never,
     ),
-    Op.LT: OpInfo(_infix("<"), s.comparison, operator.lt, "Less than.", ("-1 < 0", "not 1 < 1")),
-    Op.LE: OpInfo(_infix("<="), s.comparison, operator.le, "Less than or equal to.", ("1 <= 1",)),
-    Op.GT: OpInfo(_infix(">"), s.comparison, operator.gt, "Greater than.", ("0 > -1", "not 1 > 1")),
+    Op.LT: OpInfo(
+        _infix("<"),
+        s.comparison,
+        operator.lt,
+        "Less than.",
+        ("-1 < 0", "not 1 < 1"),
+        can_fail=_never,
+    ),
+    Op.LE: OpInfo(
+        _infix("<="),
+        s.comparison,
+        operator.le,
+        "Less than or equal to.",
+        ("1 <= 1",),
+        can_fail=_never,
+    ),
+    Op.GT: OpInfo(
+        _infix(">"),
+        s.comparison,
+        operator.gt,
+        "Greater than.",
+        ("0 > -1", "not 1 > 1"),
+        can_fail=_never,
+    ),
     Op.GE: OpInfo(
-        _infix(">="), s.comparison, operator.ge, "Greater than or equal to.", ("1 >= 1",)
+        _infix(">="),
+        s.comparison,
+        operator.ge,
+        "Greater than or equal to.",
+        ("1 >= 1",),
+        can_fail=_never,
     ),
     # truth values
-    Op.NOT: OpInfo(((Form.PREFIX, "not"),), s.truths, operator.not_, "Negation.", ("not false",)),
+    Op.NOT: OpInfo(
+        ((Form.PREFIX, "not"),),
+        s.truths,
+        operator.not_,
+        "Negation.",
+        ("not false",),
+        can_fail=_never,
+    ),
     Op.AND: OpInfo(
         _infix("and"),
         s.truths,
@@ -275,6 +333,7 @@ OPS: dict[Op, OpInfo] = {
         "Conjunction. The second operand is evaluated only if the first is true.",
         ("true and true", "not (true and false)", "not (false and 1 div 0 == 1)"),
         lazy=True,
+        can_fail=_never,
     ),
     Op.OR: OpInfo(
         _infix("or"),
@@ -283,6 +342,7 @@ OPS: dict[Op, OpInfo] = {
         "Disjunction. The second operand is evaluated only if the first is false.",
         ("true or false", "not (false or false)", "true or 1 div 0 == 1"),
         lazy=True,
+        can_fail=_never,
     ),
     Op.IMPLIES: OpInfo(
         _infix("implies"),
@@ -291,13 +351,24 @@ OPS: dict[Op, OpInfo] = {
         "Implication. The second operand is evaluated only if the first is true.",
         ("false implies false", "not (true implies false)"),
         lazy=True,
+        can_fail=_never,
     ),
     Op.IFF: OpInfo(
-        _infix("iff"), s.truths, operator.eq, "Logical equivalence.", ("false iff false",)
+        _infix("iff"),
+        s.truths,
+        operator.eq,
+        "Logical equivalence.",
+        ("false iff false",),
+        can_fail=_never,
     ),
     # sets
     Op.ALL: OpInfo(
-        _INTERNAL, lambda args: None, lambda: None, "The set of all values of a type.", ()
+        _INTERNAL,
+        lambda args: None,
+        lambda: None,
+        "The set of all values of a type.",
+        (),
+        can_fail=_never,
     ),
     Op.RANGE: OpInfo(
         _infix(".."),
@@ -305,6 +376,7 @@ OPS: dict[Op, OpInfo] = {
         lambda a, b: frozenset(range(a, b + 1)),
         "The integers between two inclusive bounds. The range is empty if the first exceeds the second.",
         ("1..3 == {1, 2, 3}", "2..1 == {}", "-1..1 == {-1, 0, 1}"),
+        can_fail=_never,
     ),
     Op.SUBSETS: OpInfo(
         _function("subsets"),
@@ -312,6 +384,7 @@ OPS: dict[Op, OpInfo] = {
         _subsets,
         "The subsets of a set, to choose from or to quantify over.",
         ("forall x in subsets({1, 2}): x subset {1, 2}", "count(x for x in subsets({1, 2})) == 4"),
+        can_fail=_never,
     ),
     Op.IN: OpInfo(
         _infix("in"),
@@ -319,6 +392,7 @@ OPS: dict[Op, OpInfo] = {
         lambda x, s: x in s,
         "Set membership.",
         ("2 in 1..3", "4 not in 1..3"),
+        can_fail=_never,
     ),
     Op.UNION: OpInfo(
         _infix("union"),
@@ -326,6 +400,7 @@ OPS: dict[Op, OpInfo] = {
         operator.or_,
         "Set union.",
         ("{1} union {2, 3} == {1, 2, 3}",),
+        can_fail=_never,
     ),
     Op.INTERSECT: OpInfo(
         _infix("intersect"),
@@ -333,6 +408,7 @@ OPS: dict[Op, OpInfo] = {
         operator.and_,
         "Set intersection.",
         ("{1, 2} intersect {2, 3} == {2}",),
+        can_fail=_never,
     ),
     Op.MINUS: OpInfo(
         _infix("minus"),
@@ -340,6 +416,7 @@ OPS: dict[Op, OpInfo] = {
         operator.sub,
         "Set difference.",
         ("{1, 2} minus {2, 3} == {1}",),
+        can_fail=_never,
     ),
     Op.SUBSET: OpInfo(
         _infix("subset"),
@@ -347,6 +424,7 @@ OPS: dict[Op, OpInfo] = {
         operator.le,
         "Set inclusion. Every set is a subset of itself.",
         ("{1} subset {1, 2}", "{} subset {1}"),
+        can_fail=_never,
     ),
     Op.COUNT: OpInfo(
         (*_function("count"), *_member("len")),
@@ -354,6 +432,7 @@ OPS: dict[Op, OpInfo] = {
         len,
         "The number of elements in a set.",
         ("count({1, 2, 2}) == 2", "{3, 4}.len == 2"),
+        can_fail=_never,
     ),
     Op.MAJORITY: OpInfo(
         _function("majority"),
@@ -361,6 +440,7 @@ OPS: dict[Op, OpInfo] = {
         lambda s: len(s) // 2 + 1,
         "The size of the smallest majority of a set.",
         ("majority(1..3) == 2", "majority(1..4) == 3"),
+        can_fail=_never,
     ),
     # maps
     Op.GET: OpInfo(
@@ -369,6 +449,7 @@ OPS: dict[Op, OpInfo] = {
         lambda m, k: m[k],
         "The value of a map at a key.",
         ("[k: k * k for k in 0..3][2] == 4",),
+        can_fail=_never,
     ),
     Op.PUT: OpInfo(
         _INTERNAL,
@@ -376,6 +457,7 @@ OPS: dict[Op, OpInfo] = {
         lambda m, k, v: (*m[:k], v, *m[k + 1 :]),
         "A copy of the map with one entry replaced: `m with [k: v]`.",
         ("([k: 0 for k in 0..2] with [1: 5])[1] == 5",),
+        can_fail=_never,
     ),
     # sequences
     Op.LEN: OpInfo(
@@ -384,6 +466,7 @@ OPS: dict[Op, OpInfo] = {
         len,
         "The length of a sequence.",
         ("[5, 6].len == 2",),
+        can_fail=_never,
     ),
     Op.FIRST: OpInfo(
         _member("first"),
@@ -391,6 +474,7 @@ OPS: dict[Op, OpInfo] = {
         lambda s: _nth(s, 0),
         "The first element of a sequence. An empty sequence gives a range error.",
         ("[5, 6].first == 5",),
+        can_fail=_for_any_types,
     ),
     Op.LAST: OpInfo(
         _member("last"),
@@ -398,6 +482,7 @@ OPS: dict[Op, OpInfo] = {
         lambda s: _nth(s[-1:], 0),
         "The last element of a sequence. An empty sequence gives a range error.",
         ("[5, 6].last == 6",),
+        can_fail=_for_any_types,
     ),
     Op.AT: OpInfo(
         _INDEXED,
@@ -405,6 +490,7 @@ OPS: dict[Op, OpInfo] = {
         _nth,
         "The element at a zero-based index. An invalid index is a range error.",
         ("[5, 6][1] == 6",),
+        can_fail=_for_any_types,
     ),
     Op.CONCAT: OpInfo(
         _infix("+"),
@@ -412,6 +498,7 @@ OPS: dict[Op, OpInfo] = {
         operator.add,
         "Sequence concatenation.",
         ("[1] + [2, 3] == [1, 2, 3]", "[] + [1] == [1]"),
+        can_fail=_never,
     ),
     Op.SLICE: OpInfo(
         _INTERNAL,
@@ -419,6 +506,7 @@ OPS: dict[Op, OpInfo] = {
         _slice,
         "`s[i..j]`: the elements at indices i to j, inclusive. An invalid index is a range error.",
         ("[5, 6, 7][1..2] == [6, 7]", "[5, 6][1..0] == []"),
+        can_fail=_for_any_types,
     ),
     Op.INSERT: OpInfo(
         _method("insert"),
@@ -426,6 +514,7 @@ OPS: dict[Op, OpInfo] = {
         _insert,
         "A copy of the sequence with an element inserted at an index.",
         ("[5, 7].insert(1, 6) == [5, 6, 7]",),
+        can_fail=_for_any_types,
     ),
     Op.REMOVE: OpInfo(
         _method("remove"),
@@ -433,6 +522,7 @@ OPS: dict[Op, OpInfo] = {
         _remove,
         "A copy of the sequence with the element at an index removed.",
         ("[5, 6, 7].remove(1) == [5, 7]",),
+        can_fail=_for_any_types,
     ),
     Op.REPLACE: OpInfo(
         _INTERNAL,
@@ -440,6 +530,7 @@ OPS: dict[Op, OpInfo] = {
         _replace,
         "A copy of the sequence with the element at an index replaced: `s[i] := x`.",
         (),
+        can_fail=_for_any_types,
     ),
     Op.CONTAINS: OpInfo(
         _infix("in"),
@@ -447,6 +538,7 @@ OPS: dict[Op, OpInfo] = {
         lambda x, s: x in s,
         "Sequence membership.",
         ("6 in [5, 6]", "7 not in [5, 6]"),
+        can_fail=_never,
     ),
     # bags
     Op.BAG_LEN: OpInfo(
@@ -455,6 +547,7 @@ OPS: dict[Op, OpInfo] = {
         len,
         "The number of elements in a bag, counting duplicates.",
         (),
+        can_fail=_never,
     ),
     Op.BAG_ADD: OpInfo(
         _method("add"),
@@ -462,6 +555,7 @@ OPS: dict[Op, OpInfo] = {
         lambda b, x: (*b, x),
         "The bag with one occurrence of an element added.",
         (),
+        can_fail=_never,
     ),
     Op.BAG_REMOVE: OpInfo(
         _method("remove"),
@@ -469,6 +563,7 @@ OPS: dict[Op, OpInfo] = {
         _take,
         "The bag with one occurrence of an element removed. A missing element is a range error.",
         (),
+        can_fail=_for_any_types,
     ),
     Op.BAG_HAS: OpInfo(
         _infix("in"),
@@ -476,6 +571,7 @@ OPS: dict[Op, OpInfo] = {
         lambda x, b: x in b,
         "Bag membership.",
         (),
+        can_fail=_never,
     ),
     Op.BAG_DISTINCT: OpInfo(
         _member("distinct"),
@@ -483,6 +579,7 @@ OPS: dict[Op, OpInfo] = {
         lambda b: tuple(dict.fromkeys(b)),
         "The bag with one occurrence of each of its elements.",
         ("bag(n mod 2 for n in 1..5).distinct == [0, 1]",),
+        can_fail=_never,
     ),
     # names
     Op.INDEX: OpInfo(
@@ -491,6 +588,7 @@ OPS: dict[Op, OpInfo] = {
         lambda n: n,
         "The zero-based index of a node within its role.",
         (),
+        can_fail=_never,
     ),
     Op.NODE_AT: OpInfo(
         _INDEXED,
@@ -498,6 +596,7 @@ OPS: dict[Op, OpInfo] = {
         lambda _, i: i,
         "`R[i]`: the node of role R at a zero-based index. An invalid index is a range error.",
         (),
+        can_fail=_never,  # its rule converts the index, and that conversion fails
     ),
 }
 

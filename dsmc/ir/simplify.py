@@ -13,7 +13,7 @@ from dsmc.ir.expr import (
     FALSE,
     TRUE,
     Apply,
-    Call,
+    Binder,
     Cond,
     Convert,
     Expr,
@@ -25,14 +25,14 @@ from dsmc.ir.expr import (
     Lit,
     Local,
     Make,
-    Observe,
     Quantifier,
     children,
+    free_names,
     map_children,
     substitute,
-    walk,
 )
-from dsmc.ir.ops import Op, RangeError
+from dsmc.ir.ops import OPS, Op, RangeError
+from dsmc.ir.total import NO_FACTS, Facts, facts_of, total
 
 #: Constant collections with more parts than this are left to be made at run time.
 _MAX_LITERAL = 4096
@@ -82,8 +82,14 @@ def _simpler(e: Expr) -> Expr:
             return yes if condition else no
         case Cond(condition, Lit(True), Lit(False)):
             return condition
-        case Let(name, value, body):
-            return _let(e, name, value, body)
+        case Cond(condition, Let(), _) | Cond(condition, _, Let()):
+            yes, no = (
+                _inline(e.yes, facts_of(condition, True)),
+                _inline(e.no, facts_of(condition, False)),
+            )
+            return e if yes is e.yes and no is e.no else _simpler(Cond(condition, yes, no, e.type))
+        case Let():
+            return _inline(e, NO_FACTS)
         case Field(Make(_, args, made), case, index) if made == case and all(map(certain, args)):
             return args[index]
         case IsCase(Make(_, args, made), case) if all(map(certain, args)):
@@ -94,7 +100,9 @@ def _simpler(e: Expr) -> Expr:
             return inner
         case Convert(Apply(Op.ALL, _, t.Set(t.Role() as role)), t.Set(t.NodeId())):
             return Lit(frozenset(range(role.first, role.first + role.size)), e.type)
-        case Apply(Op.IN, (Convert(node), Lit(nodes))) if isinstance(node.type, t.Role):
+        case Apply(Op.IN, (Convert(node), Lit(nodes))) if isinstance(node.type, t.Role) and certain(
+            node
+        ):
             return _node_among(e, node.type, nodes)
         case Apply(Op.RANGE, (Lit(first), Lit(last))) if last - first >= _MAX_LITERAL:
             return e
@@ -126,7 +134,7 @@ def _node_is(e: Expr, node: Expr, role: t.Role, other: int) -> Expr:
     """Is a node of a role a certain node? Never, if that is one of another role."""
     assert isinstance(e, Apply)
     if not role.first <= other < role.first + role.size:
-        return Lit(e.op is Op.NE, t.BOOL)
+        return Lit(e.op is Op.NE, t.BOOL) if certain(node) else e
     return _simpler(Apply(e.op, (node, Lit(other - role.first, role)), t.BOOL))
 
 
@@ -174,11 +182,27 @@ def _connective(e: Apply) -> Expr:
             return e
 
 
-def _let(e: Let, name: str, value: Expr, body: Expr) -> Expr:
-    uses = sum(isinstance(part, Local) and part.name == name for part in walk(body))
-    if cheap(value) or (uses == 0 and certain(value)):
-        return simplify(substitute(body, {name: value}))
+def _inline(e: Expr, facts: Facts) -> Expr:
+    """Inline a `let` of a cheap or unused value, unless that would skip a range error."""
+    if not isinstance(e, Let):
+        return e
+    is_used = e.name in free_names(e.body)
+    if (cheap(e.value) or not is_used) and (total(e.value, {}, facts) or _needs(e.body, e.name)):
+        return _inline(simplify(substitute(e.body, {e.name: e.value})), facts)
     return e
+
+
+def _needs(e: Expr, name: str) -> bool:
+    """Does every evaluation of the expression read the local name?"""
+    match e:
+        case Local():
+            return e.name == name
+        case Apply(op, (first, _)) if OPS[op].lazy:
+            return _needs(first, name)
+        case Cond(first) | Fold(_, (Binder(_, _, first), *_)):
+            return _needs(first, name)
+        case _:
+            return any(_needs(child, name) for child in children(e))
 
 
 def cheap(e: Expr) -> bool:
@@ -195,36 +219,18 @@ def cheap(e: Expr) -> bool:
 
 
 def certain(e: Expr) -> bool:
-    """Does it surely have a value, whatever the state?"""
-    match e:
-        case Field(of) if isinstance(of.type, t.Tuple | t.Record):
-            return certain(of)
-        case Field() | Convert():
-            return False
-        case Fold(Quantifier.THE | Quantifier.CHOOSE | Quantifier.MIN | Quantifier.MAX):
-            return False
-        case Apply(op) if op in PARTIAL:
-            return False
-        case _:
-            return not isinstance(e, Call | Observe) and all(map(certain, children(e)))
-
-
-#: Operators that have no value for some arguments.
-PARTIAL = frozenset({
-    Op.DIV, Op.MOD, Op.FIRST, Op.LAST, Op.AT, Op.SLICE, Op.INSERT, Op.REMOVE, Op.REPLACE,
-    Op.BAG_REMOVE, Op.NODE_AT,
-})  # fmt: skip
+    """Is it never a range error? A call counts as one that can fail."""
+    return total(e, {})
 
 
 def _fold(e: Fold) -> Expr:
     """Folds over one value, and folds whose body is constant."""
-    match e.quantifier, e.body:
-        case Quantifier.FORALL, Lit(True):
-            return TRUE if all(certain(b.domain) for b in e.binders) else e
-        case Quantifier.EXISTS, Lit(False):
-            return FALSE if all(certain(b.domain) for b in e.binders) else e
+    is_decided = (e.quantifier, e.body) in ((Quantifier.FORALL, TRUE), (Quantifier.EXISTS, FALSE))
+    if is_decided:
+        return e.body if certain(e) else e
     binder = e.binders[0]
-    if e.quantifier in _GATHERING and any(b.where == FALSE for b in e.binders):
+    is_empty = e.quantifier in _GATHERING and any(b.where == FALSE for b in e.binders)
+    if is_empty and certain(replace(e, body=TRUE)):
         return Lit(t.default(e.type), e.type)
     if e.quantifier in _GATHERING and e.type == binder.domain.type and _is_itself(e):
         return binder.domain
@@ -287,7 +293,7 @@ def _statement(statement: s.Statement) -> s.Block:
             return then if condition else orelse
         case s.If(condition, (), ()) if certain(condition):
             return ()
-        case s.Assign(place, value) if value == place.value:
+        case s.Assign(place, value) if value == place.value and certain(value):
             return ()
         case s.Require(Lit(True)) | s.Assert(Lit(True)):
             return ()

@@ -20,15 +20,17 @@ from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
 from dsmc.ir import types as t
-from dsmc.ir.access import Keys, Told, of_property, reads, told, variables_in
+from dsmc.ir.access import Keys, Told, inline_names, of_property, reads, told, variables_in
 from dsmc.ir.names import own, shown
 from dsmc.ir.ops import Op
+from dsmc.ir.total import Functions, split_head, total
 from dsmc.ir.types import Type
 from dsmc.reduce.control import ONE, WHOLE, Control, Points
 from dsmc.reduce.symmetry.permute import is_fixed, names_in
-from dsmc.reduce.total import total
 
 Conditions = tuple[x.Expr, ...]
+#: The expressions of an action's head, each with tests that must hold for its value to matter.
+Head = list[tuple[x.Expr, Conditions]]
 
 
 class Forgotten(Frozen):
@@ -48,15 +50,28 @@ def forgetful(system: y.System, skipped: Collection[str] = ()) -> Forgotten:
     """The system with dead values forgotten. One after the other: each step keeps all verdicts."""
     found: list[tuple[str, str]] = []
     actions = [told(action) for action in system.actions]
+    functions = {f.name: f for f in system.functions}
+    heads = [_protect_head(action, functions) for action in system.actions]
     controls = _controls(system, actions)
     for data in (v for v in _candidates(system) if v.name not in skipped):
         for control in controls:
-            pair = _Pair(system, actions, control, data) if control != data else None
+            pair = _Pair(system, actions, heads, control, data) if control != data else None
             changed = pair.forgetful() if pair else None
             if changed is not None:
                 system, actions = changed, [told(action) for action in changed.actions]
                 found.append((data.name, control.name))
     return Forgotten(system, tuple(found))
+
+
+def _protect_head(action: y.Action, functions: Functions) -> Head:
+    """A later test protects a read only if nothing can fail from the read up to that test."""
+    parts = list(split_head(inline_names(action), functions))
+    ends = [n + 1 for n, part in enumerate(parts) if part.can_fail]
+    head = []
+    for n, part in enumerate(parts):
+        end = next((end for end in ends if end > n), len(parts))
+        head.append((part.e, tuple(test.e for test in parts[:end] if test.is_test)))
+    return head
 
 
 def _controls(system: y.System, actions: list[Told]) -> list[y.Variable]:
@@ -83,10 +98,16 @@ class _Pair:
     """A variable that may be dead, as its control says."""
 
     def __init__(
-        self, system: y.System, actions: list[Told], control: y.Variable, data: y.Variable
+        self,
+        system: y.System,
+        actions: list[Told],
+        heads: list[Head],
+        control: y.Variable,
+        data: y.Variable,
     ) -> None:
         self._system = system
         self._actions = actions
+        self._heads = heads
         self._data = data
         self._control = Control(control, data)
         self._functions = {f.name: f for f in system.functions}
@@ -118,9 +139,9 @@ class _Pair:
         """The values of the control at which the variable may still be read."""
         live: Points = frozenset()
         edges: list[tuple[Points, Points]] = []
-        for action in self._actions:
+        for action, head in zip(self._actions, self._heads, strict=True):
             if self._data.name in action.looks_at:
-                for node, known in dict.fromkeys(self._uses(action)):
+                for node, known in dict.fromkeys(self._uses(action, head)):
                     live |= self._control.before(list(known), node)
             if self._control.variable.name in action.changes:
                 edges += self._edges(action)
@@ -149,10 +170,10 @@ class _Pair:
                         yield from self._walk(inner, known, moved=moved or repeats)
             moved |= moves
 
-    def _uses(self, action: Told) -> Iterator[tuple[x.Expr, Conditions]]:
+    def _uses(self, action: Told, head: Head) -> Iterator[tuple[x.Expr, Conditions]]:
         """The nodes whose value an action reads other than to update it, each with what is known there."""
-        for e in action.head:
-            yield from ((node, action.asked) for node in self._read(e))
+        for e, known in head:
+            yield from ((node, known) for node in self._read(e))
         for statement, _, known in self._walk(action.body, action.asked):
             kept = self._updated(statement)
             for e in s.exprs_of(statement):

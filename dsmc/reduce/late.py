@@ -21,9 +21,9 @@ from dsmc.ir import types as t
 from dsmc.ir.access import head_of, of_property, variables_in
 from dsmc.ir.names import BUDGET
 from dsmc.ir.ops import Op
+from dsmc.ir.total import Functions, total
 from dsmc.reduce.fault_schedules.budgets import is_only_spent
 from dsmc.reduce.slice import taking
-from dsmc.reduce.total import Functions, total
 
 #: Who asks for one of these sees whether a message is lost.
 NOTICE = (y.Quiescent, y.NoDeadlock, y.Transition, y.Scenario, y.Temporal)

@@ -14,13 +14,13 @@ from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
 from dsmc.ir import types as t
-from dsmc.ir.build import any_of, apply, conj, defined, implies
+from dsmc.ir.build import any_of, apply, conj, implies
 from dsmc.ir.names import PC
 from dsmc.ir.ops import Op
 from dsmc.ir.simplify import simplify
+from dsmc.reduce.errors import RangeErrors
 from dsmc.reduce.protocol.network import Network, blocks
 from dsmc.reduce.protocol.predicates import express
-from dsmc.reduce.total import total
 
 if TYPE_CHECKING:
     from dsmc.smt.abstraction import Prover
@@ -99,43 +99,13 @@ class _Analysis:
 
     def is_usable(self, safe: x.Expr, claims: Sequence[x.Expr]) -> bool:
         """Can the condition hold, and can no range error lie behind it?"""
-        network = self._network
-        steps = (step for step in network.steps if step.action.name not in network.transport)
-        conditions = (network.system.within, *claims)
+        if self._prover.refutes(safe):
+            return False
+        errors = RangeErrors(self._network, self._prover)
         return (
-            not self._prover.refutes(safe)
-            and all(self._is_defined(e, []) for e in conditions)
-            and all(self._cannot_fail(step.block, []) for step in steps)
+            all(map(errors.is_defined, (self._network.system.within, *claims)))
+            and errors.are_impossible()
         )
-
-    def _cannot_fail(self, block: s.Block, known: list[x.Expr]) -> bool:
-        """Is the block free of range errors where the `known` conditions hold before it?"""
-        for st in block:
-            if isinstance(st, s.Mark):
-                continue
-            values = [*s.exprs_of(st), *([st.place.value] if isinstance(st, s.Assign) else [])]
-            if isinstance(st, s.While) or not all(self._is_defined(e, known) for e in values):
-                return False
-            written = s.assigned((st,))
-            lasting = [c for c in known if not self._network.reads(c) & written]
-            branches = [(inner, lasting) for inner in s.blocks_of(st)]
-            match st:
-                case s.If(test, yes, no):
-                    branches = [
-                        (yes, [*known, *x.conjuncts(test)]),
-                        (no, [*known, x.negation(test)]),
-                    ]
-                case s.Require(test):
-                    lasting += x.conjuncts(test)
-            if not all(self._cannot_fail(*branch) for branch in branches):
-                return False
-            known = lasting
-        return True
-
-    def _is_defined(self, e: x.Expr, known: list[x.Expr]) -> bool:
-        if total(e, self._network.functions):
-            return True
-        return t.fixed(e.type) and self._prover.proves_after(conj(*known), [()], defined(e))
 
 
 def _list_tests(e: x.Expr) -> Iterator[x.Expr]:

@@ -17,7 +17,7 @@ from dsmc.ir import stmt as s
 from dsmc.ir import system as y
 from dsmc.ir.access import head_of, of_property, variables_in
 from dsmc.ir.ops import Op
-from dsmc.reduce.total import total
+from dsmc.ir.total import total
 
 
 class Slice(Frozen):

@@ -32,12 +32,12 @@ from dsmc.ir.names import BUDGET, CUT, CUT_BY, SELF, own
 from dsmc.ir.ops import Op
 from dsmc.ir.simplify import simplify
 from dsmc.ir.system import LOST
+from dsmc.ir.total import total
 from dsmc.reduce.fault_schedules.budgets import is_only_spent
 from dsmc.reduce.protocol.formulas import evaluated
 from dsmc.reduce.protocol.network import Envelope, Network, Step, without_drop
 from dsmc.reduce.protocol.quorums import may_be_collection
 from dsmc.reduce.symmetry.observed import find_observed
-from dsmc.reduce.total import total
 
 _PRESERVED = (y.Invariant, y.Reachable, y.Assertion, y.NoError, y.Fires, *y.AT_REST)
 
@@ -107,9 +107,9 @@ def _find_partitions(network: Network, budgets: set[str]) -> set[str]:
         return set()
     for action in system.actions:
         if action in changing:
-            if s.assigned(action.body) - budgets != {CUT} or not total(
-                action.guard, network.functions
-            ):
+            code = (*head_of(action), *evaluated(action.body))
+            is_total = all(total(e, network.functions) for e in code)
+            if s.assigned(action.body) - budgets != {CUT} or not is_total:
                 return set()
             continue
         rest = _drop_link_tests(network, action)

@@ -29,8 +29,8 @@ from dsmc.ir.evaluate import World, evaluate, rank
 from dsmc.ir.expr import Expr
 from dsmc.ir.ops import Op, RangeError
 from dsmc.ir.system import System
+from dsmc.ir.total import total as has_value
 from dsmc.ir.types import Value
-from dsmc.reduce.total import total as has_value
 from dsmc.smt.monotone import TRUE, Formulas, Id
 
 

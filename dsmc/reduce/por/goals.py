@@ -12,6 +12,7 @@ from dsmc.ir.evaluate import evaluate, members
 from dsmc.ir.expr import Quantifier
 from dsmc.ir.ops import Op
 from dsmc.ir.simplify import certain, simplify
+from dsmc.ir.total import Functions, take_total
 
 #: An alternative: conditions of which none has an error where those before it are true.
 Conditions = tuple[x.Expr, ...]
@@ -39,9 +40,14 @@ def reached(wanted: x.Expr) -> tuple[Conditions, ...]:
     return tuple(alone) if len(alone) <= _MOST else ((wanted,),)
 
 
-def apart(parts: list[x.Expr]) -> Conditions:
-    """The parts of a conjunction, each with those before it where it may have no value alone."""
-    return tuple(_apart(parts))
+def apart(parts: list[x.Expr], functions: Functions | None = None) -> Conditions:
+    """The parts of a guard as conditions, none of which is false where the guard is true or fails.
+
+    From the first part that can fail on, each includes all before it, so that it cannot mask the error.
+    """
+    safe = take_total(parts, functions or {})
+    later = (x.conjunction(parts[: place + 1]) for place in range(len(safe), len(parts)))
+    return (*_apart(safe), *later)
 
 
 def _apart(parts: list[x.Expr]) -> Iterator[x.Expr]:

@@ -22,6 +22,7 @@ from dsmc.ir.expr import Quantifier
 from dsmc.ir.joining import at_point
 from dsmc.ir.ops import Op
 from dsmc.ir.simplify import certain, simplify, simplify_block
+from dsmc.ir.total import NO_FACTS, Functions, can_head_fail, facts_of, take_total, total
 from dsmc.reduce.por.goals import apart, values_of
 from dsmc.reduce.por.keys import Field, Uses, uses
 from dsmc.smt.effects import Choice, Fields, Instance, Whole
@@ -50,8 +51,12 @@ class Instances(Frozen):
 def unfolded(system: y.System) -> Instances | None:
     """The system with an action for each choice of parameters; None if that would be too many."""
     used = [uses(action) for action in system.actions]
+    functions = {f.name: f for f in system.functions}
     for detail in Detail:
-        choices = _choices_of(system, used, detail)
+        choices = [
+            _choices_of(action, own, detail, functions)
+            for action, own in zip(system.actions, used, strict=True)
+        ]
         if _count(choices) <= _MANY:
             break
     if _count(choices) > MOST:
@@ -61,7 +66,7 @@ def unfolded(system: y.System) -> Instances | None:
     origins: list[Instance] = []
     made: dict[str, tuple[str, ...]] = {}
     for number, action in enumerate(system.actions):
-        found = list(_instances(action, choices[number]))
+        found = list(_instances(action, choices[number], functions))
         made[action.name] = tuple(instance.name for instance, _, _ in found)
         actions += [instance for instance, _, _ in found]
         guards += [guard for _, guard, _ in found]
@@ -100,12 +105,27 @@ class Detail(enum.Enum):
                 return is_name and name in _ENDS
 
 
-def _choices_of(system: y.System, used: Sequence[Uses], detail: Detail) -> list[list[list[Choice]]]:
-    """For each parameter of each action what is told apart."""
-    return [
-        [_choices(param, own, detail) for param in action.params]
-        for action, own in zip(system.actions, used, strict=True)
-    ]
+def _choices_of(
+    action: y.Action, used: Uses, detail: Detail, functions: Functions
+) -> list[list[Choice]]:
+    """For each parameter what is told apart.
+
+    An instance tests its fixed parameters apart from the others. So a parameter stays open if it
+    depends on an open one, or if that order could change a range error.
+    """
+    found = [_choices(param, used, detail) for param in action.params]
+    if all(isinstance(choice, Whole) for choices in found for choice in choices):
+        return found
+    open_: set[str] = set()
+    for n, param in enumerate(action.params):
+        so_far = replace(action, params=action.params[: n + 1], names=(), guard=x.TRUE)
+        mentioned = x.free_names(param.domain) | x.free_names(param.where)
+        is_whole = all(isinstance(choice, Whole) for choice in found[n])
+        if is_whole and (mentioned & open_ or can_head_fail(so_far, functions)):
+            found[n], is_whole = [Fields(())], False
+        if not is_whole:
+            open_.add(param.name)
+    return found
 
 
 def _count(choices: list[list[list[Choice]]]) -> int:
@@ -133,7 +153,7 @@ def _choices(param: y.Param, used: Uses, detail: Detail) -> list[Choice]:
 
 
 def _instances(
-    action: y.Action, choices: Sequence[list[Choice]]
+    action: y.Action, choices: Sequence[list[Choice]], functions: Functions
 ) -> Iterator[tuple[y.Action, tuple[x.Expr, ...], tuple[Choice, ...]]]:
     bodies: dict[tuple[x.Expr, ...], s.Block] = {}
     for chosen in itertools.product(*choices):
@@ -146,7 +166,7 @@ def _instances(
             replace(p, domain=x.substitute(p.domain, known), where=_where(p, choice, known))
             for p, choice in zip(action.params, chosen, strict=True)
         ]
-        guard = _guard(action, params, chosen, known)
+        guard = _guard(action, params, chosen, known, functions)
         if x.FALSE not in guard:
             values = tuple(known.values())
             if values not in bodies:
@@ -167,7 +187,7 @@ def _where(param: y.Param, choice: Choice, known: Mapping[str, x.Expr]) -> x.Exp
 
 def _guard(
     action: y.Action, params: Sequence[y.Param], chosen: Sequence[Choice],
-    known: Mapping[str, x.Expr],
+    known: Mapping[str, x.Expr], functions: Functions,
 ) -> tuple[x.Expr, ...]:  # fmt: skip
     """The conditions; those that speak of what is not told apart are one, beside that there is any. Where a
     name may have no value, that is an error even if the guard is false: it is none of the conditions.
@@ -182,19 +202,21 @@ def _guard(
     )
     body = x.substitute(action.guard, values) if named else x.TRUE
     if not binders:
-        return apart(x.conjuncts(simplify(x.conjunction([*conditions, body]))))
+        return apart(x.conjuncts(simplify(x.conjunction([*conditions, body]))), functions)
     told = dict(zip((p.name for p in params), chosen, strict=True))
     parts = x.conjuncts(simplify(_told(body, told)))
     bound = {binder.name for binder in binders}
-    free = [part for part in parts if bound.isdisjoint(x.free_names(part))]
     some = [x.Fold(Quantifier.EXISTS, binders, x.TRUE, t.BOOL)]
+    facts = NO_FACTS.union(*(facts_of(binder.where, True) for binder in binders))
+    movable = take_total(parts, functions, facts) if total(some[0], functions) else []
+    free = [part for part in movable if bound.isdisjoint(x.free_names(part))]
     if len(free) < len(parts):
         rest = x.conjunction([part for part in parts if part not in free])
         some.append(x.Fold(Quantifier.EXISTS, binders, rest, t.BOOL))
-    return apart([
-        part for one in (*conditions, some[0], *free, *some[1:])
-        for part in x.conjuncts(simplify(at_point(one)))
-    ])  # fmt: skip
+    ordered = (*conditions, some[0], *free, *some[1:])
+    return apart(
+        [part for one in ordered for part in x.conjuncts(simplify(at_point(one)))], functions
+    )
 
 
 def _told(e: x.Expr, chosen: Mapping[str, Choice]) -> x.Expr:

@@ -21,6 +21,7 @@ from dsmc.ir.faults import OMISSIONS
 from dsmc.ir.names import own
 from dsmc.ir.ops import Op
 from dsmc.ir.simplify import simplify
+from dsmc.ir.total import can_head_fail
 from dsmc.reduce.por.instances import Instances
 from dsmc.reduce.por.questions import NEVER, Questions
 from dsmc.reduce.por.stubborn import NoOrderError
@@ -28,7 +29,7 @@ from dsmc.reduce.por.stubborn import NoOrderError
 #: A variable and the keys into it. None stands for any key.
 Location: TypeAlias = tuple[object, ...]
 
-#: These faults read whole queues, so the solver is not asked about them. They cannot fail.
+#: These faults read whole queues, so the solver is not asked about them. Only their conditions can fail.
 _TRANSPORT = ("lose", "duplicate", "reorder", "corrupt", *OMISSIONS)
 #: Changes in the surrogate whenever a message is received.
 _RECEIVED = x.Global(own("received"), t.BOOL)
@@ -100,13 +101,18 @@ class QueueQuestions(Questions):
     def bringing(self, prop: y.Property, number: int, live: Sequence[int]) -> int:
         """See `Questions`."""
         if number in self._faults:
-            if not isinstance(prop, y.Transition):
+            fails = isinstance(prop, y.NoError) and self._can_fail(number)
+            if not (fails or isinstance(prop, y.Transition)):
                 return NEVER
         elif super().bringing(prop, number, ()) == NEVER:
             return NEVER
         one = self._prints[number]
         read = {place for e in of_property(prop) for place in _list_reads(self._original, e)}
         return self._find_writers(read | one.reads | one.heads, live)
+
+    def _can_fail(self, number: int) -> bool:
+        action = self._system.actions[self._instances.origins[number][0]]
+        return can_head_fail(action, {f.name: f for f in self._system.functions})
 
     def _is_opaque(self, e: x.Expr) -> bool:
         return any(name in self._opaque for name, *_ in _list_reads(self._original, e))

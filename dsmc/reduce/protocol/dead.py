@@ -6,7 +6,7 @@ inert and that no step, faults included, makes false again. Messages that satisf
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING
 
 from dsmc.base.frozen import replace
@@ -20,7 +20,7 @@ from dsmc.ir.simplify import simplify, simplify_block
 from dsmc.reduce.dead import followed_by
 from dsmc.reduce.protocol.formulas import unbound
 from dsmc.reduce.protocol.inert import inert_condition
-from dsmc.reduce.protocol.network import Envelope, Network, Route, blocks
+from dsmc.reduce.protocol.network import Envelope, Network, Route, Step, blocks
 from dsmc.reduce.protocol.predicates import choose_features, express
 from dsmc.reduce.protocol.quorums import Quorum, list_inert_conditions
 
@@ -56,7 +56,7 @@ def find_dead(
         goal = conj(*(special.get(st) or inert_condition(network, st, is_dead) for st in steps))
         if route.is_fifo and network.checks_rest:  # otherwise unblocking only adds runs
             goal = conj(goal, _does_not_block(network, route))
-        found = _strengthen_until_stable(network, prover, route, goal, collections)
+        found = strengthen_until_stable(network, prover, route, goal, collections)
         found = any_of((unstored.get(route, x.FALSE), found))
         prefix = f"dead{network.routes.index(route)}"
         conditions[route] = x.renamed(found, {n: own(f"{prefix}.{n}") for n in x.bound_in(found)})
@@ -66,15 +66,21 @@ def find_dead(
     return {route: conditions[route] for route in network.routes if conditions[route] != x.FALSE}
 
 
-def _strengthen_until_stable(
-    network: Network, prover: Prover, route: Route, goal: x.Expr, hidden: set[str]
+def strengthen_until_stable(
+    network: Network,
+    prover: Prover,
+    route: Route,
+    goal: x.Expr,
+    hidden: set[str],
+    ignored: Collection[Step] = (),
 ) -> x.Expr:
-    """A stable condition that implies the goal and reads no `hidden` variable."""
+    """A condition that implies the goal, reads no `hidden` variable, and survives all steps not `ignored`."""
     features = choose_features(network, prover, route, goal)
     features = [f for f in features if not network.reads(*f) & hidden][:_MAX_FEATURES]
     while True:
         predicates = list(dict.fromkeys(simplify(p) for feature in features for p in feature))
-        region = prover.stable_region(goal, predicates, blocks(network.writers(*predicates)))
+        steps = (step for step in network.writers(*predicates) if step not in ignored)
+        region = prover.stable_region(goal, predicates, blocks(steps))
         if region is not None or not features:
             return any_of(express(cube, predicates) for cube in sorted(region or (), key=len))
         features = features[: len(features) * 2 // 3]

@@ -22,8 +22,8 @@ from dsmc.ir.faults import OMISSIONS, STOPPING
 from dsmc.ir.names import FROM, NETWORK, PLACE, SELF, UP, own
 from dsmc.ir.ops import Op
 from dsmc.ir.simplify import simplify, simplify_block
+from dsmc.ir.total import total
 from dsmc.reduce.protocol.formulas import evaluated, has_mark, rewrite
-from dsmc.reduce.total import total
 
 #: Faults that remove, copy or move one message and never change its content.
 _TRANSPORT = ("lose", "duplicate", "reorder", *OMISSIONS)

@@ -38,6 +38,7 @@ from dsmc.ir.names import SELF, own
 from dsmc.ir.ops import Op
 from dsmc.ir.simplify import simplify
 from dsmc.reduce.dead import followed_by
+from dsmc.reduce.errors import RangeErrors
 from dsmc.reduce.protocol.formulas import evaluated, rewrite, unbound
 from dsmc.reduce.protocol.network import Network, Step, blocks
 
@@ -266,6 +267,8 @@ class Quorum:
     def _collector(self, step: Step) -> Collector:
         known = x.conjuncts(step.guard)
         body = s.substitute_constants(step.body, lambda e: not self._network.reads(e), {})
+        lets = tuple(st for st in step.body if isinstance(st, s.Let))
+        _require(RangeErrors(self._network, self._prover).are_impossible_in(lets, known))
         effects: list[s.Statement] = [
             st
             for st in body

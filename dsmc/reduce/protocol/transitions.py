@@ -6,6 +6,7 @@ message of each, which a Byzantine sender makes up at that moment.
 
 from __future__ import annotations
 
+import functools
 import itertools
 from collections.abc import Callable, Collection, Iterator, Mapping
 from typing import TYPE_CHECKING
@@ -28,10 +29,11 @@ from dsmc.ir.build import (
     ranging,
     read,
 )
-from dsmc.ir.names import SELF, own
+from dsmc.ir.names import BUDGET, SELF, own
 from dsmc.ir.ops import Op
 from dsmc.ir.simplify import simplify, simplify_block
 from dsmc.reduce.dead import followed_by
+from dsmc.reduce.protocol.dead import strengthen_until_stable
 from dsmc.reduce.protocol.formulas import evaluated
 from dsmc.reduce.protocol.inert import inert_condition
 from dsmc.reduce.protocol.network import Envelope, Network, Route, Step, blocks
@@ -101,16 +103,41 @@ def _keeps_messages(network: Network, quorum: Quorum) -> bool:
 
 
 def _fires_once(network: Network, prover: Prover, quorum: Quorum) -> bool:
-    """Does a firing update its own guard, or make a repetition idle? Otherwise keeping its messages
-    would add many spurious runs.
+    """Does a firing make its messages useless for good, or a repetition idle? Otherwise keeping them
+    would add spurious runs, perhaps without end.
     """
-    idle = _idle_condition(network, quorum)
+    idle, limited = _idle_condition(network, quorum), _list_limited(network)
+    stays_idle = prover.proves_after(
+        idle, blocks(st for st in network.writers(idle) if st not in limited), idle
+    )
+
+    @functools.cache
+    def is_spent(route: Route) -> x.Expr:
+        unusable = conj(*(c for step, c in quorum.inert_conditions() if step.route == route))
+        goal, hidden = any_of((unusable, idle)), {quorum.variable.name}
+        return strengthen_until_stable(network, prover, route, goal, hidden, limited)
+
     return all(
-        step.writes & network.reads(quorum.ready)
-        or _holds_after_firing(prover, quorum, step, lambda _, usable: implies(usable, idle))
+        (
+            stays_idle
+            and _holds_after_firing(prover, quorum, step, lambda _, usable: implies(usable, idle))
+        )
+        or _holds_after_firing(prover, quorum, step, lambda route, _: is_spent(route))
         for step in _late_firings(quorum)
         if not step.crashes
     )
+
+
+def _list_limited(network: Network) -> list[Step]:
+    """The faults and recoveries that a budget limits. Each can cause only one more firing."""
+    faults = [st for st in network.steps if any(name.startswith(BUDGET) for name in st.writes)]
+    if any(step.crashes and step not in faults for step in network.steps):
+        return faults
+    return faults + [
+        st
+        for st in network.steps
+        if st.action.origin.kind is y.Kind.RECOVERY and st.action.origin.title == "restart"
+    ]
 
 
 def _idle_condition(network: Network, quorum: Quorum) -> x.Expr:

@@ -19,8 +19,8 @@ from dsmc.ir.fresh import rename_locals
 from dsmc.ir.names import own
 from dsmc.ir.ops import Op
 from dsmc.ir.system import map_action, map_property
+from dsmc.ir.total import total
 from dsmc.reduce.symmetry.permute import Named, names_in
-from dsmc.reduce.total import total
 
 #: An interrupted loop tries every subset of its domain, so a larger one keeps its order.
 _MAX_INTERRUPTED = 8

@@ -14,7 +14,7 @@ from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.access import Keys, reads
 from dsmc.ir.ops import Op
-from dsmc.reduce.total import Functions, total
+from dsmc.ir.total import Functions, total
 
 
 class _Access(Frozen):

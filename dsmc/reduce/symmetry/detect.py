@@ -25,13 +25,13 @@ from dsmc.ir.history import Observer
 from dsmc.ir.labels import label_variable
 from dsmc.ir.ops import Op
 from dsmc.ir.show import show
+from dsmc.ir.total import NO_FACTS, Facts, facts_of, total
 from dsmc.reduce.first import never_given
 from dsmc.reduce.symmetry.any_order import allow_any_order
 from dsmc.reduce.symmetry.commute import clash
 from dsmc.reduce.symmetry.local_names import is_optional_local, make_locals_optional
 from dsmc.reduce.symmetry.observed import find_events, find_observed
 from dsmc.reduce.symmetry.permute import Named, Pinned, Symmetric, is_fixed, names_in
-from dsmc.reduce.total import NO_FACTS, Facts, facts_of, total
 
 
 class Reason(Frozen):
