@@ -87,6 +87,11 @@ class Matrix(Frozen):
         """Was Ctrl-C pressed?"""
         return self.report.interrupted
 
+    @property
+    def results(self) -> tuple[Result, ...]:
+        """The results of all cells that were checked."""
+        return tuple(cell.result for row in self.rows for cell in row.cells if cell.result)
+
 
 def classify(job: Job, options: Options, watch: Watcher | None = None) -> Matrix:
     """The matrix of a model. The time is for all searches together. What was not asked before Ctrl-C was

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from contextlib import ExitStack, suppress
 
-from dsmc.base.diagnostics import Mistakes
+from dsmc.base.diagnostics import Diagnostic, Mistakes
 from dsmc.base.frozen import replace
 from dsmc.base.limits import LimitReached, enforce, no_overtime, overtime
 from dsmc.checker.cache.proofs import KeptProofs
@@ -30,8 +30,8 @@ from dsmc.checker.explicit.verdicts import shown
 from dsmc.checker.limited import limited
 from dsmc.checker.options import Options, Report, apply_settings, within
 from dsmc.checker.results import LogEntry, Surprise, refuse_no_start
-from dsmc.checker.warnings import add_basis
-from dsmc.engine.outcome import Verdict
+from dsmc.checker.warnings import add_basis, find_warnings
+from dsmc.engine.outcome import Limits, Verdict
 from dsmc.engine.search import Watcher
 from dsmc.engine.stop import stop_of
 from dsmc.engine.time_left import TimeLeft
@@ -42,7 +42,6 @@ from dsmc.frontend.compile import (
     load,
     program_of,
     unchosen,
-    warnings,
 )
 from dsmc.frontend.lower import lower
 from dsmc.frontend.project import Job
@@ -57,6 +56,8 @@ __all__ = [
 
 #: The time for explaining a state explosion, after the limit of the check.
 _EXPLAIN_SECONDS = 1.0
+#: The state limit of the check behind `warnings`.
+_WARNING_STATES = 10_000
 
 
 def check(
@@ -79,13 +80,23 @@ def check(
 
             rest = replace(options, limits=options.limits.with_left(seconds_left()))
             report = add_pins(report, rest, check_program, watch)
-    report = add_basis(report, options.limits.with_left(seconds_left()), fair=options.fair)
+    rest = replace(options, limits=options.limits.with_left(seconds_left()))
+    report = add_basis(report, rest, cache)
     if report.statistics.stopped:
         from dsmc.checker.explosion import explain_explosion
 
         with suppress(LimitReached, MemoryError), enforce(_EXPLAIN_SECONDS, options.limits.memory):
             report = replace(report, explosion=explain_explosion(report))
     return report
+
+
+def warnings(job: Job) -> tuple[Diagnostic, ...]:
+    """Return the warnings of a short check of a job, or those that remain if it has errors."""
+    options = Options(limits=Limits(_WARNING_STATES), minimise=False, hunt=False)
+    try:
+        return add_basis(check_program(job, program_of(job), options), options, None).warnings
+    except Mistakes:
+        return find_warnings(job)
 
 
 @limited

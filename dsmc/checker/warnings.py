@@ -3,33 +3,63 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
+from contextlib import suppress
 
-from dsmc.base.diagnostics import Diagnostic
+from dsmc.base.diagnostics import Diagnostic, Mistakes
 from dsmc.base.frozen import replace
-from dsmc.base.limits import enforce
+from dsmc.base.limits import enforce, overtime
+from dsmc.checker.cache.store import Cache
 from dsmc.checker.configuration import evaluate_configuration, read_configuration
-from dsmc.checker.options import Report
+from dsmc.checker.options import Options, Report
 from dsmc.checker.results import Result
-from dsmc.engine.outcome import Limits
 from dsmc.engine.stop import Cause, stop_of
-from dsmc.frontend.compile import warnings
+from dsmc.frontend.compile import unchosen
 from dsmc.frontend.project import Job
+from dsmc.frontend.typecheck.warnings import warnings_of
+from dsmc.ir.system import System
 
 
-def find_warnings(job: Job, results: Iterable[Result] = ()) -> tuple[Diagnostic, ...]:
-    """Return the front end's warnings that can apply to these results."""
-    may_starve = _may_starve(results)
-    return tuple(w for w in warnings(job) if w.code != "D808" or may_starve)
+def find_warnings(
+    job: Job, results: Iterable[Result] = (), variants: Iterable[System] = ()
+) -> tuple[Diagnostic, ...]:
+    """Return the warnings for an analysis, whose `results` may come from changed programs.
+
+    `variants` are the systems that it checked with faults that the job does not declare.
+    """
+    return _collect(job, tuple(results), variants=variants)
 
 
-def add_basis(report: Report, limits: Limits, *, fair: bool) -> Report:
-    """Record the configuration, and merge the front end's warnings into those of the check."""
+@overtime()
+def _collect(
+    job: Job,
+    results: tuple[Result, ...],
+    options: Options | None = None,
+    cache: Cache | None = None,
+    variants: Iterable[System] = (),
+) -> tuple[Diagnostic, ...]:
+    """`options` are given if the results come from a check of the job's own program."""
+    from dsmc.checker.hazards.examination import examine_lassos, examine_program, examine_variant
+    from dsmc.checker.hazards.searches import Searches
+
+    found, searches = list(warnings_of(job.files)), Searches(job, options or Options())
+    with suppress(Mistakes):  # the command reports the errors of a model itself
+        program = unchosen(job)
+        found += examine_lassos(program, results, searches if options else None)
+        found += examine_program(program, results if options else (), searches, cache)
+        found += (one for system in variants for one in examine_variant(program, system))
+    first = {(one.code, one.span, one.message): one for one in reversed(found)}
+    return tuple(sorted(first.values(), key=lambda one: one.order))
+
+
+def add_basis(report: Report, options: Options, cache: Cache | None) -> Report:
+    """Record the configuration, and add the model's warnings to those of the check."""
     configuration, found = read_configuration(report.job), report.warnings
+    limits = options.limits
     total = None if limits.seconds is None else limits.all_seconds
     try:
         if not report.interrupted:
             with enforce(total, limits.memory, limits.all_seconds - (limits.seconds or 0)):
-                found = (*find_warnings(report.job, report.results), *found)
+                found = (*_collect(report.job, report.results, options, cache), *found)
                 if configuration.constants:
                     configuration = evaluate_configuration(report.job)
     except (KeyboardInterrupt, MemoryError) as error:
@@ -39,12 +69,5 @@ def add_basis(report: Report, limits: Limits, *, fair: bool) -> Report:
     return replace(
         report,
         warnings=tuple(sorted(dict.fromkeys(found), key=lambda w: w.order)),
-        configuration=replace(configuration, fair=fair),
+        configuration=replace(configuration, fair=options.fair),
     )
-
-
-def _may_starve(results: Iterable[Result]) -> bool:
-    """Is there a lasso whose cycle receives messages? Starvation can cause no other violation."""
-    traces = (r.trace for r in results if r.trace)
-    cycles = (trace.steps[trace.loop + 1 :] for trace in traces if trace.loop is not None)
-    return any(step.received for cycle in cycles for step in cycle)

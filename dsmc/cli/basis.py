@@ -63,14 +63,16 @@ def get_basis(report: Report) -> Basis:
 
 
 def find_basis(job: Job, results: Iterable[Result] = (), reports: Iterable[Report] = ()) -> Basis:
-    """Return the basis of an analysis that has these `results`, or consists of these `reports`.
+    """Return the basis of an analysis that has these `results`, or consists of these `reports`,
+    the last of which has the most faults.
 
     A limit must not lose the analysis, so it only leaves the constants as written.
     """
     reports = tuple(reports)
     added = tuple(warning for report in reports for warning in report.warnings)
     try:
-        found = find_warnings(job, (*results, *(r for report in reports for r in report.results)))
+        results = (*results, *(result for report in reports for result in report.results))
+        found = find_warnings(job, results, (report.system for report in reports[-1:]))
         return Basis(evaluate_configuration(job), tuple(dict.fromkeys((*found, *added))))
     except (LimitReached, MemoryError) as error:
         click.echo(f"{job.path}: not checked for warnings ({stop_of(error)})", err=True)

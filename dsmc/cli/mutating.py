@@ -38,10 +38,9 @@ def mutate(jobs: Sequence[Any], options: Any, as_json: bool) -> None:
     """
     from dsmc.base.diagnostics import Mistakes
     from dsmc.base.diagnostics.render import render
-    from dsmc.cli.basis import find_basis
 
     found, bases = or_mistakes(
-        lambda: (_mutated(jobs, options), {job.name: find_basis(job) for job in jobs}), len(jobs)
+        lambda: (mutated := _mutated(jobs, options), _find_bases(jobs, mutated)), len(jobs)
     )
     mistakes = Mistakes(found.mistakes)
     if found.mistakes:
@@ -79,6 +78,15 @@ def _mutated(jobs: Sequence[Any], options: Any) -> Any:
             return lambda now: watch(replace(now, note=note))
 
         return mutate(jobs, options, tell)
+
+
+def _find_bases(jobs: Sequence[Any], found: Any) -> dict[str, Any]:
+    from dsmc.cli.basis import find_basis
+
+    return {
+        job.name: find_basis(job, [lasso for name, lasso in found.lassos if name == job.name])
+        for job in jobs
+    }
 
 
 def _text(found: Any, *, several: bool) -> str:

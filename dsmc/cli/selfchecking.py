@@ -34,7 +34,15 @@ def selfcheck(
     from dsmc.engine.outcome import Limits
 
     ask = partial(_compared, limits=Limits(max_states, max_time, max_memory))
-    sys.exit(each(jobs, ask, _code, AsJson(_as_data) if as_json else AsText(_text)))
+    sys.exit(each(jobs, ask, _code, AsJson(_as_data) if as_json else AsText(_text), _find_basis))
+
+
+def _find_basis(found: Any) -> Any:
+    """The first configuration is the unreduced reference search."""
+    from dsmc.cli.basis import find_basis
+
+    reports = (one.report for one in found.found if one.report)
+    return find_basis(found.job, next((report.results for report in reports), ()))
 
 
 def _compared(job: Any, limits: Any) -> Any:

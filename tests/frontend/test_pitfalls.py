@@ -5,9 +5,10 @@ from click.testing import CliRunner
 
 from dsmc.analyses.simulation import simulate
 from dsmc.base.diagnostics.codes import CODES
-from dsmc.checker.api import Options, check, load, warnings
+from dsmc.checker.api import Options, check, load, program_of, warnings
 from dsmc.cli import main
 from dsmc.engine.simulate import Plan
+from dsmc.frontend.pitfalls import find_pitfalls
 from tests.support.common import system_of, words
 
 ACKS = """message Ack
@@ -212,4 +213,4 @@ def test_exclusive_sends_in_start_are_one_message(spec, between, second, codes):
     sends = f"if b {{ send M to B.1 }}; {between}; if {second} {{ send M to B.2 }}"
     text = CODES["D806"].wrong.replace("start { broadcast M to B", "var b: bool; start { " + sends)
     (job,) = load(spec(text))
-    assert [w.code for w in warnings(job)] == codes
+    assert [w.code for w in find_pitfalls(program_of(job))] == codes

@@ -14,6 +14,7 @@ from dsmc.base.frozen import Frozen, replace
 from dsmc.checker.api import Options, Report, check_program, program_of
 from dsmc.checker.cache.key import key_of
 from dsmc.checker.parallel import run_checks
+from dsmc.checker.results import Result
 from dsmc.engine.outcome import Verdict
 from dsmc.engine.search import INTERRUPTED, Watcher
 from dsmc.engine.time_left import TimeLeft
@@ -55,6 +56,8 @@ class Mutated(Frozen):
     left: int = 0
     stopped: str = ""
     mistakes: tuple[Diagnostic, ...] = ()
+    #: The lasso counterexamples of the unchanged spec, each with the name of its model.
+    lassos: tuple[tuple[str, Result], ...] = ()
 
     def count(self, fate: Fate) -> int:
         """How many mutants ended so."""
@@ -89,9 +92,9 @@ def mutate(jobs: Sequence[Job], options: Options, tell: Teller | None = None) ->
         replace(options, limits=options.limits.with_left(seconds_left())),
         lambda done: tell(len(done) + 1, len(every), list_mutants(done)) if tell else None,
     )
-    return Mutated(
-        list_mutants(found), found.count(None), len(every) - len(found), stopped, mistakes
-    )
+    lassos = tuple(lasso for model in models for lasso in model.lassos)
+    left = len(every) - len(found)
+    return Mutated(list_mutants(found), found.count(None), left, stopped, mistakes, lassos)
 
 
 def _models(
@@ -137,6 +140,9 @@ class _Model:
         self._key = key_of(self._system)
         report = self._checked(self._program, self._system, options, None)
         self._before = {result.name: result.verdict for result in report.results}
+        self.lassos = [
+            (job.name, r) for r in report.results if r.trace and r.trace.loop is not None
+        ]
         self.mutations = mutations(self._program)
 
     def _checked(

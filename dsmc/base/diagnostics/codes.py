@@ -656,7 +656,7 @@ CODES: dict[str, Page] = {
         "a temporal condition may be undefined",
         "Where a condition of a temporal property is undefined (a division by zero, `?` of "
         "`none`), it takes the value that is worse for the property, and no range error is "
-        "reported. The warning considers all values of the variables' types, reachable or not.",
+        "reported.",
         "var x: 0..1\neventually one { 1 div x == 1 }",
         "var x: 0..1\neventually one { x != 0 and 1 div x == 1 }",
     ),
@@ -677,6 +677,45 @@ CODES: dict[str, Page] = {
         " never matches, and an `impossible` scenario holds vacuously.",
         "role A[3] {}\nfaults { partition }\nscenario split { partition {A.1} | {A.2} }",
         "role A[3] {}\nfaults { partition }\nscenario split { partition {A.1} | {A.2, A.3} }",
+    ),
+    "D813": Page(
+        "time stops",
+        "Time waits for every enabled `deadline`. From the reported state on, some deadline is"
+        " always enabled unless a fault intervenes, so nothing that needs a later tick can happen."
+        " A property may hold for that reason alone.",
+        "role A { timer t: 0..1 = 1\n  var busy: bool\n  deadline open when not busy { busy := true"
+        " }\n  deadline close when busy { busy := false } }",
+        "role A { timer t: 0..1 = 1\n  var busy: bool\n  deadline open when not busy and t == 0 {"
+        " busy := true }\n  deadline close when busy { busy := false; t := 1 } }",
+    ),
+    "D814": Page(
+        "a deadline leaves its guard true",
+        "Time cannot pass a deadline whose guard is still true after its body, until some other"
+        " step makes the guard false. `dsmc check` shows the run as a violation of `deadline_NAME`.",
+        "role A { timer t: 0..1 = 1\n  deadline ring when t == 0 { skip }\n  action reset { t := 1"
+        " } }",
+        "role A { timer t: 0..1 = 1\n  deadline ring when t == 0 { t := 1 }\n  action reset { t :="
+        " 1 } }",
+    ),
+    "D815": Page(
+        "time stands still in a counterexample",
+        "The cycle of a liveness counterexample contains no tick, although a timer is running or a"
+        " deadline is enabled in each of its states. Such a Zeno run takes infinitely many steps in"
+        " finite time. The property may hold on all runs in which time advances.",
+        "role A[2] { var dirty: bool\n  action write { dirty := true }\n  deadline flush when dirty"
+        " { dirty := false } }\nrole B { timer t: 0..1 = 1 }\neventually rings { B.1.t == 0 }",
+        "role A[2] { var dirty: bool\n  timer rest: 0..1\n  action write when rest == 0 { dirty :="
+        " true; rest := 1 }\n  deadline flush when dirty { dirty := false } }\nrole B { timer t:"
+        " 0..1 = 1 }\neventually rings { B.1.t == 0 }",
+    ),
+    "D816": Page(
+        "a fault can never occur",
+        "No reachable state enables a declared fault, so the model was in effect checked without"
+        " it. Write `at most 0` to switch a fault off on purpose.",
+        "role A { var n: 0..2\n  action up when n < 1 { n += 1 } }\nfaults { crash A when self.n =="
+        " 2 }",
+        "role A { var n: 0..2\n  action up when n < 2 { n += 1 } }\nfaults { crash A when self.n =="
+        " 2 }",
     ),
 }
 

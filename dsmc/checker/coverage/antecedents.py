@@ -113,10 +113,18 @@ def _ways(e: x.Expr, way: Way) -> Iterator[Way]:
         case x.Fold(x.Quantifier.FORALL, binders, body):
             yield from _ways(body, (*way, Bound(binders, _none(e))))
         case x.Apply(Op.NOT, (x.Fold(x.Quantifier.EXISTS, binders) as some,)):
-            yield (*way, Bound(binders, _none(some)))
+            way = (*way, Bound(binders, _none(some)))
+            yield _drop_last(way) if simplify(some.body) == x.TRUE else way
         case _:
-            if simplify(e) != x.TRUE:
-                yield way
+            if (known := simplify(e)) != x.TRUE:
+                yield _drop_last(way) if known == x.FALSE else way
+
+
+def _drop_last(way: Way) -> Way:
+    """The premises of a claim that is false. That the last one never holds is what the property says."""
+    while way and isinstance(way[-1], Named):
+        way = way[:-1]
+    return way[:-1]
 
 
 def _branches(condition: x.Expr, yes: x.Expr, no: x.Expr) -> Iterator[tuple[x.Expr, bool]]:

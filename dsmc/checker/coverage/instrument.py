@@ -11,13 +11,14 @@ from collections.abc import Container, Iterator
 
 from dsmc.base.frozen import Frozen, replace
 from dsmc.base.source import Span
+from dsmc.checker.coverage.faults import describe_fault, list_committed, list_marked
 from dsmc.checker.coverage.points import POINT, Marked, Point, Sort
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
 from dsmc.ir import types as t
 from dsmc.ir.names import written
-from dsmc.ir.protocol import Fault, Program
+from dsmc.ir.protocol import Program
 from dsmc.ir.simplify import simplify
 
 
@@ -74,7 +75,9 @@ class _Instrument:
         self._properties: list[y.Property] = [p for p in system.properties if isinstance(p, kept)]
         self._points: dict[Point, y.Assertion] = {}
         self._marked = marked.points
-        self._faults = {fault: self._fault_point(fault) for fault in self._program.faults}
+        self._faults = {
+            f: Point(Sort.FAULT, describe_fault(f), f.span) for f in self._program.faults
+        }
         for point in (*marked.points, *self._faults.values(), *_messages(self._program)):
             self._assertion(point)
         self._guards: dict[Span, tuple[list[int], list[int]]] = {}
@@ -131,8 +134,8 @@ class _Instrument:
                 return self._assertion(point) if counts else statement
             case s.Mark("receive", args) if not action.origin.fault:
                 return self._assertion(self._message(args[-1]))
-            case s.Mark(kind, _, text):
-                fault = self._inside(kind, text)
+            case s.Mark():
+                fault = next(iter(list_marked(statement, self._program.faults)), None)
                 own = action.origin.span == fault.span if fault else True
                 return statement if fault is None or own else self._assertion(self._faults[fault])
             case _:
@@ -152,39 +155,11 @@ class _Instrument:
 
     # ------------------------------------------------------------ faults
 
-    def _fault_point(self, fault: Fault) -> Point:
-        words = (fault.name, fault.role.name if fault.role else "", fault.message, fault.label)
-        return Point(Sort.FAULT, " ".join(filter(None, words)), fault.span)
-
     def _fault_of(self, action: y.Action) -> Point:
         """The declared fault that an action commits; messages may be declared to be lossy."""
-        origin = action.origin
-        of_role = [
-            f for f in self._faults
-            if f.name == origin.fault and f.role is not None and f.role.name == origin.role
-        ]  # fmt: skip
-        found = (
-            [f for f in self._faults if f.span == origin.span] or of_role or self._of_copy(action)
-        )
-        if found:
+        if found := list_committed(action, self._program.faults):
             return self._faults[found[0]]
-        return Point(Sort.FAULT, written(action.name).replace("_", " "), origin.span)
-
-    def _of_copy(self, action: y.Action) -> list[Fault]:
-        """The declared fault of a step that is a handler's, but leaves a copy of its message in flight."""
-        copied = [
-            self._message(st.args[-1]).name
-            for st in action.body
-            if isinstance(st, s.Mark) and st.kind == action.origin.fault == "duplicate"
-        ]
-        same = (f for f in self._faults if f.name == "duplicate")
-        return [f for f in same if copied and f.message in ("", *copied)]
-
-    def _inside(self, kind: str, label: str) -> Fault | None:
-        """The fault of a labelled statement that happens inside a step."""
-        return next(
-            (f for f in self._faults if f.label and (f.name, f.label) == (kind, label)), None
-        )
+        return Point(Sort.FAULT, written(action.name).replace("_", " "), action.origin.span)
 
     # ------------------------------------------------------------ guards
 

@@ -6,6 +6,8 @@ main search. Passing a point violates an assertion there, and every reduction pr
 
 from __future__ import annotations
 
+from collections.abc import Iterable
+
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
 from dsmc.checker.coverage.count import REQUIRED, Passed
@@ -15,7 +17,7 @@ from dsmc.checker.explicit.attempt import Query
 from dsmc.checker.explicit.checking import Check
 from dsmc.checker.options import Report
 from dsmc.engine.growing import some_of
-from dsmc.engine.outcome import Limits
+from dsmc.engine.outcome import Explored, Limits
 from dsmc.engine.splitmix import SplitMix
 from dsmc.engine.stop import Cause, cause_of
 from dsmc.frontend.lower import lower
@@ -59,7 +61,7 @@ def find_unused_handlers(check: Check, program: Program, report: Report) -> Pass
     made = instrument_points(marks, lower(marks.program), spans)
     machine = PythonMachine(made.system)
     points = _walk(machine, made, min(report.statistics.transitions, _RANDOM_STEPS))
-    if points and not _list_possible(made.system).isdisjoint(points):
+    if points and not list_possible(made.system).isdisjoint(points):
         found = _search(check, machine, points, states)
     else:
         found = Passed(tuple(points.values()), certain=True)
@@ -69,7 +71,7 @@ def find_unused_handlers(check: Check, program: Program, report: Report) -> Pass
     return found if found.never else None
 
 
-def _list_possible(system: y.System) -> set[int]:
+def list_possible(system: y.System) -> set[int]:
     """Return the assertions outside the handlers of messages that no code sends."""
     from dsmc.reduce.protocol.network import Network
 
@@ -98,12 +100,19 @@ def _walk(machine: PythonMachine, made: Instrumented, steps: int) -> dict[int, P
 def _search(
     check: Check, machine: PythonMachine, points: dict[int, Point], states: int | None
 ) -> Passed:
+    found = search_assertions(check, machine, points, states)
+    passed = {point.span for n, point in points.items() if n in found.decided}
+    never = tuple(point for point in points.values() if point.span not in passed)
+    return Passed(never, found.statistics.complete, found.statistics.stopped)
+
+
+def search_assertions(
+    check: Check, machine: PythonMachine, numbers: Iterable[int], states: int | None
+) -> Explored:
+    """Search until each of the assertions is violated. No runs are built."""
     options = check.options
     limits = Limits(states, untold=frozenset(range(len(machine.system.properties))))
     config = replace(options.config, depth_first=False, fingerprints=False)
     reductions = replace(options.reductions, partial_order=False, dead_steps=False)
-    query = Query(frozenset(points), machine.error, config, reductions, limits)
-    found = check.runner.decide(machine, query, "coverage")
-    passed = {point.span for n, point in points.items() if n in found.decided}
-    never = tuple(point for point in points.values() if point.span not in passed)
-    return Passed(never, found.statistics.complete, found.statistics.stopped)
+    query = Query(frozenset(numbers), machine.error, config, reductions, limits)
+    return check.runner.decide(machine, query, "coverage")

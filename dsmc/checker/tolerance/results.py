@@ -94,3 +94,8 @@ class Tolerance(Frozen):
     states: int
     interrupted: bool
     surprises: tuple[Surprise, ...] = ()
+
+    @property
+    def results(self) -> tuple[Result, ...]:
+        """The results at the boundary of each property."""
+        return tuple(result for p in self.profiles for _, _, result in p.list_boundary())

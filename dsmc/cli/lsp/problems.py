@@ -26,10 +26,9 @@ class Fix(Frozen):
 
 
 def diagnose_job(job: Job) -> tuple[Diagnostic, ...]:
-    """Return the errors and warnings that need no search. D808 needs a counterexample."""
+    """Return the errors and warnings that need no search."""
     try:
-        pitfalls = (one for one in find_pitfalls(program_of(job)) if one.code != "D808")
-        found = (*warnings_of(job.files), *pitfalls)
+        found = (*warnings_of(job.files), *find_pitfalls(program_of(job)))
     except Mistakes as mistakes:
         found = mistakes.diagnostics
     return found if any(file.problems for file in job.files) else with_unknown(job, found)

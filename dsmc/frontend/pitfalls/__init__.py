@@ -1,7 +1,7 @@
-"""Warnings about constructs whose defined meaning can make a verdict misleading.
+"""Constructs whose defined meaning can make a verdict misleading.
 
-Each looks at one model, with its constants, faults and properties, and warns only where the
-construct can matter. These are static estimates: they never affect a verdict.
+Each check looks at one model, with its constants, faults and properties, and names the places where
+the construct may matter. `checker/hazards/` confirms or refutes them on explored states.
 """
 
 from __future__ import annotations
@@ -12,20 +12,26 @@ from dsmc.base.diagnostics import Diagnostic
 from dsmc.base.frozen import replace
 from dsmc.frontend.lower.procs import map_all, procs
 from dsmc.frontend.pitfalls import faults, liveness, quorums, scenarios
+from dsmc.frontend.pitfalls.suspect import Repeat, Suspect
 from dsmc.ir.protocol import Program
 from dsmc.ir.simplify import simplify_block
 
 
-def find_pitfalls(program: Program) -> Iterator[Diagnostic]:
-    """The warnings for a type-checked program."""
-    program = map_all(procs(program), simplify_block)
+def list_suspects(written: Program) -> Iterator[Suspect]:
+    """Yield the possible pitfalls of a type-checked program."""
+    program = map_all(procs(written), simplify_block)
     program = replace(program, faults=tuple(f for f in program.faults if f.limit != 0))
     for code in program.codes:
         yield from quorums.check_competition(program, code)
         yield from quorums.check_subsets(code)
-        yield from quorums.check_repeats(program, code)
-        yield from faults.check_start(program, code)
-        yield from liveness.check_starvation(program, code)
-    yield from faults.check_restarts(program)
+        yield from quorums.check_repeats(program, code, written)
+        yield from faults.check_start(program, code, written)
+    yield from map(Suspect, faults.check_restarts(program))
     yield from liveness.check_undefined(program)
-    yield from scenarios.check_partitions(program)
+    yield from map(Suspect, scenarios.check_partitions(program))
+
+
+def find_pitfalls(program: Program) -> Iterator[Diagnostic]:
+    """Yield the warnings that are likely without a search. Only a search can find a repeat."""
+    suspects = list_suspects(program)
+    return (s.warning for s in suspects if s.likely and not isinstance(s.situation, Repeat))

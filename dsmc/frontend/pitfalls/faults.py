@@ -3,42 +3,66 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from itertools import takewhile
 
 from dsmc.base.diagnostics import Diagnostic
+from dsmc.base.frozen import replace
 from dsmc.frontend.lower.histories import asks_at_rest
 from dsmc.frontend.lower.network.wire import can_be
 from dsmc.frontend.pitfalls.liveness import checks_progress
+from dsmc.frontend.pitfalls.suspect import Suspect
 from dsmc.frontend.pitfalls.traffic import blocks, kinds
 from dsmc.frontend.pitfalls.values import may_hold, possible_values
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.build import conj
-from dsmc.ir.faults import BYZANTINE, CASCADE, SEPARATING, STOPPING
+from dsmc.ir.faults import BYZANTINE, CASCADE, SEPARATING, SLOW, STOPPING
 from dsmc.ir.history import RECOVERED, History
-from dsmc.ir.protocol import Fault, NetworkKind, Program, RoleCode
-from dsmc.ir.system import Storage
+from dsmc.ir.names import ON_START
+from dsmc.ir.protocol import Fault, NetworkKind, Program, RoleAction, RoleCode
+from dsmc.ir.system import Fairness, Storage
 
 _RESTARTING = ("restart", "outage")
 
 
-def check_start(program: Program, code: RoleCode) -> Iterator[Diagnostic]:
-    """`start` is part of the initial state, so no fault strikes during it."""
+def list_restarting(program: Program) -> set[t.Role | None]:
+    """Return the roles whose nodes can lose their volatile state and continue."""
+    return {fault.role for fault in program.faults if fault.name in _RESTARTING}
+
+
+def check_start(program: Program, code: RoleCode, written: Program) -> Iterator[Suspect]:
+    """`start` is part of the initial state, so no fault strikes before or during it."""
     start = tuple(st for block in code.start for st in block)
-    for send in (st for st in s.walk(start) if isinstance(st, s.Send | s.Broadcast)):
-        if any(_escapes(program, fault, send, start) for fault in program.faults):
-            yield Diagnostic(
-                "D806",
-                "no fault can interrupt `start`",
-                send.span,
-                "always sent in full, as part of the initial state",
-                "write `on start { … }` to make it a step that faults can affect",
-            )
-            return
+    sends = [st for st in s.walk(start) if isinstance(st, s.Send | s.Broadcast)]
+    likely = [st for st in sends if any(_escapes(program, f, st, start) for f in program.faults)]
+    stops = any(f.role == code.role and f.name in (*STOPPING, SLOW) for f in program.faults)
+    if likely or (sends and stops and checks_progress(program)):
+        warning = Diagnostic(
+            "D806",
+            "no fault can interrupt `start`",
+            (likely or sends)[0].span,
+            "always sent in full, as part of the initial state",
+            "write `on start { … }` to make it a step that faults can affect",
+        )
+        codes = tuple(_defer_start(c) if c.role == code.role else c for c in written.codes)
+        safe_form = replace(written, codes=codes)
+        yield Suspect(warning, safe_form=safe_form, needs_fault=True, likely=bool(likely))
+
+
+def _defer_start(code: RoleCode) -> RoleCode:
+    """Move `start` to the beginning of `on start`. Leading code that sends nothing stays."""
+    start = tuple(st for block in code.start for st in block)
+    plain = (s.Assign, s.Sync, s.Event)
+    kept = tuple(takewhile(lambda statement: isinstance(statement, plain), start))
+    later = tuple(st for a in code.actions if a.name == ON_START for st in a.body)
+    step = RoleAction(ON_START, (), x.TRUE, (*start[len(kept) :], *later), Fairness.WEAK, False)
+    others = (action for action in code.actions if action.name != ON_START)
+    return replace(code, start=(kept,), actions=(step.at(start[0].span), *others))
 
 
 def _escapes(program: Program, fault: Fault, send: s.Send | s.Broadcast, start: s.Block) -> bool:
-    """Could the fault change a verdict if `start` were a step?"""
+    """Could the fault separate the effects of `start` if it were a step?"""
     networks = {program.message(kind).network for kind in kinds(send.message)}
     stopped = fault.role if fault.name in STOPPING else None
     if NetworkKind.SYNCHRONOUS in networks:
@@ -100,7 +124,7 @@ def _sends_several(start: s.Block) -> bool:
 
 def check_restarts(program: Program) -> Iterator[Diagnostic]:
     """Guarantees about nodes that did not crash say nothing of a node that has restarted."""
-    restarting = {fault.role for fault in program.faults if fault.name in _RESTARTING}
+    restarting = list_restarting(program)
     covered = {(p.guarantee, p.history) for p in program.promises if RECOVERED in p.words}
     for promise in filter(asks_at_rest, program.promises):
         if (promise.guarantee, promise.history) in covered:

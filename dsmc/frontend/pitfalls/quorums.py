@@ -9,22 +9,24 @@ from typing import TypeAlias
 from dsmc.base.diagnostics import Diagnostic, Note
 from dsmc.base.frozen import replace
 from dsmc.frontend.lower.patterns import accepts, wildcard
+from dsmc.frontend.pitfalls.faults import list_restarting
 from dsmc.frontend.pitfalls.liveness import checks_progress
-from dsmc.frontend.pitfalls.traffic import Traffic, advances, max_runs, receives
+from dsmc.frontend.pitfalls.suspect import Competition, Condition, Repeat, Suspect
+from dsmc.frontend.pitfalls.traffic import advances, max_runs, receives
 from dsmc.frontend.pitfalls.values import may_hold
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
-from dsmc.ir.build import apply, conj
+from dsmc.ir.build import apply, conj, exists, me
 from dsmc.ir.names import SELF
 from dsmc.ir.ops import Op
-from dsmc.ir.protocol import Handler, Program, QuorumHandler, RoleCode
+from dsmc.ir.protocol import Handler, NetworkKind, Program, QuorumHandler, RoleCode
 from dsmc.ir.simplify import simplify
 
 _Receiver: TypeAlias = Handler | QuorumHandler | s.Arm | s.Collect
 
 
-def check_competition(program: Program, code: RoleCode) -> Iterator[Diagnostic]:
+def check_competition(program: Program, code: RoleCode) -> Iterator[Suspect]:
     """A message that another handler takes is missing from a quorum."""
     handlers: tuple[_Receiver, ...] = (*code.handlers, *code.quorum_handlers)
     pairs = list(combinations(handlers, 2))
@@ -44,7 +46,7 @@ def check_competition(program: Program, code: RoleCode) -> Iterator[Diagnostic]:
         message = wildcard(decl)
         if may_hold(conj(_takes(one, message), _takes(other, message))):
             fix = f"add `counted` to the declaration of `{message.kind}`"
-            yield Diagnostic(
+            warning = Diagnostic(
                 "D804",
                 f"a quorum competes with another handler for `{message.kind}`",
                 other.pattern.span,
@@ -52,6 +54,8 @@ def check_competition(program: Program, code: RoleCode) -> Iterator[Diagnostic]:
                 f"to let both see every message, {'use `on` handlers and ' * in_process}{fix}",
                 (Note(one.pattern.span, "this takes the same messages"),),
             )
+            in_flight = decl.network is not NetworkKind.SYNCHRONOUS
+            yield Suspect(warning, Competition(one.span, other.span) if in_flight else None)
 
 
 def _takes(receiver: _Receiver, message: s.Pattern) -> x.Expr:
@@ -66,27 +70,30 @@ def _quorums(code: RoleCode) -> Iterator[QuorumHandler | s.Collect]:
     yield from (arm for st in receives(code) for arm in st.arms if isinstance(arm, s.Collect))
 
 
-def check_subsets(code: RoleCode) -> Iterator[Diagnostic]:
+def check_subsets(code: RoleCode) -> Iterator[Suspect]:
     """`quorum` is a majority of the role even when only some of its nodes may answer."""
     for quorum in _quorums(code):
         match quorum.count, quorum.pattern.senders:
             case x.Lit(number) as count, x.Apply(Op.IN, (_, nodes)) if count.span.text == "quorum":
                 majority = apply(Op.MAJORITY, nodes, type=t.Int(1, number))
-                if may_hold(apply(Op.NE, majority, count)):
-                    yield Diagnostic(
+                if may_hold(differs := apply(Op.NE, majority, count)):
+                    warning = Diagnostic(
                         "D805",
                         "`quorum` is a majority of all possible senders, not of the set after `in`",
                         count.span,
                         f"waits for {number} senders",
                         "write `majority of` for a majority of the set, or give the number",
                     )
+                    differs = exists(me(code.role), x.whole(code.role), differs)
+                    has_locals = x.free_names(nodes) - {SELF, *x.bound_in(nodes)}
+                    yield Suspect(warning, None if has_locals else Condition(differs))
 
 
-def check_repeats(program: Program, code: RoleCode) -> Iterator[Diagnostic]:
+def check_repeats(program: Program, code: RoleCode, written: Program) -> Iterator[Suspect]:
     """On an unordered network a repeat is never discarded, so it can complete the next quorum."""
     if not checks_progress(program):
         return
-    traffic = Traffic(program)
+    restarts = code.role in list_restarting(program)
     for quorum in _quorums(code):
         pattern = quorum.pattern
         if program.message(pattern.kind).discards_repeats:
@@ -94,15 +101,21 @@ def check_repeats(program: Program, code: RoleCode) -> Iterator[Diagnostic]:
         waits = may_hold(apply(Op.GT, quorum.count, x.number(1))) or (
             isinstance(quorum, QuorumHandler) and quorum.when != x.TRUE
         )
-        recurs = _recurs(code, quorum) or traffic.restarts(code.role)
-        if waits and recurs and traffic.may_repeat(pattern.kind):
-            yield Diagnostic(
+        if waits:
+            warning = Diagnostic(
                 "D811",
                 f"a sender's repeated `{pattern.kind}` is saved for the next quorum",
                 pattern.span,
                 "the repeat stays in flight until this quorum is complete",
                 f"to discard repeats, add `counted` to the declaration of `{pattern.kind}`",
             )
+            messages = tuple(
+                replace(m, counted=True) if m.kind.name == pattern.kind else m
+                for m in written.messages
+            )
+            likely = restarts or _recurs(code, quorum)
+            safe_form = replace(written, messages=messages)
+            yield Suspect(warning, Repeat(quorum.span), safe_form, likely=likely)
 
 
 def _recurs(code: RoleCode, quorum: QuorumHandler | s.Collect) -> bool:

@@ -1,0 +1,130 @@
+"""A bounded, seeded sample of the reachable states of a system."""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Iterator, Sequence
+from itertools import pairwise
+from typing import Any
+
+from dsmc.backends.python.machine import PythonMachine
+from dsmc.base.frozen import replace
+from dsmc.engine.growing import LOOK, some_of
+from dsmc.engine.liveness.formula import may_be
+from dsmc.engine.machine import State
+from dsmc.engine.splitmix import SplitMix
+from dsmc.ir import system as y
+from dsmc.ir.width import most_choices
+
+#: A sample generates at most this many successors.
+SAMPLE_STEPS = 40_000
+#: The least that expanding one state is charged, and the longest random walk.
+_EXPANSION_STEPS, _WALK_LENGTH = 4, 1000
+#: Trying this many values of parameters is charged as one step, even if they give no successor.
+_CHOICES_PER_STEP = 20
+
+
+def build_machine(system: y.System) -> PythonMachine:
+    """Return a machine that evaluates no property but assertions and range errors."""
+    kept = tuple(p for p in system.properties if isinstance(p, y.NoError | y.Assertion))
+    return PythonMachine(replace(system, properties=kept))
+
+
+def is_true(facts: int, number: int) -> bool:
+    """Is a condition of `PythonMachine.facts` defined and true?"""
+    return not facts & may_be(number, False)
+
+
+def is_undefined(facts: int, number: int) -> bool:
+    """Does a condition of `PythonMachine.facts` have no value?"""
+    return bool(facts & may_be(number, True) and facts & may_be(number, False))
+
+
+class Sample:
+    """Breadth-first search, which exhausts a small system, alternates with random walks, which get deep
+    into a large one. States are explored only as far as some iteration asks for them.
+    """
+
+    def __init__(self, system: y.System) -> None:
+        self.machine = build_machine(system)
+        #: The properties of `machine` that some explored step violates.
+        self.violated: set[int] = set()
+        #: Whether every reachable state has been explored.
+        self.complete = False
+        self._steps_left = SAMPLE_STEPS
+        self._least_charge = max(_EXPANSION_STEPS, most_choices(system) // _CHOICES_PER_STEP)
+        self._is_truncated = False
+        self._parents: dict[State, State | None] = {}
+        self._successors: dict[State, tuple[list[State], int]] = {}
+        self._states: list[State] = []
+        self._progress = self._explore()
+
+    def __iter__(self) -> Iterator[State]:
+        place = 0
+        while place < len(self._states) or next(self._progress, False):
+            while place < len(self._states):
+                yield self._states[place]
+                place += 1
+
+    def list_faultless(self, state: State) -> Sequence[State]:
+        """Return the successors of a sampled state by steps other than faults."""
+        successors, faultless = self._successors[state]
+        return successors[:faultless]
+
+    def list_steps_to(self, state: State) -> list[str]:
+        """Return the titles of the steps of a run to a sampled state."""
+        run = [state]
+        while (parent := self._parents[run[-1]]) is not None:
+            run.append(parent)
+        return [
+            next(s.action.origin.title for s in self.machine.steps_from(here) if s.target == there)
+            for here, there in pairwise(reversed(run))
+        ]
+
+    def _explore(self) -> Iterator[bool]:
+        if self._least_charge > SAMPLE_STEPS:
+            return
+        made = some_of(lambda out: self.violated.update(self.machine.initial(out)[1]))
+        self._is_truncated = len(made) >= LOOK
+        self._parents = dict.fromkeys(made)
+        queue, queued = deque(self._parents), set(made)
+        walk = self._walk(made)
+        while queue and self._steps_left > 0:
+            new = [state for state in self._expand(queue.popleft()) if state not in queued]
+            queued.update(new)
+            queue.extend(new)
+            next(walk)
+            yield True
+        self.complete = not (queue or self._is_truncated)
+
+    def _walk(self, initial: list[State]) -> Iterator[None]:
+        """Every second walk avoids faults where it can, because they end most runs early."""
+        random = SplitMix(0)
+        while True:
+            state, avoids_faults = random.choice(initial), random.below(2)
+            for _ in range(_WALK_LENGTH):
+                successors = self._expand(state)
+                yield None
+                if not successors:
+                    break
+                state = random.choice((avoids_faults and self.list_faultless(state)) or successors)
+
+    def _expand(self, state: State) -> list[State]:
+        if state not in self._successors:
+            violated: list[int] = []
+            ends = [0, LOOK]
+
+            def generate(out: list[Any]) -> None:
+                ends[:] = self.machine.expand(state, out, violated)
+
+            is_within = self.machine.is_within is None or self.machine.is_within(state)
+            made = some_of(generate) if is_within else []
+            self.violated.update(violated)
+            self._is_truncated |= len(made) >= LOOK
+            self._steps_left -= max(len(made), self._least_charge)
+            faultless = dict.fromkeys(made[: ends[1]])
+            self._successors[state] = list(faultless | dict.fromkeys(made)), len(faultless)
+            self._states.append(state)
+            for successor in made:
+                self._parents.setdefault(successor, state)
+        return self._successors[state][0]

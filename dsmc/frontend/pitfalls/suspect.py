@@ -1,0 +1,41 @@
+"""A suspected pitfall, with the evidence that would confirm it."""
+
+from __future__ import annotations
+
+from dsmc.base.diagnostics import Diagnostic
+from dsmc.base.frozen import Frozen
+from dsmc.base.source import Span
+from dsmc.ir.expr import Expr
+from dsmc.ir.protocol import Program
+
+
+class Condition(Frozen):
+    """An expression is true, or else `undefined`."""
+
+    expr: Expr
+    undefined: bool = False
+
+
+class Competition(Frozen):
+    """The handlers or arms at two places can take the same message."""
+
+    one: Span
+    other: Span
+
+
+class Repeat(Frozen):
+    """The quorum at this place leaves a message in flight because it has counted the sender."""
+
+    quorum: Span
+
+
+class Suspect(Frozen):
+    """A warning that applies if the `situation` is reachable and the `safe_form` changes a verdict."""
+
+    warning: Diagnostic
+    situation: Condition | Competition | Repeat | None = None
+    safe_form: Program | None = None
+    #: The safe form differs without faults too, so only a counterexample with a fault counts.
+    needs_fault: bool = False
+    #: Whether the static estimate is enough where the safe form is too large to check.
+    likely: bool = True
