@@ -9,6 +9,7 @@ from collections.abc import Iterable
 from dsmc.base.frozen import Frozen, replace
 from dsmc.histories import words
 from dsmc.histories.model import Value
+from dsmc.histories.naming import Breach, list_sentences
 from dsmc.histories.observers import BROKEN, Happening, Memory
 
 
@@ -44,14 +45,14 @@ class AtomicCommit:
         assert isinstance(memory, Ballot)
         node = what.client[0]
         if what.kind == "rest":
-            return BROKEN if self._missing(memory) else memory
+            return BROKEN if self.find_omission(memory) else memory
         if what.kind == "crash":
             return replace(
                 memory, crashed=memory.crashed | {node}, recovered=memory.recovered - {node}
             )
         if what.kind == "recovered":
             return replace(memory, recovered=memory.recovered | {node})
-        if self._fault(memory, what):
+        if self.find_breach(memory, what):
             return BROKEN
         if what.f == "vote":
             return replace(memory, votes=memory.votes | {(node, what.value)})
@@ -59,64 +60,82 @@ class AtomicCommit:
 
     def broken(self, memory: Memory, what: Happening) -> tuple[str, ...]:
         """See `Observer`."""
-        return tuple(filter(None, [self._fault(memory, what)]))
+        return list_sentences(self.find_breach(memory, what))
 
-    def _fault(self, memory: Memory, what: Happening) -> str:
-        """Which part a decision breaks, and how; empty if none."""
+    def find_breach(self, memory: Memory, what: Happening) -> Breach | None:
+        """Which part a vote or a decision violates, and how."""
         assert isinstance(memory, Ballot)
         if what.f == "vote":
-            return self._late(memory, what) if "ac3" in self._parts else ""
-        for part in self._parts:
-            said = _CHECKS[part](self, memory, what) if part in _CHECKS else ""
-            if said:
-                return f"{part.upper()}: {said}"
-        return ""
+            return self._late(memory, what) if "ac3" in self._parts else None
+        found = (_CHECKS[part](self, memory, what) for part in self._parts if part in _CHECKS)
+        return next(filter(None, found), None)
 
-    def _differs(self, memory: Ballot, what: Happening) -> str:
+    def _differs(self, memory: Ballot, what: Happening) -> Breach | None:
         others = [n for n, value in memory.decisions if value != what.value and n != what.client[0]]
-        return f"{_decides(what)}, but {words.value(others[0])} {_not(what)}" if others else ""
+        if not others:
+            return None
+        other = (min(others, key=repr), "decide", not what.value)
+        clause = f"{_decided(*other)}, but {_decided(*_cite(what))} (AC1)"
+        return Breach("split decision", clause, (other, _cite(what)))
 
-    def _without_votes(self, memory: Ballot, what: Happening) -> str:
+    def _without_votes(self, memory: Ballot, what: Happening) -> Breach | None:
         missing = [m for m in self._members if not memory.voted_yes(m)]
         if what.value is not True or not missing:
-            return ""
-        how = "voted no" if (missing[0], False) in memory.votes else "has not voted"
-        return f"{_decides(what)}, but {words.value(missing[0])} {how}"
+            return None
+        node = next((m for m in missing if (m, False) in memory.votes), missing[0])
+        refused = (node, False) in memory.votes
+        how = f"{words.value(node)} had {'voted no' if refused else 'not voted'}"
+        return Breach(
+            "commit without unanimity",
+            f"{_decided(*_cite(what))}, although {how} (AC2)",
+            ((node, "vote", False), _cite(what)),
+            None if refused else (node, "has not voted"),
+        )
 
-    def _for_no_reason(self, memory: Ballot, what: Happening) -> str:
+    def _for_no_reason(self, memory: Ballot, what: Happening) -> Breach | None:
         refused = any(value is False for _, value in memory.votes) or memory.crashed
         voted = {n for n, _ in memory.votes}
         if what.value is not False or refused or not voted.issuperset(self._members):
-            return ""
-        return f"{_decides(what)}, although all voted yes and no node crashed"
+            return None
+        return _report_needless_abort(what.client[0])
 
-    def _late(self, memory: Ballot, what: Happening) -> str:
+    def _late(self, memory: Ballot, what: Happening) -> Breach | None:
         """Somebody has aborted, and with this vote there is no reason why."""
         aborted = [n for n, value in memory.decisions if value is False]
         after = replace(memory, votes=memory.votes | {(what.client[0], what.value)})
         all_yes = all(map(after.voted_yes, self._members))
         if not aborted or not all_yes or memory.crashed:
-            return ""
-        return f"AC3: {words.value(aborted[0])} aborts, although all voted yes and no node crashed"
+            return None
+        return _report_needless_abort(min(aborted, key=repr))
 
-    def _again(self, memory: Ballot, what: Happening) -> str:
-        before = dict(memory.decisions).get(what.client[0])
-        changed = before is not None and before != what.value
-        return f"{_decides(what)}, reversing its earlier decision" if changed else ""
+    def _again(self, memory: Ballot, what: Happening) -> Breach | None:
+        node = what.client[0]
+        before = dict(memory.decisions).get(node)
+        if before is None or before == what.value:
+            return None
+        clause = (
+            f"{_decided(*_cite(what))} after it had {'committed' if before else 'aborted'} (AC4)"
+        )
+        return Breach("reversed decision", clause, ((node, "decide", before), _cite(what)))
 
     def unfinished(self, memory: Memory) -> tuple[str, ...]:
         """See `Observer`."""
-        return tuple(filter(None, [self._missing(memory)]))
+        return list_sentences(self.find_omission(memory))
 
-    def _missing(self, memory: Memory) -> str:
-        """Who has not decided when nothing is left to do; empty if nobody."""
+    def find_omission(self, memory: Memory) -> Breach | None:
+        """The decision that is missing in a quiescent state."""
         assert isinstance(memory, Ballot)
         if "ac5" not in self._parts:
-            return ""
+            return None
         decided = {n for n, _ in memory.decisions}
         excused = memory.crashed - memory.recovered
-        waiting = [m for m in self._members if m not in excused | decided]
-        return f"AC5: {words.value(waiting[0])} never decides" if waiting else ""
+        node = next((m for m in self._members if m not in excused | decided), None)
+        if node is None:
+            return None
+        voted = "voted yes but " * memory.voted_yes(node)
+        clause = f"{words.value(node)} {voted}never decides (AC5)"
+        cited = ((node, "vote", True),)
+        return Breach("blocked participant", clause, cited, (node, "never decides"))
 
 
 _CHECKS = {
@@ -125,12 +144,17 @@ _CHECKS = {
 }  # fmt: skip
 
 
-def _decides(what: Happening) -> str:
-    return f"{words.value(what.client[0])} decides to {'commit' if what.value else 'abort'}"
+def _cite(what: Happening) -> tuple[Value, str, Value]:
+    return what.client[0], what.f, what.value
 
 
-def _not(what: Happening) -> str:
-    return "aborts" if what.value else "commits"
+def _decided(node: Value, _: str, commit: Value) -> str:
+    return f"{words.value(node)} {'committed' if commit else 'aborted'}"
+
+
+def _report_needless_abort(node: Value) -> Breach:
+    clause = f"{words.value(node)} aborted, although all voted yes and no node crashed (AC3)"
+    return Breach("needless abort", clause, ((None, "vote", True), (node, "decide", False)))
 
 
 # ---------------------------------------------------------------- sagas
@@ -158,8 +182,8 @@ class AllOrCompensated:
         if what.kind == "crash":
             return memory
         if what.kind == "rest":
-            return BROKEN if self._missing(memory) else memory
-        if self._fault(memory, what):
+            return BROKEN if self.find_omission(memory) else memory
+        if self.find_breach(memory, what):
             return BROKEN
         was = _course(memory, what)
         match what.f:
@@ -173,40 +197,56 @@ class AllOrCompensated:
 
     def broken(self, memory: Memory, what: Happening) -> tuple[str, ...]:
         """See `Observer`."""
-        return tuple(filter(None, [self._fault(memory, what)]))
+        return list_sentences(self.find_breach(memory, what))
 
-    def _fault(self, memory: Memory, what: Happening) -> str:
-        """What is wrong with an event of a saga; empty if nothing is."""
+    def find_breach(self, memory: Memory, what: Happening) -> Breach | None:
+        """What is wrong with an event of a saga."""
         was = _course(memory, what)
-        step = words.value(what.value)
+        node, step = _name_runner(was), f"step {words.value(what.value)}"
+        pending = tuple((was.of, "step", one) for one in was.done)
         match what.f:
-            case _ if what.kind == "crash":
-                return ""
-            case "step" if was.going_back:
-                return f"step {step} is taken after compensation began"
-            case "step" if was.ended:
-                return f"step {step} is taken after the saga ended"
+            case "step" if was.going_back or was.ended:
+                name = "step during compensation" if was.going_back else "step after the end"
+                since = "begun to compensate" if was.going_back else "ended the saga"
+                clause = f"{node} performed {step} after it had {since}"
+                return Breach(name, clause, (_cite(what),))
             case "compensate" if what.value not in was.done:
-                return f"step {step} is compensated but is not in effect"
+                clause = f"{node} compensated {step}, which was not in effect"
+                return Breach("spurious compensation", clause, (_cite(what),))
             case "compensate" if was.done[-1] != what.value:
-                return f"step {step} is compensated before step {words.value(was.done[-1])}"
+                clause = f"{node} compensated {step} before the later {_name_steps(was.done[-1:])}"
+                return Breach("out-of-order compensation", clause, (pending[-1], _cite(what)))
             case "end" if was.going_back and was.done:
-                return f"the saga ends, but step {words.value(was.done[-1])} is not compensated"
+                clause = f"{node} ended a failed saga without compensating {_name_steps(was.done)}"
+                return Breach("missing compensation", clause, (*pending, _cite(what)))
             case _:
-                return ""
+                return None
 
     def unfinished(self, memory: Memory) -> tuple[str, ...]:
         """See `Observer`."""
-        return tuple(filter(None, [self._missing(memory)]))
+        return list_sentences(self.find_omission(memory))
 
-    def _missing(self, memory: Memory) -> str:
-        """What has begun and not ended when nothing is left to do; empty if nothing."""
+    def find_omission(self, memory: Memory) -> Breach | None:
+        """The saga that has begun but not ended in a quiescent state."""
         assert isinstance(memory, frozenset)
         for one in sorted(memory, key=repr):
             if one.done and not one.ended:
-                done = ", ".join(map(words.value, one.done))
-                return f"the saga of {words.value(one.of)} never ends; in effect: step {done}"
-        return ""
+                steps = _name_steps(one.done)
+                return Breach(
+                    "missing compensation",
+                    f"{_name_runner(one)} neither completes its saga nor compensates {steps}",
+                    tuple((one.of, "step", step) for step in one.done),
+                    (one.of, "never compensates"),
+                )
+        return None
+
+
+def _name_runner(course: Course) -> str:
+    return course.of if isinstance(course.of, str) else "the system"
+
+
+def _name_steps(steps: tuple[Value, ...]) -> str:
+    return f"step{'s' * (len(steps) > 1)} {words.join([words.value(step) for step in steps])}"
 
 
 def _course(memory: Memory, what: Happening) -> Course:

@@ -12,6 +12,7 @@ from typing import NamedTuple
 
 from dsmc.histories import words
 from dsmc.histories.model import Value
+from dsmc.histories.naming import Breach, list_sentences
 from dsmc.histories.observers import BROKEN, Happening, Memory, MisuseError
 
 
@@ -64,13 +65,13 @@ class Broadcast:
         """See `Observer`."""
         assert isinstance(memory, Air)
         if what.kind == "rest":
-            return BROKEN if self._missing(memory) else memory
+            return BROKEN if self.find_omission(memory) else memory
         here = memory.member(what.client[0])
         if what.kind in ("crash", "recovered"):
             return memory.with_member(here._replace(crashed=what.kind == "crash"))
         if what.f == "send":
             return self._sent(memory, here, what.value)
-        if self._fault(memory, what):
+        if self.find_breach(memory, what):
             return BROKEN
         return memory.with_member(
             Member(here.node, here.sent, (*here.delivered, what.value), here.crashed)
@@ -91,13 +92,13 @@ class Broadcast:
 
     def broken(self, memory: Memory, what: Happening) -> tuple[str, ...]:
         """See `Observer`."""
-        return tuple(filter(None, [self._fault(memory, what)]))
+        return list_sentences(self.find_breach(memory, what))
 
-    def _fault(self, memory: Memory, what: Happening) -> str:
-        """What is wrong with a delivery; empty if nothing is."""
+    def find_breach(self, memory: Memory, what: Happening) -> Breach | None:
+        """What is wrong with a delivery."""
         assert isinstance(memory, Air)
         if what.f != "deliver":
-            return ""
+            return None
         here, message = memory.member(what.client[0]), what.value
         match self._guarantee:
             case "no_duplication":
@@ -107,36 +108,52 @@ class Broadcast:
             case "exactly_once":
                 return self._twice(here, message) or self._from_nowhere(memory, here, message)
             case "fifo_order":
-                return self._overtakes(
-                    here, message, _sent_before(memory, message), "was sent earlier"
-                )
+                before = _sent_before(memory, message)
+                return self._overtakes(memory, here, message, before, "FIFO violation")
             case "causal_order":
-                before = dict(memory.causes).get(message, frozenset())
-                return self._overtakes(here, message, before, "causally precedes it")
+                past = dict(memory.causes).get(message, frozenset())
+                return self._overtakes(memory, here, message, past, "causal inversion")
             case "total_order":
                 return self._inverted(memory, here, message)
             case "uniform_total_order":
                 return self._apart(memory, here, message)
             case _:
-                return ""
+                return None
 
     @staticmethod
-    def _twice(here: Member, message: Value) -> str:
-        return f"{_to(message, here)} for the second time" if message in here.delivered else ""
+    def _twice(here: Member, message: Value) -> Breach | None:
+        if message not in here.delivered:
+            return None
+        cited = ((None, "send", message), *_cite(here, message))
+        return Breach("duplicate delivery", f"{_delivered(here, message)} twice", cited)
 
     @staticmethod
-    def _from_nowhere(memory: Air, here: Member, message: Value) -> str:
-        return "" if message in memory.sent else f"{_to(message, here)} but was never sent"
+    def _from_nowhere(memory: Air, here: Member, message: Value) -> Breach | None:
+        if message in memory.sent:
+            return None
+        clause = f"{_delivered(here, message)}, which had not been sent"
+        return Breach("spurious delivery", clause, _cite(here, message))
 
     @staticmethod
-    def _overtakes(here: Member, message: Value, before: Iterable[Value], said: str) -> str:
-        missing = sorted((m for m in before if m not in here.delivered), key=repr)
-        if not missing:
-            return ""
-        return f"{_to(message, here)} before {words.value(missing[0])}, which {said}"
+    def _overtakes(
+        memory: Air, here: Member, message: Value, before: Iterable[Value], name: str
+    ) -> Breach | None:
+        undelivered = [m for m in before if m not in here.delivered]
+        if not undelivered:
+            return None
+        missing, sender = min(undelivered, key=repr), memory.member(memory.sent[message])
+        early, late = words.value(missing), words.value(message)
+        cause = "sent" if missing in sender.sent else "delivered"
+        clause = (
+            f"{_delivered(here, message)} before {early},"
+            f" although {_name(sender)} had {cause} {early} before it sent {late}"
+        )
+        seen = _cite(sender, missing) if cause == "delivered" else ()
+        cited = ((None, "send", missing), *seen, (None, "send", message), *_cite(here, message))
+        return Breach(name, clause, cited, (here.node, f"{early} not delivered"), (missing,))
 
     @staticmethod
-    def _inverted(memory: Air, here: Member, message: Value) -> str:
+    def _inverted(memory: Air, here: Member, message: Value) -> Breach | None:
         """Two nodes deliver two messages in opposite orders."""
         for other in memory.members:
             if other.node == here.node or message not in other.delivered:
@@ -145,34 +162,38 @@ class Broadcast:
             after = set(other.delivered) - {*earlier, message}
             later = [m for m in here.delivered if m in after]
             if later:
-                one, two = words.value(later[0]), words.value(message)
-                return f"{_name(here)} delivers {one} before {two}, but {_name(other)} does the reverse"
-        return ""
+                clause = (
+                    f"{_delivered(here, later[0])} before {words.value(message)},"
+                    f" but {_name(other)} delivered them in the opposite order"
+                )
+                cited = (*_cite(other, message, later[0]), *_cite(here, later[0], message))
+                return Breach("order disagreement", clause, cited)
+        return None
 
     @staticmethod
-    def _apart(memory: Air, here: Member, message: Value) -> str:
+    def _apart(memory: Air, here: Member, message: Value) -> Breach | None:
         """What two nodes have delivered is not the beginning of what one of them has."""
         mine = (*here.delivered, message)
         for other in memory.members:
-            if other.node != here.node:
-                for place, (one, two) in enumerate(
-                    zip(mine, other.delivered, strict=False), start=1
-                ):
-                    if one != two:
-                        return (
-                            f"delivery {place} is {words.value(one)} at {_name(here)},"
-                            f" but {words.value(two)} at {_name(other)}"
-                        )
-        return ""
+            pairs = zip(mine, other.delivered if other.node != here.node else (), strict=False)
+            for place, (one, two) in enumerate(pairs, start=1):
+                if one != two:
+                    clause = (
+                        f"delivery number {place} was {words.value(one)} at {_name(here)},"
+                        f" but {words.value(two)} at {_name(other)}"
+                    )
+                    cited = (*_cite(other, two), *_cite(here, one))
+                    return Breach("order disagreement", clause, cited)
+        return None
 
     # ------------------------------------------------------------ what is missing at rest
 
     def unfinished(self, memory: Memory) -> tuple[str, ...]:
         """See `Observer`."""
-        return tuple(filter(None, [self._missing(memory)]))
+        return list_sentences(self.find_omission(memory))
 
-    def _missing(self, memory: Memory) -> str:
-        """What is missing when nothing is left to do; empty if nothing is."""
+    def find_omission(self, memory: Memory) -> Breach | None:
+        """The delivery that is missing in a quiescent state."""
         assert isinstance(memory, Air)
         correct = [m for m in memory.members if not m.crashed]
         wanted: set[Value] = set()
@@ -184,10 +205,22 @@ class Broadcast:
             wanted = {m for c in correct for m in c.sent}
             wanted |= {m for c in memory.members for m in c.delivered}
         for m in sorted((m for m in correct if m.node in self._group), key=repr):
-            missing = sorted(wanted - set(m.delivered), key=repr)
-            if missing:
-                return f"{words.value(missing[0])} is never delivered to {_name(m)}"
-        return ""
+            if missing := wanted - set(m.delivered):
+                return _report_lost(memory, m, min(missing, key=repr))
+        return None
+
+
+def _report_lost(memory: Air, here: Member, message: Value) -> Breach:
+    text = words.value(message)
+    others = sorted(_name(m) for m in memory.members if message in m.delivered)
+    evidence = f"{words.join(others)} delivered" if others else f"{memory.sent[message]} sent"
+    return Breach(
+        "lost message",
+        f"{_name(here)} never delivers {text}, which {evidence}",
+        ((None, "send", message), (None, "deliver", message)),
+        (here.node, f"{text} never delivered"),
+        (message,),
+    )
 
 
 def _sent_before(memory: Air, message: Value) -> tuple[Value, ...]:
@@ -199,8 +232,12 @@ def _name(one: Member) -> str:
     return words.value(one.node)
 
 
-def _to(message: Value, here: Member) -> str:
-    return f"{words.value(message)} is delivered to {_name(here)}"
+def _delivered(here: Member, message: Value) -> str:
+    return f"{_name(here)} delivered {words.value(message)}"
+
+
+def _cite(here: Member, *messages: Value) -> tuple[Value, ...]:
+    return tuple((here.node, "deliver", message) for message in messages)
 
 
 #: The guarantees, and those of which a part is asked when nothing is left to do.

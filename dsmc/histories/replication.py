@@ -12,6 +12,7 @@ from typing import NamedTuple
 
 from dsmc.histories import words
 from dsmc.histories.model import Value
+from dsmc.histories.naming import Breach, list_sentences
 from dsmc.histories.observers import BROKEN, Happening, Memory
 
 _Pairs = frozenset[tuple[Value, Value]]
@@ -53,10 +54,19 @@ class StrongConvergence:
 
     def broken(self, memory: Memory, what: Happening) -> tuple[str, ...]:
         """See `Observer`."""
+        return list_sentences(self.find_breach(memory, what))
+
+    def find_breach(self, memory: Memory, what: Happening) -> Breach | None:
+        """Which other value the same updates gave."""
         assert isinstance(memory, Replicas)
-        applied = words.value(memory.of(what.client[0]))
-        shown = [words.value(value) for value in (*self._other(memory, what), what.value)]
-        return (f"the same updates, {applied}, gave {shown[0]} earlier and {shown[1]} now",)
+        node, others = what.client[0], self._other(memory, what)
+        if what.f != "show" or not others:
+            return None
+        clause = (
+            f"{_told((node, what.value))}, but the same updates, {words.value(memory.of(node))},"
+            f" gave {words.value(others[0])} before"
+        )
+        return Breach("divergence", clause, ((None, "show", others[0]), (node, "show", what.value)))
 
     def unfinished(self, memory: Memory) -> tuple[str, ...]:
         """See `Observer`."""
@@ -98,7 +108,7 @@ class Converged:
         """See `Observer`."""
         assert isinstance(memory, Views)
         if what.kind == "rest":
-            return BROKEN if self.unfinished(memory) else memory
+            return BROKEN if self.find_omission(memory) else memory
         node, silent, shown = what.client[0], memory.silent, memory.shown
         if what.kind == "crash" or what.f == "show":
             silent -= {node}
@@ -113,15 +123,24 @@ class Converged:
 
     def unfinished(self, memory: Memory) -> tuple[str, ...]:
         """See `Observer`."""
+        return list_sentences(self.find_omission(memory))
+
+    def find_omission(self, memory: Memory) -> Breach | None:
+        """Two replicas that disagree in a quiescent state."""
         assert isinstance(memory, Views)
         shown = sorted(memory.shown, key=repr)
+        cited = [(node, "show", value) for node, value in shown]
         if memory.silent and shown and (memory.updated or shown[0][1] != self._default):
-            silent = words.value(min(memory.silent, key=repr))
-            return (f"{_told(shown[0])}, and {silent} has never shown a value",)
-        for one, other in pairwise(shown):
+            silent = min(memory.silent, key=repr)
+            clause = (
+                f"in the end {_told(shown[0])}, and {words.value(silent)} has never shown a value"
+            )
+            return Breach("divergence", clause, (cited[0],), (silent, "shows no value"))
+        for n, (one, other) in enumerate(pairwise(shown)):
             if one[1] != other[1]:
-                return (f"{_told(one)}, and {_told(other)}",)
-        return ()
+                clause = f"in the end {_told(one)}, but {_told(other)}"
+                return Breach("divergence", clause, tuple(cited[n : n + 2]))
+        return None
 
 
 def _told(pair: tuple[Value, Value]) -> str:

@@ -56,9 +56,10 @@ class Tx(Frozen):
 
     @property
     def name(self) -> str:
-        """How explanations speak of it."""
-        number = f"T{self.number + 1}"
-        return f"{number} of {self.session}" if self.client[0] != 0 else number
+        """Its client's name, numbered from the client's second transaction on."""
+        if self.client[0] == 0:
+            return f"T{self.number + 1}"
+        return f"{self.session}#{self.number + 1}" if self.number else self.session
 
     @property
     def session(self) -> str:

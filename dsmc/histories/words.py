@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from decimal import Decimal
 from fractions import Fraction
 from typing import Any, assert_never
 
+from dsmc.base.escaping import show_controls
 from dsmc.histories.model import (
     PENDING,
     Access,
@@ -49,9 +51,20 @@ def _value(one: Any) -> str:
         case Name():
             return str(one)
         case str():
-            return one if one.isidentifier() else f'"{one}"'
+            return one if one.isidentifier() else f'"{show_controls(one)}"'
         case _:
             return str(one)
+
+
+def key(one: Any) -> str:
+    """A key in a sentence, where only a plain name needs no noun."""
+    text = show_controls(str(one))
+    return text if text.removeprefix(":").isidentifier() else f"key {text}"
+
+
+def join(items: Sequence[str]) -> str:
+    """`a`, `a and b`, `a, b and c`"""
+    return " and ".join(filter(None, (", ".join(items[:-1]), *items[-1:])))
 
 
 def operation(one: Operation) -> str:

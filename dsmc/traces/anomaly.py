@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
+
 from dsmc.histories import words
-from dsmc.histories.model import Access, Read, Transactions
+from dsmc.histories.model import Access, Read, Transactions, Value
 from dsmc.histories.verdict import Verdict, Violated
 from dsmc.traces.model import Anomaly, Dependency
 
@@ -18,10 +20,14 @@ def find_anomaly(history: Transactions, verdict: Verdict) -> Anomaly | None:
             access = Read(access.key, history.first)
         return words.access(access)
 
+    accesses = {one.id: one.accesses for one in history.transactions}
+    return build_anomaly(verdict, lambda name: tuple(map(describe, accesses.get(name, ()))))
+
+
+def build_anomaly(verdict: Violated, list_accesses: Callable[[Value], tuple[str, ...]]) -> Anomaly:
+    """The cycle that the reasons of a verdict form."""
     edges = tuple(
         Dependency(str(r.before), str(r.after), r.kind, r.key, r.because) for r in verdict.reasons
     )
-    accesses = {str(one.id): one.accesses for one in history.transactions}
-    names = dict.fromkeys(name for edge in edges for name in (edge.before, edge.after))
-    nodes = tuple((name, tuple(map(describe, accesses.get(name, ())))) for name in names)
-    return Anomaly(verdict.anomaly, nodes, edges)
+    names = dict.fromkeys(name for r in verdict.reasons for name in (r.before, r.after))
+    return Anomaly(verdict.anomaly, tuple((str(n), list_accesses(n)) for n in names), edges)

@@ -12,6 +12,10 @@ if TYPE_CHECKING:
     from dsmc.ir.system import System
 
 
+#: The emphasis of evidence for an anomaly, and of the event or operation that is wrong.
+CITED, CULPRIT = "cited", "culprit"
+
+
 class Lane(Frozen):
     """A node; or, for steps of no node, the whole system (`name` is empty)."""
 
@@ -62,14 +66,32 @@ class Message(Frozen):
 
 
 class Bar(Frozen):
-    """An operation of a client, from the step that began it to the one that ended it (None: nothing
-    came back).
+    """An operation or transaction of a client, from the step that began it to the one that ended it
+    (None: nothing came back). `emphasis` is `CITED`, `CULPRIT` or empty.
     """
 
     lane: int | None
     text: str
     begun: int
     ended: int | None
+    emphasis: str = ""
+
+
+class Tag(Frozen):
+    """A short label for a history event. Without a `step`, it says what a node lacks at the end."""
+
+    step: int | None
+    lane: int | None
+    text: str
+    emphasis: str = ""
+
+
+class Diagnosis(Frozen):
+    """The anomaly by which a run violates a guarantee. `details` add what the sentence lacks."""
+
+    name: str
+    sentence: str
+    details: tuple[str, ...] = ()
 
 
 class Cut(Frozen):
@@ -91,7 +113,9 @@ class Step(Frozen):
     commits; `sort` says what sort of step it is (`handler`, `timeout`, `crash`, `partition`, …).
     `sent`, `received`, `lost`, `dropped` are numbers of messages, `crashed` and `restarted` of
     lanes. `cut` is what is cut off from now on, None if that did not change. `said` is what clients
-    asked and got, for histories. A `silent` step is only local control flow.
+    asked and got, for histories. A `silent` step is only local control flow, and `incidental` are the
+    changes that have no bearing on the property. `recovered` is the durable state that matters after a
+    restart.
     """
 
     number: int
@@ -113,6 +137,8 @@ class Step(Frozen):
     error: str = ""
     said: tuple[str, ...] = ()
     silent: bool = False
+    incidental: tuple[Change, ...] = ()
+    recovered: tuple[Change, ...] = ()
 
 
 class Need(Frozen):
@@ -128,13 +154,17 @@ class Need(Frozen):
 
 
 class Dependency(Frozen):
-    """An edge between transactions: `kind` is `ww`, `wr`, `rw`, …; `key` is empty if it has none."""
+    """An edge between transactions: `kind` is `ww`, `wr`, `rw`, …; `key` is empty if it has none.
+
+    In a trace, `steps` are those of the two conflicting accesses.
+    """
 
     before: str
     after: str
     kind: str
     key: str
     because: str
+    steps: tuple[int, ...] = ()
 
 
 class Anomaly(Frozen):
@@ -174,6 +204,8 @@ class Trace(Frozen):
     needs. Messages that are alike may arrive `as_one`, though each should by itself: then it may be none.
     `copies` says whether it takes messages that are duplicated. `relevant` has the initial and final
     values of the variables that the property reads, and `decisive` is the step that decides it.
+    `chain` are the numbers of the messages that lead to the violation, and `missed` of those that it
+    overtook or needed.
     """
 
     spec: str
@@ -197,6 +229,10 @@ class Trace(Frozen):
     decisive: int | None = None
     anomaly: Anomaly | None = None
     execution: Execution | None = None
+    diagnosis: Diagnosis | None = None
+    tags: tuple[Tag, ...] = ()
+    chain: tuple[int, ...] = ()
+    missed: tuple[int, ...] = ()
 
     @property
     def stays(self) -> bool:

@@ -1,20 +1,25 @@
-"""Which parts of a run matter to a reader: the state that the property reads, and the steps to fold."""
+"""Which parts of a run matter to a reader: the state that the property depends on, and the steps
+to fold.
+"""
 
 from __future__ import annotations
 
 import re
-from collections.abc import Sequence
+from collections.abc import Iterable, Iterator, Sequence
+from itertools import product
 
+from dsmc.base.frozen import replace
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
 from dsmc.ir import types as t
-from dsmc.ir.access import of_property, variables_in
+from dsmc.ir.access import head_of, looked_at, of_property, variables_in
 from dsmc.traces.changes import HIDDEN, Values, shown
-from dsmc.traces.model import Change, Step
+from dsmc.traces.flows import Flow, list_flows
+from dsmc.traces.model import Change, Step, Trace
 
 #: The source text of unlabelled statements that only steer a process.
-_CONTROL_FLOW = re.compile(r"(end of )?(for|while|require) ")
+_CONTROL_FLOW = re.compile(r"(end of )?(for|while|require) |atomic block$")
 
 
 def find_relevant(
@@ -53,12 +58,110 @@ def find_decisive(prop: y.Property, length: int) -> int | None:
     return length if by_step and length else None
 
 
-def is_silent(system: y.System, action: y.Action, step: Step) -> bool:
+def mark_relevance(trace: Trace, prop: y.Property) -> Trace:
+    """The trace with its silent steps, and with what is incidental or recovered in each step."""
+    if trace.execution is None:
+        return trace
+    system = trace.execution.system
+    actions = [None, *(step.action for step in trace.execution.steps)]
+    is_sliced = not isinstance(prop, y.Scenario | y.NoError | y.Fires)
+    cone = _Slice(trace, system, prop, filter(None, actions)) if is_sliced else None
+    steps = []
+    for told, action in reversed(list(zip(trace.steps, actions, strict=True))):
+        step = told if cone is None else cone.extend(told, action)
+        is_silent = action is not None and _is_silent(trace, system, action, step)
+        steps.append(replace(step, silent=is_silent))
+    return replace(trace, steps=tuple(reversed(steps)))
+
+
+class _Slice:
+    """A backward slice of the run from the property, extended one step at a time.
+
+    A change matters if a later step that matters reads that node's variable. State that supplies the
+    values of operations matters on every node, since the point may be that it was not read.
+    """
+
+    def __init__(
+        self, trace: Trace, system: y.System, prop: y.Property, actions: Iterable[y.Action]
+    ) -> None:
+        self._trace, self._prop = trace, prop
+        self._variables = {v.name: v for v in system.variables}
+        functions = {function.name: function for function in system.functions}
+        taken = {action.name: action for action in actions}
+        self._flows = {name: list_flows(action, functions) for name, action in taken.items()}
+        #: The variables that matter on every node, and for the others the nodes that read them.
+        self._everywhere = set(looked_at(_conditions(system, prop), functions))
+        self._readers: dict[str, set[int | None]] = {}
+        flows = [flow for some in self._flows.values() for flow in some]
+        self._values = _find_value_sources(self._everywhere, flows) if trace.operations else set()
+        if trace.anomaly is not None:  # the cycle explains the rest, so only stored values remain
+            history = next(o.history for o in system.observers if prop.name in o.properties)
+            stored = next(m.asks[1] for m in history.methods if m.name == "write")
+            self._values = {n for n in self._values if stored in t.inside(self._variables[n].type)}
+        if trace.decisive is None:  # what matters is why nothing else happens
+            guards = (e for a in system.actions if a.origin.kind.is_work for e in head_of(a))
+            self._everywhere.update(looked_at(guards, functions))
+
+    def extend(self, step: Step, action: y.Action | None) -> Step:
+        """Add the step before those added so far, and return it with its relevance marked."""
+        incidental = () if step.fault else tuple(filter(self._is_incidental, step.changes))
+        lanes = {step.lane, *(self._trace.message(n).receiver for n in step.received)}
+        for flow in reversed(self._flows[action.name] if action else ()):
+            match flow.statement, self._prop:
+                case s.Assign(place), _ if self._matters(place.base.name, lanes):
+                    for name in flow.data | flow.control:
+                        self._readers.setdefault(name, set()).update(lanes)
+                case s.Assert(_, number), y.Assertion(_, failed) if number == failed:
+                    self._everywhere |= flow.data
+                case _:
+                    pass
+        return replace(step, incidental=incidental, recovered=tuple(self._find_recovered(step)))
+
+    def _matters(self, name: str, lanes: set[int | None]) -> bool:
+        readers = self._readers.get(name, set())
+        is_shared = self._variables[name].owner is None
+        return name in self._everywhere or bool(readers if is_shared else readers & lanes)
+
+    def _is_incidental(self, change: Change) -> bool:
+        name = change.name.partition("[")[0]
+        name = name if change.owner is None else f"{self._trace.lanes[change.owner].role}.{name}"
+        if name not in self._variables or self._variables[name].storage in HIDDEN:
+            return False  # a local name, which says what the step computed
+        is_told_by_cycle = self._trace.anomaly is not None
+        matters = self._matters(name, {change.owner}) and not is_told_by_cycle
+        return not matters and name not in self._values
+
+    def _find_recovered(self, step: Step) -> Iterator[Change]:
+        for lane, v in product(step.restarted, self._variables.values()):
+            is_durable = v.storage in (y.Storage.STABLE, y.Storage.BUFFERED)
+            is_own = v.owner is not None and v.owner.name == self._trace.lanes[lane].role
+            if is_durable and is_own and lane in self._readers.get(v.name, ()):
+                assert v.owner is not None
+                assert isinstance(v.type, t.Map)
+                value = self._trace.states[step.number - 1][v.name][lane - v.owner.first]
+                yield Change(v.name.partition(".")[2], "", shown(v.type.value, value), lane)
+
+
+def _find_value_sources(variables: set[str], flows: Sequence[Flow]) -> set[str]:
+    """The variables, and all whose values can flow into them."""
+    found, size = set(variables), 0
+    while size != len(found):
+        size = len(found)
+        for flow in flows:
+            if isinstance(flow.statement, s.Assign) and flow.statement.place.base.name in found:
+                found |= flow.data
+    return found
+
+
+def _is_silent(trace: Trace, system: y.System, action: y.Action, step: Step) -> bool:
     """Is the step only local control flow? A test of a shared variable may be half of a race."""
-    effects = (step.changes, step.sent, step.received, step.said, step.fault, step.error)
-    if action.origin.kind is not y.Kind.STEP or any(effects) or not _CONTROL_FLOW.match(step.title):
+    effects = (step.sent, step.received, step.said, step.fault, step.error)
+    if action.origin.kind is not y.Kind.STEP or any(effects):
         return False
-    read = variables_in(
-        [action.guard, *(e for one in s.walk(action.body) for e in s.exprs_of(one))]
-    )
+    steers = _CONTROL_FLOW.match(step.title) is not None
+    if trace.diagnosis is None and not (steers or step.incidental):
+        return False
+    if len(step.changes) > len(step.incidental) and not (steers and trace.diagnosis):
+        return False
+    read = variables_in([action.guard, *s.all_exprs(action.body)])
     return not any(v.storage is y.Storage.SHARED and v.name in read for v in system.variables)

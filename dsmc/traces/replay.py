@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
-from typing import TYPE_CHECKING
 
 from dsmc.backends.python.machine import Event, Owed, PythonMachine, TracedStep
 from dsmc.base.frozen import replace
@@ -11,7 +10,6 @@ from dsmc.engine.machine import State
 from dsmc.engine.outcome import Run
 from dsmc.ir import types as t
 from dsmc.ir.faults import BYZANTINE
-from dsmc.ir.history import Observer, Promise
 from dsmc.ir.names import shown
 from dsmc.ir.show import node_name, show
 from dsmc.ir.system import (
@@ -28,6 +26,7 @@ from dsmc.ir.system import (
 )
 from dsmc.traces.alike import arrive_as_one, goes_on_by_copies
 from dsmc.traces.broken import explain_lasso
+from dsmc.traces.causality import find_overtaken
 from dsmc.traces.changes import Values, apart, changes, chosen, completes_quorum, told, turned
 from dsmc.traces.cuts import cut
 from dsmc.traces.explain import headline, reasons
@@ -35,13 +34,10 @@ from dsmc.traces.faulty import fault_in
 from dsmc.traces.forever import Told, goes_on, sentences, unroll
 from dsmc.traces.forgery import find_forger
 from dsmc.traces.ledger import Ledger, Traffic
-from dsmc.traces.model import Anomaly, Bar, Change, Cut, Execution, Lane, Step, Trace
-from dsmc.traces.relevance import find_decisive, find_relevant, is_silent
-from dsmc.traces.titles import place, title, where
+from dsmc.traces.model import Change, Cut, Execution, Lane, Step, Trace
+from dsmc.traces.relevance import find_decisive, find_relevant, mark_relevance
+from dsmc.traces.titles import place, retitle, title, where
 from dsmc.traces.why import said
-
-if TYPE_CHECKING:
-    from dsmc.traces.operations import Story
 
 
 class ReplayError(Exception):
@@ -57,8 +53,7 @@ def replay(machine: PythonMachine, prop: Property, run: Run, *, spec: str, model
     steps_of(machine, prop, run)  # only a valid lasso can be explained
     states = [machine.decode(state) for state in run.states]
     facts = explain_lasso(machine.system, prop.shown or prop.formula, states, run.start)
-    trace = teller.tell(unroll(run, facts[-1][0]))
-    return replace(trace, reasons=(*(sentence for _, sentence in facts), *trace.reasons))
+    return teller.tell(unroll(run, facts[-1][0]), facts=[sentence for _, sentence in facts])
 
 
 def retell(
@@ -161,7 +156,9 @@ class _Teller:
         self._ledger = Ledger()
         self._goes_on_by_copies = False
 
-    def tell(self, run: Run, steps: list[TracedStep] | None = None) -> Trace:
+    def tell(
+        self, run: Run, steps: list[TracedStep] | None = None, facts: Sequence[str] = ()
+    ) -> Trace:
         steps = steps_of(self._machine, self._prop, run) if steps is None else steps
         states = [self._machine.decode(s) for s in run.states]
         begun, others = self._beginning(run.states[0]) if run.states else ((), ())
@@ -174,14 +171,13 @@ class _Teller:
             told.append(self._step(number, step, states[number - 1], after))
             if number == len(states) and after is not None:
                 states.append(after)
-        return Trace(
+        trace = Trace(
             spec=self._spec, model=self._model, name=self._prop.name,
             verdict=_verdict(self._prop),
             headline=self._headline(run, len(steps)), doc=getattr(self._prop, "doc", ""),
             lanes=self._lanes, steps=tuple(told), messages=tuple(self._ledger.messages),
-            reasons=tuple(self._reasons(run, steps, states, told, story)), states=tuple(states),
+            reasons=(*facts, *self._reasons(run, steps, states, told)), states=tuple(states),
             variables=self._variables(), loop=run.start,
-            operations=self._operations(story), anomaly=self._anomaly(story),
             relevant=find_relevant(self._system, self._prop, states),
             decisive=find_decisive(self._prop, len(steps)),
             as_one=arrive_as_one([*story, *round_]),
@@ -189,6 +185,14 @@ class _Teller:
             or any(message.copy_of is not None for message in self._ledger.messages),
             execution=Execution(self._system, run.states[0], tuple(steps)) if run.states else None,
         )  # fmt: skip
+        if self._system.observers or any(step.said for step in told):
+            from dsmc.traces.diagnosis import diagnose
+
+            trace = diagnose(trace, self._system, story)
+        if trace.diagnosis is None and trace.decisive and not trace.is_good:
+            late, chain = ([m.number for m in ms] for ms in find_overtaken(trace, trace.decisive))
+            trace = replace(trace, missed=tuple(late), chain=tuple(chain))
+        return mark_relevance(trace, self._prop)
 
     def _beginning(self, first: State) -> tuple[tuple[Event, ...], Iterable[State]]:
         """What happened in the making of a first state; others that there might have been."""
@@ -206,42 +210,15 @@ class _Teller:
         return headline(self._prop, steps)
 
     def _reasons(
-        self, run: Run, steps: list[TracedStep], states: list[Values], told: list[Step],
-        story: Story,
-    ) -> list[str]:  # fmt: skip
+        self, run: Run, steps: list[TracedStep], states: list[Values], told: list[Step]
+    ) -> list[str]:
         if isinstance(self._prop, Temporal):
             messages = tuple(self._ledger.messages)
             known = Told(run, tuple(steps), self._lanes, messages)
             return sentences(self._machine, known)
-        if self._observer is not None:
-            from dsmc.traces import operations
-
-            return operations.reasons(self._system, self._observer, story)
+        if any(self._prop.name in observer.properties for observer in self._system.observers):
+            return []  # `diagnose` explains it
         return reasons(self._system, self._prop, states, told)
-
-    def _operations(self, story: Story) -> tuple[Bar, ...]:
-        """The operations of the histories that are observed."""
-        if not self._system.observers:
-            return ()
-        from dsmc.traces import operations
-
-        return operations.bars(self._system, self._promise, story)
-
-    def _anomaly(self, story: Story) -> Anomaly | None:
-        if self._observer is None:
-            return None
-        from dsmc.traces import operations
-
-        return operations.find_cycle(self._observer, story)
-
-    @property
-    def _observer(self) -> Observer | None:
-        """Who observes the history of the property, if it is a guarantee of one."""
-        return next((o for o in self._system.observers if self._prop.name in o.properties), None)
-
-    @property
-    def _promise(self) -> Promise | None:
-        return None if self._observer is None else self._observer.promise
 
     def _start(self, begun: Sequence[Event], first: list[Values], starts: Iterable[State]) -> Step:
         """The start, with what was chosen there."""
@@ -271,7 +248,7 @@ class _Teller:
             tuple(down), tuple(up), cut, step.error,
             _said(step.events),
         )  # fmt: skip
-        return replace(found, silent=is_silent(self._system, step.action, found))
+        return replace(found, title=retitle(self._lanes, step, found, self._ledger.messages))
 
     def _without_copy(self, step: TracedStep, traffic: Traffic) -> TracedStep:
         """What arrives and may stay in flight is no copy if another one like it was sent: then it is no
@@ -308,24 +285,20 @@ class _Teller:
         return None
 
 
-#: What histories are told of.
+#: The kinds of history events.
 _EVENTS = ("begin", "end", "refused", "unknown", "does")
 
 
-def _said(told: Sequence[Event], *, named: bool = False) -> tuple[str, ...]:
-    """What clients asked and got in a step, and what nodes did that a history records.
-
-    `named`: whoever did it is no matter of course.
-    """
-    events = [event for event in told if event.kind in _EVENTS]
-    if not events:
+def _said(events: Sequence[Event], *, named: bool = False) -> tuple[str, ...]:
+    """The history events of a step in words; if `named`, each with its node."""
+    if not any(event.kind in _EVENTS for event in events):
         return ()
-    from dsmc.traces import operations
+    from dsmc.traces.events import list_entries
 
     return tuple(
-        f"{who}: {one}" if (who := operations.asker(event)) and named else one
-        for event in events for one in operations.said(event)
-    )  # fmt: skip
+        f"{entry.node}: {entry.phrase}" if named and entry.lane is not None else entry.phrase
+        for entry in list_entries([events])
+    )
 
 
 def lanes(system: System) -> tuple[Lane, ...]:

@@ -8,15 +8,23 @@ from pathlib import PurePath
 from dsmc.backends.python.machine import Event, TracedStep
 from dsmc.base.source import COMMAND_LINE, Span
 from dsmc.ir import stmt as s
-from dsmc.ir.faults import BYZANTINE, CORRUPT, DELAY, OMIT_RECEIVE, OMIT_SEND, STOPPING
+from dsmc.ir.faults import BYZANTINE, CORRUPT, DELAY, INTERRUPTED, OMIT_RECEIVE, OMIT_SEND, STOPPING
 from dsmc.ir.names import CUT_BY, is_own, written
 from dsmc.ir.show import show, show_message
 from dsmc.ir.system import Kind
 from dsmc.traces.ledger import Traffic
-from dsmc.traces.model import Cut, Lane, Message
+from dsmc.traces.model import Cut, Lane, Message, Step
 
 #: How the title of a step that takes a message begins; a label may stand before it.
 _RECEIPT = re.compile(r"(\w+: )?(on|receive) ")
+
+#: A statement of a process whose effects say more than its text: its label, and what follows it.
+_STATEMENT = re.compile(
+    rf"(\w+: )?(?:atomic(?: block| \{{.*\}})|(?:send|broadcast|reply|begin|end|refused|unknown) .*?"
+    rf"|\w+\.\w+(?:\(.*\))?)({INTERRUPTED})?"
+)
+#: A title lists effects while it stays this short.
+_LONGEST = 64
 
 #: How a message is lost.
 _LOST = {
@@ -40,6 +48,29 @@ def title(
     said = _of_the_network(lanes, step, traffic, messages, cut)
     said = said or _of_a_node(lanes, step, traffic, messages)
     return "; ".join(part for part in (said, thrown, _stops(step)) if part)
+
+
+def retitle(
+    lanes: tuple[Lane, ...], traced: TracedStep, step: Step, messages: list[Message]
+) -> str:
+    """The title of a step, with a block, event or send of a process replaced by what it did."""
+    written = traced.action.origin.title
+    match = _STATEMENT.fullmatch(written)
+    if match is None or not step.title.startswith(written):
+        return step.title
+    sent: dict[str, list[str]] = {}
+    for m in (messages[number] for number in step.sent):
+        if m.source == step.lane and m.copy_of is None:
+            sent.setdefault(m.label, []).append(lanes[m.receiver].name)
+    effects = step.said or [f"sends {text} to {', '.join(to)}" for text, to in sent.items()]
+    names = dict.fromkeys(one.name for one in step.changes if one.was and not one.ghost)
+    if not effects and names and written.removeprefix(match[1] or "").startswith("atomic"):
+        effects = [f"updates {', '.join(names)}"]
+    if not effects:
+        return step.title
+    what = "; ".join(effects)
+    what = what if len(what) <= _LONGEST else effects[0]
+    return f"{match[1] or ''}{what}{match[2] or ''}{step.title.removeprefix(written)}"
 
 
 def throws(events: tuple[Event, ...]) -> str:
@@ -118,7 +149,7 @@ def _of_the_network(
         if event.kind == "reorder":
             copy = "a duplicate of " if traffic.sent else ""
             return f"{copy}{_reordered(lanes, event)} overtakes earlier messages"
-    if origin.fault == "duplicate" and not traffic.received:
+    if origin.fault == "duplicate" and traffic.sent and not traffic.received:
         return f"{_travelling(lanes, messages[traffic.sent[0]])} is duplicated"
     return ""
 

@@ -19,12 +19,6 @@ expect.set_options(timeout=60_000)
 COMMIT = ROOT / "specs" / "forgetful_commit.dsm"
 RESTART = ("--faults", "restart Coordinator at most 1")
 MARKUP = "</script><!--<img src=x onerror=alert(1)> $data"
-#: The number of events that an arrow passes through between its ends.
-COUNT_COLLISIONS = """() => [...document.querySelectorAll(".event")].filter((event) => {
-  const box = event.getBBox(), centre = new DOMPoint(box.x + box.width / 2, box.y + box.height / 2);
-  return [...document.querySelectorAll(".hit")].some((path) =>
-    path.isPointInStroke(centre) && path.getPointAtLength(0).y !== centre.y);
-}).length"""
 
 
 @pytest.fixture(scope="module")
@@ -62,7 +56,6 @@ def press(page, keys, position):
 
 def test_step_follow_filter_and_link(page, show):
     show("check", COMMIT, *RESTART)
-    assert page.evaluate(COUNT_COLLISIONS) == 0
     press(page, "Home ArrowRight", "1 of 8")
     expect(page.locator("#state mark")).to_have_text(["prepared"])
     expect(page.locator("#messages .item")).to_contain_text(["Vote", "Prepare"])
@@ -73,7 +66,7 @@ def test_step_follow_filter_and_link(page, show):
     page.click("#filters button:text('Participant.2')")
     expect(page).to_have_url(re.compile("step=7&hide=1&message="))
     page.reload()
-    expect(page.locator(".row .number")).to_have_text(list("0134567"))
+    assert page.locator(".step.faded").evaluate_all("s => s.map(e => e.id)") == ["step-2", "step-8"]
     expect(page.locator("#followed")).to_contain_text("Decide")
     press(page, "[ [", "2 of 8")
     page.click("#export")

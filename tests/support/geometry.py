@@ -49,7 +49,10 @@ def distance(point, a, b):
 
 
 def find_collisions(svg):
-    """Text that is off the page or under other text, and lines through text or through an event."""
+    """Text that is off the page or under other text, and lines through text or through an event.
+
+    A tag is an opaque box that is painted after the arrows, so no line shows in its text.
+    """
     root = ET.fromstring(svg)
     texts = [(e.text, bound(e)) for e in root.iter(f"{SVG}text")]
     circles = [
@@ -61,6 +64,9 @@ def find_collisions(svg):
         f"{t} is off the page" for t, b in texts if min(b) < 0 or b[2] > width or b[3] > height
     ]
     found += [f"{s} covers {t}" for (s, a), (t, b) in combinations(texts, 2) if overlap(a, b)]
+    tags = [group for group in root.iter(f"{SVG}g") if group.get("class").startswith("tag")]
+    boxed = {bound(e) for group in tags for e in group.iter(f"{SVG}text")}
+    texts = [(text, box) for text, box in texts if box not in boxed]
     for group in root.iter(f"{SVG}g"):
         name = group.get("id") or group.get("class")
         segments = [s for path in group.iter(f"{SVG}path") for s in flatten(path)]

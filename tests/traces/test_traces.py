@@ -603,7 +603,7 @@ invariant p { not Learner.1.got }
 """
     trace = traced(text, "p")
     assert titles(trace) == ["on start", "on start"]
-    assert "Learner.collected = 1" in render(trace)
+    assert "Learner has 1 towards a quorum" in render(trace)
 
 
 @pytest.mark.parametrize("counted", ["", "counted"])
@@ -615,4 +615,4 @@ def test_a_trace_says_once_that_a_quorum_is_reached(checked, counted, form):
 role A[2] {{ on start {{ send M to B.1 }} }}
 role B {{ var done: bool; {form} }}
 reachable r {{ B.1.done }}""")
-    assert render(report.result("r").trace).count("quorum = reached") == 1
+    assert render(report.result("r").trace).count("has a quorum") == 1

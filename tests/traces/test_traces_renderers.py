@@ -199,7 +199,6 @@ def test_crashes_and_partitions(everything: Trace) -> None:
     picture = drawn(everything)
     assert len(of_class(picture, "down")) == 2
     assert len(of_class(picture, "partition")) == 1
-    assert len(of_class(picture, "verdict")) == 1
     assert "partition {Client.1} | {Server}" in texts(picture)
 
 

@@ -12,6 +12,7 @@ from dsmc.analyses.explorer.guards import list_disabled
 from dsmc.analyses.explorer.paths import find_key, list_steps
 from dsmc.backends.python.machine import PythonMachine, TracedStep
 from dsmc.base.diagnostics import Diagnostic, Mistakes
+from dsmc.base.frozen import replace
 from dsmc.base.source import NOWHERE
 from dsmc.checker.results import refuse_no_start
 from dsmc.engine.machine import State
@@ -75,10 +76,9 @@ class Session:
     def view(self, keys: Sequence[str]) -> Data:
         """Return the view of a path, as far as its steps are enabled."""
         path = self._follow(keys)
-        view = view_trace(trace := self._trace(path))
+        trace = self._trace(path)
+        view = view_trace(replace(trace, name="", headline="") if trace.is_good else trace)
         del view["sources"]
-        if trace.is_good:
-            view |= {"headline": "", "ending": ""}
         return view | {"path": path.keys}
 
     def list_choices(self, keys: Sequence[str]) -> Data:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from dsmc.histories import words
 from dsmc.histories.isolation.facts import Facts, Problem, Seen
 from dsmc.histories.model import Value
 from dsmc.histories.verdict import Reason, Violated
@@ -33,13 +34,13 @@ def _overwritten(facts: Facts) -> Iterator[tuple[int, Seen]]:
 
 def _lost(facts: Facts, seen: Seen, one: int, other: int) -> Violated:
     a, b = facts.names[one], facts.names[other]
-    what = facts.shown(seen.key, seen.value)
+    what, key = facts.shown(seen.key, seen.value), words.key(seen.key)
     sentence = (
-        f"{a} and {b} both read {what} from {seen.key} and then wrote to it:"
+        f"{a} and {b} both read {what} from {key} and then wrote to it:"
         " whichever came first, its update was lost."
     )
     reasons = tuple(
-        Reason("rw", x, y, f"{x} read {what} from {seen.key}, which {y} overwrote", str(seen.key))
+        Reason("rw", x, y, f"{x} read {what} from {key}, which {y} overwrote", str(seen.key))
         for x, y in ((a, b), (b, a))
     )
     return Violated("lost update", (sentence,), reasons, (a, b))

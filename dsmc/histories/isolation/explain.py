@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
+from dsmc.histories import words
 from dsmc.histories.isolation import graph as edges
 from dsmc.histories.isolation.dependencies import Form
 from dsmc.histories.isolation.facts import INITIAL, Facts
@@ -63,19 +64,17 @@ def _reason(facts: Facts, form: Form, graph: Graph, step: Step) -> Reason:
 
 def _because(facts: Facts, step: Step, shown: int | None) -> str:
     source, target, kind, key = step
-    before, after = facts.names[source], facts.names[target]
+    before, after, name = facts.names[source], facts.names[target], words.key(key)
     match kind:
         case edges.WR:
             if not any(s.key == key and s.writer == source for s in facts.reads[target]):
-                return f"{before}'s write to {key} changed the result of {after}'s predicate read"
-            return f"{after} read {_shown(facts, target, source, key)} from {key}, which {before} wrote"
+                return f"{before}'s write to {name} changed the result of {after}'s predicate read"
+            return f"{after} read {_shown(facts, target, source, key)} from {name}, which {before} wrote"
         case edges.RW:
             what = _shown(facts, source, None, key)
-            return f"{before} read {what} from {key}, which {after} overwrote"
+            return f"{before} read {what} from {name}, which {after} overwrote"
         case edges.PREDICATE:
-            return (
-                f"{after}'s write to {key} changed the matches of {before}'s earlier predicate read"
-            )
+            return f"{after}'s write to {name} changed the matches of {before}'s earlier predicate read"
         case edges.SESSION:
             return f"session {_session(facts, source)} ran them in that order"
         case edges.REAL_TIME:
@@ -88,16 +87,16 @@ def _because(facts: Facts, step: Step, shown: int | None) -> str:
 
 def _overwrote(facts: Facts, step: Step, shown: int | None) -> str:
     source, target, _, key = step
-    before, after = facts.names[source], facts.names[target]
+    before, after, name = facts.names[source], facts.names[target], words.key(key)
     if shown is not None:
         reader = facts.names[shown]
         whose = "the initial value" if target == INITIAL else f"{after}'s version"
-        return f"{reader} read {whose} of {key}, although {before} also wrote {key} and precedes {reader}"
+        return f"{reader} read {whose} of {name}, although {before} also wrote {name} and precedes {reader}"
     if any(seen.key == key and seen.writer == source for seen in facts.reads[target]):
-        return f"{after} read what {before} wrote to {key}, and overwrote it"
+        return f"{after} read what {before} wrote to {name}, and overwrote it"
     if source in facts.chain.get(key, ()):
-        return f"{after} overwrote {key} after {before} had written it"
-    return f"both wrote {key}, and {after} could not have committed first"
+        return f"{after} overwrote {name} after {before} had written it"
+    return f"both wrote {name}, and {after} could not have committed first"
 
 
 def _shown(facts: Facts, reader: int, writer: int | None, key: Value) -> str:

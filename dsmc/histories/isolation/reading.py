@@ -190,12 +190,12 @@ class _Reader:
 
     def _internal(self, node: int, key: Value, seen: str, expected: str) -> None:
         name = self._facts.names[node]
-        text = f"{name} read {seen} from {key} after writing {expected} to it"
+        text = f"{name} read {seen} from {words.key(key)} after writing {expected} to it"
         self._facts.problems.append(Problem("internal", text, (name,)))
 
     def _problem(self, anomaly: str, node: int, version: Version, why: str, *others: Value) -> None:
         name = self._facts.names[node]
-        text = f"{name} read {self._facts.shown(*version)} from {version[0]}, {why}"
+        text = f"{name} read {self._facts.shown(*version)} from {words.key(version[0])}, {why}"
         self._facts.problems.append(Problem(anomaly, text, (name, *others)))
 
 
@@ -213,5 +213,5 @@ def repeats(facts: Facts) -> list[Problem]:
 
 def _repeat(facts: Facts, name: Value, one: Seen, other: Seen) -> Problem:
     first, second = (facts.shown(s.key, s.value) for s in (one, other))
-    text = f"{name} read {first} and then {second} from {one.key} without writing it in between"
+    text = f"{name} read {first} and then {second} from {words.key(one.key)} without writing it in between"
     return Problem("non-repeatable read", text, (name,))

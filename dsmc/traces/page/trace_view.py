@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 
 from dsmc.base.source import NOWHERE, Span
 from dsmc.ir import names
@@ -15,6 +15,11 @@ from dsmc.traces.changes import Values, shown
 from dsmc.traces.model import Message, Step, Trace
 from dsmc.traces.page.document import Data
 from dsmc.traces.render import words
+from dsmc.traces.render.diagram import draw_body
+from dsmc.traces.render.frame import TOP
+from dsmc.traces.render.layout import Layout
+from dsmc.traces.render.shapes import Drawing
+from dsmc.traces.render.svg import serialise
 from dsmc.traces.titles import where
 from dsmc.traces.waiting import is_counter
 
@@ -43,9 +48,10 @@ def view_trace(trace: Trace) -> Data:
     return {
         "name": trace.name,
         "headline": trace.headline,
+        "anomaly": trace.diagnosis.sentence if trace.diagnosis else "",
         "doc": trace.doc,
         "good": trace.is_good,
-        "ending": words.ending(trace),
+        "diagram": _view_diagram(trace),
         "reasons": words.why(trace),
         "loop": trace.loop,
         "lanes": [lane.name for lane in trace.lanes],
@@ -57,8 +63,24 @@ def view_trace(trace: Trace) -> Data:
     }
 
 
+def _view_diagram(trace: Trace) -> Data:
+    """A folded step has no height, and lies where the next row begins."""
+    layout = Layout(trace)
+    rows, top = [], layout.epilogue.top
+    for step in reversed(trace.steps):
+        row = layout.rows.get(step.number)
+        rows.append((row.top, row.bottom) if row else (top, top))
+        top = rows[-1][0]
+    return view_drawing(draw_body(trace, layout), rows[::-1])
+
+
+def view_drawing(drawing: Drawing, rows: Sequence[tuple[float, float]]) -> Data:
+    """Return a diagram with the top and bottom of each step, and the height of its lane names."""
+    return {"markup": serialise(drawing), "rows": rows, "head": TOP - 2}
+
+
 def view_step(trace: Trace, step: Step) -> Data:
-    """Return a step's row in the diagram."""
+    """Return a step with all its effects."""
     effects = [
         *([f"error: {step.error}"] if step.error else []),
         *step.said,
@@ -71,7 +93,7 @@ def view_step(trace: Trace, step: Step) -> Data:
         "lane": step.lane,
         "title": step.title,
         "fault": bool(step.fault or step.error),
-        "effects": effects,
+        "effects": [effect for effect in effects if not words.is_in_title(step, effect)],
         "crashed": step.crashed,
         "restarted": step.restarted,
         "partition": step.cut and step.cut.text,

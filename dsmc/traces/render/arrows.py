@@ -2,12 +2,16 @@
 
 from __future__ import annotations
 
+import math
+import re
+
 from dsmc.base.frozen import replace
 from dsmc.traces.model import Message, Trace
 from dsmc.traces.render import words
 from dsmc.traces.render.layout import Layout
 from dsmc.traces.render.routing import Router
 from dsmc.traces.render.shapes import (
+    BLUE,
     GREY,
     INK,
     PURPLE,
@@ -28,6 +32,7 @@ from dsmc.traces.render.shapes import (
 FATES = {"received": "received", "lost": "lost", "dropped": "dropped", "in flight": "flying"}
 _SHORT = 30.0  # a message that does not arrive ends this far from its receiver
 _RING, _DOT = 3.5, 3.0
+_LONGEST = 22  # of a label
 
 
 class Arrows:
@@ -35,26 +40,42 @@ class Arrows:
 
     def __init__(self, trace: Trace, layout: Layout, steps: dict[Point, float]) -> None:
         self._trace, self._layout, self._steps = trace, layout, steps
+        self._ending = [m for m in trace.messages if m.number in layout.arrivals]
+        self._curves: dict[int, Curve] = {}
+        self._shapes: dict[int, list[Shape]] = {}
 
     def find_events(self) -> dict[Point, float]:
         """Everything that an arrow must not seem to end at, with its radius."""
-        messages = self._trace.messages
-        ends = [
-            *map(self._start, messages),
-            *(self._end(m) for m in messages if m.ended is not None),
-        ]
+        ends = [*map(self._start, self._trace.messages), *map(self._end, self._ending)]
         return dict.fromkeys(ends, _DOT) | self._steps
 
+    def sketch(self, router: Router) -> None:
+        """Enter the straight line of each message."""
+        for m in self._ending:
+            router.sketch(self._start(m), self._end(m))
+
+    def route(self, router: Router) -> None:
+        """Route the shortest arrows first, then the stubs."""
+        for m in sorted(self._ending, key=lambda m: self._end(m)[1] - self._start(m)[1]):
+            self._curves[m.number] = curve = self._route(router, m)
+            self._shapes[m.number] = [curve, *self._mark_end(m)]
+        for m in self._trace.messages:
+            if m.number not in self._curves:
+                self._shapes[m.number] = self._draw_stub(router, m)
+
     def draw(self, router: Router) -> list[Group]:
-        """Route the shortest arrows first, then the stubs, and put labels in the remaining space."""
-        messages = self._trace.messages
-        ended = sorted((m.ended - m.sent, m.number) for m in messages if m.ended is not None)
-        curves = {n: self._route(router, messages[n]) for _, n in ended}
-        shapes = {n: [curve, *self._mark_end(messages[n])] for n, curve in curves.items()}
-        shapes |= {m.number: self._draw_stub(router, m) for m in messages if m.ended is None}
-        for n, curve in curves.items():
-            shapes[n] += router.label(curve, messages[n].kind, Style(curve.colour, size=9))
-        return [self._group(m, shapes[m.number]) for m in messages]
+        """The routed arrows, with labels in the remaining space. The highlighted ones choose first."""
+        for m in sorted(self._ending, key=lambda m: not self._classify(m)):
+            curve, is_key = self._curves[m.number], bool(self._classify(m))
+            style = Style(curve.colour, bold=is_key, size=10 if is_key else 9)
+            labels = (router.label(curve, text, style) for text in _list_labels(m))
+            self._shapes[m.number] += next(filter(None, labels), [])
+        return [self._group(m, self._shapes[m.number]) for m in self._trace.messages]
+
+    def _classify(self, m: Message) -> str:
+        if m.number in self._trace.missed:
+            return " missed"
+        return " chain" if m.number in self._trace.chain else ""
 
     def _start(self, m: Message) -> Point:
         while m.copy_of is not None:
@@ -66,40 +87,62 @@ class Arrows:
         return x, self._layout.arrivals[m.number] - (12 if loops else 0)
 
     def _end(self, m: Message) -> Point:
-        short = 0 if m.fate == "received" else _SHORT if m.source <= m.receiver else -_SHORT
-        return self._layout.xs[m.receiver] - short, self._layout.arrivals[m.number]
+        x, y = self._layout.xs[m.receiver], self._layout.arrivals[m.number]
+        if m.fate == "received":
+            return x, y
+        source = self._layout.xs[m.source]
+        for top, bottom, cut in self._layout.partitions:
+            if top <= y < bottom and m.fate != "lost" and (m.source, m.receiver) in cut.pairs:
+                walls = self._layout.lanes.find_walls(cut)
+                for wall in sorted(walls, key=lambda wall: abs(wall - source)):
+                    if min(source, x) < wall < max(source, x):
+                        return wall - math.copysign(9, x - source), y
+        return x if m.ended is None else x - math.copysign(_SHORT, x - source), y
 
     def _route(self, router: Router, m: Message) -> Curve:
-        curve = router.route(self._start(m), self._end(m), _colour(m), tip=m.fate == "received")
-        return replace(curve, dashed=m.fate != "received")
+        has_tip = m.fate in ("received", "in flight")
+        curve = router.route(self._start(m), self._end(m), self._colour(m), tip=has_tip)
+        width = 2.4 if self._classify(m) else curve.width
+        return replace(curve, dashed=m.fate != "received", width=width)
+
+    def _colour(self, m: Message) -> str:
+        if m.fate == "lost" or m.forger is not None or m.number in self._trace.missed:
+            return RED
+        if m.copy_of is not None:
+            return PURPLE
+        if m.number in self._trace.chain:
+            return BLUE
+        return INK if m.fate == "received" else GREY
 
     def _mark_end(self, m: Message) -> list[Shape]:
         x, y = self._end(m)
+        if m.fate == "in flight":
+            return [Circle(x, y, _DOT, WHITE, RED)]
         if m.fate != "received":
-            return draw_cross(x, y, RED if m.fate == "lost" else GREY)
+            return draw_cross(x, y, RED if self._colour(m) == RED else GREY)
         return self._mark((x, y), m.receiver)
 
     def _mark(self, point: Point, lane: int) -> list[Shape]:
         return [] if point in self._steps else [Circle(*point, _DOT, self._layout.colour(lane))]
 
     def _draw_stub(self, router: Router, m: Message) -> list[Shape]:
-        start, end = router.place_stub(self._start(m), 1 if m.receiver > m.source else -1, _RING)
-        line = Curve(connect(start, move(end, start, _RING)), _colour(m), dashed=True)
+        side = 1 if self._layout.xs[m.receiver] > self._layout.xs[m.source] else -1
+        start, end = router.place_stub(self._start(m), side, _RING)
+        line = Curve(connect(start, move(end, start, _RING)), self._colour(m), dashed=True)
         return [line, Circle(*end, _RING, WHITE, line.colour)]
 
     def _group(self, m: Message, shapes: list[Shape]) -> Group:
         sent = f"sent in step {m.sent}" if m.sent else "sent at the start"
         ended = m.fate if m.ended is None else f"{m.fate} in step {m.ended}"
         ends = f"from {words.who(self._trace, m.source)} to {words.who(self._trace, m.receiver)}"
-        kind = f"message {FATES[m.fate]}"
+        kind = f"message {FATES[m.fate]}{self._classify(m)}"
         kind += " duplicate" * (m.copy_of is not None) + " forged" * (m.forger is not None)
         parts = (*shapes, *self._mark(self._start(m), m.source))
         return Group(kind, parts, f"message-{m.number}", f"{m.label} {ends}: {sent}, {ended}")
 
 
-def _colour(m: Message) -> str:
-    if m.copy_of is not None:
-        return PURPLE
-    if m.fate == "lost" or m.forger is not None:
-        return RED
-    return INK if m.fate == "received" else GREY
+def _list_labels(m: Message) -> list[str]:
+    """The message with all its fields, with its first, and with none, as far as they are short."""
+    first = re.match(r"\w+\([\w.]+, ", m.text)
+    texts = (m.text, f"{first[0]}…)" if first else m.kind)
+    return list(dict.fromkeys([*(text for text in texts if len(text) <= _LONGEST), m.kind]))

@@ -1,31 +1,41 @@
-"""What lasts for several steps of a diagram: partitions, outages and client operations."""
+"""What lasts for several steps of a diagram: partitions, outages, operations and transactions."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
-from itertools import pairwise
 
 from dsmc.ir.faults import BYZANTINE
-from dsmc.traces.model import Trace
+from dsmc.traces.model import CITED, CULPRIT, Trace
 from dsmc.traces.render.layout import Layout
 from dsmc.traces.render.routing import Router
-from dsmc.traces.render.shapes import PURPLE, RED, Box, Group, Style
+from dsmc.traces.render.shapes import BLUE, RED, Box, Group, Shape, Style, centre
+from dsmc.traces.render.tags import PITCH
 
-_TINTS = ("#dbeafe", "#ffedd5", "#d1fae5", "#fae8ff")
+_TINTS = ("#dcfce7", "#ffedd5", "#e0f2fe", "#fae8ff")
+#: The fill and outline of a bar, for each emphasis.
+_LOOKS = {"": ("#ede9fe", "#a78bfa"), CITED: ("#bfdbfe", BLUE), CULPRIT: ("#fecaca", RED)}
 
 
-def draw_partitions(trace: Trace, layout: Layout) -> Iterator[Group]:
-    """One tint for each side; if a partition has no sides, one tint for all affected nodes."""
-    cuts = [(layout.rows[s.number].y, s.cut) for s in trace.steps if s.cut is not None]
-    for (top, cut), (bottom, _) in pairwise([*cuts, (layout.final.top, None)]):
-        if cut is not None and cut.pairs:
-            sides = cut.groups or (tuple(sorted({lane for pair in cut.pairs for lane in pair})),)
-            boxes = tuple(
-                Box(layout.xs[lane] - 22, top, 44, bottom - top, _TINTS[n % len(_TINTS)])
-                for n, side in enumerate(sides)
-                for lane in side
-            )
-            yield Group("partition", boxes, tooltip=cut.text)
+def draw_partitions(trace: Trace, layout: Layout, router: Router) -> Iterator[Group]:
+    """A tint for each side and a wall between them; without sides, a tint on the affected lanes."""
+    for top, bottom, cut in layout.partitions:
+        sides = cut.groups or (tuple(sorted({lane for pair in cut.pairs for lane in pair})),)
+        walls, shapes = layout.lanes.find_walls(cut), list[Shape]()
+        for n, side in enumerate(sides):
+            xs = sorted(layout.xs[lane] for lane in side)
+            spans = [(x - 22, x + 22) for x in xs]
+            if walls:
+                left = max((x + 6 for x in walls if x < xs[0]), default=xs[0] - 34)
+                spans = [(left, min((x - 6 for x in walls if x > xs[-1]), default=xs[-1] + 34))]
+            tint = _TINTS[n % len(_TINTS)]
+            shapes += (Box(a, top, b - a, bottom - top, tint) for a, b in spans)
+        for x in walls:
+            dashes = range(int(top) + 10, int(bottom) - 4, 14)
+            shapes += (Box(x - 2, y, 4, min(9, bottom - y), RED) for y in dashes)
+            label = centre(x, top, "partition", Style(RED, bold=True, size=10))
+            router.reserve(x - 3, top + 10, 6, bottom - top - 10)
+            shapes += router.place_text([(label.x, label.y)], label.text, label.style)
+        yield Group("partition", tuple(shapes), tooltip=cut.text)
 
 
 def draw_outages(trace: Trace, layout: Layout) -> Iterator[Group]:
@@ -42,20 +52,19 @@ def draw_outages(trace: Trace, layout: Layout) -> Iterator[Group]:
             yield Group("byzantine" if step.fault == BYZANTINE else "down", (bar,))
 
 
-def draw_operations(trace: Trace, layout: Layout, router: Router) -> Iterator[Group]:
-    """A bar from each invocation to its response, or to the end if it has none."""
+def draw_operations(trace: Trace, layout: Layout) -> Iterator[Group]:
+    """A bar from each beginning to its outcome, or to the end if it has none."""
     for one in trace.operations:
         x = (
             layout.right - 20
             if one.lane is None and trace.lanes[0].name
             else layout.xs[one.lane or 0]
         )
-        top = layout.rows[one.begun].y - 12
-        bottom = layout.final.top if one.ended is None else layout.rows[one.ended].y + 12
-        number, _, text = one.text.partition(" ")
-        style = Style(PURPLE, size=9)
-        sides = (x - 18 - style.measure(number), x + 18)
-        places = ((side, y) for y in range(int(top) + 6, int(bottom), 6) for side in sides)
-        bar = Box(x - 12, top, 24, bottom - top, "#ede9fe", "#a78bfa", rounded=True)
-        kind = "operation open" if one.ended is None else "operation"
-        yield Group(kind, (bar, *router.place_text(places, number, style)), tooltip=text)
+        top, bottom = layout.rows[one.begun].y - 12, layout.final.top
+        if one.ended is not None:
+            tags = sum((tag.step, tag.lane) == (one.ended, one.lane) for tag in trace.tags)
+            last_tag = layout.rows[one.ended].y + PITCH * (tags - 1)
+            bottom = max(layout.follow_calls(one.ended, one.lane or 0), last_tag) + 12
+        bar = Box(x - 12, top, 24, bottom - top, *_LOOKS[one.emphasis], rounded=True)
+        kind = " ".join(filter(None, ("operation", "open" * (one.ended is None), one.emphasis)))
+        yield Group(kind, (bar,), tooltip=one.text)

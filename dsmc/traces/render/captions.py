@@ -42,18 +42,22 @@ def describe_step(trace: Trace, step: Step) -> Iterator[Caption]:
     lost = [n for n in step.lost if trace.message(n).sent != step.number]
     title = "initial state" if not step.number and step.title == "start" else step.title
     yield Caption(title, Style(RED if step.fault else INK, bold=True), (*earlier, *forged, *lost))
-    yield from (Caption(event, Style(PURPLE)) for event in step.said)
+    if events := [event for event in step.said if not words.is_in_title(step, event)]:
+        yield Caption("; ".join(events), Style(PURPLE))
     yield from (Caption(m, Style(RED if step.fault else GREEN)) for m in words.marks(trace, step))
     if not step.number:
         yield from describe_state(trace, final=False)
     for change in sorted(
-        step.changes, key=lambda c: -1 if c.owner is None or c.owner == step.lane else c.owner
+        (change for change in step.changes if change not in step.incidental),
+        key=lambda c: -1 if c.owner is None or c.owner == step.lane else c.owner,
     ):
         text = words.brief(trace, change, step.lane)
         if not _is_relevant(trace, change):
             yield Caption(text, Style(GREY if change.ghost else _DETAIL, italic=change.ghost))
         elif step.number or "[" in change.name:  # the initial state has whole variables
             yield Caption(text, Style(_RELEVANT, step.number == trace.decisive, change.ghost))
+    for one in step.recovered:
+        yield Caption(f"recovers {one.name} = {one.now}", Style(_DETAIL))
     if step.error:
         yield Caption(f"error: {step.error}", Style(RED, bold=True))
 
@@ -78,7 +82,10 @@ def describe_state(trace: Trace, *, final: bool) -> Iterator[Caption]:
 
 
 def describe_traffic(trace: Trace, step: Step) -> Iterator[Caption]:
-    """What a step sends, then the earlier messages that it drops."""
+    """What a step sends, then the earlier messages that it drops.
+
+    A message that a later step receives is left to its arrow and to that step's title.
+    """
 
     def identify(m: Message) -> tuple[int, str, tuple[int, ...]]:
         return m.sender, m.label, (m.number,) if m.ended == step.number else ()
@@ -86,19 +93,30 @@ def describe_traffic(trace: Trace, step: Step) -> Iterator[Caption]:
     sent = (m for m in map(trace.message, step.sent) if m.forger is None)
     shown = (m for m in sent if m.copy_of is None or m.ended == step.number)
     for (sender, label, ending), messages in groupby(shown, identify):
-        receivers: dict[str, list[str]] = {}
-        for m in messages:
-            receivers.setdefault(m.fate, []).append(words.who(trace, m.receiver))
-        for fate, to in receivers.items():
-            text = words.sending(trace, step, sender, label, to) + _FATES[fate]
+        ends = [(words.who(trace, m.receiver), _FATES[m.fate]) for m in messages]
+        text = words.sending(trace, step, sender, label, [name for name, _ in ends])
+        is_plain = not any(fate for _, fate in ends) and not step.fault
+        if ending or not (is_plain or words.is_in_title(step, text)):
+            text = words.sending(trace, step, sender, label, list(map("".join, ends)))
             yield Caption(text, Style(_DETAIL), ending)
     for m in map(trace.message, step.dropped):
         if m.sent != step.number:
             yield Caption(words.drop(trace, m), Style(GREY), (m.number,))
 
 
+def describe_late(trace: Trace) -> Iterator[Caption]:
+    """The messages that the violation overtook."""
+    cut = next((step.cut.pairs for step in reversed(trace.steps) if step.cut is not None), ())
+    for m in map(trace.message, dict.fromkeys(trace.missed)):
+        if m.ended is None:
+            fate = "cut off" if (m.source, m.receiver) in cut else "still in flight"
+            route = f"from {words.who(trace, m.source)} to {words.who(trace, m.receiver)}"
+            yield Caption(f"{m.label} {route} is {fate}", Style(RED, bold=True), (m.number,))
+
+
 def describe_end(trace: Trace) -> Iterator[Caption]:
     """How the run ends, and the final values that the property reads."""
-    yield Caption(words.ending(trace), Style(GREEN if trace.is_good else RED, bold=True))
+    ending = words.ending(trace) if trace.name else "current state"  # the explorer's own path
+    yield Caption(ending, Style(GREEN if trace.is_good else RED, bold=True))
     if trace.length:
         yield from describe_state(trace, final=True)

@@ -4,10 +4,7 @@ from __future__ import annotations
 
 from dsmc.base.escaping import escape_dot as quote
 from dsmc.traces.model import Anomaly
-from dsmc.traces.render.shapes import GREEN, GREY, RED
-
-_COLOURS = {"ww": "#2563eb", "wr": GREEN, "rw": RED, "predicate rw": RED}
-_ACCESSES = 12  # further accesses of a transaction are only counted
+from dsmc.traces.render.cycle_panel import colour_dependency, list_accesses
 
 
 def render(guarantee: str, anomaly: Anomaly) -> str:
@@ -24,12 +21,11 @@ def render(guarantee: str, anomaly: Anomaly) -> str:
     ]
     nodes = {name: f"t{n}" for n, (name, _) in enumerate(anomaly.transactions)}
     for name, accesses in anomaly.transactions:
-        more = [f"and {len(accesses) - _ACCESSES} more"] if len(accesses) > _ACCESSES else []
-        label = quote("\n   ".join([name, *accesses[:_ACCESSES], *more]) + "\n")
+        label = quote("\n   ".join([name, *list_accesses(accesses)]) + "\n")
         lines.append(f"  {nodes[name]} [label={label}];")
     for n, edge in numbered:
         label = quote(f"  {n}. {edge.kind}" + (f" (key {edge.key})  " if edge.key else "  "))
-        colour = quote(_COLOURS.get(edge.kind, GREY))
+        colour = quote(colour_dependency(edge.kind))
         look = f"label={label}, color={colour}, fontcolor={colour}"
         look += ", style=dashed" * edge.kind.endswith("rw")
         lines.append(f"  {nodes[edge.before]} -> {nodes[edge.after]} [{look}];")

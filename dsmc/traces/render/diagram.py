@@ -3,11 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
+from operator import itemgetter
 
-from dsmc.traces.model import Step, Trace
+from dsmc.base.frozen import replace
+from dsmc.traces.model import Dependency, Step, Tag, Trace
 from dsmc.traces.render import bars, captions, words
 from dsmc.traces.render.arrows import Arrows
-from dsmc.traces.render.frame import MARGIN, TOP, draw_lane, frame
+from dsmc.traces.render.cycle_panel import add_cycle, colour_dependency
+from dsmc.traces.render.frame import MARGIN, TOP, add_legend, draw_lane, frame
 from dsmc.traces.render.layout import RADIUS, Layout
 from dsmc.traces.render.routing import Router
 from dsmc.traces.render.shapes import (
@@ -28,55 +31,114 @@ from dsmc.traces.render.shapes import (
     centre,
     connect,
 )
+from dsmc.traces.render.tags import Stack
 
 #: The legend entry for each class of group.
 _LEGEND = {
+    "culprit": "red label: the anomaly",
+    "cited": "blue label: its evidence",
+    "chain": "blue arrow: causal path",
+    "missed": "red dashed arrow: did not arrive",
     "flying": "○ undelivered",
     "lost": "red ×: lost",
-    "dropped": "grey ×: dropped",
+    "dropped": "×: dropped",
     "duplicate": "purple arrow: duplicate",
     "forged": "red arrow: forged",
     "down": "red bar: down",
     "byzantine": "red bar: Byzantine",
     "partition": "tinted lanes: partition",
-    "operation": "purple bar: operation",
+    "operation": "wide bar: from beginning to outcome",
+    "dependency": "ww, wr, rw: conflicting writes (w) and reads (r)",
     "decisive": "yellow: decisive step",
 }
 
 
 def draw(trace: Trace) -> Drawing:
-    """The diagram. Its layout needs no other program, so it is the same on every machine."""
-    layout = Layout(trace)
+    """The diagram with its heading and explanation. Its layout needs no other program, so it is the
+    same on every machine.
+    """
+    source = ", ".join(filter(None, (trace.spec, trace.model)))
+    doc = words.summarise(trace.doc)
+    title, subtitles = trace.headline, [": ".join(filter(None, (source, doc)))]
+    if trace.diagnosis is not None:
+        title, subtitles = trace.diagnosis.sentence, [f"{source}: {trace.headline}"]
+    body = replace(draw_body(trace, Layout(trace)), title=title)
+    return frame(body, subtitles, words.why(trace), good=trace.is_good)
+
+
+def draw_body(trace: Trace, layout: Layout) -> Drawing:
+    """The lanes, steps and legend: the part that the viewer shows too."""
     circles = dict.fromkeys(filter(None, map(layout.locate, trace.steps)), RADIUS)
     arrows = Arrows(trace, layout, circles)
-    router = Router(arrows.find_events(), MARGIN + 4, layout.right - 6)
+    sketch, router = (Router(arrows.find_events(), MARGIN + 4, layout.right - 6) for _ in range(2))
     end, half = layout.final.top, 12 if trace.operations else 2
-    for x in layout.xs:
-        router.reserve(x - half, TOP, 2 * half, end - TOP)
-    for y in (TOP - 12, end):
-        router.reserve(0, y, layout.right, 8)
-    messages = arrows.draw(router)
+    for one in (sketch, router):
+        for x in layout.xs:
+            one.reserve(x - half, TOP, 2 * half, end - TOP)
+        for y in (TOP - 12, end):
+            one.reserve(0, y, layout.right, 8)
+    stacks = _stack_tags(trace, layout)
+    if stacks:
+        arrows.sketch(sketch)
+    for stack in stacks:
+        stack.choose_area(sketch, router)
+    arrows.route(router)
+    dependencies = _route_dependencies(trace, layout, router)
+    tags = [group for stack in stacks for group in stack.draw(router)]
     groups = (
         *_draw_bands(trace, layout),
-        *bars.draw_partitions(trace, layout),
-        *bars.draw_operations(trace, layout, router),
+        *bars.draw_partitions(trace, layout, router),
         *(
             draw_lane(name, layout.xs[n], end, layout.colour(n))
             for n, name in enumerate(layout.names)
         ),
+        *bars.draw_operations(trace, layout),
         *bars.draw_outages(trace, layout),
         *(_draw_step(trace, layout, step) for step in trace.steps),
-        *messages,
+        *(_draw_dependency(edge, curve, router) for edge, curve in dependencies),
+        *arrows.draw(router),
+        *tags,
         *_draw_end(trace, layout),
     )
-    source = ", ".join(filter(None, (trace.spec, trace.model)))
-    return frame(
-        Drawing(words.outcome(trace), layout.width, layout.bottom - 6, groups),
-        ": ".join([source, *trace.doc.splitlines()[:1]]),
-        [trace.headline, *words.why(trace)],
-        [*_write_legend(trace, groups), *captions.describe_folded(trace)],
-        good=trace.is_good,
-    )
+    body = Drawing(words.outcome(trace), layout.width, layout.bottom, groups)
+    body = add_cycle(body, trace.anomaly)
+    return add_legend(body, [*_write_legend(trace, groups), *captions.describe_folded(trace)])
+
+
+def _stack_tags(trace: Trace, layout: Layout) -> list[Stack]:
+    """The tags by row and lane. Those of the leftmost lane go on its left if they can."""
+    found: dict[tuple[int | None, int], list[Tag]] = {}
+    for tag in trace.tags:
+        if tag.lane is not None or not trace.lanes[0].name:
+            found.setdefault((tag.step, tag.lane or 0), []).append(tag)
+    leftmost = layout.lanes.order[0] if len(trace.lanes) > 1 else None
+    return [
+        Stack(
+            tags,
+            (layout.xs[lane], (layout.epilogue if step is None else layout.rows[step]).y),
+            -1 if lane == leftmost else 1,
+        )
+        for (step, lane), tags in found.items()
+    ]
+
+
+def _route_dependencies(
+    trace: Trace, layout: Layout, router: Router
+) -> list[tuple[Dependency, Curve]]:
+    """An arrow between the two conflicting accesses of each edge of the cycle."""
+    routes = []
+    for edge in trace.anomaly.dependencies if trace.anomaly else ():
+        ends = set(filter(None, (layout.locate(trace.steps[n]) for n in edge.steps)))
+        if len(ends) == 2:
+            start, end = sorted(ends, key=itemgetter(1), reverse=edge.steps[0] > edge.steps[1])
+            curve = router.route(start, end, colour_dependency(edge.kind))
+            routes.append((edge, replace(curve, width=2)))
+    return routes
+
+
+def _draw_dependency(edge: Dependency, curve: Curve, router: Router) -> Group:
+    label = router.label(curve, edge.kind, Style(curve.colour, bold=True, size=10))
+    return Group("dependency", (curve, *label), tooltip=edge.because)
 
 
 def _draw_bands(trace: Trace, layout: Layout) -> Iterator[Group]:
@@ -113,7 +175,7 @@ def _draw_end(trace: Trace, layout: Layout) -> Iterator[Group]:
     final, right = layout.final, layout.width - MARGIN
     colour = GREEN if trace.is_good else RED
     rule = Curve(connect((MARGIN, final.top), (right, final.top)), colour, dashed=True)
-    yield Group("final", (rule, *final.texts))
+    yield Group("final", (rule, *layout.epilogue.texts, *final.texts))
     if trace.loop is not None and not trace.stays:
         top = layout.rows[trace.loop + 1].top
         back = connect((MARGIN, final.top), (4, final.top), (4, top), (MARGIN, top))

@@ -1,4 +1,4 @@
-"""What all diagrams share: a heading, lanes on the left, and an explanation and a legend below."""
+"""What all diagrams share: a heading, lanes on the left, and a legend and an explanation below."""
 
 from __future__ import annotations
 
@@ -20,10 +20,11 @@ from dsmc.traces.render.shapes import (
     Style,
     Text,
     centre,
+    shift,
 )
 
 MARGIN = 16.0
-TOP = 84.0  # where the lanes begin
+HEAD_TOP, TOP = 6.0, 32.0  # where the names of the lanes begin, and the lanes
 LEAST_WIDTH = 640.0
 _HEAD = Style(WHITE, bold=True)
 
@@ -31,7 +32,7 @@ _HEAD = Style(WHITE, bold=True)
 def place_lanes(names: Sequence[str], *, with_arrows: bool) -> tuple[list[float], float]:
     """The x of each lane, and of the text column on their right."""
     head = max((_HEAD.measure(name) for name in names), default=0) + 16
-    gap = max(head + 10, min(170, max(104, 460 // (len(names) or 1))) if with_arrows else 60)
+    gap = max(head + 10, min(170, max(80, 460 // (len(names) or 1))) if with_arrows else 60)
     edge = max(head / 2, 44 if with_arrows else 34)
     xs = [MARGIN + 8 + edge + n * gap for n in range(len(names))]
     return xs, max(xs, default=0) + edge + 10
@@ -41,44 +42,45 @@ def draw_lane(name: str, x: float, bottom: float, colour: str) -> Group:
     """A lifeline under its name."""
     width = _HEAD.measure(name) + 16
     line = Box(x - 0.75, TOP - 6, 1.5, bottom - TOP + 6, PALE)
-    head = Box(x - width / 2, TOP - 26, width, 21, colour, rounded=True)
+    head = Box(x - width / 2, HEAD_TOP, width, 21, colour, rounded=True)
     return Group("lane", (line, head, centre(x, TOP - 15.5, name, _HEAD)))
 
 
 def frame(
-    body: Drawing,
-    subtitle: str,
-    sentences: Sequence[str],
-    legend: Iterable[str],
-    *,
-    good: bool = False,
+    body: Drawing, subtitles: Sequence[str], sentences: Sequence[str], *, good: bool = False
 ) -> Drawing:
-    """Add the title, a box of sentences (the first in bold) and a legend to a drawing."""
-    title = Text(MARGIN, 20, body.title, Style(bold=True, size=14))
-    width = max(body.width, title.width + 2 * MARGIN)
-    columns = int((width - 2 * MARGIN - 20) / CHAR)
-    short = textwrap.shorten(subtitle, columns, placeholder=" …")
-    heading = (title, Text(MARGIN, 40, short, Style(GREY), subtitle if short != subtitle else ""))
-    top = body.height + 10
-    lines: list[Shape] = []
-    for n, sentence in enumerate(sentences):
+    """Add the title and subtitles above a drawing, and a box of sentences below it."""
+    room = body.width - 2 * MARGIN
+    title = Style(GREEN if good else RED, bold=True, size=14)
+    heading: list[Shape] = []
+    y = 4.0
+    for text, style in ((body.title, title), *((one, Style(GREY)) for one in subtitles)):
+        for line in textwrap.wrap(text, int(room / style.measure(" "))):
+            y += style.size + 6
+            heading.append(Text(MARGIN, y, line, style))
+    offset = y + 18 - HEAD_TOP
+    groups = [Group("heading", tuple(heading)), *shift(body.groups, 0, offset)]
+    top, lines = body.height + offset, list[Shape]()
+    for sentence in sentences:
         indent = " " * (len(sentence) - len(sentence.lstrip()) + 4)
-        for line in textwrap.wrap(sentence, columns, subsequent_indent=indent):
-            lines.append(
-                indent_text(MARGIN + 10, top + 15 + len(lines) * LINE, line, Style(bold=not n))
-            )
-    fill, stroke = ("#f0fdf4", GREEN) if good else ("#fef2f2", RED)
-    box = Box(MARGIN, top, width - 2 * MARGIN, len(lines) * LINE + 14, fill, stroke, rounded=True)
-    y = top + box.height + LINE
-    notes = [line for note in legend for line in textwrap.wrap(note, columns)]
-    key = tuple(Text(MARGIN, y + n * LINE, line, Style(GREY)) for n, line in enumerate(notes))
-    groups = (
-        Group("heading", heading),
-        *body.groups,
-        Group("verdict", (box, *lines)),
-        Group("legend", key),
-    )
-    return Drawing(body.title, width, y + len(key) * LINE, groups)
+        for line in textwrap.wrap(sentence, int((room - 20) / CHAR), subsequent_indent=indent):
+            lines.append(indent_text(MARGIN + 10, top + 15 + len(lines) * LINE, line, Style()))
+    if lines:
+        fill, stroke = ("#f0fdf4", GREEN) if good else ("#fef2f2", RED)
+        box = Box(MARGIN, top, room, len(lines) * LINE + 14, fill, stroke, rounded=True)
+        groups.append(Group("verdict", (box, *lines)))
+        top += box.height + MARGIN
+    return Drawing(body.title, body.width, top, tuple(groups))
+
+
+def add_legend(body: Drawing, notes: Iterable[str]) -> Drawing:
+    """Add notes in small print below a drawing."""
+    style = Style(GREY, size=10)
+    columns = int((body.width - 2 * MARGIN) / style.measure(" "))
+    lines = [line for note in notes for line in textwrap.wrap(note, columns)]
+    key = (Text(MARGIN, body.height + 12 + n * 14, line, style) for n, line in enumerate(lines))
+    groups = (*body.groups, Group("legend", tuple(key)))
+    return Drawing(body.title, body.width, body.height + 14 * len(lines) + 14, groups)
 
 
 def indent_text(x: float, y: float, line: str, style: Style, tooltip: str = "") -> Text:

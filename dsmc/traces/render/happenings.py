@@ -21,6 +21,7 @@ class Happening(Frozen):
     invoked: int
     returned: int | None
     failed: bool
+    accesses: tuple[str, ...] = ()
 
 
 class Happenings(Frozen):
@@ -81,5 +82,5 @@ def _transaction(one: Transaction, invoked: int | None, returned: int | None) ->
     short = f"{one.id}: {', '.join(said[:_MOST])}{rest}"
     return Happening(
         one.id, one.session, short, (_OUTCOME[one.status], ", ".join(said)), invoked, returned,
-        one.status is Status.FAIL,
+        one.status is Status.FAIL, (*said, _OUTCOME[one.status]),
     )  # fmt: skip

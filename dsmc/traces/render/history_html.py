@@ -11,9 +11,12 @@ from dsmc.histories import words
 from dsmc.histories.findings import Finding
 from dsmc.histories.verdict import Undecided, Violated
 from dsmc.traces.page.document import Cell, Data, Section, render_page
+from dsmc.traces.page.trace_view import view_drawing
+from dsmc.traces.render.frame import TOP
 from dsmc.traces.render.happenings import Happening, Happenings
+from dsmc.traces.render.history_svg import draw_body
 from dsmc.traces.render.history_text import word
-from dsmc.traces.render.timeline import timeline
+from dsmc.traces.render.timeline import ROW, timeline
 
 
 def render(name: str, guarantee: str, happened: Happenings, found: Violated) -> str:
@@ -42,23 +45,24 @@ def build_row(finding: Finding, describe: Callable[[], Happenings]) -> tuple[Cel
 def _view_history(guarantee: str, happened: Happenings, found: Violated) -> Data:
     """Return the view. The diagram of a long history has only the operations of the violation."""
     drawn = timeline(happened.all, found)
-    kinds = {bar.id: bar.kind for bar in drawn.bars}
+    placed = {bar.id: bar for bar in drawn.bars}
     lanes = [name for name, _ in drawn.lanes]
-    shown = {row: one for row, one in enumerate(happened.all) if one.id in kinds}
+    shown = {row: one for row, one in enumerate(happened.all) if one.id in placed}
     lane_of = {row: lanes.index(words.value(one.session)) for row, one in shown.items()}
     events = [(one.invoked, False, row) for row, one in shown.items()]
     if happened.timed:
         events += [(o.returned, True, row) for row, o in shown.items() if o.returned is not None]
     steps: list[Data] = [{"lane": None, "title": "start", "effects": []}]
     bars: dict[object, Data] = {}
+    rows = [(TOP, TOP)]
     for _, returns, row in sorted(events):
         one = shown[row]
-        bar = bars.setdefault(
-            one.id, {"lane": lane_of[row], "text": one.short, "begun": len(steps)}
-        )
+        y = placed[one.id].bottom if returns else placed[one.id].top
+        rows.append((y - ROW / 2, y + ROW / 2))
+        bar = bars.setdefault(one.id, {"lane": lane_of[row], "begun": len(steps)})
         bar["ended"] = len(steps) if returns else None
         event = ["completes" if returns else "is invoked"] if happened.timed else []
-        is_bad = kinds[one.id] == "bad"
+        is_bad = placed[one.id].kind == "bad"
         steps.append(
             {
                 "lane": lane_of[row],
@@ -75,14 +79,13 @@ def _view_history(guarantee: str, happened: Happenings, found: Violated) -> Data
         "headline": f"{guarantee} is violated: {found.anomaly}",
         "doc": omitted if drawn.left_out else "",
         "good": False,
-        "ending": "",
+        "diagram": view_drawing(draw_body(happened, found, drawn), rows),
         "reasons": found.sentences,
         "loop": None,
         "lanes": [f"session {name}" for name in lanes],
         "entries": [],
         "steps": steps,
         "messages": _list_dependencies(found, bars),
-        "operations": list(bars.values()) if happened.timed else [],
         "sources": {},
         "history": {
             "head": ("", "session", *happened.titles, *times),

@@ -4,8 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 
+from dsmc.base.frozen import replace
 from dsmc.histories.verdict import Reason, Violated
-from dsmc.traces.render.frame import LEAST_WIDTH, MARGIN, TOP, draw_lane, frame
+from dsmc.traces.anomaly import build_anomaly
+from dsmc.traces.model import Anomaly
+from dsmc.traces.render.cycle_panel import add_cycle
+from dsmc.traces.render.frame import LEAST_WIDTH, MARGIN, TOP, add_legend, draw_lane, frame
 from dsmc.traces.render.happenings import Happenings
 from dsmc.traces.render.routing import Router
 from dsmc.traces.render.shapes import (
@@ -26,11 +30,18 @@ from dsmc.traces.render.timeline import Bar, Timeline, timeline
 _COLOURS = {"bad": RED, "near": "#2563eb", "far": GREY}
 _SHORT = {"session order": "so", "real time": "rt"}  # as in graphs of dependencies
 _RADIUS = 6.0
+_PANEL_EDGES = 4
 
 
 def render(name: str, guarantee: str, happened: Happenings, found: Violated) -> str:
     """The SVG document, ended by a newline. `name` is that of the history."""
-    drawn = timeline(happened.all, found)
+    body = draw_body(happened, found, timeline(happened.all, found))
+    title = f"{guarantee} is violated: {found.anomaly}"
+    return serialise(frame(replace(body, title=title), [name], found.sentences))
+
+
+def draw_body(happened: Happenings, found: Violated, drawn: Timeline) -> Drawing:
+    """The lanes, bars and legend: the part that the viewer shows too."""
     longest = max((Style().measure(bar.text) for bar in drawn.bars), default=0)
     width = max(drawn.width + longest + 2 * MARGIN, LEAST_WIDTH)
     bands = (Box(MARGIN, bar.top - 10, width - 2 * MARGIN, 20, "#f5f6f8") for bar in drawn.bars)
@@ -40,8 +51,16 @@ def render(name: str, guarantee: str, happened: Happenings, found: Violated) -> 
         *(_draw_bar(bar, drawn.width) for bar in drawn.bars),
         *_draw_arrows(drawn, found.reasons),
     )
-    body = Drawing(f"{guarantee} is violated: {found.anomaly}", width, drawn.bottom, groups)
-    return serialise(frame(body, name, found.sentences, _legend(happened, drawn)))
+    body = add_cycle(Drawing("", width, drawn.bottom, groups), _find_cycle(happened, found))
+    return add_legend(body, _legend(happened, drawn))
+
+
+def _find_cycle(happened: Happenings, found: Violated) -> Anomaly | None:
+    """The dependency cycle of transactions, if it is short enough for a panel."""
+    if happened.noun != "transaction" or not 1 < len(found.reasons) <= _PANEL_EDGES:
+        return None
+    accesses = {one.id: one.accesses for one in happened.all if one.id in found.involved}
+    return build_anomaly(found, lambda name: accesses.get(name, ()))
 
 
 def _legend(happened: Happenings, drawn: Timeline) -> list[str]:
@@ -73,6 +92,7 @@ def _draw_arrows(drawn: Timeline, reasons: Iterable[Reason]) -> Iterator[Group]:
         for reason in reasons
         if reason.before in points and reason.after in points and reason.kind != "illegal"
     ]
-    for reason, curve in routes:
+    for number, (reason, curve) in enumerate(routes):
         label = router.label(curve, _SHORT.get(reason.kind, reason.kind), Style(size=10))
-        yield Group("dependency", (curve, *label), tooltip=f"{reason.kind}: {reason.because}")
+        tooltip = f"{reason.kind}: {reason.because}"
+        yield Group("dependency", (curve, *label), f"message-{number}", tooltip)

@@ -8,11 +8,11 @@ from typing import Any
 from dsmc.base.frozen import Frozen
 from dsmc.ir.names import legible
 from dsmc.ir.show import show
-from dsmc.traces.model import Trace
+from dsmc.traces.model import Diagnosis, Trace
 
 FORMAT = "dsmc-trace-1"
 #: Fields that only serve display, and fields that are written only if they have a value.
-_OMITTED = ("label", "silent")
+_OMITTED = ("label", "silent", "incidental", "recovered", "emphasis")
 _OPTIONAL = ("said", "forger")
 
 
@@ -43,6 +43,17 @@ def as_data(trace: Trace) -> dict[str, Any]:
         **({"operations": _data(trace.operations)} if trace.operations else {}),
         **({"needs": _data(trace.needs)} if trace.needs else {}),
         **({} if trace.loop is None else {"loop": trace.loop}),
+        **({"anomaly": _describe_anomaly(trace, trace.diagnosis)} if trace.diagnosis else {}),
+    }
+
+
+def _describe_anomaly(trace: Trace, diagnosis: Diagnosis) -> dict[str, Any]:
+    return {
+        **_data(diagnosis),
+        "steps": sorted({tag.step for tag in trace.tags if tag.emphasis and tag.step is not None}),
+        "chain": sorted(set(trace.chain)),
+        "missed": sorted(set(trace.missed)),
+        "cycle": _data(trace.anomaly.dependencies if trace.anomaly else ()),
     }
 
 

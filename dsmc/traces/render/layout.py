@@ -8,18 +8,23 @@ from __future__ import annotations
 
 import math
 import textwrap
+from collections import Counter
 from collections.abc import Iterable
+from itertools import pairwise
+from operator import itemgetter
 
 from dsmc.base.frozen import Frozen
 from dsmc.traces.model import Step, Trace
 from dsmc.traces.render import captions, words
 from dsmc.traces.render.captions import Caption
-from dsmc.traces.render.frame import LEAST_WIDTH, MARGIN, TOP, indent_text, place_lanes
+from dsmc.traces.render.frame import LEAST_WIDTH, MARGIN, TOP, indent_text
+from dsmc.traces.render.lanes import Lanes
 from dsmc.traces.render.shapes import CHAR, LINE, Point, Text
+from dsmc.traces.render.tags import PITCH
 
 RADIUS = 9.0  # of a step's circle
-_COLUMNS = 76  # longer text is wrapped
-_LINES = 4  # longer text is cut off, and complete in a tooltip
+_COLUMNS = 68  # longer text is wrapped
+_LINES = 5  # longer text is cut off, and complete in a tooltip
 _PADDING = 7.0
 _COLOURS = ("#2563eb", "#0f766e", "#7c3aed", "#a16207", "#be185d", "#475569")
 
@@ -38,28 +43,45 @@ class Row(Frozen):
 
 
 class Layout:
-    """`rows` has the drawn steps by number, and `arrivals` the y at which each message ends."""
+    """`rows` has the drawn steps by number, and `arrivals` the y at which each message ends.
+
+    `epilogue` is the row after the last step, in which overtaken messages arrive.
+    """
 
     def __init__(self, trace: Trace) -> None:
         self._trace = trace
         self.names = [lane.name or trace.spec for lane in trace.lanes]
-        self.xs, self.right = place_lanes(self.names, with_arrows=bool(trace.messages))
+        self.lanes = Lanes(trace, self.names)
+        self.xs, self.right = self.lanes.xs, self.lanes.right
         longest = max(len(words.who(trace, step.lane)) for step in trace.steps)
         self._text_x = self.right + (len(str(trace.length)) + longest + 3) * CHAR
         self.bottom = TOP
         self.arrivals: dict[int, float] = {}
         self.rows: dict[int, Row] = {}
         folded = set(captions.find_folded(trace))
+        stacks = Counter((tag.step, tag.lane) for tag in trace.tags)
+        heights = {step: count for (step, _), count in sorted(stacks.items(), key=itemgetter(1))}
         for step in trace.steps:
             if step.number not in folded:
                 lines = (
                     *captions.describe_step(trace, step),
                     *captions.describe_traffic(trace, step),
                 )
-                self.rows[step.number] = self._add_row(lines)
+                self.rows[step.number] = self._add_row(lines, heights.get(step.number, 0))
+        late = list(captions.describe_late(trace))
+        self.epilogue = self._add_row(late, heights.get(None, 0), padding=10.0 * bool(late))
         self.final = self._add_row(captions.describe_end(trace))
-        ends = (t.x + t.width for row in (*self.rows.values(), self.final) for t in row.texts)
-        self.width = max(LEAST_WIDTH, max(ends) + MARGIN + 8)
+        rows = (*self.rows.values(), self.epilogue, self.final)
+        self.width = max(
+            LEAST_WIDTH, max(t.x + t.width for r in rows for t in r.texts) + MARGIN + 8
+        )
+        cuts = [(self.rows[s.number].y, s.cut) for s in trace.steps if s.cut is not None]
+        #: The top and bottom of each partition.
+        self.partitions = [
+            (top, bottom, cut)
+            for (top, cut), (bottom, _) in pairwise([*cuts, (self.final.top, None)])
+            if cut is not None and cut.pairs
+        ]
 
     def locate(self, step: Step) -> Point | None:
         """The centre of a step's circle; None if it is folded or belongs to no lane."""
@@ -84,20 +106,22 @@ class Layout:
         index = roles.index(self._trace.lanes[lane].role) if len(roles) > 1 else lane
         return _COLOURS[index % len(_COLOURS)]
 
-    def _add_row(self, lines: Iterable[Caption]) -> Row:
-        top = self.bottom
+    def _add_row(self, lines: Iterable[Caption], tags: int = 0, padding: float = 0) -> Row:
+        top = self.bottom + padding
         y = top + _PADDING + LINE / 2
+        below_tags = y + tags * PITCH
         texts: list[Text] = []
         for caption in lines:
             if caption.messages and texts:
-                y += 10  # room for a label above the arrow
+                y = max(y, below_tags) + 10  # room for a label above the arrow
             self.arrivals |= dict.fromkeys(caption.messages, y)
             pieces = _wrap(caption.text)
             tooltip = caption.text if any(piece.endswith(" …") for piece in pieces) else ""
             for piece in pieces:
                 texts.append(indent_text(self._text_x, y, piece, caption.style, tooltip))
                 y += LINE
-        self.bottom = y - LINE / 2 + _PADDING
+        if texts or tags:
+            self.bottom = max(y, below_tags) - LINE / 2 + _PADDING + padding
         return Row(top, self.bottom, tuple(texts))
 
 

@@ -9,8 +9,11 @@ from itertools import pairwise, product
 from dsmc.traces.render.shapes import TIP, Curve, Point, Style, Text, connect, move
 
 Cell = tuple[int, int]
+#: The left, top, width and height of a rectangle.
+Area = tuple[float, float, float, float]
 
 _CELL = 3.0  # resolution of the occupancy grid
+_RESERVED_COST = 1000  # a label may cover an arrow, but not another label
 _CLEARANCE = 4.0  # between an arrow and an event that it passes
 
 
@@ -23,6 +26,7 @@ class Router:
         self._near: dict[Cell, set[Point]] = {}
         self._arrows: set[Cell] = set()
         self._reserved: set[Cell] = set()
+        self._avoided: set[Cell] = set()
         for point, radius in events.items():
             self._add_event(point, radius)
 
@@ -35,9 +39,24 @@ class Router:
         """Keep labels out of a rectangle."""
         self._reserved.update(_cover(x, y, width, height))
 
+    def avoid(self, x: float, y: float, width: float, height: float) -> None:
+        """Keep arrows out of a rectangle where possible."""
+        self._avoided.update(_cover(x - 1, y - 1, width + 2, height + 2))
+
+    def sketch(self, start: Point, end: Point) -> None:
+        """Count a straight line as an arrow."""
+        self._arrows.update(map(_locate, _sample(connect(start, end))))
+
+    def count_conflicts(self, area: Area) -> float:
+        """How much of a rectangle is taken by arrows and labels; infinite if it is out of bounds."""
+        if not self._left <= area[0] <= self._right - area[2]:
+            return math.inf
+        cells = set(_cover(*area))
+        return len(cells & self._arrows) + _RESERVED_COST * len(cells & self._reserved)
+
     def route(self, start: Point, end: Point, colour: str, *, tip: bool = True) -> Curve:
         """The simplest arrow that avoids other events and does not run along another arrow."""
-        tried: list[tuple[tuple[int, int], Curve, set[Cell]]] = []
+        tried: list[tuple[tuple[int, ...], Curve, set[Cell]]] = []
         for corners in _detours(start, end):
             if not all(self._left <= x <= self._right for x, _ in corners):
                 continue
@@ -48,7 +67,7 @@ class Router:
             cells = set(map(_locate, _sample(points)))
             hits = sum(not self._near[c] <= {start, end} for c in cells & self._near.keys())
             shared = len(cells & self._arrows)
-            cost = (hits, shared if shared > len(cells) * 0.4 else 0)
+            cost = (hits, len(cells & self._avoided), shared if shared > len(cells) * 0.4 else 0)
             tried.append((cost, Curve(points, colour, tip=last if tip else None), cells))
             if not any(cost):
                 break
@@ -66,7 +85,9 @@ class Router:
             mark = set(_cover(end[0] - radius - 1, end[1] - radius - 1, *[2 * radius + 2] * 2))
             line = set(map(_locate, _sample(connect(move(start, end, 16), end))))
             hits = sum(self._near[cell] != {start} for cell in line & self._near.keys())
-            return hits + len(mark & self._arrows), len(line & self._arrows)
+            return hits + len(mark & self._arrows), len((line | mark) & self._avoided) + len(
+                line & self._arrows
+            )
 
         ends = [
             (start[0] + side * length * math.cos(angle), start[1] + length * math.sin(angle))
@@ -74,12 +95,15 @@ class Router:
             for angle in (0.3, 0.0, 0.6, 0.9, 1.2, -0.3, -0.6)
         ]
         end = min((e for e in ends if self._left <= e[0] <= self._right), key=count_conflicts)
-        self._arrows.update(map(_locate, _sample(connect(start, end))))
+        self.sketch(start, end)
         self._add_event(end, radius - 2)
+        self.reserve(end[0] - radius, end[1] - radius, 2 * radius, 2 * radius)
         return move(start, end, self._radii.get(start, 0)), end
 
     def label(self, curve: Curve, text: str, style: Style) -> list[Text]:
-        """A label beside an arrow, if it can be placed where no other arrow is as close."""
+        """A label beside an arrow, if it can be placed where no other arrow is as close. A bold
+        label belongs to a highlighted arrow, and its colour is enough to tell which.
+        """
         points, width = _sample(curve.points), style.measure(text)
         own = set(map(_locate, points))
         order = sorted(range(0, len(points), 4), key=lambda n: abs(n - len(points) * 0.6))
@@ -87,7 +111,9 @@ class Router:
         for n, (dx, dy) in product(order, offsets):
             x, y = points[n][0] + dx, points[n][1] + dy
             around = _cover(x - 6, y - 11, width + 12, 22)
-            if self._is_free(x, y, width) and self._arrows.intersection(around) <= own:
+            if self._is_free(x, y, width) and (
+                style.bold or self._arrows.intersection(around) <= own
+            ):
                 return self.place_text([(x, y)], text, style)
         return []
 

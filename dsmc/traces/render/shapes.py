@@ -7,13 +7,14 @@ from __future__ import annotations
 
 import math
 import unicodedata
+from collections.abc import Iterable
 
-from dsmc.base.frozen import Frozen
+from dsmc.base.frozen import Frozen, replace
 
 Point = tuple[float, float]
 
 INK, GREY, PALE, WHITE = "#1f2937", "#6b7280", "#c4c9d1", "#ffffff"
-RED, GREEN, PURPLE = "#b91c1c", "#15803d", "#6d28d9"
+RED, GREEN, PURPLE, BLUE = "#b91c1c", "#15803d", "#6d28d9", "#1d4ed8"
 FONT = 11.0
 CHAR = 6.75  # width of a character at that size
 LINE = 16.0
@@ -105,6 +106,18 @@ class Drawing(Frozen):
 def centre(x: float, y: float, text: str, style: Style) -> Text:
     """A line centred on a point."""
     return Text(x - style.measure(text) / 2, y, text, style)
+
+
+def shift(groups: Iterable[Group], dx: float, dy: float) -> tuple[Group, ...]:
+    """The groups, moved right and down."""
+
+    def shift_shape(shape: Shape) -> Shape:
+        if not isinstance(shape, Curve):
+            return replace(shape, x=shape.x + dx, y=shape.y + dy)
+        tip = shape.tip and (shape.tip[0] + dx, shape.tip[1] + dy)
+        return replace(shape, points=tuple((x + dx, y + dy) for x, y in shape.points), tip=tip)
+
+    return tuple(replace(group, shapes=tuple(map(shift_shape, group.shapes))) for group in groups)
 
 
 def move(start: Point, towards: Point, distance: float) -> Point:

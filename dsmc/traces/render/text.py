@@ -8,9 +8,10 @@ from dsmc.traces.render import words
 
 def render(trace: Trace) -> str:
     """The text, ended by a newline."""
-    lines = [trace.headline]
+    lines = [trace.diagnosis.sentence] if trace.diagnosis else []
+    lines.append(trace.headline)
     if trace.doc:
-        lines += [f"  ({trace.doc.splitlines()[0]})"]
+        lines += [f"  ({words.summarise(trace.doc)})"]
     lines.append("")
     width = max((len(lane.name) for lane in trace.lanes), default=0)
     for step in trace.steps:
@@ -28,6 +29,7 @@ def _step(trace: Trace, step: Step, width: int) -> list[str]:
     head = f"{step.number:>4} {mark} {name:<{width}}  {step.title}{place}"
     inside = [*step.said, *words.marks(trace, step), *_changes(trace, step)]
     inside += [*words.sends(trace, step), *words.drops(trace, step)]
+    inside = [effect for effect in inside if not words.is_in_title(step, effect)]
     if step.error:
         inside.append(f"error: {step.error}")
     return [head, *(f"{'':>{width + 9}}{line}" for line in inside)]
@@ -45,6 +47,9 @@ def _end(trace: Trace) -> list[str]:
     waiting = words.in_flight(trace)
     if waiting:
         lines += ["  still in flight:", *(f"    {line}" for line in waiting)]
-    lines.append(f"  {words.outcome(trace)}" + (":" if trace.reasons else "."))
-    reasons = (f"    {reason}" for reason in trace.reasons)
+    details = trace.diagnosis.details if trace.diagnosis else ()
+    reasons = [
+        f"    {one}" for one in (*trace.reasons, *(d for d in details if d not in trace.reasons))
+    ]
+    lines.append(f"  {words.outcome(trace)}" + (":" if reasons else "."))
     return [*lines, *reasons, *(f"  {need.text}" for need in trace.needs)]

@@ -2,11 +2,25 @@
 
 from __future__ import annotations
 
-from dsmc.ir.faults import BYZANTINE
+import re
+
+from dsmc.ir.faults import BYZANTINE, INTERRUPTED
 from dsmc.traces.model import Change, Message, Step, Trace
 
 ARROW = "→"
 _LONG = 24  # a longer sequence is not shown again when it grows
+
+
+def summarise(doc: str) -> str:
+    """The first sentence of a doc comment, on one line."""
+    paragraph = " ".join(doc.strip().split("\n\n")[0].split())
+    return re.split(r"(?<=[.!?])(?<!\b\w\.\w\.)(?<!\bal\.) (?=[A-Z`])", paragraph)[0]
+
+
+def is_in_title(step: Step, effect: str) -> bool:
+    """Does the title of a step already state this effect?"""
+    parts = step.title.replace(INTERRUPTED, "").split("; ")
+    return effect in (*parts, parts[0].partition(": ")[2])
 
 
 def who(trace: Trace, lane: int | None) -> str:
@@ -49,6 +63,11 @@ def _way(trace: Trace, message: Message) -> str:
 
 def change(trace: Trace, one: Change, lane: int | None) -> str:
     """A change as `name: was → is`; another node's with the node's name."""
+    if not one.was and one.name in ("collected", "quorum"):
+        node = "" if one.owner == lane else f"{who(trace, one.owner)} "
+        return node + (
+            "has a quorum" if one.now == "reached" else f"has {one.now} towards a quorum"
+        )
     other = one.owner is not None and one.owner != lane
     name = f"{who(trace, one.owner)}.{one.name}" if other else one.name
     return f"{name}: {one.was} {ARROW} {one.now}" if one.was else f"{name} = {one.now}"
@@ -89,7 +108,8 @@ def in_flight(trace: Trace) -> list[str]:
 
 def why(trace: Trace) -> list[str]:
     """Why it is so, and which faults that needs."""
-    return [*trace.reasons, *(need.text for need in trace.needs)]
+    reasons = trace.reasons if trace.diagnosis is None else trace.diagnosis.details
+    return [*reasons, *(need.text for need in trace.needs)]
 
 
 def goes_on(trace: Trace) -> str:

@@ -1,19 +1,23 @@
-"""What a trace calls a step of a process: the statement as it was written."""
+"""What a step of a process is called: its statement as written, never cut short."""
 
 from __future__ import annotations
 
 from dsmc.ir import stmt as s
 
-_LONGEST = 60
+#: A longer `atomic` block is not quoted. A trace titles its step by what it did.
+_LONGEST_BLOCK = 60
 
 
 def title(statement: s.Statement | s.Arm | s.Collect) -> str:
-    """The head of a statement, or all of an `atomic` one; shortened."""
+    """A simple statement on one line, or the head of a compound one."""
     lines = [line.split("#", 1)[0].strip() for line in statement.span.text.split("\n")]
-    text = _joined(lines) if isinstance(statement, s.Atomic) else lines[0].rstrip("{").strip()
-    if isinstance(statement, s.Lock):
-        text = text.partition(" {")[0]
-    return text if len(text) <= _LONGEST else f"{text[: _LONGEST - 1]}…"
+    if isinstance(statement, s.Atomic):
+        text = _joined(lines)
+        return text if len(text) <= _LONGEST_BLOCK else "atomic block"
+    head = next((n for n, line in enumerate(lines, 1) if line.endswith("{")), len(lines))
+    has_body = isinstance(statement, s.Arm | s.Collect) or s.blocks_of(statement)
+    text = " ".join(filter(None, lines[:head] if has_body else lines)).rstrip("{").strip()
+    return text.partition(" {")[0] if isinstance(statement, s.Lock) else text
 
 
 def unlabelled(statement: s.Labelled) -> str:

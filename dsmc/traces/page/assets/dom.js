@@ -1,5 +1,6 @@
 // DOM helpers. The scripts of the page are joined into one module (see document.py).
-// Text enters the page only through append(), so it is never parsed as markup.
+// Text enters the page only through append(), so it is never parsed as markup. The diagram is the
+// exception: an SVG document in which Python has escaped all text.
 
 const $ = (selector) => document.querySelector(selector);
 

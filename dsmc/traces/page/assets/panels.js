@@ -78,7 +78,7 @@ function showMessages(viewer) {
   const { view, step, followed, hiddenLanes } = viewer;
   const all = view.messages.filter((m) => view.history || (m.sent <= step && (m.ended ?? Infinity) > step));
   const listed = all.filter((m) => !hiddenLanes.has(m.sender) || !hiddenLanes.has(m.receiver));
-  const label = (m) => html("code", { style: kindColour(view, m.kind) }, m.text);
+  const label = (m) => html("code", {}, m.text);
   const jump = (text, to) => html("button", { onclick: () => viewer.go(to) }, `${text} step ${to}`);
   $("#messages").hidden = !followed && view.messages.every((m) => m.sent === m.ended);
   fill($("#messages h2"), view.history ? "Dependencies " : "Messages in flight ",

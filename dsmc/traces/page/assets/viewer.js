@@ -3,7 +3,7 @@
 /** Browsers ignore a page that changes its address too often, as holding a key would. */
 const ADDRESS_INTERVAL_MS = 350;
 
-/** Adds the full state after each step, the message kinds, and the widest value of each variable. */
+/** Adds the full state after each step and the widest value of each variable. */
 function prepareView(view) {
   let state = { values: [], down: [], partition: "" };
   view.widths = new Map();
@@ -19,7 +19,6 @@ function prepareView(view) {
     };
     return state;
   });
-  view.kinds = [...new Set(view.messages.map((message) => message.kind))];
 }
 
 function showScenario(text) {
@@ -56,7 +55,6 @@ class Viewer {
     for (const heading of document.querySelectorAll("aside h2")) {
       heading.onclick = () => heading.parentElement.classList.toggle("folded");
     }
-    addEventListener("resize", () => $("#viewer").hidden || this.draw());
   }
 
   /** Shows a view at the position that the address gives. */
@@ -72,10 +70,12 @@ class Viewer {
     $("#slider").max = this.last;
     $("#explanation").hidden = !view.headline;
     configure($("#explanation"), { class: view.good ? "holds" : "violated" }, [
-      html("h2", {}, view.headline),
+      html("h2", {}, view.anomaly || view.headline),
+      view.anomaly ? sentence(view.headline, "muted") : null,
       view.doc && sentence(view.doc.replaceAll("\n", " "), "muted"),
       view.reasons.map((reason) => sentence(reason)),
     ]);
+    this.diagram = new Diagram(this);
     this.draw();
   }
 
@@ -91,13 +91,11 @@ class Viewer {
     fill($("#filters"),
       view.lanes.map((name, lane) => html("button", {
         "aria-pressed": !hiddenLanes.has(lane),
-        title: "Show or hide this lane. Shift-click shows only this lane.",
+        title: "Fade this lane and skip its steps. Shift-click keeps only this lane.",
         onclick: (event) => this.toggleLane(lane, event.shiftKey),
       }, name)),
-      hiddenLanes.size > 0 && html("button", { onclick: () => this.hideLanes([]) }, "Show all"),
-      html("span", { class: "legend" },
-        view.kinds.map((kind) => html("span", { style: kindColour(view, kind) }, `→ ${kind}`))));
-    this.diagram = new Diagram(this, lanes, this.visibleSteps);
+      hiddenLanes.size > 0 && html("button", { onclick: () => this.hideLanes([]) }, "Show all"));
+    this.diagram.filter(hiddenLanes, this.visibleSteps);
     this.go(this.step);
   }
 
@@ -119,7 +117,9 @@ class Viewer {
     const step = view.steps[number];
     $("#slider").value = number;
     fill($("#position"), `Step ${number} of ${this.last}`);
-    fill($("#step"), stepTitle(view, step), step.effects.map((effect) => html("div", { class: "effects" }, effect)));
+    const open = (view.operations ?? []).filter((o) => o.lane === step.lane && o.begun < number && number < (o.ended ?? Infinity));
+    const lines = [...step.effects, ...open.map(({ text }) => `during ${text}`)];
+    fill($("#step"), stepTitle(view, step), lines.map((line) => html("div", { class: "effects" }, line)));
     showMessages(this);
     (view.history ? showHistory : showState)(this);
     showSource(this.sources, step.source);

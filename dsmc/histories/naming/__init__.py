@@ -1,0 +1,37 @@
+"""Names the anomaly behind a violated guarantee, in one sentence.
+
+A specific name is given only if the history contains that pattern; otherwise the name is the
+guarantee's negation.
+"""
+
+from __future__ import annotations
+
+from dsmc.base.frozen import Frozen
+from dsmc.histories.model import Value
+
+
+class Breach(Frozen):
+    """An anomaly. `clause` says what happened, and `cited` lists its evidence, the culprit last.
+
+    Evidence is an operation's number, a transaction's name, or for single events the triple of
+    node (None for any), method and value. `absent` is a node, with what it has failed to do by the
+    end; if that is a delivery, `awaited` holds the message. A breach that `is_specific`
+    needs no further proof than its clause.
+    """
+
+    name: str
+    clause: str
+    cited: tuple[Value, ...] = ()
+    absent: tuple[Value, str] | None = None
+    awaited: tuple[Value, ...] = ()
+    is_specific: bool = True
+
+    @property
+    def sentence(self) -> str:
+        """The name, then the clause."""
+        return f"{self.name[0].upper()}{self.name[1:]}: {self.clause}."
+
+
+def list_sentences(breach: Breach | None) -> tuple[str, ...]:
+    """The sentence of a breach, if there is one."""
+    return () if breach is None else (breach.sentence,)

@@ -1,0 +1,239 @@
+"""Names anomalies in histories of operations: stale reads, lost updates and the like."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+
+from dsmc.base.frozen import replace
+from dsmc.histories import words
+from dsmc.histories.model import Operation, Status, Value
+from dsmc.histories.naming import Breach
+from dsmc.histories.objects import Specification
+from dsmc.histories.verdict import Violated
+
+#: Does the guarantee require the first operation to take effect before the second?
+Precedes = Callable[[Operation, Operation], bool]
+
+_CAUSAL = ("causality violation", "no order that respects causality")
+#: For each guarantee, the name of a violation that fits no pattern, and what it lacks.
+_GENERAL = {
+    "linearizable": ("non-linearizable result", "no order of the operations that respects real time"),
+    "sequential": ("sequential inconsistency", "no order that respects each client's own order"),
+    "causal": _CAUSAL,
+    "causal_memory": _CAUSAL,
+    "causal_convergent": ("divergent write order", "no single causal order of the writes"),
+    "pram": ("PRAM violation", "no order that respects each client's order of writes"),
+    "read_your_writes": ("read-your-writes violation", "no order of the writes"),
+    "monotonic_reads": ("non-monotonic read", "no order of the writes"),
+    "monotonic_writes": ("non-monotonic writes", "no order that keeps each client's writes in sequence"),
+    "writes_follow_reads": ("write before its cause", "no order in which writes follow earlier reads"),
+}  # fmt: skip
+
+
+def name_anomaly(
+    guarantee: str, operations: Sequence[Operation], spec: Specification, verdict: Violated
+) -> Breach:
+    """The anomaly of a history whose last response is the first to violate the guarantee."""
+    last = max(operations, key=lambda one: one.returned or 0)
+    others = [one for one in operations if one.object == last.object and one is not last]
+    if guarantee == "linearizable":
+        precedes: Precedes = _in_real_time
+    else:
+        evidence = operations if guarantee == "sequential" else _select(operations, verdict)
+
+        def precedes(one: Operation, other: Operation) -> bool:
+            counts = one in evidence or (one.f == "read" and guarantee != "read_your_writes")
+            return counts and one.session == other.session and _in_real_time(one, other)
+
+    find = _PATTERNS.get(spec.name) if last.status is Status.OK else None
+    found = next(find(last, others, spec.initial, precedes), None) if find else None
+    found = found or _find_causal_gap(last, _select(operations, verdict), verdict)
+    name, order = _GENERAL[guarantee]
+    if found is not None:
+        return replace(found, name=name) if guarantee == "monotonic_writes" else found
+    cited = (*(one for one in verdict.involved if one != last.id), last.id)
+    return Breach(name, f"{_describe(last)}, which fits {order}", cited, is_specific=False)
+
+
+def _select(operations: Sequence[Operation], verdict: Violated) -> list[Operation]:
+    return [one for one in operations if one.id in verdict.involved]
+
+
+def _in_real_time(one: Operation, other: Operation) -> bool:
+    return one.status is Status.OK and one.deadline < other.invoked
+
+
+def _find_in_register(
+    last: Operation, others: Sequence[Operation], initial: Value, precedes: Precedes
+) -> Iterator[Breach]:
+    writes = [one for one in others if _is_write(one) and one.status is not Status.FAIL]
+
+    def list_sources(value: Value) -> list[Operation]:
+        return [write for write in writes if _get_written(write) == value]
+
+    if last.f == "cas" and last.result and isinstance(last.arg, tuple):
+        expected, new = last.arg
+        won = [
+            w for w in writes if w.f == "cas" and w.status is Status.OK and _replaces(w, expected)
+        ]
+        if (
+            won
+            and new != expected
+            and len(won) >= len(list_sources(expected)) + (expected == initial)
+        ):
+            both = f"{_name(won[-1])} and {_name(last)} both replaced {words.value(expected)}"
+            yield Breach("lost update", f"{both} by compare-and-set", (won[-1].id, last.id))
+    if last.f != "read":
+        return
+    sources = list_sources(last.result)
+    if not sources and last.result != initial:
+        refused = [one for one in others if _is_write(one) and _get_written(one) == last.result]
+        for one in refused:
+            clause = f"{_describe(last)}, although {_own(one, last)} write of it was refused"
+            yield Breach("dirty read", clause, (one.id, last.id))
+        yield Breach("phantom value", f"{_describe(last)}, which no client had written", (last.id,))
+    earlier = [one for one in reversed(others) if precedes(one, last)]
+    for write in earlier:
+        if write in writes and all(precedes(source, write) for source in sources):
+            yield _report_stale(last, write, f"write of {words.value(_get_written(write))}")
+    for read in earlier:
+        if read.f == "read" and read.result not in (last.result, initial):
+            newer = list_sources(read.result)
+            if newer and all(precedes(source, write) for source in sources for write in newer):
+                reader = "it" if read.session == last.session else _name(read)
+                seen = f"{reader} had read the newer value {words.value(read.result)}"
+                yield Breach(
+                    "non-monotonic read", f"{_describe(last)} after {seen}", (read.id, last.id)
+                )
+
+
+def _is_write(one: Operation) -> bool:
+    failed_cas = one.f == "cas" and one.status is Status.OK and not one.result
+    return one.f in ("write", "cas") and not failed_cas
+
+
+def _get_written(one: Operation) -> Value:
+    return one.arg[1] if one.f == "cas" and isinstance(one.arg, tuple) else one.arg
+
+
+def _replaces(cas: Operation, value: Value) -> bool:
+    return isinstance(cas.arg, tuple) and cas.arg[0] == value != cas.arg[1]
+
+
+def _find_in_counter(
+    last: Operation, others: Sequence[Operation], initial: Value, precedes: Precedes
+) -> Iterator[Breach]:
+    adds = {o: o.arg for o in others if isinstance(o.arg, int) and o.status is not Status.FAIL}
+    if not isinstance(last.result, int) or not isinstance(initial, int):
+        return
+    if last.f != "read" or any(amount < 0 for amount in adds.values()):
+        return
+    done = [one for one, amount in adds.items() if amount and precedes(one, last)]
+    least, most = initial + sum(adds[one] for one in done), initial + sum(adds.values())
+    if len(done) == 1 and last.result < least:
+        yield _report_stale(last, done[0], f"addition of {adds[done[0]]}")
+    if done and last.result < least:
+        clause = f"{_describe(last)} after completed additions had brought the counter to {least}"
+        yield Breach("stale read", clause, (*(one.id for one in done), last.id))
+    if last.result > most:
+        clause = f"{_describe(last)}, although all additions together give only {most}"
+        yield Breach("overcount", clause, (*(one.id for one in adds), last.id))
+    for read in others:
+        if precedes(read, last) and isinstance(read.result, int) and read.result > last.result:
+            clause = f"{_describe(last)} after {_describe(read)}"
+            yield Breach("non-monotonic read", clause, (read.id, last.id))
+
+
+def _find_in_set(
+    last: Operation, others: Sequence[Operation], _: Value, precedes: Precedes
+) -> Iterator[Breach]:
+    removed = {one.arg for one in others if one.f == "remove"}
+    for add in others:
+        if add.f == "add" and add.arg not in removed and precedes(add, last):
+            omits = isinstance(last.result, frozenset) and add.arg not in last.result
+            if omits or (last.f == "contains" and last.arg == add.arg and not last.result):
+                yield _report_stale(last, add, f"addition of {words.value(add.arg)}")
+
+
+def _find_in_queue(
+    last: Operation, others: Sequence[Operation], _: Value, precedes: Precedes
+) -> Iterator[Breach]:
+    if last.f != "dequeue":
+        return
+    put = [one for one in others if one.f == "enqueue" and one.status is not Status.FAIL]
+    taken = [one for one in others if one.f == "dequeue"]
+    sources = [one for one in put if one.arg == last.result]
+    same = [one for one in taken if one.result == last.result]
+    if last.result is not None and not sources:
+        yield Breach(
+            "phantom value", f"{_describe(last)}, which no client had enqueued", (last.id,)
+        )
+    if last.result is not None and len(same) >= len(sources) > 0:
+        clause = f"{_describe(last)}, which had already been returned to {_name(same[-1])}"
+        yield Breach("duplicate dequeue", clause, (same[-1].id, last.id))
+    if any(one.status is Status.INFO for one in taken):
+        return
+    for one in put:
+        is_ahead = all(precedes(one, other) for other in (last, *sources))
+        if is_ahead and all(other.result != one.arg for other in taken):
+            name = "lost element" if last.result is None else "FIFO violation"
+            waiting = f"{words.value(one.arg)}, enqueued earlier by {_name(one)}, was still queued"
+            yield Breach(name, f"{_describe(last)} while {waiting}", (one.id, last.id))
+
+
+def _find_in_lock(
+    last: Operation, others: Sequence[Operation], _: Value, precedes: Precedes
+) -> Iterator[Breach]:
+    held = [one for one in others if one.f == "acquire" and one.status is Status.OK]
+    released = [one for one in others if one.f == "release" and one.status is not Status.FAIL]
+    if last.f == "acquire" and len(held) > len(released):
+        clause = f"{_name(last)} acquired the lock, which had not been released since {_name(held[-1])} did"
+        if all(precedes(one, held[-1]) for one in released):
+            yield Breach("mutual exclusion violation", clause, (held[-1].id, last.id))
+
+
+_PATTERNS = {
+    "register": _find_in_register,
+    "cas_register": _find_in_register,
+    "counter": _find_in_counter,
+    "set": _find_in_set,
+    "queue": _find_in_queue,
+    "mutex": _find_in_lock,
+}
+
+
+def _find_causal_gap(
+    last: Operation, involved: Sequence[Operation], verdict: Violated
+) -> Breach | None:
+    """A read that misses a write in its causal past. The reasons lead from that write to it."""
+    if verdict.anomaly != "WriteCOInitRead" or verdict.reasons[-1].after != last.id:
+        return None
+    write = next(one for one in involved if one.id == verdict.reasons[0].before)
+    missed = f"{_own(write, last)} write of {words.value(write.arg)}"
+    clause = f"{_describe(last)}, although {missed} causally precedes the read"
+    return Breach("causality violation", clause, (*(r.before for r in verdict.reasons), last.id))
+
+
+def _report_stale(read: Operation, update: Operation, what: str) -> Breach:
+    clause = f"{_describe(read)} after {_own(update, read)} {what} had completed"
+    return Breach("stale read", clause, (update.id, read.id))
+
+
+def _describe(one: Operation) -> str:
+    """`Client.2 read 0`, `Client.1's pop returned 3`"""
+    if one.f == "read" and one.status is Status.OK:
+        key = "" if one.object is None else f" from {words.key(one.object)}"
+        return f"{_name(one)} read {words.value(one.result)}{key}"
+    call = one.f if one.arg is None else f"{one.f}({words.value(one.arg)})"
+    outcome = "completed" if one.result is None else f"returned {words.value(one.result)}"
+    if one.f == "dequeue" and one.result is None:
+        outcome = "found the queue empty"
+    return f"{_name(one)}'s {call} {'was refused' if one.status is Status.FAIL else outcome}"
+
+
+def _own(one: Operation, subject: Operation) -> str:
+    return "its own" if one.session == subject.session else f"{_name(one)}'s"
+
+
+def _name(one: Operation) -> str:
+    return words.value(one.session) if one.session != "" else "the client"

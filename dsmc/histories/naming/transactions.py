@@ -1,0 +1,77 @@
+"""Names isolation anomalies as Berenson et al. (1995) do, where Adya's cycle has that shape."""
+
+from __future__ import annotations
+
+from dsmc.histories import words
+from dsmc.histories.naming import Breach
+from dsmc.histories.verdict import Reason, Violated
+
+_NAMES = {
+    "G0": "dirty write",
+    "G1a": "dirty read",
+    "G1b": "dirty read",
+    "G1c": "circular information flow",
+    "G-single": "read skew",
+    "G2": "anti-dependency cycle",
+    "G2-item": "anti-dependency cycle",
+    "G-nonadjacent": "anti-dependency cycle",
+    "internal": "internal inconsistency",
+}
+_ORDERS = ("session order", "real time")
+
+
+def name_anomaly(verdict: Violated) -> Breach:
+    """The anomaly of a verdict on transactions."""
+    edges = sorted(verdict.reasons, key=lambda edge: edge.kind != "rw")
+    if len(edges) == 2 and (found := _name_pair(*edges)):
+        return Breach(*found, verdict.involved)
+    base, _, order = verdict.anomaly.rpartition("-")
+    name = _NAMES.get(verdict.anomaly, verdict.anomaly)
+    if order in ("realtime", "session"):
+        name = "dependency cycle" if base in _NAMES else base
+    if any(edge.kind == "predicate rw" for edge in edges):
+        name = "phantom"
+    clauses = [_explain(edge) for edge in verdict.reasons] or [verdict.sentences[0].rstrip(".")]
+    return Breach(name, "; ".join(clauses), verdict.involved)
+
+
+def _explain(edge: Reason) -> str:
+    if edge.kind == "session order":
+        return f"{edge.before} ran before {edge.after} in the same session"
+    return edge.because
+
+
+def _name_pair(missed: Reason, back: Reason) -> tuple[str, str] | None:
+    """The name and clause of a cycle of two in which a reader missed the other's write."""
+    if missed.kind != "rw":
+        return None
+    reader, writer = missed.before, missed.after
+    key, other = words.key(missed.key), words.key(back.key or missed.key)
+    match back.kind, key == other:
+        case "rw", False:
+            return "write skew", (
+                f"{reader} read {key} and wrote {other}, while {writer} read {other} and wrote"
+                f" {key}; neither saw the other's write"
+            )
+        case "rw", True:
+            return "lost update", (
+                f"{reader} and {writer} both read {key} and then wrote it; neither saw the other's"
+                " write"
+            )
+        case "ww", True:
+            return "lost update", (
+                f"{reader} read {key}, then overwrote {writer}'s write to it without having seen it"
+            )
+        case "wr", True:
+            return "non-repeatable read", (
+                f"{reader} read {key} both before and after {writer}'s write to it"
+            )
+        case "wr", False:
+            return (
+                "read skew",
+                f"{reader} saw {writer}'s write to {other}, but not its write to {key}",
+            )
+        case kind, _ if kind in _ORDERS:
+            return "stale read", f"{reader} missed the write to {key} of {writer}, which had ended"
+        case _:
+            return None

@@ -1,0 +1,61 @@
+"""The happens-before relation of a trace, along its messages."""
+
+from __future__ import annotations
+
+from dsmc.traces.model import Message, Trace
+
+#: A step and a lane.
+Moment = tuple[int, int]
+
+
+def find_future(trace: Trace, start: Moment) -> list[Message]:
+    """The messages whose sending happens at or after a moment, causally."""
+    reached, found = {start[1]: start[0]}, []
+    for m in trace.messages:
+        if reached.get(m.source, m.sent + 1) <= m.sent:
+            found.append(m)
+            if m.ended is not None and m.fate == "received":
+                reached[m.receiver] = min(m.ended, reached.get(m.receiver, m.ended))
+    return found
+
+
+def find_between(trace: Trace, start: Moment, end: Moment) -> list[Message]:
+    """The messages on all causal paths from one moment to another."""
+    informs, found = {end[1]: end[0]}, []
+    for m in reversed(find_future(trace, start)):
+        if m.fate == "received" and (m.ended or 0) <= informs.get(m.receiver, -1):
+            found.append(m)
+            informs[m.source] = max(m.sent, informs.get(m.source, m.sent))
+    return found[::-1]
+
+
+def find_chain(trace: Trace, start: Moment, end: Moment) -> list[Message]:
+    """One causal path between two moments: backwards, always along the latest receipt."""
+    candidates, chain = find_between(trace, start, end), list[Message]()
+    step, lane = end
+    while lane != start[1] or not chain:
+        received = [m for m in candidates if m.receiver == lane and (m.ended or 0) <= step]
+        if not received or (lane == start[1] and step == start[0]):
+            break
+        last = max(received, key=lambda m: (m.ended, m.number))
+        chain.append(last)
+        candidates = [m for m in candidates if m.number < last.number]
+        step, lane = last.sent, last.source
+    return chain[::-1]
+
+
+def find_overtaken(trace: Trace, step: int) -> tuple[list[Message], list[Message]]:
+    """The undelivered messages that a step's own message overtook, and the path that did so.
+
+    Only messages of the same type count, and only if their sending happened before its sending.
+    """
+    late, chain = list[Message](), list[Message]()
+    for m in map(trace.message, trace.steps[step].received[:1]):
+        for other in trace.messages[: m.number]:
+            is_rival = (other.kind, other.receiver) == (m.kind, m.receiver) and other.text != m.text
+            if is_rival and other.fate == "in flight":
+                start = (other.sent, other.source)
+                if m in find_future(trace, start):
+                    late.append(other)
+                    chain += find_chain(trace, start, (step, m.receiver))
+    return late, chain

@@ -1,0 +1,63 @@
+"""Where the lanes of a space-time diagram stand."""
+
+from __future__ import annotations
+
+from itertools import pairwise
+
+from dsmc.traces.model import Cut, Trace
+from dsmc.traces.render.frame import place_lanes
+from dsmc.traces.render.tags import REACH, measure_tag
+
+
+class Lanes:
+    """`xs` has the x of each lane, and `order` the lanes from left to right. The sides of the first
+    partition stand together, and each lane has room for its tags.
+    """
+
+    def __init__(self, trace: Trace, names: list[str]) -> None:
+        cuts = [step.cut for step in trace.steps if step.cut is not None and step.cut.groups]
+        self.order = _sort_lanes(trace, cuts[0]) if cuts else list(range(len(names)))
+        self._splits = {cut: self._find_splits(cut) for cut in cuts}
+        walls = {place for splits in self._splits.values() for place in splits}
+        room = [0.0] * len(names)
+        for tag in trace.tags:
+            place = self.order.index(tag.lane or 0)
+            room[place] = max(room[place], REACH + measure_tag(tag) + 6)
+        has_arrows = bool(trace.messages or trace.anomaly)
+        plain, right = place_lanes(names, with_arrows=has_arrows)
+        inner = [0.0, *room[1:-1], 0.0]  # the outer lanes have their tags outside
+        xs = [max(plain[0], room[0] + 20) if len(names) > 1 else plain[0]]
+        for place, (a, b) in enumerate(pairwise(plain)):
+            needed = max(inner[place : place + 2])
+            xs.append(xs[-1] + max(b - a, 2 * needed + 8 if place in walls else needed + 18))
+        self.xs = [xs[self.order.index(lane)] for lane in range(len(names))]
+        self.right = xs[-1] + max(right - plain[-1], room[-1] + 10)
+
+    def find_walls(self, cut: Cut) -> list[float]:
+        """The x of each line between the sides of a partition; none if lines cannot separate them."""
+        neighbours = (self.order[place : place + 2] for place in self._splits.get(cut, ()))
+        return [(self.xs[left] + self.xs[right]) / 2 for left, right in neighbours]
+
+    def _find_splits(self, cut: Cut) -> list[int]:
+        spans = sorted(sorted(map(self.order.index, group)) for group in cut.groups)
+        adjoin = all(left[-1] + 1 == right[0] for left, right in pairwise(spans))
+        return [span[-1] for span in spans[:-1]] if adjoin else []
+
+
+def _sort_lanes(trace: Trace, cut: Cut) -> list[int]:
+    """A node outside the partition goes beside the only side that it talks to, or else first."""
+    sides = {lane: n for n, group in enumerate(cut.groups) for lane in group}
+
+    def locate(lane: int) -> float:
+        if lane in sides:
+            return sides[lane]
+        ends = ((m.source, m.receiver) for m in trace.messages if m.fate == "received")
+        partners = {
+            sides[other] for pair in ends if lane in pair for other in pair if other in sides
+        }
+        is_bridge = any(trace.lanes[other].role == trace.lanes[lane].role for other in sides)
+        if is_bridge:
+            return 0.5
+        return len(cut.groups) if partners == {len(cut.groups) - 1} else -1
+
+    return sorted(range(len(trace.lanes)), key=locate)

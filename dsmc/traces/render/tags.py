@@ -1,0 +1,65 @@
+"""The labels of history events, drawn beside their lanes."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Sequence
+
+from dsmc.traces.model import CITED, CULPRIT, Tag
+from dsmc.traces.render.routing import Area, Router
+from dsmc.traces.render.shapes import BLUE, PURPLE, RED, WHITE, Box, Group, Point, Style, centre
+
+REACH = 16.0  # from a lane to its tags
+PITCH = 18.0  # between the tags of one step
+_HEIGHT = 16.0
+_LONGEST = 32  # of a longer tag only the verb is drawn; the step's text has the rest
+#: The text colour, fill and outline for each emphasis.
+_LOOKS = {"": (PURPLE, "#f5f3ff", "#c4b5fd"), CITED: (WHITE, BLUE, ""), CULPRIT: (WHITE, RED, "")}
+_STYLE = Style(size=10)
+
+
+def measure_tag(tag: Tag) -> float:
+    """The width of a tag."""
+    return _STYLE.measure(_shorten(tag)) + 10
+
+
+def _shorten(tag: Tag) -> str:
+    return tag.text if len(tag.text) <= _LONGEST else re.split(r"(?<!\d)[ (]", tag.text)[0]
+
+
+class Stack:
+    """The tags of one lane in one row. `side` is the preferred one, left (-1) or right (1)."""
+
+    def __init__(self, tags: Sequence[Tag], anchor: Point, side: int) -> None:
+        self._tags, self._lane_x = tags, anchor[0]
+        width, height = max(map(measure_tag, tags)), PITCH * (len(tags) - 1) + _HEIGHT
+        x, top = anchor[0], anchor[1] - _HEIGHT / 2
+        self._areas: list[Area] = [
+            (x + REACH if to_right else x - REACH - width, top + dy, width, height)
+            for dy in (0, 12, -12)
+            for to_right in (side > 0, side < 0)
+        ]
+
+    def choose_area(self, sketch: Router, router: Router) -> None:
+        """Make the router avoid the area that the fewest straight arrows cross."""
+        self._areas.sort(key=sketch.count_conflicts)
+        sketch.reserve(*self._areas[0])
+        router.avoid(*self._areas[0])
+
+    def draw(self, router: Router) -> list[Group]:
+        """The tags in an area that is free once the arrows are routed; else they cover some."""
+        area = min(self._areas, key=router.count_conflicts)
+        router.reserve(*area)
+        left, top, total, _ = area
+        groups = []
+        for n, tag in enumerate(self._tags):
+            colour, fill, stroke = _LOOKS[tag.emphasis]
+            width, y = measure_tag(tag), top + n * PITCH
+            x = left if left > self._lane_x else left + total - width
+            style = Style(colour, bold=bool(tag.emphasis), size=_STYLE.size)
+            shapes = (
+                Box(x, y, width, _HEIGHT, fill, stroke, rounded=True),
+                centre(x + width / 2, y + _HEIGHT / 2, _shorten(tag), style),
+            )
+            groups.append(Group(f"tag {tag.emphasis}".strip(), shapes))
+        return groups
