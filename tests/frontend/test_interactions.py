@@ -54,6 +54,13 @@ def test_the_reply_of_the_outer_call_can_be_lost(checked):
     assert words(checked(text, "lose reply of call"))["paid_and_failed"] == "reachable"
 
 
+def test_a_lost_reply_does_not_reach_a_local(checked):
+    body = "var seen = false; try { call: seen := charges == 0 } catch { paid := seen; failed := true }"
+    text = CALLS.format(style="process", remote="return true", body=body)
+    found = words(checked(text, "lose reply of call"))
+    assert (found["only_failed"], found["paid_and_failed"]) == ("reachable", "unreachable")
+
+
 def test_a_call_whose_reply_is_lost_still_interleaves(checked):
     text = """var n: 0..2 = 0
         role T[2] {
@@ -128,6 +135,20 @@ def test_a_quorum_is_a_majority_of_the_possible_voters(checked, quorum, needed):
         }}
         reachable wins {{ Leader.1.votes == {needed} }}"""
     assert words(checked(text))["wins"] == "reachable"
+
+
+def test_a_byzantine_outsider_does_not_complete_a_quorum(checked):
+    text = """message Vote
+        role Replica[2] { on start { if self == Replica.1 { send Vote to Leader.1 } } }
+        role Witness { action vote when false { send Vote to Leader.1 } }
+        role Client {}
+        role Leader {
+          var elected: bool = false
+          on quorum of Vote { elected := true }
+        }
+        reachable wins { Leader.1.elected }"""
+    assert words(checked(text, "byzantine Client"))["wins"] == "unreachable"
+    assert words(checked(text, "byzantine Witness"))["wins"] == "reachable"
 
 
 # ---------------------------------------------------------------- nodes that take no steps

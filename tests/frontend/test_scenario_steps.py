@@ -4,6 +4,7 @@ import pytest
 
 from dsmc.base.diagnostics import Mistakes
 from dsmc.checker.api import warnings
+from dsmc.traces.matching import find_unmatchable
 from tests.support.common import words
 
 SPEC = """message M(a: 0..1, to: 0..3) fifo
@@ -47,7 +48,9 @@ def test_invalid_step_is_rejected(checked, step, message):
     ],
 )
 def test_possible_step_is_matched(checked, step, fault):
-    assert words(checked(SPEC.format(step), f"{fault} at most 1"))["s"] == "violated"
+    result = checked(SPEC.format(step), f"{fault} at most 1").result("s")
+    assert result.word == "violated"
+    assert not list(find_unmatchable(result.trace.execution.system, result.prop))
 
 
 def test_argument_is_converted_to_the_parameter_type(checked):

@@ -117,7 +117,8 @@ def _fault(trace: Trace, step: Step) -> str:
     if step.lane is None:
         return step.title
     events = trace.execution.steps[step.number - 1].events if trace.execution else ()
-    if stops := [event for event in events if event.kind in STOPPING]:
+    stops = [event for event in events if event.kind in STOPPING]
+    if stops and step.fault in STOPPING:
         # The node may be a synchronous receiver rather than the one that takes the step.
         return " and ".join(
             f"{e.kind} of {show(e.types[0], e.values[0])} in `{e.text}`" for e in stops

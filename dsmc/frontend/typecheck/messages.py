@@ -316,7 +316,7 @@ def quorum(
     scope: Scope, written: ast.QuorumHandler | ast.Collect, env: Env
 ) -> tuple[Collected, Env] | None:
     """`2 of M(…) from R as acks`, and the environment with `acks` and the agreed fields bound."""
-    bound = written.bound
+    count, bound = written.count, written.bound
     found = matched(scope, written.pattern, written.sender, env)
     if found is None:
         return None
@@ -326,7 +326,9 @@ def quorum(
         element = x.Make(t.Tuple(tuple(b.type for b in found.bound)), tuple(found.bound))
     voters = _voters(found)
     size = t.names_count(voters)
-    wanted = _threshold(scope, written, found.pattern, size, env)
+    if count.number is None or _is_majority(scope, count, env):
+        found.pattern = _restrict_to_senders(scope, found.pattern, written.sender)
+    wanted = _threshold(scope, count, found.pattern, size, env)
     of = t.Bag(element.type, size)
     name = scope.fresh(bound.text if bound else "replies")
     if bound is not None:
@@ -352,21 +354,34 @@ def _agree(
     return agreed
 
 
-def _threshold(
-    scope: Scope, written: ast.QuorumHandler | ast.Collect, pattern: s.Pattern, size: int, env: Env
-) -> x.Expr:
+def _restrict_to_senders(scope: Scope, pattern: s.Pattern, sender: ast.Sender | None) -> s.Pattern:
+    """Unless `from` names its voters, a majority is one of the roles whose code sends the message."""
+    named = sender and (sender.domain or sender.name)
+    if pattern.senders != x.TRUE or (named and named.span.text == "Node"):
+        return pattern
+    roles = scope.sending_roles[pattern.kind]
+    if not 1 < len(roles) < len(scope.roles):
+        return pattern
+    nodes = frozenset(role.first + n for role in roles for n in range(role.size))
+    raw = x.Local(pattern.sender, pattern.sender_type)
+    return replace(pattern, senders=x.Apply(Op.IN, (raw, x.Lit(nodes, t.Set(raw.type))), t.BOOL))
+
+
+def _is_majority(scope: Scope, count: ast.Count, env: Env) -> bool:
+    match count.number:
+        case ast.Name(ast.Ident("majority") as word):
+            return names.find(scope, word, env, None) is None
+    return False
+
+
+def _threshold(scope: Scope, count: ast.Count, pattern: s.Pattern, size: int, env: Env) -> x.Expr:
     """How many senders, of `size` possible ones, a quorum needs."""
-    count, members = written.count, _count_members(scope, pattern, written.sender, size)
+    senders = pattern.senders
+    among = senders.args[1] if isinstance(senders, x.Apply) else x.whole(pattern.sender_type)
     match count.number:
         case None:
-            return x.number(members // 2 + 1).at(count.span)
-        case ast.Name(ast.Ident("majority") as word) if names.find(scope, word, env, None) is None:
-            senders = pattern.senders
-            if senders == x.TRUE and members < size:
-                return x.number(members // 2 + 1).at(count.span)
-            among = (
-                senders.args[1] if isinstance(senders, x.Apply) else x.whole(pattern.sender_type)
-            )
+            return x.number(_count_members(among) // 2 + 1).at(count.span)
+        case _ if _is_majority(scope, count, env):
             return x.Apply(Op.MAJORITY, (among,), t.Int(1, size // 2 + 1)).at(count.span)
         case ast.Number(value) if not 1 <= value <= size:
             scope.problems.add(
@@ -384,21 +399,15 @@ def _threshold(
             return expressions.check(scope, number, env, bounds, "the number of senders")
 
 
-def _count_members(scope: Scope, pattern: s.Pattern, sender: ast.Sender | None, size: int) -> int:
-    """How many nodes a `quorum` is a majority of: those of the role after `from`, or else those of
-    the roles that send the message.
-    """
-    if isinstance(pattern.sender_type, t.Role):
-        return size
-    if isinstance(pattern.senders, x.Apply):
-        nodes = pattern.senders.args[1]
-        of = t.element_of((nodes.of if isinstance(nodes, x.Convert) else nodes).type)
-        if isinstance(of, t.Role):
-            return of.size
-    named = sender and (sender.domain or sender.name)
-    if named and named.span.text == "Node":
-        return size
-    return sum(role.size for role in scope.sending_roles[pattern.kind]) or size
+def _count_members(among: x.Expr) -> int:
+    """How many nodes a `quorum` is a majority of: those of the roles that the senders belong to."""
+    match among:
+        case x.Lit(nodes, t.Set(t.NodeId(roles))):
+            return sum(r.size for r in roles if any(0 <= n - r.first < r.size for n in nodes))
+        case x.Convert(nodes) if isinstance(t.element_of(nodes.type), t.Role):
+            return _count_members(nodes)
+    of = t.element_of(among.type)
+    return t.names_count(of) if isinstance(of, t.Role | t.NodeId) else 1
 
 
 def _voters(found: Matched) -> t.Role | t.NodeId:

@@ -73,7 +73,7 @@ class _Throws:
 
     def _throw(self, fault: Fault, budget: Budget, body: s.Block, labelled: s.Statement) -> s.Block:
         """The branch in which `body` throws."""
-        effect = _without_return(body) if fault.name == LOSE_REPLY else ()
+        effect = _without_result(body) if fault.name == LOSE_REPLY else ()
         if _needs_steps(effect, self._program):
             raise Mistakes((_no_reply(fault, labelled.span),))
         later: s.Block = ()
@@ -115,8 +115,10 @@ class _Throws:
         return total
 
 
-def _without_return(body: s.Block) -> s.Block:
-    """The code of a statement that throws where it would return."""
+def _without_result(body: s.Block) -> s.Block:
+    """The effect of a statement whose result, returned or stored in a local, is lost."""
+    if all(isinstance(st, s.SetLocal) for st in body):
+        return ()
     if not any(isinstance(st, s.Return) for st in s.walk(body)):
         return body
     scope = own("reply")
