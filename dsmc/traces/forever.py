@@ -173,7 +173,7 @@ def _title(step: TracedStep) -> str:
     """`on Ask from Client.2` of Server.1"""
     origin, key = step.action.origin, step.action.key
     rest = [(n, show(of, v)) for n, v, of in step.labels if n in key and n != origin.node]
-    if origin.kind is Kind.HANDLER and rest:
+    if rest and (origin.kind is Kind.HANDLER or origin.title.startswith("on ")):
         said = f"{origin.title} from {rest[0][1]}"
     else:
         named = ", ".join(f"{n} = {v}" for n, v in rest)

@@ -59,7 +59,7 @@ def find_matches(
     after_gap: bool = False,
     loosely: bool = False,
 ) -> Iterator[tuple[TracedStep, Remainder]]:
-    """Yield the steps from a state that a line matches.
+    """Yield the steps from a state that a line matches, and those whose range error may hide a match.
 
     `after_gap`: the previous line is `...`. `loosely`: a partition may also cut off unlisted nodes.
     """
@@ -70,6 +70,7 @@ def find_matches(
     actions = [a for a in system.actions if can_be_inner or is_any_fault or _may_fit(line, a)]
     for step in machine.steps_from(state, actions):
         if step.target is None:
+            yield step, Remainder()
             continue
         receipt, remainder = _split(step)
         if is_any_fault:

@@ -17,6 +17,8 @@ from dsmc.ir.evaluate import World, evaluate
 from dsmc.ir.ops import RangeError
 from dsmc.traces.matching import Remainder, continue_step, find_matches
 
+_CUT_SHORT = "a range error ends some runs that might follow the scenario"
+
 
 class Enacted(Frozen):
     """What became of a script: a run that follows it all, or how far one gets.
@@ -29,7 +31,8 @@ class Enacted(Frozen):
     steps: tuple[TracedStep, ...]
     stuck: int | None
     complete: bool
-    #: The range errors that made an `expect` false, and whether one `expect` had them in every state.
+    #: The range errors on the way, and whether the last leaves open if the script is impossible: it is
+    #: in a step, or an `expect` had it in every state.
     undefined: tuple[str, ...] = ()
     vacuous: bool = False
 
@@ -59,7 +62,11 @@ class _Stage(Frozen):
 def match_steps(machine: PythonMachine, state: State, line: y.Take) -> list[TracedStep]:
     """Return the steps from a state that a line of a scenario matches without a further line."""
     matches = find_matches(machine, state, line)
-    return [step for step, remainder in matches if not remainder.is_interrupted]
+    return [
+        step
+        for step, remainder in matches
+        if step.target is not None and not remainder.is_interrupted
+    ]
 
 
 def enact(
@@ -78,6 +85,7 @@ class _Play:
         self._complete = True
         self._undefined: tuple[str, ...] = ()
         self._vacuous = False
+        self._has_error = False
 
     def enact(self, scenario: y.Scenario) -> Enacted:
         initial, _ = self._machine.initial()
@@ -101,13 +109,10 @@ class _Play:
                 steps.append(next(step for step in candidates if step.target == after))
             position, taken = stage.came_from[position]
             steps += [taken] if taken else []
+        undefined = (*self._undefined, _CUT_SHORT) if self._has_error else self._undefined
+        is_open = self._vacuous or self._has_error
         return Enacted(
-            position.state,
-            tuple(reversed(steps)),
-            stuck,
-            self._complete,
-            self._undefined,
-            self._vacuous,
+            position.state, tuple(reversed(steps)), stuck, self._complete, undefined, is_open
         )
 
     # ------------------------------------------------------------ stages
@@ -134,10 +139,13 @@ class _Play:
             state, remainder = position
             for rest in continue_step(self._machine.system, remainder, line):
                 found.setdefault(_Position(state, rest), (position, None))
-            if not remainder.is_interrupted:
-                for step, rest in find_matches(
-                    self._machine, state, line, after_gap=after_gap, loosely=loosely
-                ):
+            if remainder.is_interrupted:
+                continue
+            matches = find_matches(self._machine, state, line, after_gap=after_gap, loosely=loosely)
+            for step, rest in matches:
+                if step.target is None:
+                    self._has_error = True
+                else:
                     found.setdefault(_Position(step.target, rest), (position, step))
         return _Stage(found, {})
 
@@ -148,8 +156,10 @@ class _Play:
             reached: list[_Position] = []
             for position in level:
                 successors: list[State] = []
+                violated: list[int] = []
                 if self._may_go_on():
-                    self._machine.expand(position.state, successors, [])
+                    self._machine.expand(position.state, successors, violated)
+                self._has_error |= self._machine.error in violated
                 for target in successors:
                     if target not in known:
                         known.add(target)

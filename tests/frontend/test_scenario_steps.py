@@ -74,12 +74,22 @@ def test_an_undefined_expectation_is_reported(checked):
     assert remark.startswith("in part vacuously: the `expect` on line 4 is undefined in some")
 
 
+@pytest.mark.parametrize(
+    ("script", "word"),
+    [("up; up", "unknown"), ("...; expect n > 1", "unknown"), ("up; expect n == 0", "holds")],
+)
+def test_a_range_error_leaves_an_impossible_scenario_open(checked, script, word):
+    text = f"var n: 0..1 = 0\naction up {{ n += 1 }}\nscenario s impossible {{ {script} }}"
+    assert words(checked(text))["s"] == word
+
+
 @pytest.mark.parametrize("fault", ["partition", "flap asymmetric", "partition {1} | {2}"])
 @pytest.mark.parametrize("groups", ["{2} | {1}", "{2} | {1, 3}", "{1} | {2} | {3}"])
-def test_a_partition_gets_a_warning_exactly_if_it_cannot_occur(checked, fault, groups):
-    text = f"role A[3] {{}}\nscenario s {{ partition {groups} }}"
+@pytest.mark.parametrize(("kind", "never"), [("", "impossible"), ("impossible", "holds")])
+def test_a_partition_gets_a_warning_exactly_if_it_cannot_occur(checked, fault, groups, kind, never):
+    text = f"role A[3] {{}}\nscenario s {kind} {{ partition {groups} }}"
     report = checked(text, f"{fault} at most 1")
-    assert [w.code for w in warnings(report.job)] == ["D812"] * (words(report)["s"] == "impossible")
+    assert [w.code for w in warnings(report.job)] == ["D812"] * (words(report)["s"] == never)
 
 
 PARTS = """message Erase synchronous

@@ -5,19 +5,21 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from dsmc.base.diagnostics import Diagnostic
-from dsmc.ir.faults import SEPARATING, separated
+from dsmc.ir.faults import SEPARATING, restrict_cut, separated
 from dsmc.ir.protocol import Fault, Program
 from dsmc.ir.system import Scenario, Take
 
 
 def check_partitions(program: Program) -> Iterator[Diagnostic]:
-    """A `partition` step matches only a fault that cuts exactly the same links."""
+    """A `partition` step matches only a fault that cuts the same links; if `impossible`, among its nodes."""
     faults = [fault for fault in program.faults if fault.name in SEPARATING]
     nodes = frozenset(range(sum(role.size for role in program.roles)))
-    for step in (st for p in program.properties if isinstance(p, Scenario) for st in p.steps):
+    steps = ((p, st) for p in program.properties if isinstance(p, Scenario) for st in p.steps)
+    for scenario, step in steps:
         match step:
             case Take("fault", "partition", _, (("cut", cut),)):
-                if faults and not any(_can_cut(fault, cut, nodes) for fault in faults):
+                among = frozenset(pair[1] for pair in cut) if scenario.impossible else nodes
+                if faults and not any(_can_cut(fault, cut, among) for fault in faults):
                     yield Diagnostic(
                         "D812",
                         "no fault of this model forms this partition",
@@ -29,6 +31,6 @@ def check_partitions(program: Program) -> Iterator[Diagnostic]:
 
 
 def _can_cut(fault: Fault, cut: frozenset[tuple[int, int, int]], nodes: frozenset[int]) -> bool:
-    far = frozenset(to for _, sender, to in cut if sender == 0)
-    groups = fault.groups or (nodes - far, far)
-    return bool(cut) and cut == separated(groups, one_way="asymmetric" in fault.flags)
+    far = frozenset(to for _, sender, to in cut if sender == min(nodes))
+    formed = separated(fault.groups or (nodes - far, far), one_way="asymmetric" in fault.flags)
+    return bool(cut) and cut == restrict_cut(formed, nodes)
