@@ -227,9 +227,16 @@ def test_time_waits_unless_the_node_is_paused(checked, network, options, code):
     assert words(checked(text, "pause Leader at most 1"))["one_leader"] == "violated"
 
 
-def test_time_does_not_wait_for_a_start_that_nothing_needs(checked):
-    code = f"{START}deadline d when leading and lease == 0 {YIELD}"
-    text = LEASE.format(network="unordered", options="", code=code)
+@pytest.mark.parametrize(
+    ("network", "code"),
+    [
+        ("unordered", "deadline d when leading and lease == 0"),
+        ("unordered", "deadline d when leading and term != none and lease == term?"),
+        ("fifo delay at most 1", "on Revoke when not leading"),
+    ],
+)
+def test_time_does_not_wait_for_a_start_that_nothing_needs(checked, network, code):
+    text = LEASE.format(network=network, options="", code=f"{START}{code} {YIELD}")
     text += "reachable late { Leader.1.term == none and Leader.1.lease == 0 }"
     assert words(checked(text))["late"] == "reachable"
 

@@ -14,8 +14,8 @@ from dsmc.ir.build import apply, assign, conj, internal, lit, read
 from dsmc.ir.names import BUDGET, FROM, SELF, TO, own
 from dsmc.ir.ops import Op
 from dsmc.ir.protocol import Fault, Program, Step
-from dsmc.ir.simplify import certain
 from dsmc.ir.system import Action, Param, Variable
+from dsmc.ir.total import total
 
 
 def caption(text: str, *values: x.Expr) -> s.Statement:
@@ -66,26 +66,11 @@ def restrict(step: Step, condition: x.Expr, program: Program) -> Step:
     """The step of a node for which `condition` holds. Other nodes evaluate none of its expressions."""
     step = replace(step, guard=conj(condition, step.guard))
     ranges = (e for param in step.params[1:] for e in (param.domain, param.where))
-    if not any(may_be_undefined(e, program) for e in ranges):
+    functions = {function.name: function for function in program.functions}
+    if all(total(e, functions) or not looked_at((e,), functions) for e in ranges):
         return step
     node, *others = step.params  # parameters are chosen before the guard is evaluated
     return replace(step, params=(replace(node, where=conj(condition, node.where)), *others))
-
-
-def may_be_undefined(e: x.Expr, program: Program) -> bool:
-    """Could the expression be a range error in some states? Code that lowering made has no span."""
-    functions = {function.name: function for function in program.functions}
-    parts, unseen = list(x.walk(e)), dict(functions)
-    for part in parts:
-        if isinstance(part, x.Call):
-            parts += x.walk(unseen.pop(part.function).body) if part.function in unseen else ()
-        elif part.span.source.name and not certain(x.map_children(_placeholder, part)):
-            return bool(looked_at((e,), functions))
-    return False
-
-
-def _placeholder(e: x.Expr) -> x.Expr:
-    return x.Local(own("operand"), e.type)
 
 
 def node_type(program: Program) -> t.NodeId:

@@ -11,7 +11,7 @@ from collections.abc import Iterator
 
 from dsmc.base.diagnostics import Diagnostic, Mistakes
 from dsmc.base.frozen import Frozen, replace
-from dsmc.frontend.lower.build import as_node, may_be_undefined
+from dsmc.frontend.lower.build import as_node
 from dsmc.frontend.lower.network.wire import told_kind
 from dsmc.frontend.lower.procs import append_to_exits
 from dsmc.frontend.lower.scheduling import starting_of
@@ -24,6 +24,7 @@ from dsmc.ir.ops import Op
 from dsmc.ir.protocol import Channel, MessageDecl, NetworkKind, Program, Step
 from dsmc.ir.simplify import simplify_block
 from dsmc.ir.system import Action
+from dsmc.ir.total import NO_FACTS, facts_of, total
 
 
 def deadlines(program: Program) -> Program:
@@ -96,11 +97,16 @@ def _ignore_start(program: Program, action: Action) -> Action:
         return action
     role = next(role for role in program.roles if role.name == action.origin.role)
     pending = read(starting_of(role), me(role))
-    parts = (part for part in x.conjuncts(action.guard) if part != x.negation(pending))
-    guard = conj(
-        *(disj(pending, part) if may_be_undefined(part, program) else part for part in parts)
-    )
-    return replace(action, guard=guard)
+    functions = {function.name: function for function in program.functions}
+    facts = NO_FACTS.union(*(facts_of(param.where, True) for param in action.params))
+    parts = []
+    for part in x.conjuncts(action.guard):
+        if not total(part, functions, facts):
+            parts.append(disj(pending, part))
+        elif part != x.negation(pending):
+            parts.append(part)
+            facts |= facts_of(part, True)
+    return replace(action, guard=conj(*parts))
 
 
 def _is_due(program: Program, channel: Channel, action: Action) -> x.Expr:
