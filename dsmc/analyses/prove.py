@@ -3,10 +3,15 @@
 from __future__ import annotations
 
 from dsmc.backends.python.machine import PythonMachine
+from dsmc.base.diagnostics import Diagnostic
 from dsmc.base.frozen import Frozen, replace
 from dsmc.base.limits import overtime
+from dsmc.base.source import NOWHERE
 from dsmc.checker.api import compile_job
-from dsmc.checker.bounded import asked, follower, refusal, run_of, told
+from dsmc.checker.audit import Encoding, audit_system
+from dsmc.checker.audit.effort import scale_effort
+from dsmc.checker.audit.values import narrow_choices
+from dsmc.checker.bounded import asked, follower, refusal, report_run, run_of, told
 from dsmc.checker.expectations import refuse_unknown, unexpected
 from dsmc.checker.results import Result, Surprise, refuse_no_start
 from dsmc.engine.machine import State
@@ -50,6 +55,7 @@ class Proof(Frozen):
     seconds: float
     surprises: tuple[Surprise, ...]
     interrupted: bool = False
+    warnings: tuple[Diagnostic, ...] = ()
 
 
 def prove(
@@ -71,13 +77,51 @@ def prove(
             prover.stopped = stop_of(error)
         started = prover.base.started or prover.base.depth < 0
         refuse_no_start(started, dict.fromkeys(prover.base.found, Run(())))
-    teller = _Teller(job, machine, prover)
+    audit = _Auditor(machine, prover, len(sample) + len(guesses))
+    teller = _Teller(job, machine, prover, audit)
     with overtime():
         results = tuple(teller.result(number) for number in range(len(system.properties)))
     return Proof(
         job, system, results, prover.k, len(sample), len(guesses), left_out, clock.gone,
-        _surprises(job, results), prover.stopped == INTERRUPTED,
+        _surprises(job, results), prover.stopped == INTERRUPTED, _warn(audit.failure),
     )  # fmt: skip
+
+
+# ---------------------------------------------------------------- the audit
+
+
+class _Auditor:
+    """Audits the proofs, if any would be reported: the `runs` found by its `machine`, and why the proofs
+    are void, if they are (`failure`). `work` is the number of sampled states and candidates.
+    """
+
+    def __init__(self, machine: PythonMachine, prover: Prover, work: int) -> None:
+        system = machine.system
+        self.machine = machine
+        self.runs: dict[int, Run] = {}
+        self.failure = ""
+        if machine.error not in prover.proved:
+            return
+        claims = frozenset((*prover.proved, *prover.base.open_))
+        steps = scale_effort(system) + prover.k * work
+        try:
+            with overtime():  # the proofs would be lost without it
+                if most_choices(system) > _MOST_CHOICES:
+                    self.machine = PythonMachine(narrow_choices(system))
+                audit = audit_system(self.machine, claims, steps, Encoding.EXACT, system)
+        except (KeyboardInterrupt, MemoryError) as error:
+            prover.stopped, prover.proved = stop_of(error), {}
+            return
+        self.runs = audit.runs
+        refuted = (system.properties[n].name for n in audit.runs if n in prover.proved)
+        name = next(refuted, None)
+        self.failure = audit.mismatch or (f"a random run decides `{name}`" if name else "")
+
+
+def _warn(failure: str) -> tuple[Diagnostic, ...]:
+    message = f"the proof failed its audit and was discarded: {failure}"
+    help = "this is a bug in dsmc: please report it, and use `dsmc check` for this spec"
+    return (Diagnostic("D825", message, NOWHERE, "", help),) if failure else ()
 
 
 # ---------------------------------------------------------------- candidates
@@ -112,7 +156,8 @@ def _sampled(machine: PythonMachine) -> list[State]:
 
 
 class _Teller:
-    def __init__(self, job: Job, machine: PythonMachine, prover: Prover) -> None:
+    def __init__(self, job: Job, machine: PythonMachine, prover: Prover, audit: _Auditor) -> None:
+        self._audit = audit
         self._job = job
         self._machine = machine
         self._prover = prover
@@ -124,7 +169,11 @@ class _Teller:
         prop = self._machine.system.properties[number]
         if number in self._prover.base.found:
             return told(self._job, self._machine, number, self._prover.base)
+        if run := self._audit.runs.get(number):
+            return replace(report_run(self._job, self._audit.machine, number, run), shortest=False)
         proven = self._prover.proved.get(number)
+        if proven and self._audit.failure:
+            return Result(prop, Verdict.UNKNOWN, note="not proved: the proof failed its audit")
         if proven is None:
             return Result(
                 prop,

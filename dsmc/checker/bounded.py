@@ -105,17 +105,24 @@ def told(
     """What a run shows. Raises `ReplayError` if the run cannot be taken, and no range error is why."""
     prop = machine.system.properties[number]
     machine = follower(machine, search.found[number])
-    good = isinstance(prop, y.Reachable | y.Fires)
-    verdict = Verdict.HOLDS if good else Verdict.VIOLATED
     try:
         run = run_of(machine, search.found[number])
-        run, note = minimise_in_time(machine, number, run) if minimise and not good else (run, "")
-        result = shown(job, machine, prop, verdict, run)
-        return believed(replace(result, note=note) if note else result)
+        return report_run(job, machine, number, run, minimise=minimise)
     except ReplayError:
         if not any(isinstance(machine.system.properties[n], y.NoError) for n in search.found):
             raise
         return Result(prop, Verdict.UNKNOWN, note=_CUT_OFF)
+
+
+def report_run(
+    job: Job, machine: PythonMachine, number: int, run: Run, *, minimise: bool = True
+) -> Result:
+    """Return the result of a run that decides a property. Raises `ReplayError` if it does not."""
+    prop = machine.system.properties[number]
+    good = isinstance(prop, y.Reachable | y.Fires)
+    run, note = minimise_in_time(machine, number, run) if minimise and not good else (run, "")
+    result = shown(job, machine, prop, Verdict.HOLDS if good else Verdict.VIOLATED, run)
+    return believed(replace(result, note=note) if note else result)
 
 
 def _result(

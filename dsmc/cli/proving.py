@@ -4,11 +4,13 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Sequence
+from functools import partial
 from pathlib import Path
 from typing import Any
 
 import click
 
+from dsmc.base.frozen import replace
 from dsmc.cli.options import JSON, MAX_MEMORY, MAX_TIME, OUT, PROPERTY, models
 from dsmc.cli.pictures import TRACE_FORMAT
 from dsmc.cli.running import AsJson, AsText, code_of, each
@@ -42,8 +44,14 @@ def prove(
     unknown.
     """
     from dsmc.analyses.prove import prove as prove_job
+    from dsmc.cli.basis import find_basis
     from dsmc.cli.json_report import proof_data
     from dsmc.cli.text_report import proof_text
 
+    def find_proof_basis(proof: Any) -> Any:
+        basis = find_basis(proof.job, proof.results)
+        return replace(basis, warnings=(*basis.warnings, *proof.warnings))
+
     reporter = AsJson(proof_data, out) if as_json else AsText(proof_text, out)
-    sys.exit(each(jobs, lambda job: prove_job(job, properties, most, max_time), code_of, reporter))
+    ask = partial(prove_job, properties=properties, most=most, seconds=max_time)
+    sys.exit(each(jobs, ask, code_of, reporter, find_proof_basis))

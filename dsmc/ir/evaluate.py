@@ -114,6 +114,9 @@ def _apply(e: Apply, world: World, names: Mapping[str, Value]) -> Value:
     if e.op is Op.ALL:
         assert isinstance(e.type, t.Set)
         return frozenset(t.values(e.type.of))
+    if e.op is Op.IN and isinstance(among := e.args[1], Apply) and among.op is Op.RANGE:
+        element, low, high = (_value(a, world, names) for a in (e.args[0], *among.args))
+        return low <= element <= high  # the set may have millions of elements
     if e.op is Op.GET:
         collection, key = (_value(a, world, names) for a in e.args)
         mapped = e.args[0].type

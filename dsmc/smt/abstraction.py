@@ -65,8 +65,10 @@ def _arbitrary_values(typed: Iterable[tuple[str, t.Type]], prefix: str) -> State
 class _HavocEncoder(Encoder):
     """An expression without an encoding has any value, or a range error."""
 
-    def __init__(self, functions: tuple[y.Function, ...]) -> None:
-        super().__init__(functions)
+    def __init__(
+        self, functions: tuple[y.Function, ...], tick: Callable[[], object] = lambda: None
+    ) -> None:
+        super().__init__(functions, tick)
         self._havocs = 0
         self._unrolled: int | None = None
         self._too_large: set[x.Expr] = set()
@@ -188,6 +190,12 @@ class _HavocSteps(Steps):
     def run(self, block: s.Block, state: State) -> list[Way]:
         self._picked.clear()
         return super().run(block, state)
+
+
+def make_havoc_encoding(system: y.System, tick: Callable[[], object]) -> tuple[Steps, Encoder]:
+    """Return the encoders that a `Prover` uses."""
+    encoder = _HavocEncoder(system.functions, tick)
+    return _HavocSteps(system, encoder), encoder
 
 
 @functools.lru_cache(4096)

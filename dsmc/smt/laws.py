@@ -23,14 +23,18 @@ def refuted(system: y.System, law: y.Law, seconds: float | None) -> dict[str, Va
     fresh, solver = Fresh(), Solver(Clock(seconds))
     names = {p.name: fresh.value(p.type, p.name) for p in law.params}
     at, world = Encoder(system.functions), World({}, {}, names)
-    asked = x.conjunction([part for p in law.params for part in (_domain(p), p.where)])
-    there, unknown = at.value(asked, world), at.taken()
+    there, unknown = at.value(make_premise(law), world), at.taken()
     good = sc.both((at.value(law.expr, world), sc.negated(at.taken())))
     solver.add(*fresh.facts)
     model = solver.model(sc.either((unknown, sc.both((there, sc.negated(good))))))
     if model is None:
         return None
     return {p.name: v.plain(p.type, names[p.name], reading(model)) for p in law.params}
+
+
+def make_premise(law: y.Law) -> x.Expr:
+    """Return the condition under which values of the parameters' types are a case of the law."""
+    return x.conjunction([part for p in law.params for part in (_domain(p), p.where)])
 
 
 def _domain(param: y.Param) -> x.Expr:

@@ -717,6 +717,12 @@ CODES: dict[str, Page] = {
         "role A { var n: 0..2\n  action up when n < 2 { n += 1 } }\nfaults { crash A when self.n =="
         " 2 }",
     ),
+    "D825": Page(
+        "a proof failed its audit",
+        "Before `dsmc prove` reports a proof, it takes random runs in the reference engine. One of them "
+        "contradicted the proof, or the SMT encoding behind it. This is a bug in dsmc, not in the spec. "
+        "All proofs of the model are discarded; any counterexample shown is real.",
+    ),
 }
 
 

@@ -81,6 +81,7 @@ class Apart:
         """What a solver says, if it is worth asking and knows; a counterexample of it is tried."""
         if math.prod(t.size(p.type) or 0 for p in law.params) <= FEW:
             return None
+        from dsmc.checker.audit.laws import audit_law
         from dsmc.smt.laws import refuted
         from dsmc.smt.solving import GaveUp
         from dsmc.smt.values import Unsupported
@@ -91,7 +92,7 @@ class Apart:
             values = refuted(self._machine.system, law, seconds)
         except (GaveUp, Unsupported):
             return None
-        if values is None:
+        if values is None and (values := audit_law(self._machine.system, law)) is None:
             return Tried(Verdict.HOLDS, "proved")
         return None if cases.is_true(values) else _refuted(law, values)
 

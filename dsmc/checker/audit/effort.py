@@ -1,0 +1,32 @@
+"""The budget of an audit. Its unit is one step computed by the reference engine."""
+
+from __future__ import annotations
+
+from dsmc.engine.growing import EnoughError
+from dsmc.ir.system import System
+
+#: Every audit gets this many steps, and more for each action: preparing a reduction or a proof costs
+#: more for each action, too.
+_LEAST = 2_000
+_PER_ACTION = 400
+#: A step of the audit costs about as much as ten transitions of the C engine.
+_TRANSITIONS_PER_STEP = 200
+
+
+def scale_effort(system: System, transitions: int = 0) -> int:
+    """Return the steps for auditing a check whose searches took some transitions."""
+    return _LEAST + _PER_ACTION * len(system.actions) + transitions // _TRANSITIONS_PER_STEP
+
+
+class Effort:
+    """Counts work against a limit."""
+
+    def __init__(self, limit: int) -> None:
+        self.limit = limit
+        self.spent = 0
+
+    def spend(self, steps: int) -> None:
+        """Account for work. Raises `EnoughError` if the limit was reached before it."""
+        if self.spent >= self.limit:
+            raise EnoughError
+        self.spent += steps

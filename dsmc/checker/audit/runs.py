@@ -1,0 +1,73 @@
+"""The random runs of an audit."""
+
+from __future__ import annotations
+
+import itertools
+from collections.abc import Sequence
+from contextlib import suppress
+
+from dsmc.backends.python.machine import PythonMachine
+from dsmc.base.frozen import Frozen
+from dsmc.checker.audit.effort import Effort
+from dsmc.engine.growing import EnoughError
+from dsmc.engine.lookout import Lookout
+from dsmc.engine.machine import State
+from dsmc.engine.outcome import Run
+from dsmc.engine.simulate import Choice, swarm, uniform
+from dsmc.engine.splitmix import SplitMix
+
+SEED = 0
+#: The first run has at most this many steps, and each later run one more.
+_FIRST_DEPTH = 60
+#: The cost of choosing a step, and of trying this many actions in a new state.
+_CHOICE_COST = 3
+_ACTIONS_PER_STEP = 2
+
+
+class Sample(Frozen):
+    """What random runs saw: the runs that decide properties, and for each visited state one random
+    step of each enabled action.
+    """
+
+    decided: dict[int, Run]
+    initial: Sequence[State]
+    enabled: dict[State, list[Choice]]
+    steps: int
+
+
+def take_runs(machine: PythonMachine, claims: frozenset[int], effort: Effort) -> Sample:
+    """Take runs within the state constraint until the effort is spent. Each successor of a visited state is
+    checked, whether or not the run goes there.
+    """
+    lookout = Lookout(machine, claims)
+    initial = lookout.start()
+    visited: dict[State, list[list[Choice]]] = {}
+    steps = 0
+
+    def list_actions(path: list[State]) -> list[list[Choice]]:
+        """The steps of each action from the last state."""
+        if path[-1] not in visited:
+            choices = machine.choices(path[-1])
+            lookout.look(path)
+            cost = len(choices) + len(machine.system.actions) // _ACTIONS_PER_STEP
+            is_first = not visited  # it is free, or a wide first step would end the audit
+            by_action = itertools.groupby(choices, key=lambda choice: choice.action)
+            visited[path[-1]] = [list(group) for _, group in by_action]
+            effort.spend(0 if is_first else cost)
+        return visited[path[-1]]
+
+    with suppress(EnoughError):
+        for number in itertools.count() if initial else ():
+            random = SplitMix(SEED, number)
+            choose = (uniform, swarm)[number % 2](random, 0)
+            path = [random.choice(initial)]
+            for step in range(_FIRST_DEPTH + number):
+                effort.spend(_CHOICE_COST)
+                actions = list_actions(path) if lookout.may_go_on(path[-1]) else []
+                if not actions:
+                    break
+                path.append(choose([random.choice(group) for group in actions], step).target)
+                steps += 1
+    random = SplitMix(SEED)
+    enabled = {state: [random.choice(g) for g in actions] for state, actions in visited.items()}
+    return Sample(lookout.decided, initial, enabled, steps)

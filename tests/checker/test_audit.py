@@ -1,0 +1,177 @@
+"""The audit passes correct encodings, and catches faults that are planted in them."""
+
+import json
+import random
+
+import pytest
+from click.testing import CliRunner
+
+from dsmc.analyses.prove import prove
+from dsmc.backends.python.machine import PythonMachine
+from dsmc.checker.api import check, load
+from dsmc.checker.audit import Encoding, audit_system
+from dsmc.checker.audit.values import draw_value
+from dsmc.cli import main
+from dsmc.ir import types as t
+from dsmc.smt import abstraction, expressions, folds, laws, operators, proving, steps
+from dsmc.smt import scalar as sc
+from dsmc.smt import values as v
+from dsmc.traces.validate import validate
+from tests.support.common import words
+
+ABSTAIN = """spec abstain
+var vote: option<1..2> = some(1)
+var seen: set<option<0..2>> = {}
+action abstain { vote := none; seen += vote }
+invariant nobody_abstains { none not in seen }
+"""
+RESIGN = """spec resign
+message Audit
+role Auditor { start { send Audit to Server.1 } }
+role Server {
+  var leader: option<Server> = some(self)
+  var past: set<option<Node>> = {}
+  var alarm: bool = false
+  action resign { leader := none; past += leader }
+  on Audit when none in past { alarm := true }
+}
+invariant quiet { not Server.1.alarm }
+"""
+MIXED = """spec mixed
+{network}
+message Put(v: 0..2)
+role A[2] {{
+  var log: seq<0..2, 2> = []
+  var sent: 0..2 = 0
+  action put when sent < 2 {{
+    pick v in 0..2 where v != sent
+    sent += 1
+    either {{ broadcast Put(v) to A }} or {{ skip }}
+  }}
+  on Put(v) when log.len < 2 {{ log += v }}
+}}
+faults {{ crash A at most 1 }}
+invariant short {{ forall a in A: a.log.len <= 2 }}
+transition grows {{ forall a in A: a.sent <= 2 }}
+"""
+ENCODINGS = [Encoding.PARTIAL, Encoding.EXACT]
+
+
+@pytest.fixture
+def widened_none(monkeypatch):
+    """Plants a past fault: a constant that is missing from the table of a set's elements is in no set."""
+    correct = operators.index_of
+
+    def index_of(of, key):
+        is_missing = all(map(sc.known, v.leaves(key))) and key not in v.places(of)
+        return [] if is_missing else correct(of, key)
+
+    for module in (operators, steps, folds):
+        if hasattr(module, "index_of"):
+            monkeypatch.setattr(module, "index_of", index_of)
+    abstraction._answers.cache_clear()
+    yield
+    abstraction._answers.cache_clear()
+
+
+def audited(system, encoding=Encoding.NONE, effort=3_000):
+    machine = PythonMachine(system)
+    return audit_system(machine, frozenset(range(len(system.properties))), effort, encoding)
+
+
+@pytest.mark.parametrize("encoding", ENCODINGS)
+@pytest.mark.parametrize("network", ["network unordered", "network fifo"])
+def test_a_correct_encoding_passes(lowered, network, encoding):
+    audit = audited(lowered(MIXED.format(network=network)), encoding, 20_000)
+    assert (audit.runs, audit.mismatch) == ({}, "")
+    assert audit.compared > 10
+
+
+@pytest.mark.parametrize("encoding", ENCODINGS)
+@pytest.mark.parametrize(("text", "action"), [(ABSTAIN, "abstain"), (RESIGN, "Server.resign")])
+def test_a_step_that_the_encoding_excludes_is_found(lowered, widened_none, text, action, encoding):
+    assert (
+        audited(lowered(text), encoding).mismatch == f"the encoding excludes a step of `{action}`"
+    )
+
+
+@pytest.mark.parametrize(
+    ("text", "mismatch"),
+    [
+        (
+            "action a when n == 0 or n == 2 { n += 1 }\naction b when n == 1 { n := 2 }",
+            "guard of `a`",
+        ),
+        ("action a when n < 3 { n += 1 }\nreachable even { n == 0 or n == 2 }", "property `even`"),
+    ],
+)
+def test_a_condition_that_is_encoded_as_true_is_found(lowered, monkeypatch, text, mismatch):
+    monkeypatch.setattr(expressions.Encoder, "_lazy", lambda *_: True)
+    assert mismatch in audited(lowered(f"var n: 0..3 = 0\n{text}"), Encoding.EXACT).mismatch
+
+
+@pytest.mark.parametrize(
+    ("bound", "decided"), [("", {"small", "no_range_error"}), ("explore while n < 4", set())]
+)
+def test_runs_are_real_and_respect_the_constraint(lowered, bound, decided):
+    system = lowered(
+        f"var n: 0..9 = 0\naction up {{ n += 1 }}\ninvariant small {{ n < 5 }}\n{bound}"
+    )
+    runs = audited(system).runs
+    assert {system.properties[number].name for number in runs} == decided
+    for number, run in runs.items():
+        validate(PythonMachine(system), number, run)
+
+
+def test_the_audit_is_repeatable_and_follows_its_effort(lowered):
+    system = lowered(MIXED.format(network=""))
+    short, again, long = (audited(system, Encoding.PARTIAL, n) for n in (2_000, 2_000, 8_000))
+    assert short == again
+    assert long.steps > 2 * short.steps
+    assert long.compared > short.compared
+
+
+def test_a_wrong_proof_becomes_a_counterexample(spec, widened_none):
+    answer = CliRunner().invoke(main, ["prove", str(spec(ABSTAIN)), "--json"])
+    (proof,) = json.loads(answer.stdout)
+    assert answer.exit_code == 1
+    assert [p["verdict"] for p in proof["properties"]] == ["violated", "unknown"]
+    assert [warning["code"] for warning in proof["warnings"]] == ["D825"]
+
+
+def test_nothing_holds_by_a_wrong_encoding(spec, widened_none):
+    (job,) = load(spec(ABSTAIN.replace("none not in seen", "some(0) not in seen")))
+    proof = prove(job)
+    assert {result.word for result in proof.results} == {"unknown"}
+    assert "excludes a step of `abstain`" in proof.warnings[0].message
+
+
+def test_a_proof_with_too_many_choices_is_audited(spec, monkeypatch):
+    def claim_all(prover, most):
+        prover.proved = dict.fromkeys(prover.base.open_, proving.Proven(1, 0))
+
+    monkeypatch.setattr(proving.Prover, "prove", claim_all)
+    (job,) = load(
+        spec("""var n: 0..1000000 = 0
+        action put(a in 0..500000, b in 0..500000) { n := a + b }
+        invariant small { n < 600000 }
+    """)
+    )
+    assert prove(job).results[0].word == "violated"
+
+
+def test_a_proved_law_is_audited(spec, monkeypatch):
+    monkeypatch.setattr(laws, "refuted", lambda *_: None)
+    (job,) = load(
+        spec("""
+        law wrong(a in 0..99999, b in 0..99999) { a + b < 199990 or a < 99999 }
+        law right(a in 0..99999, b in 0..99999 where b > a) { b - a > 0 }
+    """)
+    )
+    assert words(check(job)) == {"wrong": "violated", "right": "holds"}
+
+
+def test_random_values_cover_their_type():
+    of = t.Tuple((t.Option(t.Int(-1, 0)), t.Set(t.BOOL), t.Seq(t.BOOL, 1), t.Bag(t.BOOL, 1)))
+    source = random.Random(0)
+    assert {draw_value(of, source) for _ in range(8_000)} == set(t.values(of))
