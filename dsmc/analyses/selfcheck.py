@@ -11,8 +11,10 @@ from collections.abc import Sequence
 from dsmc.analyses.selfcheck_smt import is_not_found, proof, runs
 from dsmc.base.frozen import Frozen, replace
 from dsmc.checker.api import Options, Report, check_program, program_of
+from dsmc.checker.explicit.incidents import DEFECTS
 from dsmc.checker.explicit.reduced.ordering import TOO_LONG
 from dsmc.checker.results import Result
+from dsmc.engine.doubts import ReductionError
 from dsmc.engine.outcome import Limits, Verdict
 from dsmc.engine.search import INTERRUPTED, Watcher, is_limit
 from dsmc.engine.time_left import ask_all
@@ -20,7 +22,7 @@ from dsmc.frontend.lower import lower
 from dsmc.frontend.project import Job
 from dsmc.ir.protocol import Program
 from dsmc.ir.system import NoError, Property, System, Temporal
-from dsmc.reduce.plan import NO_REDUCTIONS, Reductions, at_once
+from dsmc.reduce.plan import FLAGS, NO_REDUCTIONS, SWITCHES, Reductions, at_once, only
 from dsmc.traces.replay import ReplayError
 
 #: What is counted the same by all engines.
@@ -61,7 +63,7 @@ def _reduced(name: str, reductions: Reductions, engine: str = "c") -> Way:
     return Way(name, Options(reductions=used, threads=1, engine=engine, minimise=False))
 
 
-#: Each engine, and each reduction: a new one is a row here.
+#: Each engine, and each reduction that has a flag.
 WAYS = (
     _engine("reference", engine="python"),
     _engine("C by TinyCC", engine="c", compiler="tcc"),
@@ -71,22 +73,8 @@ WAYS = (
     _engine("fingerprints", engine="c", store="fingerprint"),
     _engine("depth first", engine="c", order="depth"),
     _engine("depth first, fingerprints", engine="c", order="depth", store="fingerprint"),
-    _reduced("symmetry", replace(NO_REDUCTIONS, symmetry=True)),
-    _reduced("dead values", replace(NO_REDUCTIONS, dead_values=True)),
-    _reduced("slices", replace(NO_REDUCTIONS, slices=True)),
-    _reduced("loss as delay", replace(NO_REDUCTIONS, late=True)),
-    _reduced("safe states", replace(NO_REDUCTIONS, safe_states=True)),
-    _reduced("monitors", replace(NO_REDUCTIONS, monitors=True)),
-    _reduced("dead steps", replace(NO_REDUCTIONS, dead_steps=True)),
-    _reduced("dead messages", replace(NO_REDUCTIONS, dead_messages=True)),
-    _reduced("rejections", replace(NO_REDUCTIONS, dead_messages=True, rejections=True)),
-    _reduced("quorum transitions", replace(NO_REDUCTIONS, quorums=True)),
-    _reduced("local steps", replace(NO_REDUCTIONS, local_steps=True)),
-    _reduced("partial order", replace(NO_REDUCTIONS, partial_order=True)),
-    _reduced(
-        "partial order, property-guided", replace(NO_REDUCTIONS, partial_order=True, led=True)
-    ),
-    _reduced("fault schedules", replace(NO_REDUCTIONS, partial_order=True, schedules=True)),
+    *(_reduced(SWITCHES[switch].title, only(switch)) for switch in FLAGS.values()),
+    _reduced("partial order, property-guided", replace(only("partial_order"), led=True)),
     _reduced("all reductions", Reductions()),
     _reduced("all reductions, Python", Reductions(), engine="python"),
     Way("bounded model checking", Options(engine="z3"), "runs"),
@@ -117,7 +105,7 @@ class Found(Frozen):
     def is_idle(self) -> bool:
         """Did a reduction find nothing that can be left out?"""
         searched = self.way.is_whole or self.way.formulas
-        return self.report is not None and not (searched or self.report.statistics.reductions)
+        return self.report is not None and not (searched or self.report.statistics.applied)
 
     @property
     def is_sure(self) -> bool:
@@ -202,7 +190,11 @@ def _found(job: Job, program: Program, way: Way, limits: Limits, watch: Watcher 
         report = check_program(job, program, replace(way.options, limits=limits), watch)
     except ReplayError as error:
         return Found(way, None, "", (f"trace does not replay: {error}",))
-    return Found(way, report, _limit(report, way))
+    except ReductionError as error:
+        return Found(way, None, "", (error.doubt.detail,))
+    # The check has recovered from these, so its verdicts would not reveal them.
+    defects = tuple(warning.message for warning in report.warnings if warning.code in DEFECTS)
+    return Found(way, report, _limit(report, way), defects)
 
 
 def _by_formulas(job: Job, way: Way, limits: Limits, before: Sequence[Found]) -> Report:

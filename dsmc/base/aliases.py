@@ -55,6 +55,8 @@ MOVED = {
     "cache": "checker.cache",
     "cap": "analyses.cap",
     "checker.lineage.mentions": "ir.access",
+    "checker.explicit.monitoring": "checker.explicit.reduced.search",
+    "checker.explicit.reduced.parts": "checker.explicit.reduced.search",
     "classify": "analyses.classify",
     "coverage": "checker.coverage",
     "diagnostics": "base.diagnostics",

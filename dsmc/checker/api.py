@@ -115,7 +115,7 @@ def _dispatch(job: Job, options: Options, watch: Watcher | None, cache: Cache | 
     report = _decide(context, program, system, analyses_faults=True)
     if not runner.interrupted:
         report = _add_coverage(context, program, report)
-    return replace(report, attempts=tuple(runner.log), interrupted=runner.interrupted)
+    return replace(_add_log(report, runner), interrupted=runner.interrupted)
 
 
 @limited
@@ -125,7 +125,13 @@ def check_program(
     """Check a program in place of the job's own, without fault analysis. Raises `Mistakes`."""
     runner = Runner(options.limits, watch)
     report = _decide(Check(job, options, runner), program, lower(program), analyses_faults=False)
-    return replace(report, attempts=tuple(runner.log))
+    return _add_log(report, runner)
+
+
+def _add_log(report: Report, runner: Runner) -> Report:
+    return replace(
+        report, attempts=tuple(runner.log), warnings=(*report.warnings, *runner.warnings)
+    )
 
 
 def _compile(job: Job, properties: tuple[str, ...]) -> tuple[Program, System]:

@@ -36,6 +36,7 @@ from dsmc.cli.pictures import TRACE_FORMAT
 from dsmc.cli.running import AsJson, AsText, run
 from dsmc.cli.viewing import SAVE_SCENARIOS, WithPage, page_options
 from dsmc.cli.workers import CLUSTER, stay_connected
+from dsmc.reduce.plan import FLAGS
 
 
 def _folder(_: click.Context, __: click.Parameter, value: str | None) -> str:
@@ -53,10 +54,7 @@ _SECTIONS = {
     "Results": "--first --all --fairness --coverage --save-scenarios --no-minimise --no-cache --trace-format",
     "Search": "--engine --threads --search --store --no-hunt --depth --strategy --rounds --fault-rounds",
     "Cluster": "--cluster --workers",
-    "Reductions": "--explain-reductions --always-reduce --no-reductions --no-symmetry"
-    " --no-partial-order --no-dead-values --no-dead-steps --no-slices --no-schedules --no-loss-as-delay"
-    " --no-dead-messages --no-rejections --no-quorums --no-local-steps --no-narrowing --no-monitors"
-    " --no-safe-states",
+    "Reductions": f"--explain-reductions --always-reduce --no-reductions {' '.join(FLAGS)} --no-narrowing",
 }
 _EXAMPLES = """\b
 Examples:

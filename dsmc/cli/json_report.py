@@ -51,7 +51,10 @@ def as_data(report: Report) -> dict[str, Any]:
         },
         "within": report.within,
         "coverage": report.coverage and coverage_data(report.coverage),
-        "reductions": {"used": s.reductions, "not_symmetric": _not_symmetric(report.system)},
+        "reductions": {
+            "used": s.reductions, "applied": list(s.applied),
+            "not_symmetric": _not_symmetric(report.system),
+        },
         "notes": list(report.notes), **_rounds(report),
         "attempts": list(map(_attempt, report.attempts)),
         "not_shortest": [r.name for r in report.results if not r.shortest],
@@ -85,6 +88,7 @@ def _attempt(entry: LogEntry) -> dict[str, Any]:
         "states": s and s.states,
         "transitions": s and s.transitions,
         "stop": s and s.cause and s.cause.name.lower(),
+        "applied": s and list(s.applied),
     }
 
 

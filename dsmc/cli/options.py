@@ -19,6 +19,7 @@ from dsmc.base.limits import enforce
 from dsmc.cli.encoding import use_utf8
 from dsmc.cli.viewing import Page
 from dsmc.engine.stop import Cause, stop_of
+from dsmc.reduce.plan import FLAGS, SWITCHES, Reductions, at_once
 
 OK, SURPRISE, MISTAKE, LIMIT, BUG = range(5)
 CLOSED_PIPE = 141  # as shells report SIGPIPE
@@ -168,22 +169,7 @@ EXPLAIN_REDUCTIONS = click.option(
 _REDUCTIONS = (
     ("--always-reduce", "Apply reductions even to small state spaces."),
     ("--no-reductions", "Disable all reductions, which gives unreduced state counts."),
-    ("--no-symmetry", "Disable symmetry reduction."),
-    ("--no-dead-values", "Do not reset dead variables, whose values are never read again."),
-    ("--no-slices", "Disable slicing (cone-of-influence reduction)."),
-    ("--no-partial-order", "Disable partial-order reduction."),
-    (
-        "--no-schedules",
-        "Do not replace fault budgets by fault schedules in partial-order reduction.",
-    ),
-    ("--no-late", "Explore loss, partitions and crashes even where they look like delay."),
-    ("--no-safe-states", "Expand states from which no violation is possible."),
-    ("--no-dead-steps", "Keep actions that are never enabled and guards that are always true."),
-    ("--no-dead-messages", "Keep messages whose delivery can no longer have an effect."),
-    ("--no-quorums", "Receive a quorum message by message, not in one step."),
-    ("--no-rejections", "Store the rejections of stale requests like any other message."),
-    ("--no-local-steps", "Do not merge invisible local steps or deliver notifications at once."),
-    ("--no-monitors", "Check named guarantees on full histories, not with compact monitors."),
+    *((flag, SWITCHES[switch].help) for flag, switch in FLAGS.items()),
 )
 _ALIASES = {"--no-late": ("--no-loss-as-delay",)}
 
@@ -193,11 +179,10 @@ def reductions(command: Callable[..., Any]) -> Callable[..., Any]:
 
     @functools.wraps(command)
     def with_reductions(*, always_reduce: bool, no_reductions: bool, **rest: Any) -> Any:
-        from dsmc.reduce.plan import Reductions, at_once
-
-        fields = (flag.removeprefix("--no-").replace("-", "_") for flag, _ in _REDUCTIONS[2:])
-        allowed: dict[str, Any] = {f: not (rest.pop(f"no_{f}") or no_reductions) for f in fields}
-        used = Reductions(**allowed)
+        disabled = [
+            switch for switch in FLAGS.values() if rest.pop(f"no_{switch}") or no_reductions
+        ]
+        used = Reductions().without(disabled)
         return command(reductions=at_once(used) if always_reduce else used, **rest)
 
     found: Callable[..., Any] = with_reductions

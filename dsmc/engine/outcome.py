@@ -8,6 +8,7 @@ from collections.abc import Set as AbstractSet
 from typing import Any, TypeAlias
 
 from dsmc.base.frozen import Frozen, replace
+from dsmc.engine.doubts import Doubt
 from dsmc.engine.machine import State
 from dsmc.engine.stop import Cause, cause_of
 
@@ -158,6 +159,8 @@ class Statistics(Frozen):
     unreduced: int = 0
     earlier: int = 0
     reductions: str = ""
+    #: The same as data: the switches of `Reductions` that took effect.
+    applied: tuple[str, ...] = ()
 
     @property
     def cause(self) -> Cause | None:
@@ -193,8 +196,8 @@ class Explored(Frozen):
     proven: frozenset[int] = frozenset()
     notes: tuple[str, ...] = ()
     lives: Lives | None = None
-    #: Properties that a reduced system decides by a run that could not be replayed in the original.
-    unconfirmed: frozenset[int] = frozenset()
+    #: Why the result of a reduced search is not final. The search plan resolves them all.
+    doubts: tuple[Doubt, ...] = ()
     #: Properties whose runs may not be the shortest.
     not_shortest: frozenset[int] = frozenset()
     #: Undecided properties, each with a scope in which it has no violation ("without faults").

@@ -7,24 +7,21 @@ docs/liveness-reductions.md has the argument for each reduction.
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator
+from collections.abc import Iterator
 from functools import reduce
 
-from dsmc.base.frozen import replace
-from dsmc.engine.liveness.asked import conditions_of, temporal
+from dsmc.base.frozen import Frozen, replace
+from dsmc.engine.liveness.asked import conditions_of
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
 from dsmc.ir import temporal as f
-from dsmc.ir.labels import label_variable
 from dsmc.ir.names import BUDGET
-from dsmc.reduce.dead import forgetful
-from dsmc.reduce.plan import Reduced, Reductions, symmetrise
 from dsmc.reduce.protocol.result import Rewriting
-from dsmc.reduce.slice import Slice, slice_with_fairness
 from dsmc.reduce.symmetry.detect import symmetry
 from dsmc.reduce.symmetry.permute import (
     Permutation,
+    Symmetric,
     count_pinned,
     generators,
     is_fixed,
@@ -33,35 +30,12 @@ from dsmc.reduce.symmetry.permute import (
 )
 
 
-def reduce_for_liveness(whole: y.System, allowed: Reductions, wanted: Collection[int]) -> Reduced:
-    """Reduce a system for the `wanted` temporal properties and `reachable` probes.
-
-    If `no_range_error` is not among them, it must have been proved.
-    """
-    asked = [whole.properties[number] for number in sorted(wanted)]
-    kept = [p for p in asked if isinstance(p, y.Temporal | y.Reachable)]
-    always = [p for p in whole.properties if isinstance(p, y.NoError | y.Assertion)]
-    system = replace(whole, properties=(*kept, *always))
-    may_hide = not any(f.has_next(prop.formula) for _, prop in temporal(system))
-    part = Slice(system, ())
-    if allowed.slices and may_hide:
-        may_fail = any(isinstance(prop, y.NoError) for prop in asked)
-        part = slice_with_fairness(system, may_fail=may_fail)
-    system, any_order = symmetrise(part.system, allowed)
-    system = _drop_symmetric_conjuncts(system) if allowed.symmetry else system
+def find_temporal_symmetry(system: y.System) -> tuple[y.System, tuple[Symmetric, ...]]:
+    """Return the system with equivalent but more symmetric properties, and what can be permuted."""
+    system = _drop_symmetric_conjuncts(system)
     # The negation makes an undefined condition differ from a false one.
     conditions = (y.Invariant("", x.negation(c)) for c in conditions_of(system))
-    observed = replace(system, properties=(*system.properties, *conditions))
-    types = symmetry(observed).group if allowed.symmetry else ()
-    left_out = dict.fromkeys(label_variable(whole.variable(name)) for name in part.left_out)
-    reduced = Reduced(system, tuple(left_out), (), types, any_order=any_order)
-    if allowed.dead_values and may_hide:
-        less = forgetful(system)
-        forgotten = tuple(dict.fromkeys(name for name, _ in less.found))
-        reduced = replace(reduced, system=less.system, forgotten=forgotten)
-    if allowed.dead_messages and may_hide and system.channels:
-        reduced = _discard_dead_messages(system, reduced)
-    return reduced
+    return system, symmetry(replace(system, properties=(*system.properties, *conditions))).group
 
 
 def _drop_symmetric_conjuncts(system: y.System) -> y.System:
@@ -122,8 +96,19 @@ def _unname(e: x.Expr) -> x.Expr:
     return x.map_children(_unname, e)
 
 
-def _discard_dead_messages(source: y.System, reduced: Reduced) -> Reduced:
-    """Discard dead messages, provided that they alone cannot keep a fair run going or block it."""
+class Discarded(Frozen):
+    """A system without dead messages, and the fairness constraints that their delivery could satisfy."""
+
+    system: y.System
+    rewriting: Rewriting
+    relaxed: frozenset[str]
+
+
+def discard_dead_fairly(source: y.System, system: y.System) -> Discarded | None:
+    """Discard the dead messages of `source` from `system`, which may reset its dead values as well.
+
+    Return None unless there are some, and they alone cannot keep a fair run going or block it.
+    """
     from dsmc.reduce.protocol.dead import discard_dead, find_dead
     from dsmc.reduce.protocol.network import Network
     from dsmc.smt.abstraction import Prover
@@ -133,14 +118,14 @@ def _discard_dead_messages(source: y.System, reduced: Reduced) -> Reduced:
     network = Network(replace(source, properties=(*source.properties, y.NoDeadlock("", x.FALSE))))
     deliveries = [step for step in network.steps if step.route]
     if any(map(_is_endless_fault, source.actions)) or not all(st.consumes for st in deliveries):
-        return reduced
+        return None
     dequeues = (step.action for step in deliveries if step.route and step.route.is_fifo)
     if any(a.origin.kind.is_work and a.fairness is y.Fairness.NONE for a in dequeues):
-        return reduced
+        return None
     with heeded():
         dead = find_dead(network, Prover(source), [], {})
     if not dead:
-        return reduced
+        return None
     rewriting = Rewriting(
         source,
         dead=tuple(sorted({route.kind for route in dead})),
@@ -153,12 +138,8 @@ def _discard_dead_messages(source: y.System, reduced: Reduced) -> Reduced:
     )
     channels = {route.channel for route in dead}
     relaxed = (st.action for st in deliveries if st.route and st.route.channel in channels)
-    return replace(
-        reduced,
-        system=discard_dead(reduced.system, network, dead),
-        rewriting=rewriting,
-        relaxed=frozenset(action.owed or action.name for action in relaxed),
-    )
+    names = frozenset(action.owed or action.name for action in relaxed)
+    return Discarded(discard_dead(system, network, dead), rewriting, names)
 
 
 def _is_endless_fault(action: y.Action) -> bool:

@@ -12,7 +12,7 @@ from dsmc.engine.machine import State
 from dsmc.engine.outcome import Run
 from dsmc.ir.system import Action
 from dsmc.reduce.late import pair_deliveries
-from dsmc.traces.lift import shows
+from dsmc.traces.validate import decides
 
 
 class _Choice(NamedTuple):
@@ -35,7 +35,7 @@ def consume_messages(machine: PythonMachine, number: int, run: Run) -> Run:
         if path := _replay(machine, states[: n + 1], rest):
             target = None if run.target is None else path.pop()
             other = replace(run, states=tuple(path), target=target)
-            if shows(machine, number, other):
+            if decides(machine, number, other):
                 run, choices[n:] = other, rest
     return run
 

@@ -19,7 +19,8 @@ from dsmc.ir import system as y
 from dsmc.ir.names import SELF
 from dsmc.ir.types import Value
 from dsmc.reduce.protocol.result import Rewriting
-from dsmc.traces.lift import shows
+from dsmc.traces.stepwise import is_reset
+from dsmc.traces.validate import decides
 
 #: After this many positions for each reduced step, the run counts as spurious.
 _POSITIONS_PER_STEP = 200
@@ -48,10 +49,12 @@ class Expansion:
     ) -> None:
         self._source, self._reduced, self._rewriting = source, reduced, rewriting
         self._combined = dict(rewriting.combined)
-        hidden = {*source.system.channels, *rewriting.collections, *forgotten}
-        self._compared = [v.name for v in reduced.system.variables if v.name not in hidden]
-        self._steps_from = functools.cache(source.steps_from)
-        self._values = functools.cache(self._decode)
+        hidden = {*source.system.channels, *rewriting.collections}
+        shown = [v for v in reduced.system.variables if v.name not in hidden]
+        self._compared = [v.name for v in shown if v.name not in forgotten]
+        self._forgotten = [v for v in shown if v.name in forgotten]
+        self._steps_from = functools.cache(self._list_enabled)
+        self._decode = functools.cache(PythonMachine.decode)
 
     def expand(self, run: Run, name: str) -> Run | None:
         """A run of the source that decides the named property; None if none was found."""
@@ -69,7 +72,7 @@ class Expansion:
                 if run.target is not None:
                     targets = [step.target for step in self._steps_from(states[-1])]
                 for target in targets:
-                    if shows(self._source, number, found := Run(states, run.in_step, target)):
+                    if decides(self._source, number, found := Run(states, run.in_step, target)):
                         return found
         return None
 
@@ -84,14 +87,34 @@ class Expansion:
             for here, there in zip(run.states, run.states[1:], strict=False)
         ]
 
-    def _decode(self, machine: PythonMachine, state: State) -> list[Value]:
-        values = machine.decode(state)
+    def _list_enabled(self, state: State) -> list[TracedStep]:
+        within = self._source.is_within
+        return self._source.steps_from(state) if within is None or within(state) else []
+
+    def _values(self, machine: PythonMachine, state: State) -> list[Value]:
+        values = self._decode(machine, state)
         return [values[name] for name in self._compared]
 
     def _agrees(self, state: State, reduced: State | None) -> bool:
+        """Whether the variables are equal, except where a dead value may have been reset."""
         if reduced is None:
             return False
-        return self._values(self._source, state) == self._values(self._reduced, reduced)
+        full, less = self._decode(self._source, state), self._decode(self._reduced, reduced)
+        return all(full[name] == less[name] for name in self._compared) and all(
+            full[v.name] == less[v.name] or is_reset(v.type, full[v.name], less[v.name])
+            for v in self._forgotten
+        )
+
+    def _rank(self, step: TracedStep, reduced: TracedStep) -> tuple[int, int]:
+        """A live value that equals the default looks reset, so `_agrees` accepts any value in its
+        place. To find the right one first, prefer the same choices, and then the same values.
+        """
+        others = sum(label not in reduced.labels for label in step.labels)
+        if step.target is None or reduced.target is None:
+            return others, 0
+        full = self._decode(self._source, step.target)
+        less = self._decode(self._reduced, reduced.target)
+        return others, sum(full[v.name] != less[v.name] for v in self._forgotten)
 
     def _follow(
         self, first: State, steps: list[TracedStep], in_step: bool, early: bool
@@ -131,7 +154,10 @@ class Expansion:
     ) -> Iterator[tuple[int, _Position]]:
         """The positions after one step, each with a rank: the lowest is tried first."""
         state, missing, begun = position
-        for step in self._steps_from(state):
+        steps = self._steps_from(state)
+        if left and self._forgotten:
+            steps = sorted(steps, key=lambda step: self._rank(step, left[0]))
+        for step in steps:
             if step.target is None:
                 continue
             is_open = left and (not begun or left[0].action.name in self._combined)

@@ -1,143 +1,169 @@
-"""From a run of a reduced system to one of the system itself.
+"""Lifts the runs of a reduced system to the original one, by undoing its reductions from the last.
 
-A reduced system does step by step what the system does: the actions that it has kept have the same
-choices in the same order. So the run is followed by the places of its steps among all steps. It
-begins in the first initial state from which that can be done, and what it shows is looked at again.
+Reductions are undone in stages, so that few intermediate systems are compiled: a stage begins with
+any record, and takes in the `Stepwise` ones after it.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-from typing import Any
+import functools
+from collections.abc import Sequence
 
-from dsmc.backends.python.machine import PythonMachine, TracedStep
-from dsmc.base.frozen import replace
+from dsmc.backends.python.machine import PythonMachine
+from dsmc.base.frozen import Frozen, replace
+from dsmc.engine.doubts import Doubt, DoubtKind, ReductionError
 from dsmc.engine.machine import State
 from dsmc.engine.outcome import Run
-from dsmc.ir import types as t
-from dsmc.ir.types import Type, Value
+from dsmc.ir.system import System
+from dsmc.reduce.interface import (
+    Applied,
+    ByEvents,
+    Consume,
+    Expand,
+    Identity,
+    Reduced,
+    Stepwise,
+    Unschedule,
+    list_switches,
+)
+from dsmc.traces.duplicates import consume_messages
+from dsmc.traces.expand import Expansion
 from dsmc.traces.replay import ReplayError
+from dsmc.traces.stepwise import EventLift, Lift
+from dsmc.traces.validate import decides, validate
+
+#: The name that this module had for `decides`.
+shows = decides
 
 
-class Lift:
-    """Takes the runs of a reduced system, in which some variables are `forgotten`, in the full one."""
+class Spurious(Frozen):
+    """A run that the original lacks, and the over-approximations that may have added it."""
 
-    def __init__(
-        self, full: PythonMachine, less: PythonMachine, forgotten: tuple[str, ...]
-    ) -> None:
-        self._full, self._less = full, less
-        self._forgotten = forgotten
-        kept = {action.name for action in less.system.actions}
-        self._actions = [action for action in full.system.actions if action.name in kept]
-        self._same = (
-            full.system.actions is less.system.actions
-            and full.system.variables is less.system.variables
-        )
+    suspects: tuple[str, ...]
 
-    def run(self, run: Run) -> Run:
-        """The run in the full system. Raises `ReplayError` if there is none."""
-        if self._same or not run.states:
+
+class Lifter:
+    """Lifts the runs that were found on the machine `searched`, which was built for `part`."""
+
+    def __init__(self, original: PythonMachine, part: Reduced, searched: PythonMachine) -> None:
+        self._original, self._part, self._searched = original, part, searched
+        self._stages = _split(part.applied)
+
+    @functools.cached_property
+    def _machines(self) -> list[PythonMachine]:
+        """The source of each stage, and last the reduced system."""
+        sources = (build_machine(self._original, stage[0].source) for stage in self._stages[1:])
+        last = PythonMachine(self._part.system) if self._part.hints.led else self._searched
+        return [self._original, *sources, last]
+
+    def lift(self, run: Run, name: str) -> Run | Spurious:
+        """Return a validated run of the original that decides the named property.
+
+        Raises `ReductionError` if there is none although the reductions are exact for it.
+        """
+        return self._lift(run, name, is_path=False)
+
+    def lift_path(self, run: Run, name: str) -> Run | Spurious:
+        """Like `lift`, for a path that need not decide the property, such as the stem of a lasso."""
+        return self._lift(run, name, is_path=True)
+
+    def _lift(self, run: Run, name: str, *, is_path: bool) -> Run | Spurious:
+        run = self._unschedule(run)
+        for place, stage in reversed(list(enumerate(self._stages))):
+            full, less = self._machines[place : place + 2]
+            try:
+                lifted = _undo(stage, full, less, run, "" if is_path else name)
+            except ReplayError as error:
+                is_real = is_path or _is_valid(less, name, run)
+                return _explain(stage, name, str(error), is_real=is_real)
+            run = lifted
+        return run
+
+    def _unschedule(self, run: Run) -> Run:
+        lifts = (record.lift for record in self._part.applied)
+        schedules = next((lift.schedules for lift in lifts if isinstance(lift, Unschedule)), None)
+        if schedules is None:
             return run
-        found = next(self._runs(run), None)
-        if found is None:
-            raise ReplayError(
-                "the counterexample of the reduced system cannot be replayed on the original system"
-            )
-        return found
 
-    def _runs(self, run: Run) -> Iterator[Run]:
-        ways = [*run.states[1:], *([run.target] if run.target is not None else [])]
-        for first in self._full.initial()[0]:
-            states = self._followed(first, run.states[0], ways)
-            if states is not None and run.target is None:
-                yield replace(run, states=states)
-            elif states is not None:
-                yield replace(run, states=states[:-1], target=states[-1])
+        def restore(state: State) -> State:
+            return self._machines[-1].encode(schedules.plain(self._searched.decode(state)))
 
-    def _followed(self, full: State, less: State, ways: list[State]) -> tuple[State, ...] | None:
-        """The states that lie above those of a run; None if one does not."""
-        if not self._alike(full, less):
-            return None
-        states = [full]
-        for target in ways:
-            above = self._step(states[-1], less, target)
-            if above is None:
-                return None
-            states.append(above)
-            less = target
-        return tuple(states)
-
-    def _step(self, full: State, less: State, target: State) -> State | None:
-        """Where the step leads in the full system that is one to the target in the reduced."""
-        taken, possible = self._less.steps_from(less), self._full.steps_from(full, self._actions)
-        if [_choice(step) for step in taken] != [_choice(step) for step in possible]:
-            return None
-        place = next(i for i, step in enumerate(taken) if step.target == target)
-        above = possible[place].target
-        return above if above is not None and self._alike(above, target) else None
-
-    def _alike(self, full: State, less: State) -> bool:
-        """Are the states the same, in the variables that both have, but for what was forgotten?"""
-        values, types = self._full.decode(full), self._less.system.variables
-        rest = self._less.decode(less)
-        return all(
-            values[v.name] == rest[v.name]
-            or (v.name in self._forgotten and _is_reset(v.type, values[v.name], rest[v.name]))
-            for v in types
-            if v.name in values
-        )
+        target = None if run.target is None else restore(run.target)
+        return replace(run, states=tuple(map(restore, run.states)), target=target)
 
 
-class EventLift(Lift):
-    """For a reduced system with additional choices. Matches steps by action, effect and events."""
-
-    def _step(self, full: State, less: State, target: State) -> State | None:
-        taken = next(step for step in self._less.steps_from(less) if step.target == target)
-        steps = (st for st in self._full.steps_from(full) if st.action.name == taken.action.name)
-        # Slicing and reordering can change the events, so equal ones are only preferred.
-        targets = (st.target for st in sorted(steps, key=lambda st: st.events != taken.events))
-        return next((to for to in targets if to is not None and self._alike(to, target)), None)
+def build_machine(original: PythonMachine, system: System) -> PythonMachine:
+    """Return a machine for a system: the original's, if only the properties differ."""
+    own = original.system
+    is_same = system.actions is own.actions and system.variables is own.variables
+    return original if is_same else PythonMachine(system)
 
 
-def lift(
-    full: PythonMachine, less: PythonMachine, forgotten: tuple[str, ...], run: Run, *, exact: bool
-) -> Run | None:
-    """Return the run in the full system. Unless the reduction is `exact`, there may be none."""
-    if exact:
-        return Lift(full, less, forgotten).run(run)
-    try:
-        return EventLift(full, less, forgotten).run(run)
-    except ReplayError:
-        return None
+def list_forgotten(records: Sequence[Applied]) -> tuple[str, ...]:
+    """Return the variables that some reductions may reset."""
+    lifts = (record.lift for record in records)
+    return tuple(name for lift in lifts if isinstance(lift, Stepwise) for name in lift.forgotten)
 
 
-def _choice(step: TracedStep) -> tuple[str, Any]:
-    return step.action.name, step.labels
-
-
-def _is_reset(of: Type, full: Value, less: Value) -> bool:
-    """Was the value set to its default, or that of some nodes?"""
-    if less == t.default(of):
+def _split(records: Sequence[Applied]) -> list[list[Applied]]:
+    def joins(stage: list[Applied], record: Applied) -> bool:
+        match stage[0].lift, record.lift:
+            case _, Identity() | Unschedule():
+                return True
+            case (_, Expand() | ByEvents(needs_events=True)) | (ByEvents(needs_events=True), _):
+                return False
+            case Expand(), later:
+                return isinstance(later, Stepwise)
         return True
-    return isinstance(of, t.Map) and all(
-        a == b or b == t.default(of.value) for a, b in zip(full, less, strict=True)
-    )
+
+    stages: list[list[Applied]] = []
+    for record in records:
+        if stages and joins(stages[-1], record):
+            stages[-1].append(record)
+        else:
+            stages.append([record])
+    return stages
 
 
-def shows(machine: PythonMachine, number: int, run: Run) -> bool:
-    """Does a run decide a property?"""
-    if not run.states:
-        return number in machine.initial()[1]
-    last = run.states[-1]
-    if number in machine.state_deciders:
-        return bool(machine.state_deciders[number]([last]) >= 0)
-    successors: list[Any] = []
-    violated: list[int] = []
-    work, own = machine.expand(last, successors, violated)
-    if number in machine.step_deciders:
-        decide = machine.step_deciders[number]
-        return run.target in successors and decide(last, [run.target]) >= 0
-    for count, deciders in ((work, machine.rest_deciders), (own, machine.stuck_deciders)):
-        if number in deciders:
-            return set(successors[:count]) <= {last} and bool(deciders[number](last))
-    return number in violated
+def _undo(
+    stage: Sequence[Applied], full: PythonMachine, less: PythonMachine, run: Run, name: str
+) -> Run:
+    """Lift a run through one stage, to one that decides `name` if it is given. Raises `ReplayError`."""
+    lifts, forgotten = [record.lift for record in stage], list_forgotten(stage)
+    if isinstance(lifts[0], Expand):
+        expansion = Expansion(full, less, lifts[0].rewriting, forgotten)
+        expanded = expansion.expand(run, name) if name else expansion.expand_path(run)
+        if expanded is None:
+            raise ReplayError("no run of the original system has the same messages")
+        run = expanded
+    else:
+        follower = EventLift if any(isinstance(lift, ByEvents) for lift in lifts) else Lift
+        run = follower(full, less, forgotten).run(run)
+    if name:
+        validate(full, _get_number(full, name), run)
+        if Consume() in lifts:
+            run = consume_messages(full, _get_number(full, name), run)
+    return run
+
+
+def _explain(stage: Sequence[Applied], name: str, reason: str, *, is_real: bool) -> Spurious:
+    """Find the suspects of a stage that failed. Unless the run `is_real` in the reduced system, these
+    are the reductions that act during the search.
+    """
+    suspects = [r for r in stage if isinstance(r.lift, Identity | Unschedule) is not is_real]
+    if is_real and (inexact := [record for record in suspects if name not in record.exact]):
+        return Spurious(list_switches(inexact))
+    detail = f"{name}: {reason}"
+    raise ReductionError(Doubt(DoubtKind.FAILED_REPLAY, list_switches(suspects or stage), detail))
+
+
+def _is_valid(machine: PythonMachine, name: str, run: Run) -> bool:
+    try:
+        validate(machine, _get_number(machine, name), run)
+    except ReplayError:
+        return False
+    return True
+
+
+def _get_number(machine: PythonMachine, name: str) -> int:
+    return [prop.name for prop in machine.system.properties].index(name)

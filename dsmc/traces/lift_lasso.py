@@ -20,10 +20,9 @@ from dsmc.engine.machine import State
 from dsmc.engine.outcome import Limits, Run
 from dsmc.ir.evaluate import sort_key
 from dsmc.ir.names import OPTIONAL
-from dsmc.reduce.plan import Reduced
+from dsmc.reduce.interface import Expand, Reduced
 from dsmc.reduce.symmetry.canonical import Canonical
-from dsmc.traces.expand import Expansion
-from dsmc.traces.lift import lift
+from dsmc.traces.lift import Lifter, list_forgotten
 
 #: The most states that are expanded in search of the cycle. The check goes on without it after that.
 _CYCLE_STATES = 400
@@ -33,32 +32,28 @@ def explore_along(
     original: PythonMachine,
     reduced: PythonMachine,
     part: Reduced,
+    lifter: Lifter,
+    name: str,
     lasso: Run,
     limits: Limits,
     *,
     fair: bool,
 ) -> Labelled:
-    """Build the part of the original graph that lies above a lasso of the reduced graph."""
+    """Build the part of the original graph that lies above a reduced lasso of the named property."""
     start = lasso.start or 0
-    stem: Run | None = _connect(reduced, part, lasso.states[: start + 1])
-    if stem and part.rewriting:
-        source = PythonMachine(part.rewriting.source)
-        stem = Expansion(source, reduced, part.rewriting, part.forgotten).expand_path(stem)
-        stem = stem and lift(original, source, (), stem, exact=not part.any_order)
-    elif stem:
-        stem = lift(original, reduced, part.forgotten, stem, exact=not part.any_order)
-    selected = set(stem.states if stem else ())
-    if stem:
+    stem = lifter.lift_path(_connect(reduced, part, lasso.states[: start + 1]), name)
+    selected: set[State] = set()
+    if isinstance(stem, Run):
         project = _make_projection(part)
         cycle = {project(reduced.decode(state)) for state in lasso.states[start:]}
         is_above = functools.cache(lambda state: project(original.decode(state)) in cycle)
-        selected |= _dive(original, stem.states[-1], is_above)
+        selected = {*stem.states, *_dive(original, stem.states[-1], is_above)}
     return build(original, conditions_of(original.system), fair=fair, limits=limits, only=selected)
 
 
 def _connect(machine: PythonMachine, part: Reduced, states: Sequence[State]) -> Run:
     """Return a run through the orbits of some states."""
-    form = forms(machine, part.types) or (lambda state: state)
+    form = forms(machine, part.hints.symmetric) or (lambda state: state)
     run = [states[0]]
     for wanted in map(form, states[1:]):
         targets = (step.target for step in machine.steps_from(run[-1]))
@@ -68,13 +63,16 @@ def _connect(machine: PythonMachine, part: Reduced, states: Sequence[State]) -> 
 
 def _make_projection(part: Reduced) -> Callable[[Any], object]:
     """Return a function that is equal for a reduced state and the original states above it."""
-    hidden = {*part.forgotten, *(one.variable for one in part.system.observers)}
-    hidden.update(part.system.channels if part.rewriting else ())
+    hidden = {*list_forgotten(part.applied), *(one.variable for one in part.system.observers)}
+    if any(isinstance(record.lift, Expand) for record in part.applied):
+        hidden.update(part.system.channels)
     hidden.update(v.name for v in part.system.variables if v.name.endswith(OPTIONAL))
     shown = tuple(v for v in part.system.variables if v.name not in hidden)
     system = replace(part.system, variables=shown, observers=())
     return Canonical(
-        system, part.types, lambda state: tuple(sort_key(v.type, state[v.name]) for v in shown)
+        system,
+        part.hints.symmetric,
+        lambda state: tuple(sort_key(v.type, state[v.name]) for v in shown),
     )
 
 

@@ -23,7 +23,7 @@ from dsmc.checker.explicit.reduced.ordering import TOO_LONG, half_of
 from dsmc.cli import main
 from dsmc.engine.outcome import Limits, Verdict
 from dsmc.engine.search import time_limit
-from dsmc.reduce.plan import NO_REDUCTIONS, Reductions, at_once
+from dsmc.reduce.plan import SWITCHES, Reductions, at_once, only
 from dsmc.traces.replay import ReplayError
 from tests.support.interrupts import interrupted
 
@@ -76,11 +76,10 @@ def test_every_way(spec: Write) -> None:
 
 def test_each_reduction_has_a_row() -> None:
     """Each runs from the first state, with only the reduction that it depends on."""
-    needs = {"schedules": "partial_order", "rejections": "dead_messages", "any_order": "symmetry"}
     kinds = [name for name in Reductions._fields if getattr(Reductions(), name) is True]
+    assert set(kinds) == set(SWITCHES)
     for kind in kinds:
-        used = dict.fromkeys((kind, needs.get(kind, kind)), True)
-        alone = at_once(replace(NO_REDUCTIONS, **used))
+        alone = at_once(only(kind))
         assert any(way.options.reductions == alone for way in WAYS), kind
 
 

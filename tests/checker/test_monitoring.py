@@ -14,7 +14,7 @@ from dsmc.checker.options import Options
 from dsmc.engine.outcome import Limits, SearchConfig
 from dsmc.reduce.monitors.rewrite import add_monitors
 from dsmc.reduce.plan import NO_REDUCTIONS, Reductions, at_once
-from dsmc.traces.lift import shows
+from dsmc.traces.validate import decides
 from tests.support.common import is_evening, system_of
 from tests.support.random_histories import random_spec
 
@@ -41,7 +41,7 @@ def find_lengths(machine, reductions, states=None, only=None):
         shortest=every,
     )
     found = Runner(limits).decide(machine, query)
-    assert all(shows(machine, number, run) for number, run in found.decided.items())
+    assert all(decides(machine, number, run) for number, run in found.decided.items())
     lengths = {machine.system.properties[n].name: run.length for n, run in found.decided.items()}
     return None if found.statistics.stopped else lengths
 

@@ -8,17 +8,26 @@ from dsmc.base.frozen import replace
 from dsmc.checker.explicit.attempt import Preparation, Prepared, Query, Reason, Snapshot, follow
 from dsmc.checker.explicit.plan import PYTHON_STATES, plan_searches
 from dsmc.checker.explicit.supervisors import Deadline, OrderFinder
+from dsmc.engine.doubts import Doubt, DoubtKind
 from dsmc.engine.outcome import NOT_TOLD, Engine, Explored, Limits, Run, SearchConfig, Statistics
 from dsmc.engine.pumps import ENOUGH
 from dsmc.engine.stop import Cause, Stop
-from dsmc.reduce.plan import NO_REDUCTIONS, Led, Reduced, Reductions, at_once
-from dsmc.traces.replay import ReplayError
+from dsmc.reduce.interface import Applied, Identity, Led, Reduced
+from dsmc.reduce.passes import KEEP_ORDER
+from dsmc.reduce.plan import NO_REDUCTIONS, Reductions, at_once
 
 ERROR = 2
-QUERY = Query(frozenset({0, 1}), ERROR, SearchConfig(engine="c"))
+QUERY = Query(frozenset({0, 1}), ERROR, SearchConfig(engine="c"), names=("a", "b", "error"))
 AT_ONCE = replace(QUERY, reductions=at_once(Reductions()))
 RUN = Run((1, 2))
-PART = Reduced(None, ("x",), (), ())
+
+
+def record(switch, *fallbacks):
+    none = frozenset()
+    return Applied((switch,), None, Identity(), none, none, none, fallbacks)
+
+
+PART = Reduced(None, (record("slices"),))
 STATIC = Prepared((PART,))
 
 
@@ -41,7 +50,12 @@ def searched(cause=None, decided=None, *, depth=5, engine="c", proven=()):
 
 
 def ordered(*, staying=False, schedules=None):
-    return Prepared((replace(PART, led=Led(SimpleNamespace(staying=staying), 0.5, schedules)),))
+    led = Led(SimpleNamespace(staying=staying), 0.5, schedules)
+    return Prepared((PART.add(record("partial_order", KEEP_ORDER), led=led),))
+
+
+def doubted(found, kind, *suspects, properties=None):
+    return replace(found, doubts=(Doubt(kind, suspects, properties=properties),))
 
 
 TOO_LARGE = searched(Cause.STATE_BUDGET)
@@ -86,7 +100,7 @@ def test_the_solver_is_asked_last_unless_its_answers_are_cached():
         supervisors = follow_log(query, TOO_LARGE, STATIC).supervisors
         return [s.request for s in supervisors if isinstance(s, OrderFinder)]
 
-    solve = Preparation(Reason.SOLVER_REDUCTIONS, QUERY.wanted, STATIC.parts)
+    solve = Preparation(Reason.SOLVER_REDUCTIONS, QUERY.wanted, Reductions(), STATIC.parts)
     assert solver_requests(QUERY) == [solve]
     assert follow_log(QUERY, TOO_LARGE, replace(STATIC, is_solved=True)) == solve
     small = replace(QUERY, limits=Limits(60_000))
@@ -106,7 +120,10 @@ def test_fault_schedules_are_abandoned():
 
 
 def test_a_range_error_is_confirmed_without_reordering():
-    request = follow_log(AT_ONCE, STATIC, ordered(), searched(None, {ERROR: RUN}))
+    log = (STATIC, ordered(), doubted(searched(), DoubtKind.RANGE_ERROR, "partial_order"))
+    allowed = follow_log(AT_ONCE, *log).reductions
+    assert allowed == AT_ONCE.reductions.without(("symmetry", "partial_order"))
+    request = follow_log(AT_ONCE, *log, STATIC, STATIC)
     assert (request.reason, request.part) == (Reason.RANGE_ERROR, PART)
 
 
@@ -117,8 +134,7 @@ def test_a_stable_violation_counts_only_with_its_trace():
     assert follow_log(AT_ONCE, *log, searched(None, {0: RUN})).decided == {0: RUN}
     late = follow_log(AT_ONCE, *log, searched(Cause.TIME_LIMIT))
     assert (late.decided, late.proven, late.statistics.complete) == ({}, {1}, False)
-    with pytest.raises(ReplayError):
-        follow_log(AT_ONCE, *log, searched())
+    assert follow_log(AT_ONCE, *log, searched()).doubt.kind is DoubtKind.FAILED_REPLAY
 
 
 def test_depth_first_search_gives_way_on_an_unbounded_channel():

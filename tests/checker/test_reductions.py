@@ -21,8 +21,8 @@ from dsmc.engine.outcome import Explored, Limits, Run
 from dsmc.frontend.project import Job
 from dsmc.reduce.plan import NO_REDUCTIONS, Reductions
 from dsmc.reduce.por.order import NoOrderError
-from dsmc.traces.lift import Lift
 from dsmc.traces.replay import ReplayError
+from dsmc.traces.stepwise import Lift
 from tests.support import random_systems
 from tests.support.common import MODELS, ROOT, one_of_some_specs, system_of, words
 from tests.support.reduced import ORDER, WITH_ORDER, assert_same_answers

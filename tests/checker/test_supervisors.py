@@ -27,13 +27,13 @@ from dsmc.cli.text_report import report_text
 from dsmc.engine.outcome import Run, SearchConfig
 from dsmc.engine.search import explore
 from dsmc.engine.stop import Cause, Stop
-from dsmc.reduce.plan import Led, Reduced
+from dsmc.reduce.interface import Hints, Led, Reduced
 from tests.support.common import system_of
 
 WANTED = frozenset({0, 1})
 QUERY = Query(WANTED, 2, most_faults=2)
 ATTEMPT = Attempt(Reason.STATIC_REDUCTIONS, WANTED, SearchConfig())
-PART = Reduced(None, (), (), ())
+PART = Reduced(None)
 NOTHING = nothing_explored(Stop(Cause.ABANDONED))
 
 
@@ -48,7 +48,7 @@ def supervise(supervisor, result, seconds, decided=frozenset(), growth=1.0):
 
 
 def finder():
-    return OrderFinder(Preparation(Reason.SOLVER_REDUCTIONS, WANTED, (PART,)), 10**6)
+    return OrderFinder(Preparation(Reason.SOLVER_REDUCTIONS, WANTED, Reductions(), (PART,)), 10**6)
 
 
 @pytest.mark.parametrize("seconds", [5, 13, 60, 600])
@@ -67,7 +67,10 @@ def test_fast_growth_earns_hunts_only_as_it_persists(seconds, least, most):
 def test_a_search_is_abandoned_only_for_an_order_that_pays():
     requests, abandoned = supervise(finder(), Prepared((PART,)), 100)
     assert (len(requests), abandoned) == (1, None)
-    assert supervise(finder(), Prepared((replace(PART, led=Led(None, 0.1)),)), 100)[1] == 1
+    assert (
+        supervise(finder(), Prepared((Reduced(None, hints=Hints(led=Led(None, 0.1))),)), 100)[1]
+        == 1
+    )
 
 
 def test_hunts_take_turns_and_leave_expected_lengths_alone():

@@ -39,7 +39,7 @@ from dsmc.engine.stop import Cause
 from dsmc.frontend.project import Overrides
 from dsmc.ir.system import APART
 from dsmc.reduce.plan import NO_REDUCTIONS, Reductions, at_once
-from dsmc.traces.lift import shows
+from dsmc.traces.validate import decides
 from tests.support.agreement import all_of
 from tests.support.common import ROOT, jobs_of, system_of, words
 from tests.support.processes import heed_interrupts, lives, until
@@ -378,7 +378,7 @@ class TestOnRay:
             assert {n: r.length for n, r in found.decided.items()} == {
                 n: r.length for n, r in local.decided.items()
             }
-            assert all(shows(machine, n, run) for n, run in found.decided.items())
+            assert all(decides(machine, n, run) for n, run in found.decided.items())
 
     @pytest.mark.parametrize(
         "store", ["exact", pytest.param("fingerprint", marks=pytest.mark.slow)]

@@ -12,19 +12,19 @@ from dsmc.checker.options import Options
 from dsmc.engine.outcome import Limits
 from dsmc.ir import expr as x
 from dsmc.ir import system as y
-from dsmc.reduce.plan import NO_REDUCTIONS, Reductions, at_once, plan
+from dsmc.reduce.plan import NO_REDUCTIONS, Reductions, at_once
 from dsmc.smt import abstraction
 from tests.support.common import TooLarge, is_evening, system_of, words
 from tests.support.random_notifications import notifying_protocol
 from tests.support.random_quorums import protocol
-from tests.support.rewritten import PROTOCOL, compare, compare_random
+from tests.support.rewritten import PROTOCOL, compare, compare_random, get_rewriting, reduce_whole
 
 BATCH = 20
 STATES = 1_000_000 if is_evening() else 150_000
 
 
 def rewriting_of(system):
-    return plan(system, PROTOCOL, list)[0].rewriting
+    return get_rewriting(reduce_whole(system, PROTOCOL))
 
 
 def checked(tmp_path, text, reductions):

@@ -13,10 +13,10 @@ from dsmc.checker.options import Options
 from dsmc.engine.search import explore
 from dsmc.ir import system as y
 from dsmc.ir.access import of_property, variables_in
-from dsmc.reduce.plan import NO_REDUCTIONS, at_once, plan
+from dsmc.reduce.plan import NO_REDUCTIONS, at_once
 from tests.support.common import TooLarge, is_evening, system_of, words
 from tests.support.random_quorums import protocol
-from tests.support.rewritten import PROTOCOL, observations
+from tests.support.rewritten import PROTOCOL, get_rewriting, observations, reduce_whole
 
 LATE = replace(NO_REDUCTIONS, late=True)
 SAFE = replace(NO_REDUCTIONS, safe_states=True)
@@ -49,24 +49,26 @@ def compare(text, reductions):
     if reductions.safe_states:  # these processes never block
         kept = (p for p in system.properties if not isinstance(p, y.NoDeadlock))
         system = replace(system, properties=tuple(kept))
-    (part,) = plan(system, reductions, list)
-    if not part.pruned:
+    part = reduce_whole(system, reductions)
+    pruning = (r for r in part.applied if r.switches[0] in ("unobserved_faults", "safe_states"))
+    pruned = tuple(phrase for record in pruning for phrase in record.phrases)
+    if not pruned:
         return ()
     full, reduced = PythonMachine(system), PythonMachine(replace(part.system, within=part.within))
     read = sorted(variables_in(e for prop in system.properties for e in of_property(prop)))
     lasting = [name for name in read if system.variable(name).storage is y.Storage.STABLE]
-    visible = [] if reductions.safe_states or part.rewriting else lasting
+    visible = [] if reductions.safe_states or get_rewriting(part) else lasting
     names = {y.Invariant: visible, y.Quiescent: read, y.NoDeadlock: read}
     expected, found = (observations(machine, names, 5_000)[0] for machine in (full, reduced))
     before, after = lengths(full), lengths(reduced)
     if full.error in before:
         assert full.error in after, text
-    elif not part.rewriting:
+    elif not get_rewriting(part):
         assert (expected, before) == (found, after), text
     elif full.error not in after:
         assert expected <= found, text
         assert before.keys() <= after.keys(), text
-    return part.pruned
+    return pruned
 
 
 def faulty_protocol(seed):
@@ -242,5 +244,5 @@ faults {{ partition at most 1 }}
 invariant waits {{ forall a in A: a.bit implies banned == {{}} }}
 """
     assert compare(text, LATE) == ("partitions treated as delay",)
-    (part,) = plan(system_of(text), replace(LATE, dead_messages=True), list)
-    assert part.rewriting is None
+    part = reduce_whole(system_of(text), replace(LATE, dead_messages=True))
+    assert get_rewriting(part) is None

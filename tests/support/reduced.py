@@ -9,8 +9,8 @@ from dsmc.engine.outcome import Explored, Limits, Run, SearchConfig
 from dsmc.ir import system as y
 from dsmc.ir.system import System
 from dsmc.reduce.plan import Reductions
-from dsmc.traces.lift import shows
 from dsmc.traces.replay import replay
+from dsmc.traces.validate import decides
 from tests.support.common import TooLarge
 from tests.support.searches import search
 
@@ -59,7 +59,7 @@ def lengths(found: Explored) -> dict[int, int]:
 
 def told(machine: PythonMachine, number: int, run: Run) -> None:
     """A trace takes each step again."""
-    assert shows(machine, number, run)
+    assert decides(machine, number, run)
     if run.states:
         trace = replay(machine, machine.system.properties[number], run, spec="s", model="")
         assert len(trace.states) >= len(run.states)

@@ -10,14 +10,29 @@ from dsmc.engine.search import explore
 from dsmc.ir import system as y
 from dsmc.ir.access import of_property, variables_in
 from dsmc.ir.stmt import assigned
-from dsmc.reduce.plan import NO_REDUCTIONS, plan
+from dsmc.reduce.interface import Expand, Goal, list_names
+from dsmc.reduce.passes import reduce_system
+from dsmc.reduce.plan import NO_REDUCTIONS
 from dsmc.traces.expand import Expansion
+from dsmc.traces.lift import list_forgotten
 from tests.support.common import TooLarge, system_of
 from tests.support.random_quorums import protocol
 
 PROTOCOL = replace(
     NO_REDUCTIONS, dead_messages=True, quorums=True, local_steps=True, rejections=True
 )
+
+
+def reduce_whole(system, reductions):
+    """The one reduced system for all properties."""
+    names = list_names(system.properties)
+    (part,) = reduce_system(system, Goal(names, names, reductions, lambda _: []))
+    return part
+
+
+def get_rewriting(part):
+    """What the protocol reductions did, or None."""
+    return next((r.lift.rewriting for r in part.applied if isinstance(r.lift, Expand)), None)
 
 
 def observations(machine, names, limit):
@@ -51,8 +66,8 @@ def compare(system, reductions=PROTOCOL, limit=6_000):
     read = sorted(variables_in(asked).intersection(declared))
     always = read if reductions.local_steps or reductions.dead_values else declared
     at_rest = read if reductions.dead_values else declared
-    (part,) = plan(system, reductions, list)
-    rewriting = part.rewriting
+    part = reduce_whole(system, reductions)
+    rewriting = get_rewriting(part)
     if rewriting is None:
         return Counter(unreduced=1)
     # What notifications record runs ahead, so only the verdicts can be compared for it.
@@ -80,7 +95,7 @@ def compare(system, reductions=PROTOCOL, limit=6_000):
     elif full.error not in after:
         assert expected <= found, (names, expected - found)
         assert before.keys() <= after.keys()
-    expansion = Expansion(full, reduced, rewriting, part.forgotten)
+    expansion = Expansion(full, reduced, rewriting, list_forgotten(part.applied))
     for number, run in after.items():
         prop = system.properties[number]
         expanded = expansion.expand(run, prop.name)

@@ -22,13 +22,13 @@ from dsmc.frontend.project import Job
 from dsmc.ir import system as y
 from dsmc.ir.evaluate import World
 from dsmc.ir.ops import RangeError
-from dsmc.traces.lift import shows
 from dsmc.traces.model import Trace
 from dsmc.traces.page.document import Data, highlight
 from dsmc.traces.page.trace_view import locate, view_step, view_trace
 from dsmc.traces.replay import preview_steps, trace_path
 from dsmc.traces.scenario_export import export_scenario
 from dsmc.traces.titles import where
+from dsmc.traces.validate import decides
 
 _UNDECIDED = y.Scenario("explored", (), False)
 _CACHED_STATES = 1024
@@ -139,9 +139,11 @@ class Session:
                     case _ if path.has_failed:
                         violated = isinstance(prop, y.NoError)
                     case y.Invariant() | y.Quiescent() | y.NoDeadlock():
-                        violated = shows(self._machine, number, Run((last,)))
+                        violated = decides(self._machine, number, Run((last,)))
                     case y.Transition() if path.steps:
-                        violated = shows(self._machine, number, Run((path.states[-2],), True, last))
+                        violated = decides(
+                            self._machine, number, Run((path.states[-2],), True, last)
+                        )
                     case y.Assertion():
                         violated = ("assert", str(prop.number)) in {
                             (e.kind, e.text) for e in events

@@ -80,9 +80,12 @@ def _statistics_data(statistics: Statistics) -> dict[str, Any]:
     }
 
 
-def _statistics(engine: Any, stopped: Any, **plain: Any) -> Statistics:
+def _statistics(engine: Any, stopped: Any, applied: Any, **plain: Any) -> Statistics:
     return Statistics(
-        **plain, stopped=Stop(Cause[stopped]) if stopped else "", engine=Engine(*engine)
+        **plain,
+        stopped=Stop(Cause[stopped]) if stopped else "",
+        engine=Engine(*engine),
+        applied=tuple(applied),
     )
 
 

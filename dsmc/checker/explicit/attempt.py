@@ -7,8 +7,10 @@ from collections.abc import Callable, Generator
 from typing import Any, Protocol, TypeAlias, TypeVar
 
 from dsmc.base.frozen import Frozen
-from dsmc.engine.outcome import Explored, Limits, SearchConfig, Statistics
-from dsmc.reduce.plan import Reduced, Reductions
+from dsmc.engine.doubts import Doubt
+from dsmc.engine.outcome import Limits, SearchConfig, Statistics
+from dsmc.reduce.interface import Reduced
+from dsmc.reduce.plan import Reductions
 
 Request = TypeVar("Request")
 T = TypeVar("T")
@@ -35,15 +37,12 @@ class Query(Frozen):
     #: 0 if there are no faults, otherwise the largest fault budget or 1.
     most_faults: int = 0
     supervisors: tuple[Supervisor, ...] = ()
-    has_observers: bool = False
-
-
-class Monitoring(Frozen):
-    """Decide a query with monitors in place of observers, until an alarm rings (see `monitoring`)."""
-
-    query: Query
-    #: The number of a property, once for each of its monitors that has proved too coarse.
-    false_alarms: tuple[int, ...] = ()
+    #: The name of each property, by number. The runner fills them in.
+    names: tuple[str, ...] = ()
+    #: The name of a property, once for each of its monitors that has proved too coarse.
+    false_alarms: tuple[str, ...] = ()
+    #: Why the searches are repeated, if the log should say so.
+    reason: Reason | None = None
 
 
 class Reason(enum.Enum):
@@ -77,9 +76,9 @@ class Preparation(Frozen):
 
     reason: Reason
     properties: frozenset[int]
+    reductions: Reductions
     parts: tuple[Reduced, ...] = ()
-    #: The static reductions to use, if not those of the query that the runner was given.
-    reductions: Reductions | None = None
+    false_alarms: tuple[str, ...] = ()
     #: Pause the solver once it has used this much time in all. The same request resumes it.
     seconds: float | None = None
 
@@ -92,8 +91,14 @@ class Prepared(Frozen):
     #: The solver's answers about these parts are in the cache.
     is_solved: bool = False
     stopped: str = ""
-    #: The properties that hold without a search, and are left out of the parts.
-    proven: frozenset[int] = frozenset()
+    #: The defect that ended the preparation, if any.
+    doubts: tuple[Doubt, ...] = ()
+
+
+class Incident(Frozen):
+    """Report that the check continues without the suspects of a doubt."""
+
+    doubt: Doubt
 
 
 class Attempt(Frozen):
@@ -119,13 +124,6 @@ class Attempt(Frozen):
     #: Build the liveness graph of the states that this earlier search visited.
     after: Statistics | None = None
 
-    def must_confirm(self, found: Explored, error: int) -> bool:
-        """Whether a range error voids the result: what the failing step would still have done
-        depends on the order of names and steps, which symmetry and partial order change.
-        """
-        reorders = self.part is not None and bool(self.part.types or self.part.led)
-        return reorders and error in found.decided and not found.statistics.stopped
-
 
 class Hunt(Frozen):
     """An incomplete search for traces, for some seconds. `part` is what the paused search explores."""
@@ -148,6 +146,8 @@ class Snapshot(Frozen):
     decided: frozenset[int] = frozenset()
 
 
+#: A piece of the plan: it yields requests, receives their results, and returns a conclusion.
+Steps: TypeAlias = Generator[Attempt | Preparation | Incident, Any, T]
 Advice: TypeAlias = Generator[Hunt | Preparation, Any, bool]
 
 

@@ -95,7 +95,8 @@ def _check_variant(check: Check, variant: Variant) -> Checked:
         except (KeyboardInterrupt, MemoryError) as error:
             runner.notice(stop_of(error))
             cut_short = f"minimisation stopped: {stop_of(error)}"
-    if memory and not (cut_short or runner.interrupted) and runner.seconds_left() != 0:
+    is_cut_short = cut_short or runner.interrupted or runner.seconds_left() == 0
+    if memory and not (is_cut_short or runner.warnings):  # the cache would lose the warnings
         memory.keep(found)
     checked = _replay(check, target, found, note=cut_short)
     if memory:

@@ -6,11 +6,11 @@ from collections.abc import Sequence
 
 from dsmc.base.frozen import replace
 from dsmc.checker.explicit.attempt import Query
+from dsmc.engine.doubts import Doubt, DoubtKind
 from dsmc.engine.outcome import Explored, Lived, Lives, Run, Statistics, Verdict
 from dsmc.engine.search import FIRST_FOUND
 from dsmc.engine.stop import NO_TRACE, Cause
-from dsmc.reduce.plan import Reduced, describe
-from dsmc.traces.replay import ReplayError
+from dsmc.reduce.interface import Reduced, describe, list_switches
 
 _BREADTH_FIRST = "depth-first search does not end on an unbounded channel: searched breadth-first"
 
@@ -32,6 +32,15 @@ def merge_stages(stages: Sequence[Explored], last: Explored, notes: Sequence[str
     notes = tuple(dict.fromkeys((*last.notes, *notes)))
     long = _not_shortest(stages)
     return replace(last, decided=decided, statistics=statistics, notes=notes, not_shortest=long)
+
+
+def merge_rounds(before: Explored, last: Explored, notes: Sequence[str]) -> Explored:
+    """Add a round of the retry loop, which searched for the properties that were still open."""
+    found = merge_stages([before, last], last, notes)
+    lives = last.lives or Lives({})
+    if verdicts := find_verdicts(before):
+        found = replace(found, lives=replace(lives, found=lives.found | verdicts))
+    return replace(found, proven=before.proven | last.proven)
 
 
 def _not_shortest(found: Sequence[Explored]) -> frozenset[int]:
@@ -98,7 +107,9 @@ def merge_liveness(safety: Explored, last: Explored) -> Explored:
         decided=last.decided | safety.decided,
         proven=last.proven | safety.proven,
         statistics=replace(
-            last.statistics, reductions="; ".join(filter(None, [*used, last.statistics.reductions]))
+            last.statistics,
+            reductions="; ".join(filter(None, [*used, last.statistics.reductions])),
+            applied=tuple(dict.fromkeys((*s.applied, *last.statistics.applied))),
         ),
         notes=(*safety.notes, *last.notes),
         not_shortest=_not_shortest([safety, last]),
@@ -127,17 +138,20 @@ def merge_traces(first: Explored, traced: Explored | None, missing: frozenset[in
     """
     decided = {n: run for n, run in first.decided.items() if n not in missing}
     decided |= traced.decided if traced else {}
-    first = replace(first, unconfirmed=traced.unconfirmed if traced else frozenset())
-    is_lost = not missing <= decided.keys() | first.unconfirmed
-    first = replace(first, decided=decided, notes=first.notes + (NO_TRACE,) * is_lost)
+    doubts = first.doubts + (traced.doubts if traced else ())
+    is_lost = not missing <= decided.keys() and not (traced and traced.doubts)
+    if is_lost and traced and traced.statistics.complete:
+        detail = "no run leads to a violation that the reduced search reported"
+        doubts, is_lost = (Doubt(DoubtKind.FAILED_REPLAY, ("partial_order",), detail),), False
+    notes = first.notes + (NO_TRACE,) * is_lost
+    first = replace(first, decided=decided, notes=notes, doubts=doubts)
     if traced is None:
         return first
-    if is_lost and traced.statistics.complete:
-        raise ReplayError("no run leads to a violation that the reduced search reported")
     before, last = first.statistics, traced.statistics
-    ended = before if before.stopped else last
+    ended = before if before.stopped and before.cause is not Cause.FIRST_FOUND else last
     counted = replace(
-        ended, states=before.states + last.states, transitions=before.transitions + last.transitions,
+        ended, stopped=ended.stopped or before.stopped, complete=ended.complete and before.complete,
+        states=before.states + last.states, transitions=before.transitions + last.transitions,
         seconds=before.seconds + last.seconds, preparation=before.preparation + last.preparation,
         unreduced=before.unreduced + last.unreduced,
     )  # fmt: skip
@@ -162,7 +176,9 @@ def merge_parts(found: Sequence[Explored], parts: Sequence[Reduced]) -> Explored
         pump,
         proven,
         tuple(n for one in found for n in one.notes),
-        not_shortest=_not_shortest(found),
+        found[-1].lives,
+        tuple(doubt for one in found for doubt in one.doubts),
+        _not_shortest(found),
     )
 
 
@@ -177,4 +193,5 @@ def _sum(each: Sequence[Statistics], parts: Sequence[Reduced]) -> Statistics:
         stopped=each[-1].stopped, engine=max(each, key=lambda s: s.states).engine,
         preparation=sum(s.preparation for s in each), unreduced=unreduced,
         reductions=describe(parts, unreduced / max(each[0].states, 1)),
+        applied=list_switches(record for part in parts for record in part.in_effect),
     )  # fmt: skip

@@ -5,26 +5,27 @@ no clock and runs nothing, so the same log always leads to the same next request
 
 Small state spaces are searched unreduced, so their counts are those of the system. The thresholds
 that a user can set are `Reductions.after` and `Reductions.patience`; the others are below and in
-`supervisors`.
+`supervisors`. A reduced search that leaves a doubt is repeated by `retry`.
 """
 
 from __future__ import annotations
 
-from collections.abc import Generator, Sequence
-from typing import Any, TypeAlias
+from collections.abc import Collection, Sequence
+from typing import TypeAlias
 
 from dsmc.base.frozen import replace
 from dsmc.checker.explicit import merge
 from dsmc.checker.explicit.attempt import (
     Attempt,
     Budget,
-    Monitoring,
     Preparation,
     Prepared,
     Query,
     Reason,
+    Steps,
     Supervisor,
 )
+from dsmc.checker.explicit.retry import Round, retry
 from dsmc.checker.explicit.supervisors import (
     SHORTEN_SECONDS,
     BugHunter,
@@ -36,7 +37,7 @@ from dsmc.engine.outcome import Explored, Lived, Lives, Verdict
 from dsmc.engine.pumps import ENOUGH
 from dsmc.engine.search import is_over
 from dsmc.engine.stop import Cause
-from dsmc.reduce.plan import Reduced, is_less
+from dsmc.reduce.interface import Reduced
 
 #: The Python engine visits this many states in the time it takes to generate and compile C.
 PYTHON_STATES = 3_000
@@ -45,10 +46,9 @@ SCHEDULED_STATES = 1_000_000
 #: The share of the remaining time reserved for finding the traces of stable violations.
 TRACE_RESERVE = 0.4
 _NEVER_BLOCKS = "no_deadlock: proved without a search, because no process can block"
-_ORDER_MATTERS = "symmetry was restricted, because the order of a loop or quantifier may matter"
 _FULL_HISTORIES = "the monitors were inconclusive, so guarantees were checked on full histories"
 
-Plan: TypeAlias = Generator[Attempt | Preparation | Monitoring, Any, Explored]
+Plan: TypeAlias = Steps[Explored]
 
 
 def plan_searches(query: Query) -> Plan:
@@ -104,90 +104,71 @@ def _check_separately(query: Query, plain: Attempt) -> Plan:
 
 
 def _reduce_liveness(query: Query) -> Plan:
-    """Check temporal properties with reductions. After a spurious lasso, keep the dead messages, and
-    then use symmetry alone, which adds no runs.
-    """
-    allowed = query.reductions
+    """Check temporal properties with reductions. Those that they cannot decide stay unknown."""
     config = replace(query.config, engine="c", depth_first=False, fingerprints=False)
-    verdicts: dict[int, Lived] = {}
-    while True:
-        wanted = query.wanted | query.temporal.difference(verdicts)
-        prepared: Prepared = yield Preparation(Reason.LIVENESS, wanted, reductions=allowed)
-        if not prepared.parts:
-            found = merge.nothing_explored(prepared.stopped)
-            break
-        (part,) = prepared.parts
-        found = yield Attempt(Reason.LIVENESS, query.wanted, config, part=part, liveness=True)
-        verdicts |= merge.find_verdicts(found)
-        is_decided = query.temporal - query.temporal_probes <= verdicts.keys()
-        if is_decided or found.statistics.stopped:
-            break
-        if part.any_order:
-            allowed = replace(allowed, any_order=False)
-        elif part.rewriting:
-            allowed = replace(allowed, dead_messages=False)
-        elif part.types and (part.left_out or part.forgotten):
-            allowed = replace(allowed, dead_messages=False, slices=False, dead_values=False)
-        else:
-            break
-    unknown = dict.fromkeys(query.temporal, Lived(Verdict.UNKNOWN, found.statistics.stopped))
-    return replace(found, lives=Lives(unknown | verdicts, found.lives.note if found.lives else ""))
+    start = merge.nothing_explored("")
+    found, _ = yield from retry(replace(query, config=config), _search_for_lassos, start)
+    s = found.statistics
+    unknown = dict.fromkeys(query.temporal, Lived(Verdict.UNKNOWN, s.stopped))
+    lives = Lives(unknown | merge.find_verdicts(found), found.lives.note if found.lives else "")
+    used = s.reductions and f"liveness: {s.reductions}"
+    return replace(found, statistics=replace(s, reductions=used), lives=lives)
+
+
+def _search_for_lassos(query: Query) -> Steps[Round]:
+    wanted = query.wanted | query.temporal
+    prepared: Prepared = yield Preparation(Reason.LIVENESS, wanted, query.reductions)
+    if not prepared.parts:
+        return Round(_end_early(prepared))
+    attempt = Attempt(Reason.LIVENESS, query.wanted, query.config, liveness=True)
+    return Round((yield from _search_parts(query, attempt, prepared.parts)), prepared.parts)
 
 
 def _check_safety(query: Query) -> Plan:
-    """Escalate through the reductions, hunting for bugs meanwhile, and then shorten the traces."""
-    if query.has_observers and query.reductions.monitors:
-        return (yield from _check_with_monitors(query))
-    hunter, slow = BugHunter(query), SlowProperties()
-    hunts = query.hunt and query.config.engine != "python" and not query.config.depth_first
-    found = yield from _Escalation(
-        replace(query, supervisors=(*query.supervisors, slow) + (hunter,) * hunts)
-    ).plan()
-    long = found.not_shortest
-    found = merge.merge_hunted(query, found, hunter.found)
-    can_go_on = found.statistics.cause in (None, Cause.STATE_LIMIT, Cause.FIRST_FOUND)
-    if query.config.depth_first or query.supervisors or not can_go_on:
-        return found
-    exact = replace(query, reductions=replace(query.reductions, keep_lengths=True, after=0))
-    if wanted := long & query.shortest:
-        found = merge.merge_shortened(
-            found, (yield from _Escalation(replace(exact, wanted=wanted)).plan())
-        )
-    if wanted := long - query.shortest - slow.found:
-        static = replace(exact.reductions, partial_order=False, dead_steps=False)
-        deadline = Deadline(SHORTEN_SECONDS)
-        exact = replace(exact, wanted=wanted, reductions=static, supervisors=(deadline,))
-        found = merge.merge_shortened(found, (yield from _Escalation(exact).plan()))
-    return found
-
-
-def _check_with_monitors(query: Query) -> Plan:
-    """Search anew after each alarm: without the monitor if it was right, else with a finer one."""
+    """Search the system itself, then with reductions, and then shorten the traces."""
     found, after = merge.nothing_explored(""), query.reductions.after
     if after:
         first = Attempt(Reason.INITIAL, query.wanted, query.config, Budget(after))
         found = yield from _search(query, replace(first, supervisors=query.supervisors))
         if not _is_over_budget(found):
             return found
-    reductions = replace(query.reductions, monitors=False, after=0)
-    query = replace(query, reductions=reductions, temporal=frozenset())
-    false_alarms: tuple[int, ...] = ()
-    while True:
-        if found.statistics.engine.name == "c":
-            query = replace(query, config=replace(query.config, engine="c"))
-        query = replace(query, wanted=query.wanted.difference(found.decided))
-        last: Explored | None = yield Monitoring(query, false_alarms)
-        if last is None:
-            last = yield from _check_safety(query)
-            return merge.merge_stages([found, last], last, [_FULL_HISTORIES] * bool(false_alarms))
-        found = merge.merge_stages([found, last], last, ())
-        false_alarms += tuple(last.unconfirmed)
-        advanced = query.wanted & {*last.decided, *last.unconfirmed}
-        is_alarm = last.statistics.cause is Cause.FIRST_FOUND and advanced
-        if not is_alarm or not query.limits.enough.isdisjoint(last.decided):
-            return found
-        if query.wanted - query.limits.aside <= last.decided.keys():
-            return replace(found, statistics=replace(found.statistics, stopped=""))
+    slow = SlowProperties()
+    found, last = yield from retry(
+        replace(query, temporal=frozenset()), lambda rest: _search_and_hunt(rest, slow), found
+    )
+    can_go_on = found.statistics.cause in (None, Cause.STATE_LIMIT, Cause.FIRST_FOUND)
+    if query.config.depth_first or query.supervisors or not can_go_on:
+        return found
+    long, reductions = found.not_shortest, replace(last.reductions, keep_lengths=True)
+    exact = replace(last, config=query.config, reductions=reductions, reason=None)
+    found = yield from _shorten(replace(exact, wanted=long & query.shortest), found)
+    quick = replace(
+        exact,
+        wanted=long - query.shortest - slow.found,
+        reductions=reductions.without(("partial_order", "dead_steps")),
+        supervisors=(Deadline(SHORTEN_SECONDS),),
+    )
+    return (yield from _shorten(quick, found))
+
+
+def _search_and_hunt(query: Query, slow: SlowProperties) -> Steps[Round]:
+    """Escalate through the reductions, hunting for bugs meanwhile."""
+    hunter = BugHunter(query)
+    hunts = query.hunt and query.config.engine != "python" and not query.config.depth_first
+    supervisors = (*query.supervisors, slow) + (hunter,) * hunts
+    last = yield from _Escalation(replace(query, supervisors=supervisors)).plan()
+    slow.found.update(hunter.found)  # the hunter has left the search time for shorter traces
+    searched = replace(query, wanted=query.wanted - _list_settled(query, last.parts))
+    found = merge.merge_hunted(searched, last.found, hunter.found)
+    return replace(last, found=replace(found, doubts=found.doubts + hunter.doubts))
+
+
+def _shorten(query: Query, found: Explored) -> Plan:
+    if not query.wanted:
+        return found
+    start = merge.nothing_explored("")
+    exact, _ = yield from retry(query, lambda rest: _Escalation(rest).plan(), start)
+    return merge.merge_shortened(found, exact)
 
 
 def _check_liveness(query: Query, attempt: Attempt) -> Plan:
@@ -212,36 +193,45 @@ class _Escalation:
         self._config = query.config
         self._stages: list[Explored] = []
         self._notes: list[str] = []
+        self._parts: tuple[Reduced, ...] = ()
 
-    def plan(self) -> Plan:
-        after = self._query.reductions.after
-        if after:
-            found = yield from self._stage(Reason.INITIAL, (), Budget(after))
-            if not _is_over_budget(found):
-                return found
-        reductions = self._query.reductions
-        static = yield Preparation(Reason.STATIC_REDUCTIONS, self._open, reductions=reductions)
-        self._open -= static.proven
-        self._notes += [_NEVER_BLOCKS] * bool(static.proven)
-        last = yield from self._reduce_statically(static)
-        last = replace(last, proven=last.proven | static.proven)
-        return merge.merge_stages(self._stages, last, self._notes)
+    def plan(self) -> Steps[Round]:
+        query = self._query
+        static: Prepared = yield Preparation(
+            Reason.STATIC_REDUCTIONS, self._open, query.reductions, false_alarms=query.false_alarms
+        )
+        self._parts = static.parts
+        settled = _list_settled(query, static.parts)
+        assumed = _get_numbers(query, {name for part in static.parts for name in part.assumes})
+        self._open = self._open - settled | assumed
+        if query.false_alarms and not any(part.stop_at for part in static.parts):
+            self._notes.append(_FULL_HISTORIES)
+        if not static.parts or (settled and self._open <= query.limits.aside):
+            last = _end_early(static)
+        else:
+            last = yield from self._reduce_statically(static)
+        if settled and assumed <= last.proven:
+            last = replace(last, proven=last.proven | settled)
+            self._notes.append(_NEVER_BLOCKS)
+        return Round(merge.merge_stages(self._stages, last, self._notes), self._parts)
 
     def _reduce_statically(self, static: Prepared) -> Plan:
         reason, reductions = Reason.STATIC_REDUCTIONS, self._query.reductions
-        if static.stopped or (static.proven and self._open <= self._query.limits.aside):
-            return merge.nothing_explored(static.stopped)
         patience = reductions.patience
         uses_solver = reductions.partial_order or (reductions.dead_steps and not patience)
         if not uses_solver or _stops_by(patience, self._query.limits.states):
             return (yield from self._stage(reason, static.parts, Budget()))
         reason, solved = Reason.SOLVER_REDUCTIONS, None
         if patience and not static.is_solved:
-            finder = OrderFinder(Preparation(reason, self._open, static.parts), patience)
+            finder = OrderFinder(
+                Preparation(reason, self._open, reductions, static.parts), patience
+            )
             found = yield from self._stage(Reason.STATIC_REDUCTIONS, static.parts, Budget(), finder)
-            if not finder.pays or found.statistics.cause is not Cause.ABANDONED:
-                self._notes += finder.solved.notes if finder.solved else ()
-                return found
+            if found.doubts or not finder.pays or found.statistics.cause is not Cause.ABANDONED:
+                unused = finder.solved or Prepared(())
+                self._notes += unused.notes
+                harmless = (replace(doubt, properties=frozenset()) for doubt in unused.doubts)
+                return replace(found, doubts=(*found.doubts, *harmless))
             # The reduction preserves only the properties that it was prepared for.
             solved = finder.solved if self._open <= finder.request.properties else None
         return (yield from self._reduce_with_solver(reason, static.parts, solved))
@@ -249,27 +239,32 @@ class _Escalation:
     def _reduce_with_solver(
         self, reason: Reason, parts: tuple[Reduced, ...], known: Prepared | None = None
     ) -> Plan:
-        solved: Prepared = known or (yield Preparation(reason, self._open, parts))
-        if solved.stopped:
-            return merge.nothing_explored(solved.stopped)
-        if not any(part.schedules for part in solved.parts):
+        solved: Prepared = known or (
+            yield Preparation(reason, self._open, self._query.reductions, parts)
+        )
+        if not solved.parts:
+            return _end_early(solved)
+        if not any(part.hints.led and part.hints.led.schedules for part in solved.parts):
             self._notes += solved.notes
             return (yield from self._stage(reason, solved.parts, Budget()))
         found = yield from self._stage(reason, solved.parts, Budget(SCHEDULED_STATES))
-        if found.statistics.cause not in (Cause.STATE_BUDGET, Cause.STATE_LIMIT):
+        if found.doubts or found.statistics.cause not in (Cause.STATE_BUDGET, Cause.STATE_LIMIT):
             return found
-        return (yield from self._reduce_with_solver(Reason.WITHOUT_SCHEDULES, solved.parts))
+        return (yield from self._reduce_with_solver(Reason.WITHOUT_SCHEDULES, parts))
 
     def _stage(
         self,
         reason: Reason,
-        parts: Sequence[Reduced],
+        parts: tuple[Reduced, ...],
         budget: Budget,
         *supervisors: Supervisor,
     ) -> Plan:
         reason = Reason.SHORTEST_TRACE if self._query.reductions.keep_lengths else reason
         supervisors = (*self._query.supervisors, *supervisors)
-        attempt = Attempt(reason, self._open, self._config, budget, supervisors=supervisors)
+        attempt = Attempt(
+            self._query.reason or reason, self._open, self._config, budget, supervisors=supervisors
+        )
+        self._parts = parts
         found = yield from _search_parts(self._query, attempt, parts)
         self._stages.append(found)
         self._open -= found.decided.keys()
@@ -278,64 +273,30 @@ class _Escalation:
         return found
 
 
+def _end_early(prepared: Prepared) -> Explored:
+    return replace(merge.nothing_explored(prepared.stopped), doubts=prepared.doubts)
+
+
+def _list_settled(query: Query, parts: Sequence[Reduced]) -> frozenset[int]:
+    return query.wanted & _get_numbers(query, {name for part in parts for name in part.settled})
+
+
+def _get_numbers(query: Query, names: Collection[str]) -> frozenset[int]:
+    return frozenset(number for number, name in enumerate(query.names) if name in names)
+
+
 def _search_parts(query: Query, attempt: Attempt, parts: Sequence[Reduced]) -> Plan:
     """Search each reduced system until one search stops, or the system itself if none is smaller."""
-    if not is_less(parts):
+    if not any(part.applied for part in parts):
         return (yield from _search(query, attempt))
     found: list[Explored] = []
     for part in parts:
-        search = _search_stable if part.order and part.order.staying else _search_part
+        led = part.hints.led
+        search = _search_stable if led and led.order.staying else _search
         found.append((yield from search(query, replace(attempt, part=part))))
-        if found[-1].statistics.stopped:
+        if found[-1].statistics.stopped or _is_void(found[-1]):
             break
-    merged = merge.merge_parts(found, parts)
-    if not any(part.rewriting or part.any_order for part in parts):
-        return merged
-    unconfirmed = frozenset[int]().union(*(one.unconfirmed for one in found))
-    return (yield from _confirm_runs(query, attempt, merged, unconfirmed, parts))
-
-
-def _confirm_runs(
-    query: Query,
-    attempt: Attempt,
-    found: Explored,
-    doubted: frozenset[int],
-    parts: Sequence[Reduced],
-) -> Plan:
-    """Search again with fewer protocol reductions, for what they found but could not replay.
-
-    A spurious range error hides steps, and a growing channel is explained in the original system.
-    A real range error in a merged local step hides the state before that step.
-    """
-    merges = any(part.rewriting and part.rewriting.merges_local_steps for part in parts)
-    any_order = any(part.any_order for part in parts)
-    is_open = not attempt.properties - query.limits.aside <= found.decided.keys()
-    has_error = query.error in found.decided and found.statistics.complete
-    hides_states = (merges or any_order) and is_open and has_error
-    grows = found.statistics.cause is Cause.UNBOUNDED_CHANNEL
-    is_void = grows or hides_states or query.error in doubted
-    if not (is_void or doubted & attempt.properties):
-        return found
-    found = replace(found, proven=frozenset() if is_void else found.proven - doubted)
-    discards = query.reductions.dead_messages and not grows
-    reductions = replace(query.reductions, keep_lengths=True, dead_messages=discards, after=0)
-    if any(p.rewriting and p.rewriting.quorums and p.rewriting.shortens_queues for p in parts):
-        reductions = replace(query.reductions, quorums=False, after=0)  # they ignore FIFO order
-    if any(
-        part.rewriting and part.rewriting.rejections for part in parts
-    ):  # the coarsest goes first
-        reductions = replace(query.reductions, rejections=False, after=0)
-    if any_order:
-        reductions = replace(query.reductions, any_order=False, after=0)
-    wanted = (attempt.properties | doubted & {query.error}).difference(found.decided, found.proven)
-    again = yield from _Escalation(replace(query, wanted=wanted, reductions=reductions)).plan()
-    return replace(
-        again,
-        decided=found.decided | again.decided,
-        proven=found.proven | again.proven,
-        not_shortest=found.not_shortest | again.not_shortest,
-        notes=again.notes + (_ORDER_MATTERS,) * any_order,
-    )
+    return merge.merge_parts(found, parts)
 
 
 def _search_stable(query: Query, attempt: Attempt) -> Plan:
@@ -344,28 +305,11 @@ def _search_stable(query: Query, attempt: Attempt) -> Plan:
     """
     budget = replace(attempt.budget, reserve=TRACE_RESERVE)
     first = yield from _search(query, replace(attempt, budget=budget, traces=False))
-    if query.error in first.decided:
-        return (yield from _confirm_error(query, attempt))
     missing = frozenset(first.decided) - query.limits.untold
     if not missing or first.statistics.cause is Cause.INTERRUPTED:
         return merge.merge_traces(first, None, missing)
     second = replace(attempt, reason=Reason.SHORTEST_TRACE, properties=missing, guided=True)
-    traced = yield from _search(query, second)
-    if second.must_confirm(traced, query.error):
-        traced = yield from _confirm_error(query, attempt)
-    return merge.merge_traces(first, traced, missing)
-
-
-def _search_part(query: Query, attempt: Attempt) -> Plan:
-    found = yield from _search(query, attempt)
-    if attempt.must_confirm(found, query.error):
-        return (yield from _confirm_error(query, attempt))
-    return found
-
-
-def _confirm_error(query: Query, attempt: Attempt) -> Plan:
-    part = replace(attempt.part, led=None, types=())
-    return _search(query, replace(attempt, reason=Reason.RANGE_ERROR, part=part))
+    return merge.merge_traces(first, (yield from _search(query, second)), missing)
 
 
 def _search(query: Query, attempt: Attempt) -> Plan:
@@ -374,7 +318,7 @@ def _search(query: Query, attempt: Attempt) -> Plan:
     Checkpoints need C. So does symmetry: Python canonicalises 100 states while C is compiled.
     """
     config, budget = attempt.config, attempt.budget
-    symmetric = attempt.part is not None and attempt.part.types
+    symmetric = attempt.part is not None and attempt.part.hints.symmetric
     if not (config.engine == "c" or config.checkpoint or (symmetric and config.engine == "auto")):
         python = replace(attempt, config=replace(config, engine="python"))
         is_last = config.engine == "python" or _stops_by(PYTHON_STATES, budget.states)
@@ -388,7 +332,7 @@ def _search(query: Query, attempt: Attempt) -> Plan:
     config = replace(config, engine="c")
     compiled: Explored = yield replace(attempt, config=config)
     is_dive = config.depth_first and compiled.statistics.engine.name == "c"
-    if not is_dive or compiled.statistics.cause is not Cause.UNBOUNDED_CHANNEL:
+    if not is_dive or compiled.doubts or compiled.statistics.cause is not Cause.UNBOUNDED_CHANNEL:
         return compiled
     # Depth-first search would never backtrack from an unbounded channel.
     config, budget = replace(config, depth_first=False), _cap(budget, ENOUGH)
@@ -403,6 +347,10 @@ def _cap(budget: Budget, states: int) -> Budget:
 
 def _stops_by(states: int, limit: int | None) -> bool:
     return limit is not None and limit <= states
+
+
+def _is_void(found: Explored) -> bool:
+    return any(doubt.properties is None for doubt in found.doubts)
 
 
 def _is_over_budget(found: Explored) -> bool:

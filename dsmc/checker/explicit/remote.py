@@ -23,7 +23,7 @@ from dsmc.base.limits import Interrupts, enforce, make_interrupter, no_overtime,
 from dsmc.base.resources import resident_bytes
 from dsmc.checker.explicit.attempt import Attempt, Query
 from dsmc.checker.explicit.merge import nothing_explored
-from dsmc.engine.outcome import NOT_TOLD, Explored, Run
+from dsmc.engine.outcome import Explored, Run
 from dsmc.engine.search import Progress, Watcher
 from dsmc.engine.stop import Cause, Stop, Stopped, stop_of
 from dsmc.engine.time_left import TimeLeft
@@ -167,11 +167,6 @@ def _search_task(
             found = search(machine, query, attempt, watch)
     except (KeyboardInterrupt, MemoryError) as error:
         found = nothing_explored(stop_of(error))
-    # Runs that nobody will see are still in the states of the reduced system.
-    is_void = attempt.must_confirm(found, query.error)
-    shown = found.decided.keys() - limits.untold if attempt.traces and not is_void else ()
-    decided = {n: run if n in shown else NOT_TOLD for n, run in found.decided.items()}
-    found = replace(found, decided=decided, pump=None if is_void else found.pump)
     others = [found.pump, *(found.lives.found.values() if found.lives else ())]
-    runs = [*decided.values(), *(one.run for one in others if one and one.run)]
+    runs = [*found.decided.values(), *(one.run for one in others if one and one.run)]
     return found, Renumbering(machine, runs)

@@ -10,12 +10,13 @@ from typing import Any
 
 from dsmc.backends import tiers
 from dsmc.backends.python.machine import PythonMachine
+from dsmc.base.diagnostics import Diagnostic
 from dsmc.base.frozen import replace
 from dsmc.base.limits import no_overtime
 from dsmc.checker.explicit.attempt import (
     Attempt,
     Hunt,
-    Monitoring,
+    Incident,
     Preparation,
     Prepared,
     Query,
@@ -24,23 +25,26 @@ from dsmc.checker.explicit.attempt import (
     follow,
 )
 from dsmc.checker.explicit.hunts import restrict_faults, run_randomly
+from dsmc.checker.explicit.incidents import warn
 from dsmc.checker.explicit.merge import nothing_explored
 from dsmc.checker.explicit.placement import find_obstacle, note_obstacle
 from dsmc.checker.explicit.plan import plan_searches
 from dsmc.checker.explicit.reduced.ordering import Ordering, first_states, half_of
-from dsmc.checker.explicit.reduced.parts import PartSearch
 from dsmc.checker.explicit.reduced.pausable import Pausable
+from dsmc.checker.explicit.reduced.search import search_reduced
 from dsmc.checker.explicit.supervisors import Deadline
-from dsmc.checker.explicit.temporal import check_reduced, lives, lives_in_c, prepare_liveness
+from dsmc.checker.explicit.temporal import lives, lives_in_c
 from dsmc.checker.results import LogEntry
+from dsmc.engine.doubts import Doubt, DoubtKind, ReductionError
 from dsmc.engine.outcome import Engine, Explored, Limits, Lives, Statistics
 from dsmc.engine.search import Progress, Watcher
 from dsmc.engine.stop import Abandoned, Cause, Stop, cause_of, stop_of
 from dsmc.engine.time_left import TimeLeft
 from dsmc.ir.system import Fires, Reachable
-from dsmc.reduce import plan as reductions
-from dsmc.reduce.nonblocking import prove_no_deadlock
+from dsmc.reduce.interface import Goal, Reduced, describe
+from dsmc.reduce.passes import reduce_system
 from dsmc.reduce.proofs import Proofs
+from dsmc.traces.lift import build_machine
 from dsmc.traces.minimal import minimal
 
 
@@ -55,6 +59,8 @@ class Runner:
         self.proofs = proofs
         self.seconds_left = TimeLeft(limits.seconds)
         self.log: list[LogEntry] = []
+        #: About the reductions that failed, each once.
+        self.warnings: dict[Diagnostic, None] = {}
         #: Whether Ctrl-C was pressed. Nothing new is started after that.
         self.interrupted = False
 
@@ -63,10 +69,10 @@ class Runner:
     ) -> Explored:
         """Follow the plan for a query. `variant` labels its log entries, `note` its progress.
 
-        Raises `ReplayError` if a run found with reductions is not a run of the system.
+        Raises `ReductionError` for a defect in a reduction, but only under `incidents.STRICT`.
         """
         began = time.perf_counter()
-        query = replace(query, has_observers=bool(machine.system.observers))
+        query = replace(query, names=tuple(prop.name for prop in machine.system.properties))
         execution = _Execution(self, machine, query, variant, note or variant)
         try:
             found = follow(plan_searches(query), execution.run)
@@ -113,10 +119,13 @@ class _Execution:
         )
         return (*steps, *self._safe_faults.items())
 
-    def run(self, request: Attempt | Preparation | Hunt | Monitoring) -> Explored | Prepared | None:
+    def run(self, request: Attempt | Preparation | Hunt | Incident) -> Explored | Prepared | None:
         """Run a request and log its cost."""
-        if isinstance(request, Monitoring):
-            return self._monitor(request)
+        if isinstance(request, Incident):
+            self._runner.warnings[warn(request.doubt)] = None
+            self._safe_steps.clear()  # they may rest on the same reduction
+            self._safe_faults.clear()
+            return None
         if isinstance(request, Hunt):
             return self._hunt(request)
         if isinstance(request, Attempt):
@@ -127,8 +136,11 @@ class _Execution:
             result = self._prepare(request)
         except (KeyboardInterrupt, MemoryError) as error:
             result = Prepared((), stopped=stop_of(error))
+        except ReductionError as error:
+            self._log(request.reason, time.perf_counter() - began, None, _describe_failure(error))
+            return Prepared((), doubts=(error.doubt,))
         self._runner.notice(result.stopped)
-        used = result.stopped or reductions.describe(result.parts) or "none apply"
+        used = result.stopped or describe(result.parts) or "none apply"
         if request.parts and result.parts == request.parts:
             used = "; ".join(result.notes) or "none apply"
         self._log(request.reason, time.perf_counter() - began, None, used)
@@ -158,6 +170,9 @@ class _Execution:
             found = self._search_remotely(attempt) if is_remote else self._search(attempt)
         except (KeyboardInterrupt, MemoryError) as error:
             found = nothing_explored(stop_of(error))
+        except ReductionError as error:
+            self._log(attempt.reason, time.perf_counter() - began, None, _describe_failure(error))
+            return replace(nothing_explored(""), doubts=(error.doubt,))
         found = note_obstacle(found, obstacle) if obstacle else found
         s, paused = found.statistics, self._paused - paused
         lived = found.lives.found.values() if found.lives else ()
@@ -171,36 +186,15 @@ class _Execution:
         self._log(attempt.reason, time.perf_counter() - began - paused, s)
         return replace(found, statistics=s)
 
-    def _monitor(self, request: Monitoring) -> Explored | None:
-        from dsmc.checker.explicit.monitoring import search_with_monitors
-
-        def decide(machine: PythonMachine, query: Query) -> Explored:
-            inner = _Execution(self._runner, machine, query, self._variant, self._note)
-            # Runs without an alarm have no violation, so what it verifies holds here too.
-            inner._safe_steps, inner._safe_faults = self._safe_steps, self._safe_faults
-            try:
-                return follow(plan_searches(query), inner.run)
-            finally:
-                inner.cancel_solver()
-                self.searched_until = inner.searched_until
-
-        try:
-            return search_with_monitors(self._machine, request, decide)
-        except (KeyboardInterrupt, MemoryError) as error:
-            self._runner.notice(stop_of(error))
-            return nothing_explored(stop_of(error))
-
     def _note_depth(self, attempt: Attempt, found: Explored) -> None:
-        part, properties = attempt.part, self._machine.system.properties
-        if not attempt.traces or (part and part.schedules):
+        part, names = attempt.part, self._query.names
+        if not attempt.traces or (part and part.hints.led and part.hints.led.schedules):
             return  # its levels are not the lengths of runs
-        names = {p.name for p in (part or self._machine).system.properties}
-        rewriting = part.rewriting if part else None
-        if self._query.error in found.unconfirmed:
-            return  # a spurious range error hides steps
-        for n in attempt.properties.difference(found.decided, found.unconfirmed):
-            prop = properties[n]
-            if prop.name in names and (not rewriting or rewriting.keeps_length(prop)):
+        doubts = [doubt.properties for doubt in found.doubts if doubt.kind is not DoubtKind.ALARM]
+        if None in doubts:
+            return
+        for n in attempt.properties.difference(found.decided, *filter(None, doubts)):
+            if part is None or names[n] in part.shortest:
                 self._safe_steps[n] = max(
                     self._safe_steps.get(n, 0), found.statistics.complete_depth - 1
                 )
@@ -245,7 +239,7 @@ class _Execution:
     def _search(self, attempt: Attempt) -> Explored:
         query, budget, watch = self._query, attempt.budget, self._supervise(attempt)
         limits = self._runner.restrict(query.limits)
-        if attempt.reason is Reason.RANDOM:
+        if attempt.reason is Reason.RANDOM and attempt.part is None:
             return run_randomly(self._machine, attempt, limits, watch)
         if attempt.after is not None:
             s = attempt.after
@@ -257,12 +251,10 @@ class _Execution:
         states = min(filter(None, (budget.states, limits.states)), default=limits.states)
         kept = budget.reserve * (limits.seconds or 0)
         limits = replace(limits, states=states, kept=kept)
-        if attempt.part is not None and attempt.liveness:
-            found = check_reduced(
+        if attempt.part is not None:
+            found = search_reduced(
                 self._machine, attempt, attempt.part, limits, watch, fair=query.fair
             )
-        elif attempt.part is not None:
-            found = PartSearch(self._machine, attempt, attempt.part).run(limits, watch)
         else:
             found = tiers.search(
                 self._machine,
@@ -309,28 +301,19 @@ class _Execution:
             supervisors=(Deadline(hunt.seconds),),
         )
         if hunt.reason in (Reason.NO_FAULTS, Reason.FEWER_FAULTS):
-            found = self._search_with_fewer_faults(query, hunt.reason)
+            found = self._search_with_fewer_faults(query, hunt)
         else:
-            config = replace(query.config, engine="c", depth_first=True)
-            part = (
-                replace(hunt.part, led=None)
-                if hunt.part and hunt.reason is Reason.DEPTH_FIRST
-                else None
-            )
             attempt = Attempt(
                 hunt.reason,
                 query.wanted,
-                config,
-                part=part,
+                replace(query.config, engine="c", depth_first=True),
+                part=hunt.part and _choose_hunted(hunt.part, hunt.reason),
                 supervisors=query.supervisors,
                 seed=hunt.seed,
             )
             found = _Execution(
                 self._runner, self._machine, query, self._variant, self._note
             )._explore(attempt)
-            found = (
-                replace(found, decided={}) if attempt.must_confirm(found, query.error) else found
-            )
         runs = {n: run for n, run in found.decided.items() if n in hunt.properties}
         for number, run in runs.items():
             prop = self._machine.system.properties[number]
@@ -345,14 +328,17 @@ class _Execution:
         self._hunted += time.thread_time() - began
         return replace(found, decided=runs)
 
-    def _search_with_fewer_faults(self, query: Query, reason: Reason) -> Explored:
+    def _search_with_fewer_faults(self, query: Query, hunt: Hunt) -> Explored:
+        reason, alarms = hunt.reason, hunt.part.stop_at if hunt.part else frozenset()
         system = restrict_faults(self._machine.system, once=reason is Reason.FEWER_FAULTS)
-        static = replace(query.reductions, partial_order=False, dead_steps=False)
+        static = query.reductions.without(("partial_order", "dead_steps"))
+        static = replace(static, after=0) if alarms else static  # observers would use up its time
         query = replace(query, reductions=static, config=replace(query.config, engine="c"))
         found = self._runner.decide(PythonMachine(system), query, reason.value, self._note)
         if found.statistics.complete and query.error not in found.decided:
             self._safe_faults |= dict.fromkeys(query.wanted.difference(found.decided), reason.value)
-        return found
+        rings = any(query.names[n] in alarms for n in query.wanted.intersection(found.decided))
+        return replace(found, doubts=(Doubt(DoubtKind.ALARM),) * rings)
 
     # ------------------------------------------------------------ reductions
 
@@ -364,17 +350,26 @@ class _Execution:
         if request.reason is Reason.WITHOUT_SCHEDULES and (ordering := self._ordering):
             parts = tuple(ordering.less(part, under_schedules=False) for part in request.parts)
             return Prepared(parts, tuple(ordering.notes))
-        sample = functools.partial(first_states, self._machine)
-        allowed = request.reductions or self._query.reductions
-        if request.reason is Reason.LIVENESS:
-            return prepare_liveness(self._machine.system, allowed, request.properties)
-        system, limits = self._machine.system, self._query.limits
-        proven = prove_no_deadlock(system, limits.aside) if allowed.dead_steps else frozenset()
-        traced = request.properties - limits.untold - proven
-        parts = reductions.plan(system, allowed, sample, traced, proven, request.properties)
+        limits, is_temporal = self._query.limits, request.reason is Reason.LIVENESS
+        goal = Goal(
+            undecided=self._get_names(request.properties),
+            traced=self._get_names(request.properties - limits.untold),
+            allowed=request.reductions,
+            sample=lambda system: first_states(build_machine(self._machine, system)),
+            temporal=is_temporal,
+            probes=self._get_names(limits.aside),
+            false_alarms=request.false_alarms,
+        )
+        parts = reduce_system(self._machine.system, goal)
+        if is_temporal:
+            from dsmc.backends.c.codegen.generate import knows_whole_runs
+
+            return Prepared(tuple(p for p in parts if p.applied and knows_whole_runs(p.system)))
         ordering = self._make_ordering(request, lambda: None)
-        is_solved = all(ordering.is_known(part.system) for part in parts)
-        return Prepared(parts, is_solved=is_solved, proven=proven)
+        return Prepared(parts, is_solved=all(ordering.is_known(part.system) for part in parts))
+
+    def _get_names(self, numbers: frozenset[int]) -> frozenset[str]:
+        return frozenset(self._query.names[number] for number in numbers)
 
     def _solver_for(self, request: Preparation) -> Pausable[Prepared]:
         """Return the solver job for a request, cancelling that of any other."""
@@ -398,14 +393,29 @@ class _Execution:
         return Prepared(tuple(map(ordering.less, request.parts)), tuple(ordering.notes))
 
     def _make_ordering(self, request: Preparation, tick: Callable[[], None]) -> Ordering:
-        query, properties = self._query, self._machine.system.properties
+        query = self._query
         # No search waits for a range error, but none may miss one.
-        names = frozenset(properties[n].name for n in (*request.properties, query.error))
+        names = self._get_names(request.properties | {query.error})
         keeps_levels = not (
             query.config.depth_first or query.config.fingerprints or query.config.cluster
         )
         # Dead steps alone are no reason to restart a running search.
-        allowed = (
-            replace(query.reductions, dead_steps=False) if request.seconds else query.reductions
-        )
+        allowed = request.reductions.without(("dead_steps",) if request.seconds else ())
         return Ordering(names, allowed, keeps_levels, tick, self._runner.proofs)
+
+
+def _choose_hunted(part: Reduced, reason: Reason) -> Reduced | None:
+    """Depth-first hunts drop the partial order. Random runs store no states, so they gain only from
+    the monitors, which spare them the calls to observers.
+    """
+    if reason is Reason.DEPTH_FIRST:
+        part = part.without_order()
+        return part if part.applied else None
+    if not part.stop_at:
+        return None
+    first, *rest = part.applied
+    return Reduced(rest[0].source if rest else part.system, (first,))
+
+
+def _describe_failure(error: ReductionError) -> str:
+    return f"failed: {error.doubt.detail}"

@@ -23,8 +23,10 @@ from dsmc.checker.explicit.attempt import (
     Reason,
     Snapshot,
 )
+from dsmc.engine.doubts import Doubt, DoubtKind
 from dsmc.engine.outcome import Explored, Run
 from dsmc.engine.stop import Cause
+from dsmc.reduce.interface import Expand
 
 #: If each level is this much larger than the one before, the search is expected to take this many
 #: times as long as it has so far. Level sizes usually follow a bell curve.
@@ -94,17 +96,18 @@ class OrderFinder:
     @property
     def pays(self) -> bool:
         """Whether a reduction was found that is worth a new search."""
-        return self.solved is not None and any(part.led for part in self.solved.parts)
+        return self.solved is not None and any(part.hints.led for part in self.solved.parts)
 
     def advise(self, attempt: Attempt, now: Snapshot) -> Advice:
         """See `Supervisor`."""
-        symmetric = attempt.part is not None and attempt.part.types
+        symmetric = attempt.part is not None and attempt.part.hints.symmetric
         early = GROWING_SYMMETRIC_STATES if symmetric else GROWING_STATES
         is_large = now.states >= self._patience or (
             now.states >= early and now.growth > _FAST_GROWTH
         )
         expected = _forecast(now)
-        if attempt.part and attempt.part.rewriting:  # little is left for partial order to prune
+        records = attempt.part.applied if attempt.part else ()
+        if any(isinstance(r.lift, Expand) for r in records):  # little is left to prune
             expected = min(expected, 2 * now.seconds)
         allowance = max(SOLVER_SHARE * expected, SOLVER_SECONDS * (now.growth >= 1))
         if self.solved or not is_large or allowance < max(SOLVER_SECONDS, 1.5 * self._allowed):
@@ -118,7 +121,10 @@ class OrderFinder:
 
 
 class BugHunter:
-    """Tries incomplete searches in turn, and abandons the search once every property has a trace."""
+    """Tries incomplete searches in turn, and abandons the search once every property has a trace.
+
+    It does so at once after an alarm or a defect, and leaves those `doubts` to the retry loop.
+    """
 
     def __init__(self, query: Query) -> None:
         self._query = query
@@ -128,6 +134,7 @@ class BugHunter:
         self._count = 0
         self._shortening = Deadline(SHORTEN_SECONDS)
         self.found: dict[int, Run] = {}
+        self.doubts: tuple[Doubt, ...] = ()
 
     def advise(self, attempt: Attempt, now: Snapshot) -> Advice:
         """See `Supervisor`."""
@@ -143,6 +150,9 @@ class BugHunter:
             result: Explored = yield Hunt(reason, targets, seconds, self._count, attempt.part)
             self._count += 1
             self.found |= {n: run for n, run in result.decided.items() if n in targets}
+            if any(d.kind is DoubtKind.ALARM or d.kind.is_defect for d in result.doubts):
+                self.doubts = result.doubts
+                return True
             if result.statistics.cause is not Cause.ABANDONED and not result.decided:
                 self._exhausted.add(reason)
         if not limits.enough.isdisjoint(self.found):

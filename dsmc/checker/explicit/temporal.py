@@ -7,19 +7,17 @@ from collections.abc import Callable, Sequence
 from contextlib import closing
 from typing import TYPE_CHECKING, Any, Protocol, TypeAlias
 
-from dsmc.backends import tiers
 from dsmc.backends.owed import Labelled
 from dsmc.backends.python.graph import build
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import Frozen, replace
-from dsmc.checker.explicit.attempt import Attempt, Prepared
 from dsmc.engine.liveness.asked import conditions_of, temporal
 from dsmc.engine.liveness.decide import Decider, LimitError
 from dsmc.engine.liveness.formula import broken
 from dsmc.engine.liveness.graph import NOBODY
 from dsmc.engine.liveness.lasso import Lasso
 from dsmc.engine.machine import State
-from dsmc.engine.outcome import Explored, Limits, Lived, Lives, Run, Verdict
+from dsmc.engine.outcome import Limits, Lived, Lives, Run, Verdict, Whole
 from dsmc.engine.search import (
     Watcher,
     is_full,
@@ -30,7 +28,8 @@ from dsmc.engine.stop import Cause, cause_of, stop_of
 from dsmc.engine.time_left import TimeLeft
 from dsmc.ir.expr import Expr
 from dsmc.ir.system import System, Temporal
-from dsmc.reduce.plan import Reduced, Reductions, describe, is_less
+from dsmc.reduce.interface import Reduced
+from dsmc.traces.lift import Lifter
 
 if TYPE_CHECKING:
     from dsmc.backends.c.search.driver import Driver
@@ -41,7 +40,7 @@ Asked: TypeAlias = Sequence[tuple[int, Temporal]]
 _CUT_OFF = "a range error cut off some runs"
 _BOUND = "a run beyond the `explore while` bound may violate it"
 #: What a search with fewer reductions would run into as well.
-_LIMITS = (Cause.TIME_LIMIT, Cause.INTERRUPTED, Cause.MEMORY_LIMIT, Cause.OUT_OF_MEMORY)
+LIMITS = (Cause.TIME_LIMIT, Cause.INTERRUPTED, Cause.MEMORY_LIMIT, Cause.OUT_OF_MEMORY)
 
 
 def lives(
@@ -75,77 +74,50 @@ def lives_in_c(
         whole.close()
 
 
-def prepare_liveness(system: System, allowed: Reductions, wanted: frozenset[int]) -> Prepared:
-    """Return the reduced system for temporal properties, if there is one that C can check."""
-    from dsmc.backends.c.codegen.generate import knows_whole_runs
-    from dsmc.reduce.liveness import reduce_for_liveness
-
-    part = reduce_for_liveness(system, allowed, wanted)
-    return Prepared((part,) if is_less([part]) and knows_whole_runs(part.system) else ())
-
-
-def check_reduced(
+def decide_reduced(
     original: PythonMachine,
-    attempt: Attempt,
+    machine: PythonMachine,
     part: Reduced,
+    lifter: Lifter,
     limits: Limits,
-    watch: Watcher,
     *,
     fair: bool,
-) -> Explored:
-    """Decide temporal properties on a reduced system. Those whose lassos are not confirmed in the
-    original stay unknown, as do all if the search is incomplete or meets a range error.
+) -> Whole:
+    """Return what decides temporal properties after a search of a reduced system on `machine`.
+
+    A property whose lasso is not confirmed in the original stays unknown.
     """
     from dsmc.backends.c.liveness.inside import is_whole
     from dsmc.backends.c.liveness.whole import WholeRuns
     from dsmc.traces.lift_lasso import explore_along
 
-    machine, seconds_left = PythonMachine(part.system), TimeLeft(limits.seconds)
-    names = [prop.name for prop in original.system.properties]
-    numbers = [names.index(prop.name) for prop in part.system.properties]
+    seconds_left, tick = TimeLeft(limits.seconds), _clock(limits)
+    properties = {prop.name: prop for _, prop in temporal(original.system)}
     conditions = {condition: n for n, condition in enumerate(conditions_of(original.system))}
-    tick = _clock(limits)
 
-    def confirm(prop: Temporal, lasso: Run) -> Lived:
+    def confirm(name: str, lasso: Run) -> Lived:
         left = replace(limits, seconds=seconds_left(), states=None)
-        built = _Built(explore_along(original, machine, part, lasso, left, fair=fair))
-        lived = _lived(built, Decider(lambda: built.labelled.graph, tick=tick), prop, conditions)
-        return lived if lived.run or cause_of(lived.note) in _LIMITS else Lived(Verdict.UNKNOWN)
+        built = _Built(explore_along(original, machine, part, lifter, name, lasso, left, fair=fair))
+        decider = Decider(lambda: built.labelled.graph, tick=tick)
+        lived = _lived(built, decider, properties[name], conditions)
+        return lived if lived.run or cause_of(lived.note) in LIMITS else Lived(Verdict.UNKNOWN)
 
     def decide(driver: Driver, stopped: str) -> Lives:
         if stopped or not is_whole(driver, part.system):
             return Lives({})
         left = replace(limits, seconds=seconds_left())
         with closing(
-            WholeRuns(driver, part.system, "", fair=fair, limits=left, part=part)
+            WholeRuns(driver, part.system, "", fair=fair, limits=left, hints=part.hints)
         ) as whole:
             decider = Decider(lambda: whole.labelled.graph, whole.breaking, tick)
             reduced = _lives(part.system, whole, decider, _how("C", fair=fair, reduced=True))
-        found = {numbers[n]: lived for n, lived in reduced.found.items()}
-        for number, prop in temporal(original.system):
-            if number in found and (lasso := found[number].run):
-                found[number] = confirm(prop, lasso)
+        found = {
+            number: confirm(part.system.properties[number].name, lived.run) if lived.run else lived
+            for number, lived in reduced.found.items()
+        }
         return replace(reduced, found=found)
 
-    own = frozenset(n for n, number in enumerate(numbers) if number in attempt.properties)
-    own |= {machine.error}
-    found = tiers.search(
-        machine,
-        own,
-        attempt.config,
-        limits=replace(limits, enough=frozenset(), aside=frozenset(), untold=own),
-        to_the_end=True,
-        watch=watch,
-        symmetric=part.types,
-        whole=decide,
-    )
-    s = found.statistics
-    for lived in found.lives.found.values() if found.lives else ():
-        if cause_of(lived.note) in _LIMITS:  # reached while looking for cycles
-            s = replace(s, complete=False, stopped=lived.note)
-    probes = {numbers[n]: run for n, run in found.decided.items() if numbers[n] in limits.untold}
-    used = describe([part], s.unreduced / max(s.states, 1))
-    return Explored(probes, replace(s, reductions=f"liveness: {used}"), lives=found.lives)
+    return decide
 
 
 def _clock(limits: Limits) -> Callable[[], None]:

@@ -21,6 +21,7 @@ from dsmc.ir.names import PC, own
 from dsmc.ir.ops import Op
 from dsmc.ir.simplify import simplify
 from dsmc.ir.system import LOST
+from dsmc.ir.total import total
 from dsmc.reduce.dead import followed_by
 from dsmc.reduce.protocol.formulas import evaluated
 from dsmc.reduce.protocol.network import Network, Step, without_drop
@@ -91,6 +92,13 @@ class Process:
             for step in steps:
                 choice = (s.If(step.guard, step.body, choice),)
             tail += rename_locals(choice, own(f".then{number}"))
+        within = self._network.system.within
+        if tail and s.assigned(action.body) & self._network.reads(within):
+            if not total(within, self._network.functions):
+                return action, set()
+            # No step is taken from a state outside the constraint.
+            names = {name: name + own(".within") for name in x.bound_in(within)}
+            tail = (s.If(x.renamed(within, names), tail, ()),)
         merged = {step.action.name for steps in order for step in steps}
         return replace(action, body=followed_by(action.body, *tail)), merged
 

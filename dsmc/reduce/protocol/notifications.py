@@ -60,7 +60,9 @@ def deliver_at_once(
     def inline_all(block: s.Block) -> s.Block:
         return tuple(made for statement in block for made in inline(statement))
 
-    if deliveries and action.name not in network.transport:
+    # Nothing is delivered in a state outside the constraint.
+    may_leave = s.assigned(action.body) & network.reads(network.system.within)
+    if deliveries and action.name not in network.transport and not may_leave:
         action = replace(action, body=inline_all(action.body))
     return action, merged
 

@@ -60,6 +60,7 @@ class _Optional:
             init=self._write(system.init),
             actions=tuple(map_action(action, self._read) for action in actions),
             properties=tuple(map_property(prop, self._read) for prop in system.properties),
+            within=self._read(system.within),
         )
 
     def _write(self, block: s.Block) -> s.Block:

@@ -14,7 +14,7 @@ from dsmc.engine.liveness.near import starts
 from dsmc.engine.machine import State
 from dsmc.engine.search import memory_limit, states_limit, time_limit
 from dsmc.ir.system import System
-from dsmc.reduce.plan import Reduced
+from dsmc.reduce.interface import Hints
 
 _U64, _U32 = ctypes.c_uint64, ctypes.c_uint32
 #: In C the greatest number is the label of nobody: -1.
@@ -35,13 +35,13 @@ class _Flags:
 class BuiltGraph:
     """The graph of all states, or the part of it near the start in which the steps of so many states are
     known (`most`; 0: all); `close` gives its memory back. `graph` and `reached` are what C knows it and its
-    ways by. What raises `MemoryError`, says so. The graph of a reduced `part` is complete, or
+    ways by. What raises `MemoryError`, says so. The graph of a reduced system (with `hints`) is complete, or
     `LimitError` is raised.
     """
 
     def __init__(
         self, driver: Driver, system: System, stopped: str, *, fair: bool, until: Until,
-        most: int = 0, part: Reduced | None = None,
+        most: int = 0, hints: Hints | None = None,
     ) -> None:  # fmt: skip
         self._plain = driver.call
         self._kind = "near" if most else "graph"
@@ -49,16 +49,16 @@ class BuiltGraph:
         self.reached: int | None = None
         try:
             stopped = self._grow(driver, until) or stopped
-            if part and stopped:
+            if hints and stopped:
                 raise LimitError(stopped)
-            is_cyclic = part and (part.types or part.relaxed) and self._find_cycles()
-            if part and part.types and is_cyclic:
+            is_cyclic = hints and (hints.symmetric or hints.relaxed) and self._find_cycles()
+            if hints and hints.symmetric and is_cyclic:
                 self._unfold(driver, until)
             if not self._plain("dsmc_graph_end", self.graph):
                 raise MemoryError
             self.labelled = self._read(driver, system, stopped)
-            if part and part.relaxed and is_cyclic and self._find_cycles():
-                dropped = bytes(name in part.relaxed for name, *_ in self.labelled.owed)
+            if hints and hints.relaxed and is_cyclic and self._find_cycles():
+                dropped = bytes(name in hints.relaxed for name, *_ in self.labelled.owed)
                 self._plain("dsmc_relax", self.graph, dropped)
             self.reached = made(self._plain("dsmc_reached", self.graph))
         except BaseException:

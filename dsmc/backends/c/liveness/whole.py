@@ -20,7 +20,7 @@ from dsmc.engine.liveness.shapes import Shape
 from dsmc.engine.machine import State
 from dsmc.engine.outcome import Limits
 from dsmc.ir.system import System
-from dsmc.reduce.plan import Reduced
+from dsmc.reduce.interface import Hints
 
 _U64, _U32 = ctypes.c_uint64, ctypes.c_uint32
 #: To look at so small a part of the states is no loss, whatever is found.
@@ -42,10 +42,10 @@ class WholeRuns:
         *,
         fair: bool,
         limits: Limits,
-        part: Reduced | None = None,
+        hints: Hints | None = None,
     ) -> None:
-        self._part = part
-        if part and (part.left_out or part.forgotten or part.rewriting):
+        self._hints = hints
+        if hints and hints.hides_changes:
             driver.call_with_search("dsmc_keep_self_loops")
         self._driver, self._system, self._stopped = driver, system, stopped
         self._fair, self._until = fair, Until.of(limits)
@@ -71,7 +71,7 @@ class WholeRuns:
         if most not in self._graphs:
             self._graphs[most] = BuiltGraph(
                 self._driver, self._system, self._stopped, fair=self._fair, until=self._until,
-                most=most, part=self._part,
+                most=most, hints=self._hints,
             )  # fmt: skip
         return self._graphs[most]
 
@@ -94,7 +94,7 @@ class WholeRuns:
 
     def breaking(self, shape: Shape) -> Broken:
         """Runs that break a property of a shape."""
-        needs_components = self._part and (self._part.types or self._part.relaxed)
+        needs_components = self._hints and (self._hints.symmetric or self._hints.relaxed)
         if needs_components or self._stopped or not is_whole(self._driver, self._system):
             return self._breaking(shape, _ALL)
         parts = list(sizes(self._states))
@@ -109,7 +109,7 @@ class WholeRuns:
 
     def _at_rest(self, shape: Shape) -> Unbroken | None:
         """If all runs come to rest, and none where it is broken."""
-        if self._part:  # a self-loop would be taken for progress
+        if self._hints:  # a self-loop would be taken for progress
             return None
         steps = steps_to_rest(self._driver, shape, fair=self._fair, until=self._until)
         return self._seen(steps)

@@ -8,11 +8,14 @@ from collections.abc import Callable, Sequence
 from dsmc.backends.python.guided import GuidedMachine
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
+from dsmc.engine.doubts import blame
 from dsmc.engine.growing import some_of
 from dsmc.engine.splitmix import SplitMix
 from dsmc.ir.system import System
 from dsmc.reduce.fault_schedules.schedules import Schedules, scheduled
-from dsmc.reduce.plan import Led, Reduced, Reductions
+from dsmc.reduce.interface import Applied, Expand, Identity, Led, Reduced, Stepwise, Unschedule
+from dsmc.reduce.passes import KEEP_ORDER
+from dsmc.reduce.plan import Reductions
 from dsmc.reduce.por.stubborn import NoOrderError, Stubborn
 from dsmc.reduce.proofs import Proofs
 from dsmc.reduce.symmetry.permute import Values
@@ -61,18 +64,45 @@ class Ordering:
         """What is searched in the place of a part: in the order that is best, perhaps `under_schedules` of
         faults; or else without what never happens.
         """
-        led = None
-        if self._reductions.partial_order and part.rewriting and part.rewriting.shortens_queues:
-            source = part.rewriting.source
-            rival = self.plain(source)
-            if rival is not None and rival.part <= _BEATS_DEAD_MESSAGES:
-                return replace(part, system=source, forgotten=(), rewriting=None, led=rival)
-        elif self._reductions.partial_order:
-            best = self.best if under_schedules and self._reductions.schedules else self.plain
-            led = best(part.system)
-        if led is not None or not self._reductions.dead_steps:
-            return replace(part, led=led)
-        return self._without_dead_steps(part)
+        if self._reductions.partial_order:
+            with blame("partial_order"):
+                ordered = self._order(part, under_schedules and self._reductions.schedules)
+            if ordered is not None:
+                return ordered
+        if not self._reductions.dead_steps:
+            return part
+        with blame("dead_steps"):
+            return self._without_dead_steps(part)
+
+    def _order(self, part: Reduced, under_schedules: bool) -> Reduced | None:
+        for place, record in enumerate(part.applied):
+            if isinstance(record.lift, Expand) and record.lift.rewriting.shortens_queues:
+                rival = self.plain(record.source)
+                if rival is None or rival.share > _BEATS_DEAD_MESSAGES:
+                    return None
+                later = (r for r in part.applied[place:] if isinstance(r.lift, Identity))
+                kept = (*part.applied[:place], *later)
+                return self._record(replace(part, system=record.source, applied=kept), rival)
+        led = self.best(part.system) if under_schedules else self.plain(part.system)
+        return self._record(part, led) if led else None
+
+    def _record(self, part: Reduced, led: Led) -> Reduced:
+        stable = " for stable violations" * bool(led.order.staying)
+        record = Applied(
+            ("partial_order",),
+            part.system,
+            Identity(),
+            proves=self._names,
+            exact=part.names,
+            shortest=part.names,  # for stable violations, by a second search
+            fallbacks=(KEEP_ORDER,),
+            phrases=(f"partial order{stable} (about {led.share:.0%} of transitions explored)",),
+        )
+        part = part.add(record, led=led)
+        if led.schedules is None:
+            return part
+        lift, phrases = Unschedule(led.schedules), ("fault schedules",)
+        return part.add(replace(record, switches=("schedules",), lift=lift, phrases=phrases))
 
     def _without_dead_steps(self, part: Reduced) -> Reduced:
         from dsmc.reduce.possible import possible
@@ -80,8 +110,25 @@ class Ordering:
         try:
             found = possible(part.system, self._tick, self._proofs)
         except NoOrderError:  # there is no more time for it
-            return replace(part, led=None)
-        return replace(part, led=None, system=found.system, dead=(found.steps, found.conditions))
+            return part
+        removed = {
+            "steps that are never enabled": found.steps,
+            "conditions that are always true": found.conditions,
+        }
+        listed = " and ".join(f"{what} ({count})" for what, count in removed.items() if count)
+        if not listed:
+            return part
+        every = part.names
+        record = Applied(
+            ("dead_steps",),
+            part.system,
+            Stepwise(),
+            proves=every,
+            exact=every,
+            shortest=every,
+            phrases=(f"{listed} removed",),
+        )
+        return part.add(record, found.system)
 
     def best(self, system: System) -> Led | None:
         """What leads a search with its faults chosen beforehand, if that leaves fewer steps; else a search of
@@ -90,14 +137,14 @@ class Ordering:
         under, plain = self._under_schedules(system), self._of(system)
         most = min(
             self._reductions.pays,
-            self._reductions.chosen * (plain.part if plain is not None else 1),
+            self._reductions.chosen * (plain.share if plain is not None else 1),
         )
-        return under if under is not None and under.part <= most else self.plain(system)
+        return under if under is not None and under.share <= most else self.plain(system)
 
     def plain(self, system: System) -> Led | None:
         """What leads a search of the system as it is, if that pays."""
         found = self._of(system)
-        if found is not None and found.part > self._reductions.pays:
+        if found is not None and found.share > self._reductions.pays:
             self.notes.append("no partial order: it would prune too few transitions")
             return None
         return found

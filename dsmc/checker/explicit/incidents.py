@@ -1,0 +1,36 @@
+"""What a check does about a reduction that has failed: warn, or raise if reductions are strict."""
+
+from __future__ import annotations
+
+import os
+
+from dsmc.base.diagnostics import Diagnostic
+from dsmc.base.source import NOWHERE
+from dsmc.engine.doubts import Doubt, DoubtKind, ReductionError
+from dsmc.reduce.plan import FLAGS, SWITCHES
+
+#: If this environment variable is not empty, a defect in a reduction ends the check. The tests set it.
+STRICT = "DSMC_STRICT_REDUCTIONS"
+_WARNINGS = {
+    DoubtKind.FAILED_AUDIT: ("D820", "the audit of a reduced search failed"),
+    DoubtKind.FAILED_REPLAY: ("D821", "a trace found with reductions does not replay"),
+    DoubtKind.EXCEPTION: ("D822", "a reduction failed with an internal error"),
+    DoubtKind.UNBOUNDED_CHANNEL: ("D823", "a reduction made a channel grow without bound"),
+}
+#: The codes that reveal a defect in dsmc.
+DEFECTS = frozenset(code for kind, (code, _) in _WARNINGS.items() if kind.is_defect)
+
+
+def warn(doubt: Doubt) -> Diagnostic:
+    """Return the warning for an incident. Raises `ReductionError` for a defect under `STRICT`."""
+    if doubt.kind.is_defect and os.environ.get(STRICT):
+        raise ReductionError(doubt)
+    code, what = _WARNINGS[doubt.kind]
+    titles = ", ".join(SWITCHES[switch].title for switch in doubt.suspects)
+    detail = f" ({doubt.detail})" if doubt.detail else ""
+    owners = {s if SWITCHES[s].help else SWITCHES[s].needs for s in doubt.suspects}
+    flags = " ".join(flag for flag, switch in FLAGS.items() if switch in owners)
+    advice = f"the verdicts are not affected; `{flags}` avoids the wasted search"
+    if doubt.kind.is_defect:
+        advice += ". This is a bug in dsmc: please report it"
+    return Diagnostic(code, f"{what}{detail}; continued without {titles}", NOWHERE, help=advice)

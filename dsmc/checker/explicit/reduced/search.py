@@ -1,0 +1,178 @@
+"""The search of one reduced system, held to the claims of its records.
+
+The result is in the states and property numbers of the original system. It proves only what every
+record proves, has only validated runs, and lists the doubts that the plan must resolve.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator
+
+from dsmc.backends import tiers
+from dsmc.backends.python.guided import GuidedMachine
+from dsmc.backends.python.machine import PythonMachine
+from dsmc.base.frozen import replace
+from dsmc.base.limits import overtime
+from dsmc.checker.explicit.attempt import Attempt, Reason
+from dsmc.checker.explicit.hunts import run_randomly
+from dsmc.checker.explicit.temporal import LIMITS, decide_reduced
+from dsmc.engine.doubts import Doubt, DoubtKind, blame
+from dsmc.engine.liveness.asked import temporal
+from dsmc.engine.outcome import NOT_TOLD, Explored, Limits, Lives, Pump, Verdict, Whole
+from dsmc.engine.search import FIRST_FOUND, Progress, Watcher
+from dsmc.engine.stop import Cause, cause_of
+from dsmc.reduce.interface import Reduced, list_switches
+from dsmc.traces.lift import Lifter, Spurious
+
+
+def search_reduced(
+    original: PythonMachine,
+    attempt: Attempt,
+    part: Reduced,
+    limits: Limits,
+    watch: Watcher,
+    *,
+    fair: bool,
+) -> Explored:
+    """Run an attempt on a reduced system. Raises `ReductionError` for a defect."""
+    applied = list_switches(part.in_effect)
+    with blame(*applied):
+        search = _Search(original, attempt, part)
+        if attempt.liveness:
+            found = search.decide_liveness(limits, watch, fair=fair)
+        else:
+            found = search.decide_safety(limits, watch)
+    return replace(found, statistics=replace(found.statistics, applied=applied))
+
+
+class _Search:
+    def __init__(self, original: PythonMachine, attempt: Attempt, part: Reduced) -> None:
+        self._original, self._attempt, self._part = original, attempt, part
+        self._names = [prop.name for prop in original.system.properties]
+        order = part.hints.led.order if part.hints.led else None
+        #: The original's number for each property of the reduced system.
+        self._numbers = [self._names.index(p.name) for p in (order or part).system.properties]
+        if order is None:
+            self._machine = PythonMachine(replace(part.system, within=part.within))
+        elif attempt.guided:
+            guides = self._translate(attempt.properties | {original.error})
+            self._machine = GuidedMachine(order.led(guides))
+        else:
+            self._machine = GuidedMachine(order)
+        self._lifter = Lifter(original, part, self._machine)
+
+    def decide_safety(self, limits: Limits, watch: Watcher) -> Explored:
+        attempt, part = self._attempt, self._part
+        alarms = self._get_numbers(part.stop_at)
+        untold = limits.untold - alarms if attempt.traces else frozenset(self._numbers)
+        found = self._explore(replace(limits, enough=limits.enough | alarms, untold=untold), watch)
+        s, error = found.statistics, self._original.error
+        # The search for traces stops at an alarm, and a search without traces is followed by one.
+        must_confirm = not s.stopped or error in alarms or not attempt.traces
+        if (
+            error in found.decided
+            and must_confirm
+            and (doubt := self._doubt(DoubtKind.RANGE_ERROR))
+        ):
+            return replace(found, decided={}, pump=None, doubts=(doubt,))
+        proven = self._get_numbers(part.proves if s.complete else ()).difference(found.decided)
+        if not alarms.isdisjoint(found.decided):
+            s = replace(s, complete=False, stopped=s.stopped or FIRST_FOUND)
+            found = replace(found, statistics=s, doubts=(Doubt(DoubtKind.ALARM),))
+        found = self._lift_runs(replace(found, proven=proven), untold)
+        return replace(found, doubts=(*found.doubts, *self._find_doubts(found, limits.aside)))
+
+    def decide_liveness(self, limits: Limits, watch: Watcher, *, fair: bool) -> Explored:
+        """Temporal properties stay unknown if the search is incomplete or meets a range error, or if
+        their lassos are not confirmed. Of the others, only the probes are decided.
+        """
+        whole = decide_reduced(
+            self._original, self._machine, self._part, self._lifter, limits, fair=fair
+        )
+        none = frozenset[int]()
+        own = replace(limits, enough=none, aside=none, untold=frozenset(self._numbers))
+        found = self._explore(own, watch, whole)
+        s, lives = found.statistics, found.lives or Lives({})
+        results = {self._numbers[n]: lived for n, lived in lives.found.items()}
+        for lived in results.values():
+            if cause_of(lived.note) in LIMITS:  # reached while looking for cycles
+                s = replace(s, complete=False, stopped=lived.note)
+        asked = {self._numbers[n] for n, prop in temporal(self._part.system) if prop.form}
+        decided = (n for n, lived in results.items() if lived.verdict is not Verdict.UNKNOWN)
+        unknown = frozenset(asked.difference(decided))
+        doubt = Doubt(DoubtKind.SPURIOUS_RUN, list_switches(self._part.applied), properties=unknown)
+        return Explored(
+            dict.fromkeys(found.decided.keys() & limits.untold, NOT_TOLD),
+            s,
+            lives=replace(lives, found=results),
+            doubts=(doubt,) if unknown and not s.stopped else (),
+        )
+
+    def _explore(self, limits: Limits, watch: Watcher, whole: Whole | None = None) -> Explored:
+        """Search in the numbers of the reduced system. The runs are not lifted yet."""
+        attempt, own = self._attempt, self._translate
+        wanted = own(attempt.properties | ({self._original.error} if whole else set()))
+        limits = replace(
+            limits, enough=own(limits.enough), aside=own(limits.aside), untold=own(limits.untold)
+        )
+
+        def report(now: Progress) -> None:
+            watch(replace(now, decided=frozenset(self._numbers[n] for n in now.decided)))
+
+        if attempt.reason is Reason.RANDOM:
+            found = run_randomly(self._machine, replace(attempt, properties=wanted), limits, report)
+        else:
+            found = tiers.search(
+                self._machine,
+                wanted,
+                attempt.config,
+                limits=limits,
+                to_the_end=attempt.liveness,
+                watch=report,
+                symmetric=self._part.hints.symmetric,
+                whole=whole,
+            )
+        return replace(found, decided={self._numbers[n]: run for n, run in found.decided.items()})
+
+    @overtime()
+    def _lift_runs(self, found: Explored, untold: frozenset[int]) -> Explored:
+        error, decided, doubts = self._original.error, {}, list(found.doubts)
+        for number, run in found.decided.items():
+            lifted = NOT_TOLD if number in untold else self._lifter.lift(run, self._names[number])
+            if not isinstance(lifted, Spurious):
+                decided[number] = lifted
+            elif number == error:  # it hides steps, so nothing is proved
+                everything = self._attempt.properties.union(self._numbers)
+                doubts.append(Doubt(DoubtKind.SPURIOUS_RUN, lifted.suspects, properties=everything))
+            elif number in self._attempt.properties:
+                alone = frozenset({number})
+                doubts.append(Doubt(DoubtKind.SPURIOUS_RUN, lifted.suspects, properties=alone))
+        pump = None
+        if found.pump and not self._doubt(DoubtKind.UNBOUNDED_CHANNEL):
+            path = self._lifter.lift_path(found.pump.run, self._names[error])
+            pump = None if isinstance(path, Spurious) else Pump(path, found.pump.start)
+        long = frozenset(decided) - untold - self._get_numbers(self._part.shortest)
+        return replace(found, decided=decided, pump=pump, not_shortest=long, doubts=tuple(doubts))
+
+    def _find_doubts(self, found: Explored, probes: frozenset[int]) -> Iterator[Doubt]:
+        """The doubts about how a search ended."""
+        s = found.statistics
+        is_open = not self._attempt.properties - probes <= found.decided.keys()
+        holds = {
+            DoubtKind.UNBOUNDED_CHANNEL: s.cause is Cause.UNBOUNDED_CHANNEL,
+            DoubtKind.HIDDEN_STATES: s.complete
+            and is_open
+            and self._original.error in found.decided,
+        }
+        return filter(None, (self._doubt(kind) for kind, applies in holds.items() if applies))
+
+    def _doubt(self, kind: DoubtKind) -> Doubt | None:
+        """Return a doubt about the whole result, if some reduction has a fallback for it."""
+        suspects = list_switches(record for record in self._part.applied if record.answers(kind))
+        return Doubt(kind, suspects) if suspects else None
+
+    def _get_numbers(self, names: Collection[str]) -> frozenset[int]:
+        return frozenset(number for number in self._numbers if self._names[number] in names)
+
+    def _translate(self, numbers: frozenset[int]) -> frozenset[int]:
+        return frozenset(own for own, number in enumerate(self._numbers) if number in numbers)

@@ -1,0 +1,255 @@
+"""The contract of a reduction: what it proves, how its runs lift, and what to fall back to.
+
+A pass turns a `Reduced` system into a smaller one and appends an `Applied` record. The checker
+knows a reduction only by that record. The guarantees of a chain of records are the intersections of
+their sets. Properties are given by name, because reductions renumber them.
+
+Records hold data, not functions: they are compared, and sent to the workers of a cluster.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Sequence
+from math import factorial, prod
+from typing import TypeAlias
+
+from dsmc.base.frozen import Frozen, replace
+from dsmc.engine.doubts import DoubtKind
+from dsmc.ir import expr as x
+from dsmc.ir import system as y
+from dsmc.reduce.fault_schedules.schedules import Schedules
+from dsmc.reduce.plan import SWITCHES, Reductions
+from dsmc.reduce.por.stubborn import Stubborn
+from dsmc.reduce.protocol.result import Rewriting
+from dsmc.reduce.symmetry.permute import Symmetric, Values
+
+
+class Goal(Frozen):
+    """What a system is reduced for."""
+
+    #: The properties to decide. No reduction may hide a range error, whether it is listed or not.
+    undecided: frozenset[str]
+    #: Those whose traces will be shown.
+    traced: frozenset[str]
+    allowed: Reductions
+    #: Returns the states nearest to the initial ones, to estimate what a reduction saves.
+    sample: Callable[[y.System], Sequence[Values]]
+    #: Whether the temporal properties are to be decided, instead of the safety properties.
+    temporal: bool = False
+    #: The properties that only test others for vacuity. No search continues for them.
+    probes: frozenset[str] = frozenset()
+    #: A property is listed once for each of its monitors that was too coarse.
+    false_alarms: tuple[str, ...] = ()
+
+    def select(self, system: y.System) -> list[y.Property]:
+        """Return the undecided properties of a system."""
+        return [prop for prop in system.properties if prop.name in self.undecided]
+
+    def list_required(self, system: y.System) -> frozenset[str]:
+        """Return the least that a reduction of the system must prove."""
+        errors = (prop for prop in system.properties if isinstance(prop, y.NoError))
+        return list_names((*self.select(system), *errors))
+
+
+def list_names(properties: Iterable[y.Property]) -> frozenset[str]:
+    """Return the names of some properties."""
+    return frozenset(prop.name for prop in properties)
+
+
+# ---------------------------------------------------------------- how runs lift (see `traces.lift`)
+
+
+class Identity(Frozen):
+    """Every run is a run of the source."""
+
+
+class Stepwise(Frozen):
+    """The remaining actions have the same choices as in the source, and some variables may be reset."""
+
+    forgotten: tuple[str, ...] = ()
+
+
+class Consume(Frozen):
+    """As `Stepwise`. Deliveries may leave needless copies of messages, which the lift removes."""
+
+
+class ByEvents(Frozen):
+    """Each step corresponds to a step of the same action, whose choices differ."""
+
+    #: Only the events identify the step, so later reductions, which may drop them, are lifted first.
+    needs_events: bool = False
+
+
+class Expand(Frozen):
+    """A step stands for several steps of the source."""
+
+    rewriting: Rewriting
+
+
+class Unschedule(Frozen):
+    """States hold a schedule of faults in place of the budgets."""
+
+    schedules: Schedules
+
+
+Lifting: TypeAlias = Identity | Stepwise | Consume | ByEvents | Expand | Unschedule
+
+
+# ---------------------------------------------------------------- what to fall back to
+
+
+class Disable(Frozen):
+    """Turn switches off."""
+
+    switches: tuple[str, ...]
+
+
+class KeepLengths(Frozen):
+    """Use only the reductions that preserve the lengths of traces."""
+
+
+class RefineMonitor(Frozen):
+    """Use the next finer monitor, if the doubted property is one of the `alarms`."""
+
+    alarms: frozenset[str]
+
+
+class Fallback(Frozen):
+    """A response to a doubt. Of the suspects' fallbacks, the checker takes the one of the lowest rank
+    that changes something. If there is none, it disables the suspects.
+    """
+
+    on: DoubtKind
+    rank: int
+    change: Disable | KeepLengths | RefineMonitor
+    #: For the report.
+    note: str = ""
+
+
+# ---------------------------------------------------------------- records
+
+
+class Applied(Frozen):
+    """What one reduction did to its `source`, and what it guarantees."""
+
+    #: The switches of `Reductions` that took effect.
+    switches: tuple[str, ...]
+    source: y.System
+    lift: Lifting
+    #: If a complete search finds no run for one of these, the source has none.
+    proves: frozenset[str]
+    #: Every run found for one of these lifts; for a temporal property, every stem. Otherwise it is a defect.
+    exact: frozenset[str]
+    #: For these, no run of the source is shorter than the shortest reduced run, which lifts to one as long.
+    shortest: frozenset[str]
+    #: A range error, hidden states or an unbounded channel raise a doubt only if a fallback is on them.
+    fallbacks: tuple[Fallback, ...] = ()
+    #: These hold without a search, and the reduced system lacks them.
+    settled: frozenset[str] = frozenset()
+    #: The settled properties hold only once a search has proved these.
+    assumes: frozenset[str] = frozenset()
+    #: A run for one of these ends the search, which then proves nothing.
+    stop_at: frozenset[str] = frozenset()
+    #: Only the states that satisfy this need to be expanded. Partial-order reduction ignores it.
+    within: x.Expr = x.TRUE
+    #: For the report's list of reductions.
+    phrases: tuple[str, ...] = ()
+
+    def answers(self, kind: DoubtKind) -> bool:
+        """Whether it has a fallback for a kind of doubt."""
+        return any(fallback.on is kind for fallback in self.fallbacks)
+
+
+class Led(Frozen):
+    """The stubborn sets that guide a search, and the share of the steps that they retain in a sample."""
+
+    order: Stubborn
+    share: float
+    schedules: Schedules | None = None
+
+
+class Hints(Frozen):
+    """What an engine needs besides the reduced system."""
+
+    symmetric: tuple[Symmetric, ...] = ()
+    led: Led | None = None
+    #: Whether a step that changes nothing can stand for one that changes the original's state.
+    hides_changes: bool = False
+    #: The fairness constraints that the delivery of a discarded message could satisfy.
+    relaxed: frozenset[str] = frozenset()
+
+
+class Reduced(Frozen):
+    """A system to search in place of the original, and the reductions that led to it, in order."""
+
+    system: y.System
+    applied: tuple[Applied, ...] = ()
+    hints: Hints = Hints()
+
+    @property
+    def names(self) -> frozenset[str]:
+        """The properties that the system has."""
+        return list_names(self.system.properties)
+
+    @property
+    def proves(self) -> frozenset[str]:
+        """The properties that a complete search decides."""
+        return self.names.intersection(*(record.proves for record in self.applied))
+
+    @property
+    def shortest(self) -> frozenset[str]:
+        """The properties for which breadth-first search finds the shortest traces."""
+        return self.names.intersection(*(record.shortest for record in self.applied))
+
+    @property
+    def settled(self) -> frozenset[str]:
+        """The properties that hold without a search."""
+        return frozenset(name for record in self.applied for name in record.settled)
+
+    @property
+    def assumes(self) -> frozenset[str]:
+        """The properties that must be proved before the settled ones hold."""
+        return frozenset(name for record in self.applied for name in record.assumes)
+
+    @property
+    def stop_at(self) -> frozenset[str]:
+        """The properties whose runs end the search."""
+        return frozenset(name for record in self.applied for name in record.stop_at)
+
+    @property
+    def in_effect(self) -> tuple[Applied, ...]:
+        """The records without those that partial-order reduction supersedes."""
+        return tuple(r for r in self.applied if not self.hints.led or r.within == x.TRUE)
+
+    @property
+    def within(self) -> x.Expr:
+        """The states to expand."""
+        return x.conjunction([self.system.within, *(record.within for record in self.in_effect)])
+
+    def add(self, record: Applied, system: y.System | None = None, **hints: object) -> Reduced:
+        """Append a reduction, with the system that it produced and the hints that it sets."""
+        return Reduced(system or self.system, (*self.applied, record), replace(self.hints, **hints))
+
+    def without_order(self) -> Reduced:
+        """Undo partial-order reduction and its fault schedules."""
+        kept = (r for r in self.applied if {"partial_order", "schedules"}.isdisjoint(r.switches))
+        return Reduced(self.system, tuple(kept), replace(self.hints, led=None))
+
+
+def list_switches(records: Iterable[Applied]) -> tuple[str, ...]:
+    """Return the switches that took effect, in the order of their table."""
+    used = {switch for record in records for switch in record.switches}
+    return tuple(switch for switch in SWITCHES if switch in used)
+
+
+def describe(parts: Sequence[Reduced], factor: float = 0) -> str:
+    """List the reductions in one line. `factor` is what symmetry saved, if that is known."""
+    place = list(SWITCHES).index
+    records = (record for part in parts for record in part.in_effect)
+    rows = [(place(record.switches[0]), phrase) for record in records for phrase in record.phrases]
+    if types := sorted({of.name for part in parts for of in part.hints.symmetric}):
+        most = max(prod(factorial(of.size) for of in part.hints.symmetric) for part in parts)
+        saved = f"{factor:,.1f}" if factor else f"up to {most:,}"
+        phrase = f"symmetry of {', '.join(types)} ({saved} times fewer states)"
+        rows.append((place("symmetry"), phrase))
+    return "; ".join(dict.fromkeys(phrase for _, phrase in sorted(rows, key=lambda row: row[0])))

@@ -1,0 +1,452 @@
+"""The static reductions in the order in which they apply, each with its claims (see `interface`).
+
+Analyses that only some systems need are imported when they run. The reductions that need a solver
+come after these, in `checker.explicit.reduced.ordering`.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Sequence
+
+from dsmc.base.frozen import Frozen, replace
+from dsmc.engine.doubts import DoubtKind, blame
+from dsmc.engine.liveness.asked import temporal
+from dsmc.ir import expr as x
+from dsmc.ir import system as y
+from dsmc.ir import types as t
+from dsmc.ir.access import variables_in
+from dsmc.ir.labels import label_variable
+from dsmc.ir.names import PC
+from dsmc.ir.temporal import has_next
+from dsmc.reduce.dead import forgetful
+from dsmc.reduce.interface import (
+    Applied,
+    ByEvents,
+    Consume,
+    Disable,
+    Expand,
+    Fallback,
+    Goal,
+    Identity,
+    KeepLengths,
+    Reduced,
+    RefineMonitor,
+    Stepwise,
+    list_names,
+)
+from dsmc.reduce.late import without_losses
+from dsmc.reduce.nonblocking import prove_no_deadlock
+from dsmc.reduce.protocol.result import NEED_IDLE_STEPS, Rewriting
+from dsmc.reduce.slice import Slice, slice_with_fairness, sliced, slices
+from dsmc.reduce.symmetry.detect import relax_order, restore_symmetry, symmetry
+from dsmc.reduce.symmetry.local_names import make_locals_optional
+from dsmc.reduce.symmetry.permute import Symmetric, Values
+
+_SPURIOUS, _GROWTH = DoubtKind.SPURIOUS_RUN, DoubtKind.UNBOUNDED_CHANNEL
+_PROTOCOL = ("dead_messages", "quorums", "local_steps")
+_ORDER_MATTERS = "symmetry was restricted, because the order of a loop or quantifier may matter"
+#: What a failing step would still have done depends on the order of names and steps.
+KEEP_ORDER = Fallback(DoubtKind.RANGE_ERROR, 1, Disable(("symmetry", "partial_order")))
+#: Hidden steps can close a cycle. Symmetry adds no runs, so it is the last to go.
+_SYMMETRY_ALONE = Fallback(_SPURIOUS, 2, Disable(("dead_messages", "slices", "dead_values")))
+
+
+def _add_monitors(part: Reduced, goal: Goal) -> Reduced:
+    if not part.system.observers:
+        return part
+    from dsmc.reduce.monitors.rewrite import add_monitors
+
+    source, wanted = part.system, goal.undecided
+    if goal.allowed.keep_lengths:  # a monitor replaces an observer only for both of its properties
+        wanted = wanted.union(*(o.properties for o in source.observers if wanted & {*o.properties}))
+    names = [prop.name for prop in source.properties]
+    numbers = [number for number, name in enumerate(names) if name in wanted]
+    monitored = add_monitors(source, numbers, [names.index(name) for name in goal.false_alarms])
+    if monitored is None:
+        return part
+    alarms = frozenset(names[number] for number in monitored.alarms)
+    removable = goal.undecided.intersection(names[number] for number in monitored.removable)
+    errors = _list_errors(source)
+    # A state can be quiescent only because the monitor does not record some event.
+    at_rest = list_names(p for p in source.properties if isinstance(p, y.AT_REST))
+    record = Applied(
+        ("monitors",),
+        source,
+        ByEvents(needs_events=True),
+        proves=goal.list_required(source),
+        exact=part.names - alarms - errors - at_rest,
+        shortest=part.names,
+        fallbacks=(
+            Fallback(_SPURIOUS, 0, RefineMonitor(alarms)),
+            # An observer that has found a violation rejects no further event.
+            Fallback(DoubtKind.RANGE_ERROR, 0, Disable(("monitors",))),
+        ),
+        stop_at=removable | errors,
+        phrases=("guarantees checked by monitors",),
+    )
+    return part.add(record, monitored.system)
+
+
+def _prove_no_deadlock(part: Reduced, goal: Goal) -> Reduced:
+    source, every = part.system, part.names
+    probes = [n for n, prop in enumerate(source.properties) if prop.name in goal.probes]
+    settled = list_names(source.properties[n] for n in prove_no_deadlock(source, probes))
+    if not settled:
+        return part
+    from dsmc.reduce.errors import excludes_range_errors
+
+    record = Applied(
+        ("nonblocking",),
+        source,
+        Identity(),
+        proves=every,
+        exact=every,
+        shortest=every,
+        settled=settled,
+        assumes=frozenset() if excludes_range_errors(source) else _list_errors(source),
+    )
+    rest = tuple(prop for prop in source.properties if prop.name not in settled)
+    return part.add(record, replace(source, properties=rest))
+
+
+def _slice(part: Reduced, goal: Goal) -> tuple[Reduced, ...]:
+    source, every = part.system, part.names
+    if not goal.temporal:
+        found = _choose_slices(source, goal)
+    elif _tolerates_stuttering(source):
+        may_fail = any(isinstance(prop, y.NoError) for prop in goal.select(source))
+        found = (slice_with_fairness(source, may_fail=may_fail),)
+    else:
+        return (part,)
+    left_out = dict.fromkeys(label_variable(source.variable(name)) for name in found[0].left_out)
+    if len(found) == 1 and not left_out:
+        return (replace(part, system=found[0].system),)  # its properties may be in another order
+    phrase = f"{len(found)} slices" if found[1:] else f"{', '.join(left_out)} sliced away"
+    record = Applied(
+        ("slices",),
+        source,
+        Stepwise(),
+        proves=every,
+        exact=every,
+        shortest=every,
+        fallbacks=(_SYMMETRY_ALONE,),
+        phrases=(phrase,),
+    )
+    return tuple(part.add(record, one.system, hides_changes=True) for one in found)
+
+
+def _choose_slices(system: y.System, goal: Goal) -> tuple[Slice, ...]:
+    """Return one slice for all properties, or several that are smaller together."""
+
+    def count(states: Sequence[Values], one: Slice) -> int:
+        names = [variable.name for variable in one.system.variables]
+        return len({tuple(state[name] for name in names) for state in states})
+
+    apart = slices(system)
+    if len(apart) == 1:
+        return apart
+    whole, states = sliced(system), goal.sample(system)
+    return apart if sum(count(states, one) for one in apart) < count(states, whole) else (whole,)
+
+
+def _treat_loss_as_delay(part: Reduced, _: Goal) -> Reduced:
+    system, every = without_losses(part.system), part.names
+    if system is part.system:
+        return part
+    record = Applied(
+        ("late",),
+        part.system,
+        Consume(),
+        proves=every,
+        exact=every,
+        shortest=every,
+        phrases=("message loss treated as delay",),
+    )
+    return part.add(record, system)
+
+
+def _omit_unobserved_faults(part: Reduced, goal: Goal) -> Reduced:
+    if not part.system.channels:
+        return part
+    from dsmc.reduce.unobserved import omit_unobserved_faults
+
+    fewer = omit_unobserved_faults(part.system, goal.select(part.system))
+    if fewer.system is part.system:
+        return part
+    required = goal.list_required(part.system)
+    record = Applied(
+        ("unobserved_faults",),
+        part.system,
+        Stepwise(),
+        proves=required,
+        exact=part.names,
+        shortest=required,
+        phrases=fewer.notes,
+    )
+    if fewer.within == x.TRUE:
+        return part.add(record, fewer.system)
+    # The last phrase is about the postponed crashes, which partial-order reduction supersedes.
+    omitted = part.add(replace(record, phrases=fewer.notes[:-1]), fewer.system)
+    return omitted.add(
+        replace(record, source=fewer.system, within=fewer.within, phrases=fewer.notes[-1:])
+    )
+
+
+def _restore_symmetry(part: Reduced, _: Goal) -> Reduced:
+    system, every = restore_symmetry(part.system), part.names
+    if system is part.system:
+        return part
+    record = Applied(
+        ("symmetry",), part.system, Stepwise(), proves=every, exact=every, shortest=every
+    )
+    return _rename_locals(part).add(record, system)
+
+
+def _ignore_iteration_order(part: Reduced, _: Goal) -> Reduced:
+    system = relax_order(part.system)
+    if system is None:
+        return part
+    doubts = (_SPURIOUS, DoubtKind.HIDDEN_STATES, _GROWTH)
+    record = Applied(
+        ("any_order",),
+        part.system,
+        ByEvents(),
+        proves=part.names,
+        exact=frozenset(),
+        shortest=part.names,
+        fallbacks=tuple(Fallback(on, 0, Disable(("any_order",)), _ORDER_MATTERS) for on in doubts),
+    )
+    return _rename_locals(part).add(record, system)
+
+
+def _rename_locals(part: Reduced) -> Reduced:
+    """Make the conditions of earlier records read the optional variables that replace local names."""
+
+    def rename(record: Applied) -> Applied:
+        if record.within == x.TRUE:
+            return record
+        renamed = make_locals_optional(replace(part.system, within=record.within))
+        return replace(record, within=renamed.within)
+
+    return replace(part, applied=tuple(map(rename, part.applied)))
+
+
+def _skip_safe_states(part: Reduced, goal: Goal) -> Reduced:
+    if not part.system.roles:
+        return part
+    from dsmc.reduce.safe_states import find_safe_states
+
+    safe = find_safe_states(part.system, goal.select(part.system))
+    if safe == x.FALSE:
+        return part
+    required = goal.list_required(part.system)
+    record = Applied(
+        ("safe_states",),
+        part.system,
+        Identity(),
+        proves=required,
+        exact=part.names,
+        shortest=required,
+        within=x.negation(safe),
+        phrases=("safe states not expanded",),
+    )
+    return part.add(record)
+
+
+def _rewrite_protocol(part: Reduced, goal: Goal) -> Reduced:
+    """Rewrite, reset dead values, and discard dead messages last: their tests make variables look live."""
+    source, allowed = part.system, goal.allowed
+    if allowed.keep_lengths:
+        traced = (prop for prop in source.properties if prop.name in goal.traced)
+        idles = any(isinstance(prop, NEED_IDLE_STEPS) for prop in traced)
+        queues = any(isinstance(source.variable(name).type, t.Map) for name in source.channels)
+        allowed = allowed.without(_PROTOCOL if idles or queues else _PROTOCOL[1:])
+    has_protocol = source.channels or any(v.name.endswith(PC) for v in source.variables)
+    if not (allowed.protocol and has_protocol):
+        return part
+    from dsmc.reduce.protocol.rewrite import Rewriter
+
+    rewriter = Rewriter(
+        source,
+        dead_messages=allowed.dead_messages,
+        quorums=allowed.quorums,
+        local_steps=allowed.local_steps,
+        rejections=allowed.rejections and not allowed.keep_lengths,
+    )
+    if (rewriting := rewriter.rewriting) is None:
+        return part
+    fallbacks = [
+        Fallback(_SPURIOUS, 3, KeepLengths()),
+        Fallback(_GROWTH, 3, Disable(_PROTOCOL)),
+    ]
+    if rewriting.rejections:  # the coarsest goes first
+        fallbacks += (Fallback(on, 1, Disable(("rejections",))) for on in (_SPURIOUS, _GROWTH))
+    if rewriting.quorums and rewriting.shortens_queues:  # they ignore the order of a queue
+        fallbacks += (Fallback(on, 2, Disable(("quorums",))) for on in (_SPURIOUS, _GROWTH))
+    if rewriting.merges_local_steps:  # an error in a merged step hides the state before that step
+        fallbacks.append(Fallback(DoubtKind.HIDDEN_STATES, 3, KeepLengths()))
+    exact = list_names(filter(rewriting.keeps_length, source.properties))
+    part = part.add(_record_rewriting(rewriting, exact, fallbacks), rewriter.system)
+    if allowed.dead_values:
+        with blame("dead_values"):
+            part = _forget(part, rewriter.emptied)
+    return replace(part, system=rewriter.discard_dead(part.system))
+
+
+def _record_rewriting(
+    rewriting: Rewriting, exact: frozenset[str], fallbacks: Sequence[Fallback]
+) -> Applied:
+    used = {
+        "dead_messages": rewriting.dead,
+        "quorums": rewriting.quorums,
+        "rejections": rewriting.rejections,
+        "local_steps": rewriting.merges_local_steps or rewriting.notifications,
+    }
+    return Applied(
+        tuple(switch for switch, applies in used.items() if applies),
+        rewriting.source,
+        Expand(rewriting),
+        proves=list_names(rewriting.source.properties),
+        exact=exact,
+        shortest=exact,
+        fallbacks=tuple(fallbacks),
+        phrases=tuple(rewriting.describe()),
+    )
+
+
+def _reset_dead_values(part: Reduced, _: Goal) -> Reduced:
+    is_done = any(isinstance(record.lift, Expand) for record in part.applied)
+    return part if is_done or not _tolerates_stuttering(part.system) else _forget(part, ())
+
+
+def _forget(part: Reduced, skipped: Collection[str]) -> Reduced:
+    source, every = part.system, part.names
+    less = forgetful(source, skipped)
+    forgotten = tuple(dict.fromkeys(name for name, _ in less.found))
+    if not forgotten:
+        return part
+    labels = dict.fromkeys(label_variable(source.variable(name)) for name in forgotten)
+    record = Applied(
+        ("dead_values",),
+        source,
+        Stepwise(forgotten),
+        proves=every,
+        exact=every,
+        shortest=every,
+        fallbacks=(_SYMMETRY_ALONE,),
+        phrases=(f"dead values of {', '.join(labels)} reset",),
+    )
+    return part.add(record, less.system, hides_changes=True)
+
+
+def _discard_dead_messages_fairly(part: Reduced, _: Goal) -> Reduced:
+    """As in `_rewrite_protocol`, dead messages are found before values are reset, and discarded after."""
+    if not (part.system.channels and _tolerates_stuttering(part.system)):
+        return part
+    from dsmc.reduce.liveness import discard_dead_fairly
+
+    resets = tuple(record for record in part.applied if "dead_values" in record.switches)
+    found = discard_dead_fairly(resets[0].source if resets else part.system, part.system)
+    if found is None:
+        return part
+    keep = Fallback(_SPURIOUS, 1, Disable(("dead_messages",)))
+    record = _record_rewriting(found.rewriting, frozenset(), [keep])
+    before = part.applied[: len(part.applied) - len(resets)]
+    hints = replace(part.hints, hides_changes=True, relaxed=found.relaxed)
+    return Reduced(found.system, (*before, record, *resets), hints)
+
+
+def _find_symmetry(part: Reduced, _: Goal) -> Reduced:
+    # The protocol reductions treat all nodes alike, in loops that the detection would reject.
+    sources = (record.source for record in part.applied if isinstance(record.lift, Expand))
+    return _permute(part, part.system, symmetry(next(sources, part.system)).group)
+
+
+def _find_temporal_symmetry(part: Reduced, _: Goal) -> Reduced:
+    from dsmc.reduce.liveness import find_temporal_symmetry
+
+    return _permute(part, *find_temporal_symmetry(part.system))
+
+
+def _permute(part: Reduced, system: y.System, group: tuple[Symmetric, ...]) -> Reduced:
+    if not group:
+        return part
+    every = part.names
+    record = Applied(
+        ("symmetry",),
+        part.system,
+        Identity(),
+        proves=every,
+        exact=every,
+        shortest=every,
+        fallbacks=(KEEP_ORDER,),
+    )
+    return part.add(record, system, symmetric=group)
+
+
+def _list_errors(system: y.System) -> frozenset[str]:
+    return list_names(prop for prop in system.properties if isinstance(prop, y.NoError))
+
+
+def _tolerates_stuttering(system: y.System) -> bool:
+    return not any(has_next(prop.formula) for _, prop in temporal(system))
+
+
+class Pass(Frozen):
+    """A reduction that runs if one of its switches is on. If it does not apply, it returns its input.
+
+    Several results must together decide all properties of the input.
+    """
+
+    run: Callable[[Reduced, Goal], Reduced | tuple[Reduced, ...]]
+    switches: tuple[str, ...]
+    safety: bool = True
+    liveness: bool = False
+
+
+PASSES = (
+    Pass(_add_monitors, ("monitors",)),
+    Pass(_prove_no_deadlock, ("nonblocking",)),
+    Pass(_slice, ("slices",), liveness=True),
+    Pass(_treat_loss_as_delay, ("late",)),
+    Pass(_omit_unobserved_faults, ("unobserved_faults",)),
+    Pass(_restore_symmetry, ("symmetry",), liveness=True),
+    Pass(_ignore_iteration_order, ("any_order",), liveness=True),
+    Pass(_find_temporal_symmetry, ("symmetry",), safety=False, liveness=True),
+    Pass(_skip_safe_states, ("safe_states",)),
+    Pass(_rewrite_protocol, _PROTOCOL),
+    Pass(_reset_dead_values, ("dead_values",), liveness=True),
+    Pass(_discard_dead_messages_fairly, ("dead_messages",), safety=False, liveness=True),
+    Pass(_find_symmetry, ("symmetry",)),
+)
+
+
+def reduce_system(system: y.System, goal: Goal) -> tuple[Reduced, ...]:
+    """Return the systems that together decide a goal. Raises `ReductionError` if a pass fails.
+
+    For temporal properties, `no_range_error` must be undecided or already proved.
+    """
+    kept: list[y.Property] = [p for p in system.properties if not isinstance(p, y.APART)]
+    if goal.temporal:
+        kept = [p for p in goal.select(system) if isinstance(p, y.Temporal | y.Reachable)]
+        kept += (p for p in system.properties if isinstance(p, y.NoError | y.Assertion))
+    parts: tuple[Reduced, ...] = (Reduced(replace(system, properties=tuple(kept))),)
+    for one in PASSES:
+        switches = tuple(filter(goal.allowed.allows, one.switches))
+        if switches and (one.liveness if goal.temporal else one.safety):
+            with blame(*switches):
+                parts = tuple(made for part in parts for made in _apply(one, part, goal))
+    return parts
+
+
+def _apply(one: Pass, part: Reduced, goal: Goal) -> tuple[Reduced, ...]:
+    """Run a pass, and check the parts of its contract that need no search."""
+    result = one.run(part, goal)
+    parts = result if isinstance(result, tuple) else (result,)
+    covered = frozenset[str]().union(*(made.proves | made.settled for made in parts))
+    if missing := goal.list_required(part.system) - covered:
+        raise ValueError(f"no reduced system decides {', '.join(sorted(missing))}")
+    for made in parts:
+        if stale := variables_in([made.within]) - {v.name for v in made.system.variables}:
+            raise ValueError(f"the states to expand depend on {', '.join(sorted(stale))}")
+    return parts

@@ -1,0 +1,112 @@
+"""Lifts a run whose steps correspond one to one to those of the full system.
+
+A reduced system does step by step what the system does: the actions that it has kept have the same
+choices in the same order. So the run is followed by the places of its steps among all steps. It
+begins in the first initial state from which that can be done.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Any
+
+from dsmc.backends.python.machine import PythonMachine, TracedStep
+from dsmc.base.frozen import replace
+from dsmc.engine.machine import State
+from dsmc.engine.outcome import Run
+from dsmc.ir import types as t
+from dsmc.ir.types import Type, Value
+from dsmc.traces.replay import ReplayError
+
+
+class Lift:
+    """Takes the runs of a reduced system, in which some variables are `forgotten`, in the full one."""
+
+    def __init__(
+        self, full: PythonMachine, less: PythonMachine, forgotten: tuple[str, ...]
+    ) -> None:
+        self._full, self._less = full, less
+        self._forgotten = forgotten
+        kept = {action.name for action in less.system.actions}
+        self._actions = [action for action in full.system.actions if action.name in kept]
+        self._same = (
+            full.system.actions is less.system.actions
+            and full.system.variables is less.system.variables
+        )
+
+    def run(self, run: Run) -> Run:
+        """The run in the full system. Raises `ReplayError` if there is none."""
+        if self._same or not run.states:
+            return run
+        found = next(self._runs(run), None)
+        if found is None:
+            raise ReplayError(
+                "the counterexample of the reduced system cannot be replayed on the original system"
+            )
+        return found
+
+    def _runs(self, run: Run) -> Iterator[Run]:
+        ways = [*run.states[1:], *([run.target] if run.target is not None else [])]
+        for first in self._full.initial()[0]:
+            states = self._followed(first, run.states[0], ways)
+            if states is not None and run.target is None:
+                yield replace(run, states=states)
+            elif states is not None:
+                yield replace(run, states=states[:-1], target=states[-1])
+
+    def _followed(self, full: State, less: State, ways: list[State]) -> tuple[State, ...] | None:
+        """The states that lie above those of a run; None if one does not."""
+        if not self._alike(full, less):
+            return None
+        states = [full]
+        for target in ways:
+            above = self._step(states[-1], less, target)
+            if above is None:
+                return None
+            states.append(above)
+            less = target
+        return tuple(states)
+
+    def _step(self, full: State, less: State, target: State) -> State | None:
+        """Where the step leads in the full system that is one to the target in the reduced."""
+        taken, possible = self._less.steps_from(less), self._full.steps_from(full, self._actions)
+        if [_choice(step) for step in taken] != [_choice(step) for step in possible]:
+            return None
+        place = next(i for i, step in enumerate(taken) if step.target == target)
+        above = possible[place].target
+        return above if above is not None and self._alike(above, target) else None
+
+    def _alike(self, full: State, less: State) -> bool:
+        """Are the states the same, in the variables that both have, but for what was forgotten?"""
+        values, types = self._full.decode(full), self._less.system.variables
+        rest = self._less.decode(less)
+        return all(
+            values[v.name] == rest[v.name]
+            or (v.name in self._forgotten and is_reset(v.type, values[v.name], rest[v.name]))
+            for v in types
+            if v.name in values
+        )
+
+
+class EventLift(Lift):
+    """For a reduced system with additional choices. Matches steps by action, effect and events."""
+
+    def _step(self, full: State, less: State, target: State) -> State | None:
+        taken = next(step for step in self._less.steps_from(less) if step.target == target)
+        steps = (st for st in self._full.steps_from(full) if st.action.name == taken.action.name)
+        # Slicing and reordering can change the events, so equal ones are only preferred.
+        targets = (st.target for st in sorted(steps, key=lambda st: st.events != taken.events))
+        return next((to for to in targets if to is not None and self._alike(to, target)), None)
+
+
+def _choice(step: TracedStep) -> tuple[str, Any]:
+    return step.action.name, step.labels
+
+
+def is_reset(of: Type, full: Value, less: Value) -> bool:
+    """Was the value set to its default, or that of some nodes?"""
+    if less == t.default(of):
+        return True
+    return isinstance(of, t.Map) and all(
+        a == b or b == t.default(of.value) for a, b in zip(full, less, strict=True)
+    )
