@@ -89,6 +89,22 @@ def test_section_is_cancelled_and_raises_at_its_end():
     assert seen == [True]
 
 
+def test_the_watchdog_keeps_no_reference_to_a_finished_section():
+    freed_by = []
+
+    class Solver:
+        def interrupt(self):
+            pass
+
+        def __del__(self):
+            freed_by.append(threading.get_ident())
+
+    with enforce():
+        with Interrupts(Solver().interrupt):
+            work(0.15)
+        assert freed_by == [threading.get_ident()]
+
+
 def test_handled_signal_does_not_cancel_a_later_section():
     before = signal.signal(signal.SIGINT, signal.default_int_handler)
     try:
