@@ -7,6 +7,7 @@ as an independent oracle for the back ends.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping
+from itertools import islice
 from typing import Protocol, assert_never
 
 from dsmc.ir import types as t
@@ -225,10 +226,9 @@ def _bindings(
 def _fold(e: Fold, world: World, names: Mapping[str, Value]) -> Value:
     bindings = _bindings(e.binders, world, names)
     if e.quantifier in (Quantifier.THE, Quantifier.CHOOSE):
-        found = [b[e.binders[0].name] for b in bindings if _value(e.body, world, b)]
-        if e.quantifier is Quantifier.THE:
-            found = list(dict.fromkeys(found))
-        return _chosen(e.quantifier, found)
+        fits = (b[e.binders[0].name] for b in bindings if _value(e.body, world, b))
+        found = dict.fromkeys(fits) if e.quantifier is Quantifier.THE else islice(fits, 1)
+        return _chosen(e.quantifier, list(found))
     return combine(e, (_value(e.body, world, b) for b in bindings))
 
 

@@ -148,11 +148,22 @@ def _quantified(at: Encoder, e: x.Fold, world: World) -> Truth:
 
 def _chosen(at: Encoder, e: x.Fold, world: World) -> Symbolic:
     name, of = e.binders[0].name, e.type
-    fits = []
+    fits: list[tuple[Truth, Symbolic]] = []
+    errors = len(at.errors)
+
+    def ignore_errors_after_a_fit() -> None:
+        """`choose` evaluates nothing after the first value that fits."""
+        nonlocal errors
+        if e.quantifier is Quantifier.CHOOSE and len(at.errors) > errors:
+            at.matters(errors, sc.negated(sc.either(is_it for is_it, _ in fits)))
+        errors = len(at.errors)
+
     for case in _cases(at, e.binders, _Case(True, 1, world)):
         is_it = sc.both((case.there, at.value(e.body, case.world)))
+        ignore_errors_after_a_fit()
         if is_it is not False:
             fits.append((is_it, case.world.names[name]))
+    ignore_errors_after_a_fit()
     at.refuse(sc.negated(sc.either(is_it for is_it, _ in fits)))
     if not fits:
         return v.constant(of, t.default(of))

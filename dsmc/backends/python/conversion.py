@@ -54,8 +54,9 @@ def _resized(emit: Expressions, value: x.Expr, source: t.Seq, to: t.Seq, bound: 
     if not t.fixed(source) or not t.fixed(to):
         text = boxed_sequence(emit, value)
         if t.fixed(to):
-            codes = f"{text}" if not low(to.of) else f"(v - {low(to.of)} for v in {text})"
-            return f"seq_of(bounded({codes}, {bound}), {length_shift(to)}, {width(to.of)})"
+            items = f"bounded({text}, {bound})"
+            codes = f"[v - {low(to.of)} for v in {items}]" if low(to.of) else items
+            return f"seq_of({codes}, {length_shift(to)}, {width(to.of)})"
         return text if bound is None else f"bounded({text}, {bound})"
     shifts = length_shift(source), length_shift(to)
     return f"seq_resized({emit.value(value)}, {shifts[0]}, {bound}, {shifts[1]})"
