@@ -162,6 +162,14 @@ def _expected_to_hold(job: Job, result: Result) -> bool:
     return all_ or isinstance(result.prop, y.NoError | y.Assertion | y.NoDeadlock)
 
 
+def is_ruled_out(job: Job, result: Result) -> bool:
+    """Is it a scenario that is impossible, as its model expects? Then it shows no bug."""
+    is_impossible = result.verdict is Verdict.VIOLATED and result.word == "impossible"
+    return is_impossible and any(
+        e.name == result.name and not any(_compared(e, result)) for e in _of_properties(job)
+    )
+
+
 def _compared(expected: ExpectProperty, result: Result) -> Iterator[Surprise]:
     wanted = f"{expected.name} {expected.word}"
     if result.verdict.value != _outcome(expected, result.prop):

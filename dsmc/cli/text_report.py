@@ -16,6 +16,7 @@ from dsmc.base.resources import resident_bytes
 from dsmc.base.source import COMMAND_LINE, Span
 from dsmc.checker.api import Report, within
 from dsmc.checker.coverage.annotate import Row, never_received, pages
+from dsmc.checker.expectations import is_ruled_out
 from dsmc.checker.results import LogEntry, Result
 from dsmc.cli.basis import get_basis
 from dsmc.engine.liveness.graph import many
@@ -81,7 +82,7 @@ def _traces(report: Report | Simulation | Proof) -> list[str]:
     """How what is violated is violated."""
     return [
         render(r.trace) for r in report.results
-        if r.trace is not None and r.verdict is Verdict.VIOLATED
+        if r.trace is not None and r.verdict is Verdict.VIOLATED and not is_ruled_out(report.job, r)
     ]  # fmt: skip
 
 
@@ -204,7 +205,9 @@ def _told(
     """The verdicts, what they are based on, and what was expected."""
     width = max((len(r.name) for r in report.results), default=0)
     lines = [click.style(title(report), bold=True)]
-    lines += [f"  {r.name:<{width}}  {outcome(r)}" for r in report.results]
+    for r in report.results:
+        text = outcome(r, expected=is_ruled_out(report.job, r))
+        lines.append(f"  {r.name:<{width}}  {text}")
     if not report.results and all(isinstance(p, NoError) for p in report.system.properties):
         lines.append(click.style(f"  {_NO_PROPERTIES}", fg="yellow"))
     lines += [f"  {line}" for line in (*covered, _bounds(report.system), *basis) if line]
@@ -262,9 +265,9 @@ def _at(span: Span) -> str:
     return f" ({span.source.name}:{span.line})" if span.source.name else ""
 
 
-def outcome(result: Result) -> str:
-    """A verdict in words."""
-    word = click.style(result.word, fg=_COLOURS[result.verdict])
+def outcome(result: Result, *, expected: bool = False) -> str:
+    """A verdict in words; green if it is `expected`."""
+    word = click.style(result.word, fg=_COLOURS[Verdict.HOLDS if expected else result.verdict])
     steps = (
         f" in {result.steps} step{'s' * (result.steps != 1)}" if result.steps is not None else ""
     )

@@ -7,24 +7,34 @@ from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.evaluate import World, convert, evaluate, members
 from dsmc.ir.ops import RangeError
-from dsmc.ir.system import Action
+from dsmc.ir.system import Action, System
 from dsmc.ir.types import Value
+from dsmc.traces.queues import Queue, list_queues
 
 Names = dict[str, Value]
 
 
-def awaited(world: World, action: Action, role: t.Role, names: Names) -> str:
+def awaited(system: System, world: World, action: Action, role: t.Role, names: Names) -> str:
     """Why an action that takes a message does not: none is on its way, or none that fits."""
     kind = action.origin.title.rpartition("receive ")[2]
     count = _on_the_way(world, action, role, names)
     if count is None:
-        told = "no message can be received"
+        queues = list_queues(system, world, role.first + names[action.origin.node])
+        places = [_locate(kind, queue) for queue in queues if kind in queue.kinds]
+        told = "; ".join(places) or f"no `{kind}` is in flight"
     elif count:
         told = f"`{kind}` is in flight, but cannot be received"
     else:
         told = f"no `{kind}` is in flight"
     collected = _collected(world, action, names)
     return told if collected is None else f"{told} ({collected} collected so far)"
+
+
+def _locate(kind: str, queue: Queue) -> str:
+    head = f"`{queue.texts[0]}`"
+    if queue.kinds[0] == kind:
+        return f"{head} is at the head of the queue from {queue.sender}, but cannot be received"
+    return f"`{kind}` is stuck behind {head}, the head of the queue from {queue.sender}"
 
 
 def _on_the_way(world: World, action: Action, role: t.Role, names: Names) -> int | None:

@@ -8,6 +8,7 @@ from collections.abc import Iterable
 from dsmc.base.frozen import Frozen
 from dsmc.ir import expr as x
 from dsmc.ir import types as t
+from dsmc.ir.access import variables_in
 from dsmc.ir.evaluate import World, evaluate, field
 from dsmc.ir.names import PLACE, UP
 from dsmc.ir.ops import Op, RangeError
@@ -18,6 +19,7 @@ from dsmc.traces.awaited import awaited
 from dsmc.traces.blocked import blocked
 from dsmc.traces.changes import find_lock, holder, is_lock
 from dsmc.traces.impossible import impossible
+from dsmc.traces.queues import list_queues
 from dsmc.traces.titles import place
 from dsmc.traces.why import Why
 
@@ -44,10 +46,28 @@ def waiting(system: System, world: World) -> list[str]:
         w for pc, first in counters for w in _waits(system, world, pc, first if numbered else None)
     ]
     circle = _circle({w.who: w.holders for w in waits})
-    told = [w.text for w in waits]
+    told = [*(w.text for w in waits), *_list_blocked_queues(system, world)]
     if len(circle) == 2:
         return [*told, f"{circle[0]} waits for itself"]
     return [*told, f"wait-for cycle: {' waits for '.join(circle)}"] if circle else told
+
+
+def _list_blocked_queues(system: System, world: World) -> Iterable[str]:
+    """The FIFO queues in which a message waits behind one that the node's handlers do not take."""
+    counters = {v.name for v in system.variables if is_counter(v)}
+    handlers = (a for a in system.actions if a.origin.kind is Kind.HANDLER)
+    roles = {a.origin.role for a in handlers if not counters & variables_in([a.guard])}
+    down = _down(system, world)
+    for role in (role for role in system.roles if role.name in roles):
+        for node in range(role.size):
+            name = node_name(role, node)
+            for queue in list_queues(system, world, role.first + node):
+                if name not in down and len(queue.texts) > 1:
+                    head, *behind = (f"`{text}`" for text in queue.texts)
+                    yield (
+                        f"{name} does not receive {head}, the head of the queue from"
+                        f" {queue.sender}, which blocks {', '.join(behind)}"
+                    )
 
 
 def stuck(system: System, world: World) -> list[str]:
@@ -185,7 +205,7 @@ class _Process:
         if action.origin.kind is Kind.HANDLER:
             role = self._pc.owner
             assert role is not None
-            return [awaited(self._world, action, role, self._names(action))]
+            return [awaited(self._system, self._world, action, role, self._names(action))]
         wrong = [part for part in parts if self._value(part, action) is False]
         found = [reason for part in wrong for reason in self._reason(part, action)]
         return found if wrong else impossible(self._world, action, self._names(action))

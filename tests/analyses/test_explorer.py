@@ -145,3 +145,34 @@ def test_implicit_conditions_are_explained(explore, text, path, title, reason):
 def test_locals_within_a_step_are_not_shown_as_state(explore):
     entries = explore(TIMED).view(["0"])["entries"]
     assert {entry["name"] for entry in entries if entry["lane"] == 0} == {"t", "paused"}
+
+
+ECHO = """
+message Ping
+role Client { start { send Ping to Server.1 } }
+role Server {
+  var got: 0..1 = 0
+  process { receive { Ping { got := 1 } } }
+}
+invariant idle { Server.1.got == 0 }
+eventually served { Server.1.got == 1 }
+"""
+
+
+def test_a_stopped_process_needs_no_message(explore):
+    session = explore(ECHO)
+    (row,) = session.list_choices(walk(session, "receive", "got"))["disabled"]
+    assert (row["lane"], row["conjuncts"][0]["text"]) == (1, "has stopped")
+    waiting = explore(ECHO.replace("send Ping to Server.1", "skip")).list_choices(["0"])
+    (row,) = waiting["disabled"]
+    assert (row["lane"], row["conjuncts"][0]["text"]) == (1, "needs a matching message")
+
+
+def test_property_names_and_the_notation_of_diagrams(explore):
+    session = explore(ECHO)
+    path = walk(session, "receive", "got")
+    values = [
+        session.evaluate(path, text)["value"] for text in ("idle", "Server.got", "Server.*.got")
+    ]
+    assert values == ["false", "1", "[Server: 1]"]
+    assert "not a condition on one state" in session.evaluate(path, "served")["error"]

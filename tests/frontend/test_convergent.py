@@ -191,13 +191,15 @@ def test_what_is_told_of_replicas(spec: Callable[..., object]) -> None:
     report = verdict(spec, f"{CRDT}model m {{ const KIND = last }}\n")
     trace = report.result("strong_convergence").trace
     assert trace is not None
-    assert trace.reasons[-1] in (
-        "the same updates, {0 1}, gave 1 earlier and 2 now",
-        "the same updates, {0 1}, gave 2 earlier and 1 now",
+    assert trace.reasons[-1].endswith(
+        (
+            "shows 2, but the same updates, {0 1}, gave 1 before.",
+            "shows 1, but the same updates, {0 1}, gave 2 before.",
+        )
     )
     trace = report.result("convergent").trace
     assert trace is not None
-    assert trace.reasons[-1] == "Replica.1 shows 2, and Replica.2 shows 1"
+    assert trace.reasons[-1] == "Divergence: in the end Replica.1 shows 2, but Replica.2 shows 1."
 
 
 @pytest.mark.parametrize("says", [True, False])

@@ -389,8 +389,11 @@ no lost_update(tx)
 def test_what_was_done_in_the_beginning_is_told(checked: Callable[..., Report]) -> None:
     trace = checked(BEGUN).result("no_lost_update").trace
     assert trace is not None
-    assert trace.steps[0].said[:2] == ("Client.1: tx.begin()", "Client.1: tx.read(0, 0)")
-    assert trace.reasons[:2] == ("Client.1: begin", "Client.1: read 0, 0")
+    assert trace.steps[0].said[:2] == (
+        "Client.1: begins a transaction",
+        "Client.1: reads key 0 = 0",
+    )
+    assert trace.reasons[:2] == ("Client.1 begins a transaction", "Client.1 reads key 0 = 0")
 
 
 def test_an_operation_that_begins_in_the_beginning(checked: Callable[..., Report]) -> None:
@@ -426,14 +429,14 @@ role Tx[2] {
     ("step", "last", "asked", "told"),
     [
         ("tx.read(self.index, V.1)", "tx.write(1 - self.index, V.2)", "guarantee serializable(tx)",
-         "T1 of Tx.1 read V.1 from 0"),
+         "Tx.1 read V.1 from key 0"),
         ("tx.read(0, V.2)", "skip", "guarantee read_committed(tx)",
-         "T1 of Tx.1 read V.2 from 0, which no transaction wrote."),
+         "Tx.1 read V.2 from key 0, which no transaction wrote."),
         ("tx.write(self.index, V.2)", "tx.read(1 - self.index, V.2)",
          "no circular_information_flow(tx)",
-         "T1 of Tx.2 read V.2 from 0, which T1 of Tx.1 wrote"),
+         "Tx.2 read V.2 from key 0, which Tx.1 wrote"),
         ("tx.write(0, V.2)", "tx.read(0, V.1)", "guarantee read_atomic(tx)",
-         "T1 of Tx.1 read V.1 from 0 after writing V.2"),
+         "Tx.1 read V.1 from key 0 after writing V.2"),
     ],
 )  # fmt: skip
 def test_reasons_are_in_the_words_of_the_spec(
@@ -599,7 +602,7 @@ guarantee exactly_once(b)
     assert violated == {"causal_order"}
     trace = report.result("causal_order").trace
     assert trace is not None
-    assert "M.2 is delivered to P" in trace.reasons[-1]
+    assert "delivered M.2 before M.1" in trace.reasons[-1]
     lossy = checked(text, "lose at most 1")
     violated = {r.name for r in lossy.results if r.verdict is Verdict.VIOLATED}
     assert violated == {"causal_order", "reliable", "exactly_once_at_rest"}

@@ -86,7 +86,7 @@ def test_a_dependency_cycle_falls_back_to_dot_without_graphviz(monkeypatch):
     assert set(files) == {"s/serializable.svg", "s/serializable.cycle.dot"}
     source = files["s/serializable.cycle.dot"].decode()
     assert "read x → 0" in source
-    names = dict(re.findall(r'^  (t\d) \[label="T1 of (\w)', source, re.MULTILINE))
+    names = dict(re.findall(r'^  (t\d) \[label="(\w)', source, re.MULTILINE))
     edges = re.findall(r"(t\d) -> (t\d) .* rw \(key (\w)\)", source)
     assert {(names[a], names[b], key) for a, b, key in edges} == {("A", "B", "x"), ("B", "A", "y")}
 

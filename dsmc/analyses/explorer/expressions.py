@@ -1,9 +1,12 @@
 """Expressions typed into the explorer.
 
 An expression is compiled as part of an extra property, so it may use whatever a property may.
+The name of a state property stands for its condition.
 """
 
 from __future__ import annotations
+
+import re
 
 from dsmc.base.diagnostics import Diagnostic, Mistakes
 from dsmc.base.frozen import replace
@@ -16,7 +19,7 @@ from dsmc.ir import types as t
 from dsmc.ir.evaluate import World, evaluate
 from dsmc.ir.names import UP
 from dsmc.ir.ops import RangeError
-from dsmc.ir.system import Reachable, System
+from dsmc.ir.system import Invariant, Quiescent, Reachable, System
 from dsmc.traces.changes import Values, shown
 from dsmc.traces.page.document import Data
 from dsmc.traces.why import Why
@@ -28,16 +31,9 @@ class Expression:
     """A compiled expression over the states of a job's system. Raises `Mistakes`."""
 
     def __init__(self, job: Job, system: System, text: str) -> None:
-        parsed = parse(
-            Source("expression", f"reachable _watch {{ let _value = (\n{text}\n): true }}")
+        extended, self._expr = _find_property(system, text.strip()) or _compile(
+            job, _expand_notation(system, text)
         )
-        if parsed.problems or len(parsed.file.items) != 1:
-            raise Mistakes(parsed.problems or (_NOT_ONE,))
-        extended = compile_job(replace(job, files=(parsed, *job.files)))
-        prop = next(prop for prop in extended.properties if prop.name == "_watch")
-        assert isinstance(prop, Reachable)
-        assert isinstance(prop.shown, x.Let)
-        self._expr = prop.shown.value
         self._functions = {function.name: function for function in extended.functions}
         self._all_up = {f"{role.name}.{UP}": (True,) * role.size for role in system.roles}
         types = {variable.name: variable.type for variable in system.variables}
@@ -55,3 +51,39 @@ class Expression:
         explain = Why(world).true if value else Why(world).false
         why = explain(self._expr, {}) if self._expr.type == t.BOOL else []
         return {"value": shown(self._expr.type, value), "why": why}
+
+
+def _find_property(system: System, name: str) -> tuple[System, x.Expr] | None:
+    """The condition of the named property. Raises `Mistakes` if one state cannot decide it."""
+    prop = next((prop for prop in system.properties if prop.name == name), None)
+    if prop is None or any(variable.name == name for variable in system.variables):
+        return None
+    if isinstance(prop, Invariant | Quiescent | Reachable) and not any(
+        isinstance(part, x.Observe) for part in x.walk(prop.expr)
+    ):
+        return system, prop.shown or prop.expr
+    message = f"`{name}` is not a condition on one state; its verdict is at the top of the page"
+    raise Mistakes((Diagnostic("D102", message, NOWHERE),))
+
+
+def _expand_notation(system: System, text: str) -> str:
+    """Rewrite the `Role.x` and `Role.*.x` of diagrams in the language."""
+    for variable in system.variables:
+        if (role := variable.owner) is not None:
+            name = variable.name.partition(".")[2]
+            every = f"[_node: _node.{name} for _node in {role.name}]"
+            text = re.sub(rf"\b{role.name}\.\*\.{re.escape(name)}\b", every, text)
+            if role.size == 1:
+                text = re.sub(rf"\b{re.escape(variable.name)}\b", f"{role.name}.1.{name}", text)
+    return text
+
+
+def _compile(job: Job, text: str) -> tuple[System, x.Expr]:
+    parsed = parse(Source("expression", f"reachable _watch {{ let _value = (\n{text}\n): true }}"))
+    if parsed.problems or len(parsed.file.items) != 1:
+        raise Mistakes(parsed.problems or (_NOT_ONE,))
+    extended = compile_job(replace(job, files=(parsed, *job.files)))
+    prop = next(prop for prop in extended.properties if prop.name == "_watch")
+    assert isinstance(prop, Reachable)
+    assert isinstance(prop.shown, x.Let)
+    return extended, prop.shown.value

@@ -4,8 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
+from itertools import product
 
 from dsmc.backends.python.machine import TracedStep
+from dsmc.base.frozen import replace
 from dsmc.frontend.lower.clocks import TICK
 from dsmc.ir import expr as x
 from dsmc.ir import names as n
@@ -51,7 +53,7 @@ def list_disabled(system: System, world: World, enabled: Iterable[TracedStep]) -
     for action in system.actions:
         if _is_listed(action):
             found |= {repr(one): one for one in _explain_action(system, world, action, taken)}
-    return list(found.values())
+    return [*found.values(), *_list_finished(system, world)]
 
 
 def _is_listed(action: Action) -> bool:
@@ -72,17 +74,20 @@ def _explain_action(
         instances = list(choices(world, action))
     except RangeError:  # listed as an enabled step that fails
         return
+    control = {v.name for v in system.variables if _is_position(v)}
+    first = next((role.first for role in system.roles if role.name == origin.role), 0)
+    parts = x.conjuncts(action.guard)
+    position = [part for part in parts if _read([part]) & control and not part.span.text]
     if not instances and origin.kind is not Kind.FAULT:
         filters = [said(p.where.span) for p in action.params if not n.is_own(p.name)]
         text = " and ".join(filter(None, filters)) or "needs a value for each parameter"
         if any(n.NETWORK in name for p in action.params for name in _read((p.domain, p.where))):
             text = _IMPLICIT[n.NETWORK]
-        title = f"{origin.role} {origin.title}".strip()
-        yield common | {"lane": None, "title": title, "conjuncts": [_conjunct(text, False)]}
-    control = {v.name for v in system.variables if _is_position(v)}
-    first = next((role.first for role in system.roles if role.name == origin.role), 0)
-    parts = x.conjuncts(action.guard)
-    position = [part for part in parts if _read([part]) & control and not part.span.text]
+        common |= {"conjuncts": [_conjunct(text, False)]}
+        if not position:
+            yield common | {"lane": None, "title": f"{origin.role} {origin.title}".strip()}
+        for node in _find_waiting(system, world, action, position) if position else ():
+            yield common | {"lane": first + node, "title": origin.title}
     for names in instances:
         if (action.name, *(names[param.name] for param in action.params)) in taken:
             continue
@@ -96,6 +101,30 @@ def _explain_action(
         lane = first + names[origin.node] if origin.node else None
         title = _describe(system, world, action, names)
         yield common | {"lane": lane, "title": title, "conjuncts": conjuncts}
+
+
+def _find_waiting(
+    system: System, world: World, action: Action, position: list[x.Expr]
+) -> Iterator[int]:
+    """The nodes with a process that stands before the action."""
+    node, role = action.origin.node, next(r for r in system.roles if r.name == action.origin.role)
+    needed = {name for part in position for name in x.free_names(part)} - {node}
+    params = tuple(replace(p, where=x.TRUE) for p in action.params if p.name in needed)
+    threads = list(choices(world, replace(action, params=params, names=())))
+    for index, names in product(range(role.size), threads):
+        if all(_test(part, world, {**names, node: index}) for part in position):
+            yield index
+
+
+def _list_finished(system: System, world: World) -> Iterator[Data]:
+    """A row for each node whose process has stopped in all its threads."""
+    for variable in filter(is_counter, system.variables):
+        assert variable.owner is not None
+        title = " ".join(["process", *variable.name.split(".")[1:-1]])
+        for lane, points in enumerate(world.state[variable.name], variable.owner.first):
+            if not any(points if isinstance(points, tuple) else (points,)):
+                row = {"fault": False, "source": None, "lane": lane, "title": title}
+                yield row | {"conjuncts": [_conjunct("has stopped", False)]}
 
 
 def _is_position(variable: Variable) -> bool:

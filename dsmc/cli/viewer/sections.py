@@ -10,6 +10,7 @@ import click
 
 from dsmc.base.diagnostics.render import render_all
 from dsmc.base.frozen import replace
+from dsmc.checker.expectations import is_ruled_out
 from dsmc.checker.options import Report
 from dsmc.checker.results import Result
 from dsmc.cli.basis import Basis
@@ -48,7 +49,10 @@ def build_check_section(
         if report.surprises:
             is_unknown = all(surprise.unknown for surprise in report.surprises)
             summary = Cell("not as expected", "unknown" if is_unknown else "violated")
-    rows = [(Cell(result.name), build_cell(result, with_scenario)) for result in report.results]
+    rows = [
+        (Cell(r.name), build_cell(r, with_scenario, expected=is_ruled_out(report.job, r)))
+        for r in report.results
+    ]
     text = (
         report_text(report, traces=False)
         if isinstance(report, Report)
@@ -98,8 +102,10 @@ def build_tolerance_section(found: Tolerance) -> Section:
     return Section(title(found), head=head, rows=rows, notes=notes, figures=figures)
 
 
-def build_cell(result: Result, view: Callable[[Trace], Data] = view_trace) -> Cell:
-    """Return a verdict that links to its trace, if it has one."""
-    is_good = result.verdict is Verdict.HOLDS
-    linked = view(result.trace) | {"good": is_good} if result.trace else None
-    return Cell(click.unstyle(outcome(result)), result.verdict.value, linked)
+def build_cell(
+    result: Result, view: Callable[[Trace], Data] = view_trace, *, expected: bool = False
+) -> Cell:
+    """Return a verdict that links to its trace, if it has one. An `expected` one gets a tick."""
+    status = Verdict.HOLDS if expected else result.verdict
+    linked = view(result.trace) | {"good": status is Verdict.HOLDS} if result.trace else None
+    return Cell(click.unstyle(outcome(result)), status.value, linked)

@@ -187,9 +187,10 @@ def _find_in_lock(
     held = [one for one in others if one.f == "acquire" and one.status is Status.OK]
     released = [one for one in others if one.f == "release" and one.status is not Status.FAIL]
     if last.f == "acquire" and len(held) > len(released):
-        clause = f"{_name(last)} acquired the lock, which had not been released since {_name(held[-1])} did"
-        if all(precedes(one, held[-1]) for one in released):
-            yield Breach("mutual exclusion violation", clause, (held[-1].id, last.id))
+        holder = max(held, key=lambda one: one.deadline)
+        if all(precedes(one, holder) for one in released):
+            clause = f"{_name(last)} acquired the lock while {_name(holder)} held it"
+            yield Breach("mutual exclusion violation", clause, (holder.id, last.id))
 
 
 _PATTERNS = {

@@ -11,7 +11,7 @@ _NAMES = {
     "G1a": "dirty read",
     "G1b": "dirty read",
     "G1c": "circular information flow",
-    "G-single": "read skew",
+    "G-single": "anti-dependency cycle",
     "G2": "anti-dependency cycle",
     "G2-item": "anti-dependency cycle",
     "G-nonadjacent": "anti-dependency cycle",

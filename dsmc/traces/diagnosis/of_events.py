@@ -53,7 +53,7 @@ def diagnose_events(
     causes = (e for e in cited if what is not None or e.method == "deliver")
     return replace(
         trace,
-        reasons=list_events(entries),
+        reasons=(*list_events(entries), breach.sentence),
         diagnosis=Diagnosis(breach.name, breach.sentence, details),
         tags=tuple(tags),
         chain=tuple(m.number for e in causes for m in _find_causes(trace, e, entries)),

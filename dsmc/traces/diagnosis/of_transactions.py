@@ -61,10 +61,9 @@ def diagnose_transactions(
     else:
         marks = _mark_dirty_read(involved)
     breach = name_anomaly(verdict)
-    details = verdict.sentences if cycle else ()
     return replace(
         trace,
-        reasons=(*list_events(entries), *details),
+        reasons=(*list_events(entries), *verdict.sentences),
         diagnosis=Diagnosis(breach.name, breach.sentence),
         anomaly=cycle,
         operations=tuple(

@@ -14,6 +14,7 @@ from dsmc.ir.types import Type, Value
 from dsmc.traces.changes import Values, shown
 from dsmc.traces.model import Message, Step, Trace
 from dsmc.traces.page.document import Data
+from dsmc.traces.page.names import name_variable
 from dsmc.traces.render import words
 from dsmc.traces.render.diagram import draw_body
 from dsmc.traces.render.frame import TOP
@@ -31,10 +32,7 @@ def view_trace(trace: Trace) -> Data:
     """Return the view of a replayed trace."""
     assert trace.execution is not None
     system = trace.execution.system
-    visible = {name for name, _ in trace.variables} - {*system.channels, names.CUT}
-    variables = [
-        v for v in system.variables if v.name in visible and f"{names.SCRATCH}." not in v.name
-    ]
+    variables = {v: name for v in system.variables if (name := name_variable(v))}
     spans = [_find_start(system), *map(where, trace.execution.steps)]
     steps = [
         {**view_step(trace, step), "source": locate(span), "values": {}}
@@ -121,29 +119,24 @@ def _find_start(system: System) -> Span:
     return next((span for span in spans if span.source.name), NOWHERE)
 
 
-def _list_entries(variables: list[Variable], state: Values) -> Iterator[tuple[Data, str]]:
+def _list_entries(variables: dict[Variable, str], state: Values) -> Iterator[tuple[Data, str]]:
     """Yield the rows of the state panel with their values, in the same order for every state."""
-    for variable in variables:
-        name, of, value = variable.name, variable.type, state[variable.name]
+    for variable, name in variables.items():
+        of, value = variable.type, state[variable.name]
         entry: Data = {"lane": None, "group": "Shared", "storage": variable.storage.value}
         if variable.owner is not None:
             assert isinstance(of, t.Map)
-            short = name.partition(".")[2]
-            for node, own in enumerate(value if short != names.UP else ()):
-                lane = variable.owner.first + node
-                text = (
-                    _show_counter(of.value, own) if is_counter(variable) else shown(of.value, own)
-                )
-                yield entry | {"lane": lane, "name": names.written(short)}, text
-        elif name.startswith(names.BUDGET):
-            fault = names.written(name.removeprefix(names.BUDGET))
-            yield entry | {"group": "Faults left", "name": fault}, show(of, value)
+            describe = _show_counter if is_counter(variable) else shown
+            for lane, own in enumerate(value, variable.owner.first):
+                yield entry | {"lane": lane, "name": name}, describe(of.value, own)
+        elif variable.name.startswith(names.BUDGET):
+            yield entry | {"group": "Faults left", "name": name}, show(of, value)
         elif isinstance(of, t.Map) and len(value) <= _EXPANDED_KEYS:
             for key, item in zip(t.values(of.key), value, strict=True):
-                row = {"group": f"{names.shown(name)}[…]", "name": show(of.key, key)}
+                row = {"group": f"{name}[…]", "name": show(of.key, key)}
                 yield entry | row, shown(of.value, item)
         else:
-            yield entry | {"name": names.shown(name)}, shown(of, value)
+            yield entry | {"name": name}, shown(of, value)
 
 
 def _show_counter(of: Type, value: Value) -> str:

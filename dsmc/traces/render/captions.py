@@ -114,9 +114,14 @@ def describe_late(trace: Trace) -> Iterator[Caption]:
             yield Caption(f"{m.label} {route} is {fate}", Style(RED, bold=True), (m.number,))
 
 
+def colour_verdict(trace: Trace) -> str:
+    """That a scenario is impossible may be good or bad."""
+    return GREEN if trace.is_good else GREY if trace.verdict == "impossible" else RED
+
+
 def describe_end(trace: Trace) -> Iterator[Caption]:
     """How the run ends, and the final values that the property reads."""
     ending = words.ending(trace) if trace.name else "current state"  # the explorer's own path
-    yield Caption(ending, Style(GREEN if trace.is_good else RED, bold=True))
+    yield Caption(ending, Style(colour_verdict(trace), bold=True))
     if trace.length:
         yield from describe_state(trace, final=True)

@@ -15,7 +15,6 @@ from dsmc.traces.render.layout import RADIUS, Layout
 from dsmc.traces.render.routing import Router
 from dsmc.traces.render.shapes import (
     CHAR,
-    GREEN,
     GREY,
     RED,
     TIP,
@@ -173,7 +172,7 @@ def _draw_step(trace: Trace, layout: Layout, step: Step) -> Group:
 def _draw_end(trace: Trace, layout: Layout) -> Iterator[Group]:
     """The final state, and for a lasso an arrow back to the start of its cycle."""
     final, right = layout.final, layout.width - MARGIN
-    colour = GREEN if trace.is_good else RED
+    colour = captions.colour_verdict(trace)
     rule = Curve(connect((MARGIN, final.top), (right, final.top)), colour, dashed=True)
     yield Group("final", (rule, *layout.epilogue.texts, *final.texts))
     if trace.loop is not None and not trace.stays:

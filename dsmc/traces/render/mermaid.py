@@ -4,39 +4,67 @@ from __future__ import annotations
 
 import textwrap
 from collections.abc import Iterable, Iterator
+from itertools import chain
 
 from dsmc.base.escaping import escape_mermaid
 from dsmc.traces.model import Message, Step, Trace
 from dsmc.traces.render import captions, words
 
+#: Mermaid's default `maxTextSize`: it refuses to draw a longer source.
+LIMIT = 50_000
+_DECISIVE, _FAULT = "rgba(250, 204, 21, 0.25)", "rgba(220, 38, 38, 0.18)"
+_SEPARATOR = "\n  "
+
 
 def render(trace: Trace) -> str:
-    """The Mermaid source, ended by a newline."""
-    lines = [
-        f"participant n{n} as {escape_mermaid(lane.name or trace.spec)}"
-        for n, lane in enumerate(trace.lanes)
+    """The Mermaid source, ended by a newline. If it is too long, a note replaces the first steps."""
+    head = [
+        "sequenceDiagram",
+        *(
+            f"participant n{n} as {escape_mermaid(lane.name or trace.spec)}"
+            for n, lane in enumerate(trace.lanes)
+        ),
+        *([_note(trace, None, [trace.diagnosis.sentence])] if trace.diagnosis else []),
     ]
-    folded = captions.find_folded(trace)
-    cycle = None if trace.stays else trace.loop
-    for step in trace.steps:
-        if step.number == trace.decisive:
-            lines += ["rect rgba(250, 204, 21, 0.25)", *_render_step(trace, step), "end"]
-        elif step.number not in folded:
-            lines += _render_step(trace, step)
-        if step.number == cycle:
-            lines.append("loop forever")
-    if cycle is not None:
-        lines.append("end")
     final = (caption.text for caption in captions.describe_end(trace))
-    lines.append(_note(trace, None, [*final, *words.why(trace), *captions.describe_folded(trace)]))
-    return "\n  ".join(["sequenceDiagram", *lines]) + "\n"
+    end = _note(trace, None, [*final, *words.why(trace), *captions.describe_folded(trace)])
+    if _measure([end]) > LIMIT // 2:
+        end = _note(trace, None, [words.ending(trace), "the text trace has the explanation"])
+    folded = set(captions.find_folded(trace))
+    blocks = [[] if s.number in folded else _render_block(trace, s) for s in trace.steps]
+    cycle = None if trace.stays else trace.loop
+    first, size = 0, _measure([*head, end, *chain(*blocks), "loop forever", "end"])
+    while first < len(blocks) and size + _measure(_note_omission(trace, first)) > LIMIT:
+        first, size = first + 1, size - _measure(blocks[first])
+    start = len(blocks) if cycle is None else max(first, cycle + 1)
+    loop = [] if cycle is None else ["loop forever", *chain(*blocks[start:]), "end"]
+    lines = [*head, *_note_omission(trace, first), *chain(*blocks[first:start]), *loop, end]
+    return _SEPARATOR.join(lines) + "\n"
+
+
+def _measure(lines: Iterable[str]) -> int:
+    """The length in UTF-16 code units, as JavaScript counts it."""
+    return sum(len((line + _SEPARATOR).encode("utf-16-le")) // 2 for line in lines)
+
+
+def _note_omission(trace: Trace, count: int) -> list[str]:
+    text = f"steps 0 to {count - 1} are omitted to fit Mermaid's limit of {LIMIT:,} characters"
+    return [_note(trace, None, [text])] if count else []
+
+
+def _render_block(trace: Trace, step: Step) -> list[str]:
+    """A fault and the decisive step have a coloured background."""
+    lines = list(_render_step(trace, step))
+    colour = _FAULT if step.fault else _DECISIVE if step.number == trace.decisive else ""
+    return [f"rect {colour}", *lines, "end"] if colour else lines
 
 
 def _render_step(trace: Trace, step: Step) -> Iterator[str]:
     title, *details = captions.describe_step(trace, step)
     details += captions.describe_traffic(trace, step)
     yield from (_arrow(trace.message(n)) for n in title.messages)
-    texts = [f"{step.number}. {title.text}", *(one.text for one in details if not one.messages)]
+    heading = f"{step.number}. {'FAULT: ' * bool(step.fault)}{title.text}"
+    texts = [heading, *(one.text for one in details if not one.messages)]
     yield _note(trace, step.lane, texts)
     yield from (_arrow(trace.message(n)) for one in details for n in one.messages)
 
