@@ -24,6 +24,7 @@ NO_EXAMPLE = {
     "D407",
     "D408",
     "D409",
+    *(f"D82{n}" for n in range(4)),
     "D825",
     *(code for code in CODES if code.startswith("D7")),
 }

@@ -717,6 +717,30 @@ CODES: dict[str, Page] = {
         "role A { var n: 0..2\n  action up when n < 2 { n += 1 } }\nfaults { crash A when self.n =="
         " 2 }",
     ),
+    "D820": Page(
+        "the audit of a reduced search failed",
+        "A random run of the original system contradicted a reduced search, or the SMT encoding behind "
+        "it. This is a bug in dsmc, not in the spec. The check discarded that search and continued "
+        "without the reductions that the warning names, so its verdicts do not rest on them.",
+    ),
+    "D821": Page(
+        "a trace found with reductions does not replay",
+        "A reduction that adds no runs produced a trace that the original system cannot take. This is "
+        "a bug in dsmc, not in the spec. The check discarded that search and continued without the "
+        "reductions that the warning names, so its verdicts do not rest on them.",
+    ),
+    "D822": Page(
+        "a reduction failed with an internal error",
+        "This is a bug in dsmc, not in the spec. The check continued without the reductions that the "
+        "warning names, so it may take longer. With the environment variable `DSMC_STRICT_REDUCTIONS=1` "
+        "the check ends instead, with the details that a bug report needs.",
+    ),
+    "D823": Page(
+        "a reduction made the state space grow without bound",
+        "Some reductions add runs. Here these runs filled a channel or collection without bound, although "
+        "the state space is finite. The check continued without the reductions that the warning names; "
+        "disabling them saves the wasted search.",
+    ),
     "D825": Page(
         "a proof failed its audit",
         "Before `dsmc prove` reports a proof, it takes random runs in the reference engine. One of them "

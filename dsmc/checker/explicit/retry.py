@@ -57,7 +57,7 @@ def retry(
         is_enough = not query.limits.enough.isdisjoint(found.decided)
         if not doubted or is_enough or found.statistics.cause in _FINAL:
             return found, weaker
-        if doubted.isdisjoint(_list_open(weaker)):
+        if not _list_open(weaker):
             return replace(found, statistics=replace(found.statistics, stopped="")), weaker
         if replace(weaker, config=query.config, reason=query.reason) == query:
             assert found.statistics.stopped, "only a limit keeps a round from making progress"
