@@ -14,6 +14,7 @@ from dsmc.checker.options import Options, Report
 from dsmc.checker.results import Result
 from dsmc.engine.stop import Cause, stop_of
 from dsmc.frontend.compile import unchosen
+from dsmc.frontend.hints import warn_of_comments
 from dsmc.frontend.project import Job
 from dsmc.frontend.typecheck.warnings import warnings_of
 from dsmc.ir.system import System
@@ -44,6 +45,7 @@ def _collect(
     found, searches = list(warnings_of(job.files)), Searches(job, options or Options())
     with suppress(Mistakes):  # the command reports the errors of a model itself
         program = unchosen(job)
+        found += warn_of_comments(job.files, job.instance)
         found += examine_lassos(program, results, searches if options else None)
         found += examine_program(program, results if options else (), searches, cache)
         found += (one for system in variants for one in examine_variant(program, system))

@@ -8,6 +8,7 @@ from pathlib import Path
 from dsmc.base.diagnostics import Diagnostic, Mistakes, did_you_mean
 from dsmc.base.frozen import replace
 from dsmc.base.source import NOWHERE
+from dsmc.frontend.hints import improve_hints, warn_of_comments
 from dsmc.frontend.lower import lower
 from dsmc.frontend.pitfalls import find_pitfalls
 from dsmc.frontend.project import Job, Overrides, jobs_in
@@ -53,7 +54,9 @@ def compile_program(program: Program, properties: tuple[str, ...]) -> System:
 def warnings(job: Job) -> tuple[Diagnostic, ...]:
     """What is no mistake in the spec of a job, but seldom meant."""
     program = check_spec(job.files, job.instance).program
-    found = (*warnings_of(job.files), *(find_pitfalls(program) if program else ()))
+    found = list(warnings_of(job.files))
+    if program:
+        found += (*find_pitfalls(program), *warn_of_comments(job.files, job.instance))
     return tuple(sorted(dict.fromkeys(found), key=lambda d: d.order))
 
 
@@ -66,7 +69,7 @@ def unchosen(job: Job) -> Program:
     """The program of a job, before any properties are chosen. Raises `Mistakes`."""
     checked: Checked = check_spec(job.files, job.instance)
     if checked.program is None:
-        raise Mistakes(checked.problems)
+        raise Mistakes(improve_hints(checked.problems, job.files, job.instance))
     return checked.program
 
 

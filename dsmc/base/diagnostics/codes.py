@@ -54,6 +54,18 @@ CODES: dict[str, Page] = {
         "var set: 0..3 = 0\naction a { set := 1 }",
         "var chosen: 0..3 = 0\naction a { chosen := 1 }",
     ),
+    "D106": Page(
+        "comment in another language's syntax",
+        "A comment begins with `#` and ends with its line. There are no block comments.",
+        "const N = 2 // the replicas",
+        "const N = 2  # the replicas",
+    ),
+    "D107": Page(
+        "`#` used as inequality",
+        "Unlike in TLA+, `#` begins a comment, so the rest of the line is ignored. Inequality is `!=`.",
+        _VAR + "invariant nonzero { x # 0 }",
+        _VAR + "invariant nonzero { x != 0 }",
+    ),
     # ------------------------------------------------------------ names
     "D201": Page(
         "unknown name",
@@ -746,6 +758,13 @@ CODES: dict[str, Page] = {
         "Before `dsmc prove` reports a proof, it takes random runs in the reference engine. One of them "
         "contradicted the proof, or the SMT encoding behind it. This is a bug in dsmc, not in the spec. "
         "All proofs of the model are discarded; any counterexample shown is real.",
+    ),
+    "D835": Page(
+        "a comment reads as code",
+        "Unlike in TLA+, `#` begins a comment, so `a # b` means just `a`. The warning appears where"
+        " the spec would also be valid with `!=` in place of the `#`, and for C's `#include`.",
+        "var a: bool\nvar b: bool\ninvariant differ {\n  a # b\n}",
+        "var a: bool\nvar b: bool\ninvariant differ {\n  a != b\n}",
     ),
 }
 

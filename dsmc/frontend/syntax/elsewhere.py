@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from itertools import takewhile
 
 from lark import Token
 
@@ -12,7 +13,11 @@ _SIGNS = {
     "==>": "implies", "<=>": "iff", "<->": "iff", "\\A": "forall", "\\E": "exists",
     "=<": "<=", "=+": "+=", "===": "==", "!==": "!=", "<>": "!=", "/": "div", "%": "mod", "\\": "minus",
     "\\in": "in", "\\notin": "not in", "\\subseteq": "subset", "\\cup": "union",
-    "\\union": "union", "\\cap": "intersect",
+    "\\union": "union", "\\cap": "intersect", "\\intersect": "intersect", "/=": "!=", "//": "div",
+    "\\div": "div", "\\leq": "<=", "\\geq": ">=", "\\neg": "not", "\\lnot": "not", "\\land": "and",
+    "\\lor": "or", "\\equiv": "iff", "≠": "!=", "≤": "<=", "≥": ">=", "∧": "and", "∨": "or", "¬": "not",
+    "∈": "in", "∉": "not in", "⊆": "subset", "∪": "union", "∩": "intersect", "∀": "forall", "∃": "exists",
+    "⇒": "implies",
 }  # fmt: skip
 #: Signs in whose place nothing can be put, and what to say of them.
 _OTHER_SIGNS = {
@@ -23,6 +28,7 @@ _OTHER_SIGNS = {
 #: The kinds of tokens that are not called as they are written.
 _KINDS = {
     "<=": "AT_MOST",
+    ">=": "AT_LEAST",
     "+=": "ADDS",
     "==": "EQUALS",
     "!=": "DIFFERS",
@@ -88,11 +94,6 @@ _PATTERNS: dict[tuple[str, ...], str] = {
     **{("ON", "NAME", "LPAR", "NAME", "RPAR", end): _COMPUTED for end in ("OF", "PLUS", "MINUS")},
     ("NAME", "PLUS"): "write `+= 1`",
     ("NAME", "MINUS"): "write `-= 1`",
-    **{
-        (sends, "NAME", end): "add the recipient: `send M to p` or `broadcast M to others`"
-        for sends in ("SEND", "BROADCAST")
-        for end in ("_SEP", "_RBRACE")
-    },
     **{(kind, "_LBRACE"): "put a name before it" for kind in _NAMED},
     **{
         (before, "CHOOSE"): "write `either { … } or { … }` for steps, `pick x in S` for values"
@@ -111,7 +112,6 @@ _WORDS = {
     "U": "did you mean `until`?",
     "elif": "write `else if`",
     "then": "a block needs no `then`: `if c { … }`",
-    "EXCEPT": "write `f with [k: e]`",
 }
 #: Words of others before the token that cannot stand there.
 _WORDS_BEFORE = {
@@ -144,4 +144,12 @@ def advice(tokens: list[Token], at: int) -> str:
     kinds = tuple(token.type for token in tokens[: at + 1])
     said = (help for pattern, help in _PATTERNS.items() if kinds[-len(pattern) :] == pattern)
     before = _WORDS_BEFORE.get(str(tokens[at - 1]), "") if at else ""
-    return _WORDS.get(str(tokens[at]), before) or next(said, "")
+    return _WORDS.get(str(tokens[at]), before) or next(said, "") or _ask_for_recipient(kinds)
+
+
+def _ask_for_recipient(kinds: tuple[str, ...]) -> str:
+    statement = list(takewhile(lambda kind: kind not in ("_SEP", "_LBRACE"), reversed(kinds[:-1])))
+    is_open = kinds[-1] in ("_SEP", "_RBRACE") and "TO" not in statement
+    if is_open and statement[1:] and statement[-1] in ("SEND", "BROADCAST"):
+        return "add the recipient: `send M to p` or `broadcast M to others`"
+    return ""

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import functools
+import re
 from collections.abc import Iterable, Iterator
 from importlib import resources
 from typing import Any
@@ -11,12 +12,14 @@ from lark import Lark, Token, Tree
 from lark.lexer import Lexer, LexerThread
 
 from dsmc.base.diagnostics import Diagnostic, Problems
-from dsmc.base.frozen import Frozen, Node
+from dsmc.base.frozen import Frozen, Node, replace
 from dsmc.base.source import Source, Span
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.braces import mended
 from dsmc.frontend.syntax.build import build
 from dsmc.frontend.syntax.generics import parted
+from dsmc.frontend.syntax.habits import blank_foreign_comments, explain_habits
+from dsmc.frontend.syntax.inequality import as_inequality, find_candidates
 from dsmc.frontend.syntax.layout import Layout
 from dsmc.frontend.syntax.recognize import Recognizer
 from dsmc.frontend.syntax.repair import parse_tokens, unknown_text
@@ -39,6 +42,8 @@ class Parsed(Frozen):
     docs: dict[int, str]
     problems: tuple[Diagnostic, ...]
     broken_names: frozenset[str]
+    #: Each `#` that may be meant as TLA+'s inequality.
+    inequalities: tuple[Span, ...] = ()
 
     def doc(self, node: Node) -> str:
         """The doc comment of a declaration, or an empty string."""
@@ -47,7 +52,22 @@ class Parsed(Frozen):
 
 def parse(source: Source) -> Parsed:
     """The syntax tree of a file, and every syntax error in it."""
-    return _parse(source, "start")
+    parsed = _parse(source, source.text)
+    if not parsed.problems:
+        return parsed
+    text, comments = blank_foreign_comments(source)
+    parsed = _parse(source, text) if comments else parsed
+    for sign in parsed.inequalities:  # its comment may hide a bracket or a block
+        if re.search(r"[(){}\[\]]", source.text[sign.start :].partition("\n")[0]):
+            edited = as_inequality(text, sign, "≠")
+            if _count_unexplained(other := _parse(source, edited)) < _count_unexplained(parsed):
+                text, parsed = edited, other
+    problems = (*comments, *explain_habits(parsed.problems, text))
+    return replace(parsed, problems=tuple(sorted(problems, key=lambda d: d.order)))
+
+
+def _count_unexplained(parsed: Parsed) -> int:
+    return sum(problem.code != "D107" for problem in parsed.problems)
 
 
 def tokenize(source: Source) -> list[Token]:
@@ -74,16 +94,19 @@ def reserved_words() -> frozenset[str]:
     return frozenset(word for word, kind in words.items() if kind not in names)
 
 
-def _parse(source: Source, start: str) -> Parsed:
+def _parse(source: Source, text: str) -> Parsed:
+    """Parse `text`, which is the source with some characters replaced by as many others."""
     problems = Problems()
     layout = Layout()
-    known = list(_known(tokenize(source), source, problems))
+    every = tokenize(Source(source.name, text))
+    known = list(_known(every, source, problems))
     balanced, unclosed = mended(known, source)
     problems.extend(unclosed)
     tokens = list(layout.arrange(balanced))
     tree, wrong = parse_tokens(_lark(), tokens, source, problems)
     names = frozenset(t.value for t in wrong if t.type == "NAME")
-    return Parsed(_built(tree, source, problems), source, layout.docs, problems.sorted(), names)
+    file, signs = _built(tree, source, problems), tuple(find_candidates(every, source))
+    return Parsed(file, source, layout.docs, problems.sorted(), names, signs)
 
 
 def _built(tree: Tree[Token], source: Source, problems: Problems) -> ast.File:

@@ -57,6 +57,8 @@ def unknown_text(token: Token, source: Source) -> tuple[Diagnostic, Token | None
     """The problem of a sign that means nothing in the language, and the token that was meant."""
     span = Span(source, token.start_pos or 0, token.end_pos or 0)
     other, help = meant(token, source.text[: span.start])
+    if span.text == "#":
+        return Diagnostic("D107", "`#` begins a comment, not an inequality", span, help=help), other
     shown = f"`{token}`"
     if not (token.isascii() and token.isprintable()):  # invisible, or a look-alike
         name = f"U+{ord(token[0]):04X} {unicodedata.name(token[0], '')}".rstrip()

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import difflib
 from collections.abc import Iterator
+from itertools import takewhile
 
 from lark import Lark, Token
 
@@ -133,7 +134,7 @@ def _changes(lark: Lark, tokens: list[Token], at: int) -> Iterator[tuple[list[To
         if tokens[at].type == "INT":  # `lose 1`
             limit = [_made(lark, name, tokens[at]) for name in ("AT", "MOST")]
             yield [*tokens[:at], *limit, *tokens[at:]], "put `at most` before it", at
-        for other in (_made(lark, name, tokens[at]) for name in _INSERTABLE):
+        for other in (_made(lark, name, tokens[at]) for name in _list_insertable(tokens, at)):
             yield [*tokens[:at], other, *tokens[at:]], f"put `{other}` before it", at
         yield [*tokens[:at], *tokens[at + 1 :]], f"remove {_described(tokens[at])}", at
         if at and tokens[at - 1].type in _MODIFIERS:
@@ -153,6 +154,17 @@ _INSERTABLE = (
     "RPAR", "RSQB", "MORETHAN", "WHEN", "COLON", "COMMA", "TO", "IN", "FROM", "OF", "EQUAL", "_GIVES", "THEN",
     "_LBRACE", "_SEP", "CONST",
 )  # fmt: skip
+
+
+def _list_insertable(tokens: list[Token], at: int) -> Iterator[str]:
+    """Leave out what would parse, as an operator or a name, but that nothing before it calls for."""
+    part = [t.type for t in takewhile(lambda t: t.type != "_SEP", reversed(tokens[:at]))]
+    is_wanted = {
+        "MORETHAN": part.count("LESSTHAN") > part.count("MORETHAN"),
+        "TO": not {"SEND", "BROADCAST", "LEADS", "FROM"}.isdisjoint(part),
+        **dict.fromkeys(("FROM", "OF"), not {"ON", "RECEIVE", "MODEL"}.isdisjoint(part)),
+    }
+    return (name for name in _INSERTABLE if is_wanted.get(name, True))
 
 
 def _similar(lark: Lark, token: Token) -> Iterator[Token]:

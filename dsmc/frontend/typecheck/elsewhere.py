@@ -36,6 +36,9 @@ _FUNCTIONS = {
         ("sleep", "wait", "delay"), "remove it: any step can already be delayed arbitrarily"
     ),
     "subset": "write `subsets(S)`",
+    "enabled": "there is no `ENABLED`; repeat the action's guard, or share it as a `fun`",
+    "isfiniteset": "remove it: every set is finite",
+    "abs": "write `max(x, -x)`",
     "g": "write `always`",
     "f": "write `eventually`",
     "x": "write `next`",
@@ -50,8 +53,17 @@ _FAULTS = {
     **dict.fromkeys(("reboot", "recover"), "write `restart`"),
     **dict.fromkeys(("late", "latency"), "write `delay`, if messages have a delay bound"),
 }
-_NOTHING = ("null", "nil", "nothing", "undefined")
-_LENGTH = dict.fromkeys(("length", "size", "count", "len", "card", "cardinality"), "{of}.len")
+_VALUES = {
+    **dict.fromkeys(("null", "nil", "nothing", "undefined", "nullptr"), "write `none`"),
+    **dict.fromkeys(("nat", "int"), "sets of integers are ranges, such as `0..9`"),
+    "boolean": "write `bool`",
+    "this": "write `self`",
+    "pass": "write `skip`",
+    "continue": "there is no `continue`; put the rest of the loop's body in an `if`",
+}
+_LENGTH = dict.fromkeys(
+    ("length", "size", "count", "len", "card", "cardinality", "sizeof"), "{of}.len"
+)
 _HAS = dict.fromkeys(("contains", "has", "includes", "member"), "{given} in {of}")
 _FOLDS = {name: f"{name}(x for x in {{of}})" for name in ("min", "max", "sum")}
 #: Of each collection: how it is written here what others call so.
@@ -65,6 +77,8 @@ _WORDS: dict[type, dict[str, str]] = {
     t.Set: {
         **dict.fromkeys(("add", "insert", "put"), "{of} += {given}"),
         **dict.fromkeys(("remove", "delete", "discard", "erase"), "{of} -= {given}"),
+        "issubset": "{of} subset {given}", "difference": "{of} minus {given}",
+        "intersection": "{of} intersect {given}",
         **_HAS, **_LENGTH, **_FOLDS,
     },
     t.Map: {"get": "{of}[{given}]", "put": "{of}[…] := …", "set": "{of}[…] := …"},
@@ -79,11 +93,13 @@ def a_type(name: str) -> str:
 
 def a_value(name: str) -> str:
     """The same for a value."""
-    return "write `none`" if name.lower() in _NOTHING else ""
+    return _VALUES.get(name.lower(), "")
 
 
 def a_function(name: str) -> str:
     """The same for a function or a procedure."""
+    if name.startswith(("WF_", "SF_")):
+        return "write `fair action` or `strong fair action` in the action's declaration"
     return _FUNCTIONS.get(name.lower(), "")
 
 

@@ -6,6 +6,7 @@ from dsmc.base.diagnostics import did_you_mean
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck import binding, expressions, extrema
 from dsmc.frontend.typecheck.conversion import POISON
+from dsmc.frontend.typecheck.elsewhere import a_function
 from dsmc.frontend.typecheck.scope import Env, Scope
 from dsmc.ir import expr as x
 from dsmc.ir import types as t
@@ -43,7 +44,9 @@ def fold(scope: Scope, e: ast.Fold, env: Env) -> x.Expr:
             "D310",
             e.function.span,
             f"`{word or 'this'}` does not take `… for x in S`",
-            help=did_you_mean(word, _FOLDS) or f"the available folds are {', '.join(_FOLDS)}",
+            help=a_function(word)
+            or did_you_mean(word, _FOLDS)
+            or f"the available folds are {', '.join(_FOLDS)}",
         )
         return POISON
     binders, inner = binding.bind(scope, e.each.binders, e.each.condition, env)

@@ -1,0 +1,169 @@
+"""Recognises whole constructs of TLA+, Python and C on a line that has a syntax error.
+
+Such a line usually has several errors, and changing one token cannot repair it. One hint replaces them.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable, Iterator
+
+from dsmc.base.diagnostics import Diagnostic
+from dsmc.base.source import Source, Span
+
+_SYNTAX_ERRORS = ("D101", "D102", "D105")
+#: Where a statement or declaration begins.
+_START = r"(?:^|[{;])\s*"
+_CONSTANT = "write `const N = 3`"
+_FUNCTION = "write `fun f(a: T): R = e`, or `proc p(a: T) { … }` for statements"
+_VARIABLE = "write `var x: 0..9 = 0`, or `let x = e` in a block"
+_IMPORT = 'write `import "other.dsm"`; sets, sequences and numbers need no import'
+
+#: The first pattern that matches at an error gives the hint, and its first group the place.
+_HABITS = (
+    # TLA+ and PlusCal
+    (r"^\s*(-{4,}\s*MODULE\b.*)", "write `spec NAME`"),
+    (r"^\s*(={4,}|-{4,})\s*$", "remove this line"),
+    (rf"{_START}(EXTENDS|INSTANCE)\b", _IMPORT),
+    (rf"{_START}(CONSTANTS?)\b", f"{_CONSTANT}, one constant per line"),
+    (rf"{_START}(VARIABLES?|variables?) +\w", "write `var x: 0..9 = 0`, one variable per line"),
+    (rf"{_START}(ASSUME)\b", "write `assume`"),
+    (rf"{_START}(THEOREM)\b", "declare the property: `invariant name { … }` or `ltl name { … }`"),
+    (r"\b(ENABLED)\b", "there is no `ENABLED`; repeat the action's guard, or share it as a `fun`"),
+    (r"\b(CHOOSE)\b", "write `choose x in S: p`"),
+    (r"\b(IF)\b", "write `if c then a else b`"),
+    (r"\b(LET)\b", "write `let x = e: body`"),
+    (r"\b(CASE)\b", "write `if c then a else b`, or `match` for an enum"),
+    (r"\b(SUBSET)\b", "write `subsets(S)`"),
+    (r"\b(EXCEPT)\b", "write `f with [k: e]`"),
+    (r"\b([WS]F_\w*)", "write `fair action` or `strong fair action` in the action's declaration"),
+    (r"^(\w+(?:\([\w, ]*\))? *==)", "define a name with `const`, `fun`, `action` or `invariant`"),
+    (r"(?<!UNCHANGED )(<<[^<]*>>)", "write a sequence as `[a, b]` and a tuple as `(a, b)`"),
+    (r"(\\o|\\circ)\b", "write `+`"),
+    (r"(\\X|\\times)\b", "write `{(a, b) for a in S, b in T}`"),
+    (r"\{[^{}:]+(:) *\w+ +\\in\b", "write `{e for x in S}`"),
+    (r"(\[\] *<>)", "write `always eventually`"),
+    (r"(<> *\[\])", "write `eventually always`"),
+    (rf"{_START}(with) +\(?\w+ +\\?in\b", "write `pick x in S` as a statement of its own"),
+    (r":=.*(\|\||/\\).*:=", "separate statements with `;` or a new line"),
+    (rf"{_START}(goto) +\w", "there is no `goto`; use `loop`, `while` and `break` in a process"),
+    # Python
+    (r"\b(is(?: +not)?) +\w", "write `==` or `!=`; an empty option is `none`"),
+    (r"(?<![\w)])('\w+')", "there is no string type; use an enum: `enum Name { a, b }`"),
+    (rf"{_START}(def|void|function|fn|func) +\w+ *\(", _FUNCTION),
+    (r"\bfun +\w+ *\([^()]*\) *(->|\{)", _FUNCTION),
+    (r"\b(lambda)\b.*:", "there are no anonymous functions; declare a `fun`"),
+    (r"^\s*((?:from +[\w.]+ +)?import) +\w", _IMPORT),
+    (r"^(\w+ *=)(?!=)", f"{_CONSTANT}, or `var x: 0..9 = 0`"),
+    (r"(?<!else)[\w)\]] +(if)\b(?:(?!then\b)[^{}])*\belse\b", "write `if c then a else b`"),
+    (r"[\w)](\[[\w+ -]*:[\w+ -]*\])", "write a slice as `q[a..b]`, which includes `b`"),
+    (r"\b((?:set|list|dict)\(\))", "write `{}` for an empty set and `[]` for an empty sequence"),
+    (
+        r": *((?i:set|list|dict|map|seq|option|optional|bag)\[)",
+        "write `set<T>`, `seq<T, N>` or `map<K, V>`",
+    ),
+    (rf"{_START}\w+ *(,) *\w+ *:?=", "assign one variable per statement; `let` keeps an old value"),
+    (
+        rf"{_START}(raise|throw) +\w",
+        "write `assert false` for an error, or `require false` to disable the step",
+    ),
+    (rf"{_START}(del) +\w", "write `s -= x` for a set, or assign a new value"),
+    (
+        r"\b(for all|for each|foreach)\b",
+        "write `forall x in S: p`, or `for x in S { … }` as a statement",
+    ),
+    (r'\b(assert *\().*, *"', 'write `assert c, "message"` without parentheses'),
+    (r"[\w)] *(\*\*|\^) *[\w(]", "there is no power or bitwise operator; `!=` is exclusive or"),
+    (
+        rf"{_START}(class) +\w+.*:",
+        "write `role R[2] { … }` for nodes, or `record R { a: T }` for data",
+    ),
+    (r"\b(xor)\b", "write `!=`"),
+    # C
+    (rf"{_START}(for *\()", "write `for i in 0..N - 1 { … }`"),
+    (rf"{_START}(switch)\b.*", "write `match e { a => { … } else => { … } }`, or `if` for numbers"),
+    (rf"{_START}(typedef)\b", "write `type Name = T`"),
+    (rf"{_START}(int|bool|byte|char|short|long|unsigned) +\w+ *[=;,\[]", _VARIABLE),
+    (r": *[\w.]+(\[\w*\]) *(?:=|$)", "write an array as `map<0..N - 1, T>` or `seq<T, N>`"),
+    (rf"{_START}(\+\+|--)\w", "write `x += 1` or `x -= 1`"),
+    (rf"{_START}[\w.\[\]]+ *([*%|&]=)", "only `+=` and `-=` exist; write `x := x * 2`"),
+    (rf"{_START}[\w.\[\]]+ *(<-)", "write `:=`"),
+    (r"[\w)] +(<<|>>) +[\w(]", "there is no shift operator; use `*` or `div`"),
+    (r"\w(::)\w", "write an enum member without its type: `red`"),
+    (r"\b(0[xb][0-9a-fA-F]+)\b", "write the number in decimal"),
+    (r"^[^{]*(?:\{[^{]*)?[\w)] +(\|) +[\w(](?!.* in )", "write `or`, or `union` for sets"),
+    # dsmc's own forms, incomplete
+    (r"\b(send *\().*,", "write `send M to p`"),
+    (
+        r"(?<![<\w.])[\w.]+ +[<>]=? +[\w.]+ +([<>]=?) +\w",
+        "comparisons do not chain; write `a < b and b < c`",
+    ),
+)
+
+#: A comment in this language, a string, or a comment of another language.
+_COMMENT = (
+    r'#[^\n]*|(?P<doc>""".*?""")|"[^"\n]*"|(?P<block>/\*.*?\*/|\(\*.*?\*\))'
+    r"|(?P<line>(?://|\\\*|/\*|\(\*)[^\n]*|(?:^|(?<=\s))-- +[A-Za-z][^\n]*)"
+)
+#: What follows `//` where it divides, as in Python.
+_DIVISOR = (
+    r"// *(\d+|\(.*|[A-Za-z]|[A-Z_]+|[\w.]+ *[-+*=<>!)}\]].*|\d+ *(and|or|to|of)\b.*) *(#.*)?"
+)
+
+
+def blank_foreign_comments(source: Source) -> tuple[str, list[Diagnostic]]:
+    """Return the text with spaces in place of other languages' comments, and an error for each."""
+    errors = []
+
+    def blank(found: re.Match[str]) -> str:
+        before = source.text[: found.start()].rpartition("\n")[2]
+        divides = re.search(r"[\w)\]] *$", before) and re.fullmatch(_DIVISOR, found[0])
+        if not found.lastgroup or divides:
+            return found[0]
+        sign = found[0][: 3 if found["doc"] else 2]
+        span = Span(source, found.start(), found.start() + len(sign))
+        help = "begin each line of a comment with `#`, or with `##` to document a declaration"
+        help += "; integer division is `div`" if sign == "//" and before.strip() else ""
+        errors.append(Diagnostic("D106", f"`{sign}` does not begin a comment", span, help=help))
+        return re.sub(r"[^\n]", " ", found[0])
+
+    return re.sub(_COMMENT, blank, source.text, flags=re.DOTALL | re.MULTILINE), errors
+
+
+def explain_habits(errors: Iterable[Diagnostic], text: str) -> Iterator[Diagnostic]:
+    """Yield the errors, with one hint in place of those on a line that shows a known habit.
+
+    `text` is the source as it was parsed.
+    """
+    lines, explained = text.split("\n"), set[int]()
+    for error in errors:
+        if error.code not in _SYNTAX_ERRORS:
+            yield error
+        elif error.span.line not in explained:
+            habit = _find_habit(error, lines[error.span.line - 1].partition("#")[0])
+            is_unknown_sign = error.code == "D101" and not re.fullmatch(
+                r"write `(not )?\S+`", error.help
+            )
+            if habit or is_unknown_sign:  # the other errors of the line only follow from it
+                explained.add(error.span.line)
+            yield habit or error
+
+
+def _find_habit(error: Diagnostic, line: str) -> Diagnostic | None:
+    source, start, _ = error.span
+    offset = start - source.position(start)[1] + 1
+    code = re.sub(r'(?<=")[^"]*(?=")', lambda found: " " * len(found[0]), line)
+    for pattern, help in _HABITS:
+        if found := next(
+            (one for one in re.finditer(pattern, code) if _is_at(one, start - offset)), None
+        ):
+            span = Span(source, offset + found.start(1), offset + found.end(1))
+            return Diagnostic("D102", f"`{span.text}` is not valid syntax", span, help=help)
+    return None
+
+
+def _is_at(found: re.Match[str], column: int) -> bool:
+    """Is the error inside the match, or at the token after it?"""
+    return found.start() <= column and bool(
+        re.fullmatch(r"\w*\s*", found.string[found.end() : column])
+    )

@@ -1,0 +1,40 @@
+"""Finds the comments that may be TLA+'s inequality, as in `a # b`."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable, Iterator
+
+from lark import Token
+
+from dsmc.base.source import Source, Span
+
+HELP = "`#` begins a comment; write `!=` for inequality"
+_OPERAND_ENDS = ("NAME", "INT", "SELF", "RPAR", "RSQB", "RBRACE", "QMARK")
+_JOINING = (
+    r"and|or|not|implies|iff|in|then|else|where|div|mod|union|minus|intersect|leads|to|if|for"
+)
+
+
+def find_candidates(tokens: Iterable[Token], source: Source) -> Iterator[Span]:
+    """Yield each `#` that follows an operand and precedes text that reads as one."""
+    previous = None
+    for token in tokens:
+        if token.type == "COMMENT" and previous in _OPERAND_ENDS and _is_operand(token[1:]):
+            start = token.start_pos or 0
+            yield Span(source, start, start + 1)
+        if token.type != "SPACE":
+            previous = token.type
+
+
+def _is_operand(comment: str) -> bool:
+    """Prose has two words in a row, or punctuation that expressions lack."""
+    code = re.split(r"#|(?<=[\w)\]]) *\{", comment, maxsplit=1)[0]
+    if not re.match(rf" *(?!({_JOINING})\b)[\w({{\[-]", code) or re.search(r"[`'\"]|\. *$", code):
+        return False
+    return not re.search(r"\w +\w", re.sub(rf"\b({_JOINING}|forall|exists)\b", "+", code))
+
+
+def as_inequality(text: str, sign: Span, operator: str = "!=") -> str:
+    """Return the text with the operator in place of a `#`."""
+    return text[: sign.start] + operator + text[sign.end :]
