@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import os
+import sys
 from pathlib import Path
 
 import click
@@ -50,7 +52,9 @@ def serve_lsp() -> None:
     from dsmc.frontend.compile import raise_interpreter_limits
 
     raise_interpreter_limits()
-    server.start_io()
+    with os.fdopen(os.dup(sys.stdout.fileno()), "wb") as output:  # pygls closes it at `exit`
+        server.start_io(stdout=output)
+    sys.exit(0 if server.is_shut_down else 1)  # as the protocol prescribes
 
 
 def _require_pygls() -> None:

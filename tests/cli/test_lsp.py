@@ -1,12 +1,15 @@
 """The language server, driven over stdio by a real client. `¦` marks the cursor."""
 
 import asyncio
+import json
 import random
+import subprocess
 import sys
 
 import pytest
 import pytest_lsp
 from lsprotocol import types as lsp
+from pygls.exceptions import JsonRpcException
 
 pytestmark = pytest.mark.asyncio(loop_scope="module")
 
@@ -87,13 +90,22 @@ class Buffer:
         actions = await self.client.text_document_code_action_async(params)
         return [self.apply(action.edit.changes[self.uri]) for action in actions]
 
+    async def find_references(self, declaration=True):
+        params = lsp.ReferenceParams(lsp.ReferenceContext(declaration), self.id, self.cursor)
+        found = await self.client.text_document_references_async(params)
+        return [(one.uri.rpartition("/")[2], one.range.start.line) for one in found]
+
+    async def rename(self, name):
+        params = lsp.RenameParams(self.id, self.cursor, name)
+        return (await self.client.text_document_rename_async(params)).changes
+
     def apply(self, edits):
-        if not edits:
-            return self.text
-        (edit,) = edits
-        positions = [position_after(self.text[:i]) for i in range(len(self.text) + 1)]
-        start, end = positions.index(edit.range.start), positions.index(edit.range.end)
-        return self.text[:start] + edit.new_text + self.text[end:]
+        text = self.text
+        positions = [position_after(text[:i]) for i in range(len(text) + 1)]
+        for edit in reversed(edits or ()):
+            start, end = positions.index(edit.range.start), positions.index(edit.range.end)
+            text = text[:start] + edit.new_text + text[end:]
+        return text
 
 
 def position_after(text):
@@ -262,3 +274,84 @@ async def test_half_written_files(edit, seed):
     assert all(diagnostic.code for diagnostic in await buffer.diagnose())
     await asyncio.gather(buffer.hover(), buffer.define(), buffer.complete(), buffer.format())
     assert (await buffer.outline())[0].name == "voting"
+
+
+async def test_a_part_is_checked_within_the_files_that_use_it(edit, tmp_path):
+    (tmp_path / "main.dsm").write_text('import "middle.dsm"\nconst N: 1..3\nvar x: 0..N = 0')
+    (tmp_path / "middle.dsm").write_text('import "part.dsm"\ninvariant j { x >= 0 }')
+    (tmp_path / "m.dsm").write_text('model m of "main.dsm" { const N = 2 }')
+    part = edit("invariant i { ¦x <= N }", "part.dsm")
+    assert await part.diagnose() == []
+    assert await part.define() == [((tmp_path / "main.dsm").as_uri(), lsp.Position(2, 4))]
+    part.change("invariant i { y <= N }")
+    assert [error.code for error in await part.diagnose()] == ["D201"]
+
+
+async def test_a_spec_and_its_model_share_constants_and_warnings(edit):
+    text = "spec s\nconst N: 1..2\nmessage M\nrole A[N] { on start { send M to self } }"
+    spec = edit(text, "s.dsm")
+    assert [error.code for error in await spec.diagnose()] == ["D401"]
+    model = edit('model m of "s.dsm" { const N = 2 }', "m.dsm")
+    assert [warning.code for warning in await model.diagnose()] == ["D801"]
+    spec.change(text)
+    assert [warning.code for warning in await spec.diagnose()] == ["D801"]
+
+
+MORE = "invariant more { forall q in Voter union {}, r in Leader minus {}: q.phase == done or r.phase }"
+
+
+@pytest.mark.parametrize(
+    ("place", "lines"),
+    [
+        ("stable ¦phase: Phase", [7, 8, 8, 16, 18]),
+        ("and ¦phase;", [11, 13, 13, 18]),
+        ("Vote(¦yes: b)", [5, 8]),
+        ("let ¦both", [13, 13]),
+        ("crash ¦Voter", [6, 12, 15, 16, 18]),
+        ("¦forall", []),
+    ],
+)
+async def test_references(edit, place, lines):
+    assert [line for _, line in await edit(mark(place) + MORE).find_references()] == lines
+
+
+async def test_references_and_rename_across_files(edit, tmp_path):
+    (tmp_path / "m.dsm").write_text('# N\nmodel m of "s.dsm" { const N = 3 }')
+    (tmp_path / "unrelated.dsm").write_text("const N = 1")
+    buffer = edit(mark("< ¦N"), "s.dsm")
+    uses = [("m.dsm", 1), ("s.dsm", 6), ("s.dsm", 16), ("s.dsm", 17)]
+    assert await buffer.find_references(declaration=False) == uses
+    changes = await buffer.rename("VOTERS")
+    assert buffer.apply(changes[buffer.uri]) == SPEC.replace("N", "VOTERS")
+    assert sorted(uri.rpartition("/")[2] for uri in changes) == ["m.dsm", "s.dsm"]
+
+
+@pytest.mark.parametrize(
+    ("place", "name"),
+    [
+        ("const ¦N", "forall"),
+        ("const ¦N", "a b"),
+        ("const ¦N", "Phase"),
+        ("Vote(¦choice)", "phase"),
+        ("¦count", "size"),
+    ],
+)
+async def test_a_rename_that_changes_the_meaning_is_refused(edit, place, name):
+    with pytest.raises(JsonRpcException):
+        await edit(mark(place)).rename(name)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("methods", "code"), [(["shutdown", "exit"], 0), (["exit"], 1)])
+async def test_exit_code(methods, code):
+    messages = [{"id": 0, "method": "initialize", "params": {"capabilities": {}}}]
+    messages += [
+        {"method": method} | ({"id": 1} if method == "shutdown" else {}) for method in methods
+    ]
+    bodies = (json.dumps({"jsonrpc": "2.0", **message}) for message in messages)
+    text = "".join(f"Content-Length: {len(body)}\r\n\r\n{body}" for body in bodies)
+    command = [sys.executable, "-m", "dsmc", "lsp"]
+    done = await asyncio.to_thread(
+        subprocess.run, command, input=text.encode(), capture_output=True
+    )
+    assert (done.returncode, done.stderr) == (code, b"")

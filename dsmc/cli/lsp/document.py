@@ -5,13 +5,15 @@ from __future__ import annotations
 import os
 import re
 from collections.abc import Iterable, Iterator, Mapping
+from functools import cached_property
 from pathlib import Path
 
 from dsmc.base.frozen import Node
 from dsmc.base.source import Span
 from dsmc.checker.expectations import PropertyNode
 from dsmc.cli.lsp.symbols import Symbol, contains, list_declarations, list_labels, list_locals
-from dsmc.frontend.project import load_draft
+from dsmc.cli.lsp.users import Index
+from dsmc.frontend.project import Job, load_draft
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck.traffic import inside
 
@@ -19,15 +21,32 @@ from dsmc.frontend.typecheck.traffic import inside
 class Document:
     """A snapshot of the file at `path`. `texts` has the editor's text of every open file."""
 
-    def __init__(self, path: Path, texts: Mapping[Path, str]) -> None:
-        self.path, self.texts = path, texts
+    def __init__(self, path: Path, texts: Mapping[Path, str], index: Index) -> None:
+        self.path, self.texts, self.index = path, texts, index
         self.parsed, self.jobs, self.problems = load_draft(path, texts)
         self.source = self.parsed.source
+
+    @cached_property
+    def users(self) -> list[Path]:
+        """The files that import this one or declare models of it, also indirectly."""
+        return self.index.find_users(self.path, self.texts)
+
+    @cached_property
+    def contexts(self) -> list[Job]:
+        """The jobs of other files that include this one, except those that are part of another."""
+        every = (job for user in self.users for job in load_draft(user, self.texts)[1])
+        jobs = [job for job in every if self.source.name in list_file_names(job)]
+        parts = {name for job in jobs for name in list_file_names(job) - {str(job.path)}}
+        return [job for job in jobs if job.name or str(job.path) not in parts]
+
+    def open(self, path: Path) -> Document:
+        """Return another file of the same snapshot."""
+        return self if path == self.path else Document(path, self.texts, self.index)
 
     def edit(self, start: int, end: int, text: str) -> Document:
         """Return the document with a part of its text replaced."""
         edited = self.source.text[:start] + text + self.source.text[end:]
-        return Document(self.path, {**self.texts, self.path: edited})
+        return Document(self.path, {**self.texts, self.path: edited}, self.index)
 
     def read_line_before(self, offset: int) -> str:
         """Return the text from the start of the line up to an offset."""
@@ -57,6 +76,11 @@ class Document:
         return None
 
 
+def list_file_names(job: Job) -> set[str]:
+    """Return the names of the files that make up a job's spec."""
+    return {parsed.source.name for parsed in job.files}
+
+
 class Names:
     """The names that code at one place can refer to."""
 
@@ -65,7 +89,9 @@ class Names:
         self.enclosing = document.list_enclosing(at)
         items = self.enclosing[:1]
         models = [job for job in document.jobs for item in items if contains(item.span, job.span)]
-        used = (parsed for job in models or document.jobs for parsed in job.files)
+        used = (
+            parsed for job in models or (*document.contexts, *document.jobs) for parsed in job.files
+        )
         files = {parsed.source.name: parsed for parsed in (*used, document.parsed)}
         self.declared = [s for file in files.values() for s in _flatten(list_declarations(file))]
         self._labels = [label for file in files.values() for label in list_labels(file)]

@@ -9,12 +9,10 @@ from dsmc.base.diagnostics import Diagnostic, Mistakes, Note
 from dsmc.base.frozen import Frozen
 from dsmc.base.source import NOWHERE, Span
 from dsmc.checker.expectations import with_unknown
-from dsmc.cli.lsp.document import Document
-from dsmc.frontend.compile import program_of
-from dsmc.frontend.pitfalls import find_pitfalls
+from dsmc.cli.lsp.document import Document, list_file_names
+from dsmc.frontend.compile import program_of, warnings
 from dsmc.frontend.project import Job
 from dsmc.frontend.syntax import ast
-from dsmc.frontend.typecheck.warnings import warnings_of
 
 
 class Fix(Frozen):
@@ -25,30 +23,51 @@ class Fix(Frozen):
     text: str
 
 
-def diagnose_job(job: Job) -> tuple[Diagnostic, ...]:
+def list_jobs(document: Document) -> list[Job]:
+    """Return the distinct instances in which to check a file: its own, then those of its users.
+
+    A file that others complete, such as imported properties, has no instance of its own.
+    """
+    is_part = document.contexts and not any(job.name for job in document.jobs)
+    is_spec = any(isinstance(item, ast.SpecName) for item in document.parsed.file.items)
+    others = {(job.instance, *map(id, job.files)): job for job in document.contexts}
+    return [*(() if is_part and not is_spec else document.jobs), *others.values()]
+
+
+def diagnose_in(document: Document, job: Job) -> list[Diagnostic]:
+    """Return the diagnostics of a job that concern a file or what it imports."""
+    found = _diagnose_job(job)
+    if job.path != document.path:
+        own = {name for one in document.jobs for name in list_file_names(one)}
+        return [one for one in found if one.span.source.name in own]
+    needs_users = any(one.code in ("D201", "D401") for one in found)  # a name or a value is missing
+    return [] if needs_users and document.contexts and not job.name else list(found)
+
+
+def _diagnose_job(job: Job) -> tuple[Diagnostic, ...]:
     """Return the errors and warnings that need no search."""
     try:
-        found = (*warnings_of(job.files), *find_pitfalls(program_of(job)))
+        program_of(job)
+        found = warnings(job)
     except Mistakes as mistakes:
         found = mistakes.diagnostics
     return found if any(file.problems for file in job.files) else with_unknown(job, found)
 
 
 def localise(document: Document, found: dict[Diagnostic, Span]) -> Iterator[Diagnostic]:
-    """Move each error in another file to its import, or else to the model that `found` gives."""
+    """Move each diagnostic in another file to its import, or else to the model that `found` gives."""
     imports = [i.path.span for i in document.parsed.file.items if isinstance(i, ast.ImportFile)]
     for one, model in found.items():
         if one.span.source.name == document.source.name:
             yield one
-        elif not one.is_warning:
-            direct = (
-                i for i in imports if str(document.find_file(i.start)) == one.span.source.name
-            )
-            places = (*direct, *imports, model, Span(document.source, 0, 0))
-            place = next(span for span in places if span is not NOWHERE)
-            origin = "" if one.span is NOWHERE else f"{one.span}: "
-            notes = (Note(one.span, one.message),)
-            yield Diagnostic(one.code, origin + one.message, place, notes=notes)
+            continue
+        direct = (i for i in imports if str(document.find_file(i.start)) == one.span.source.name)
+        places = (*direct, *imports, model, Span(document.source, 0, 0))
+        place = next(span for span in places if span is not NOWHERE)
+        origin = "" if one.span is NOWHERE else f"{one.span}: "
+        yield Diagnostic(
+            one.code, origin + one.message, place, notes=(Note(one.span, one.message),)
+        )
 
 
 def find_fix(diagnostic: Diagnostic) -> Fix | None:

@@ -4,9 +4,11 @@ from __future__ import annotations
 
 import asyncio
 import re
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
+from contextlib import contextmanager
 
 from lsprotocol import types as lsp
+from pygls.exceptions import JsonRpcException
 from pygls.lsp.server import LanguageServer
 
 from dsmc import __version__
@@ -17,9 +19,17 @@ from dsmc.base.limits import LimitReached, enforce
 from dsmc.base.source import NOWHERE, Source, Span
 from dsmc.cli.lsp.document import Document, Names
 from dsmc.cli.lsp.positions import normalise, to_location, to_offset, to_path, to_range
-from dsmc.cli.lsp.problems import diagnose_job, find_fix, localise
+from dsmc.cli.lsp.problems import diagnose_in, find_fix, list_jobs, localise
+from dsmc.cli.lsp.references import (
+    RenameError,
+    find_declaration,
+    find_renamable,
+    find_uses,
+    plan_rename,
+)
 from dsmc.cli.lsp.suggestions import complete, describe, explain_word
 from dsmc.cli.lsp.symbols import Symbol, list_declarations
+from dsmc.cli.lsp.users import Index
 from dsmc.engine.stop import stop_of
 from dsmc.frontend.syntax.format import format_source
 
@@ -29,6 +39,8 @@ _DEBOUNCE = 0.05
 _PAUSE = 0.002
 #: Seconds for type-checking one model. Its constants can take arbitrarily long to evaluate.
 _TIME_LIMIT = 5.0
+#: Seconds for finding the uses of a name in all files.
+_SEARCH_LIMIT = 60.0
 
 
 class Server(LanguageServer):
@@ -38,7 +50,13 @@ class Server(LanguageServer):
         super().__init__("dsmc", __version__, lsp.TextDocumentSyncKind.Full)
         #: The diagnostics of each open file, unless it has changed since.
         self.published: dict[str, list[Diagnostic]] = {}
+        self.is_shut_down = False
         self._refresh: asyncio.Task[None] | None = None
+        self._index: Index | None = None
+
+    def rescan(self) -> None:
+        """Look for new files in the workspace when they are next needed."""
+        self._index = None
 
     def load(self, uri: str) -> Document:
         """Return the current state of a file. Texts that have not changed are not parsed again."""
@@ -46,7 +64,10 @@ class Server(LanguageServer):
             to_path(one.uri): normalise(one.source)
             for one in self.workspace.text_documents.values()
         }
-        return Document(to_path(uri), texts)
+        if self._index is None:
+            roots = [*self.workspace.folders, self.workspace.root_uri or ""]
+            self._index = Index({to_path(root) for root in roots if root.startswith("file:")})
+        return Document(to_path(uri), texts, self._index)
 
     def locate(self, uri: str, position: lsp.Position) -> tuple[Document, int]:
         """Return a file and the offset of a position in it."""
@@ -75,11 +96,11 @@ class Server(LanguageServer):
 
     async def _diagnose(self, document: Document) -> list[Diagnostic]:
         found = dict.fromkeys(document.problems, NOWHERE)
-        for job in document.jobs:
+        for job in list_jobs(document):
             await asyncio.sleep(_PAUSE)
             with enforce(_TIME_LIMIT):
-                for diagnostic in diagnose_job(job):
-                    found.setdefault(diagnostic, job.span)
+                for diagnostic in diagnose_in(document, job):
+                    found.setdefault(diagnostic, job.span if job.path == document.path else NOWHERE)
         return list(localise(document, found))
 
     def convert(self, diagnostic: Diagnostic) -> lsp.Diagnostic:
@@ -107,8 +128,14 @@ def _note_unchecked(reason: str) -> lsp.Diagnostic:
 server = Server()
 
 
+@server.feature(lsp.SHUTDOWN)
+def _shut_down(ls: Server, params: None) -> None:
+    ls.is_shut_down = True
+
+
 @server.feature(lsp.TEXT_DOCUMENT_DID_OPEN)
 def _open(ls: Server, params: lsp.DidOpenTextDocumentParams) -> None:
+    ls.rescan()
     ls.refresh(params.text_document.uri)
 
 
@@ -125,6 +152,7 @@ def _close(ls: Server, params: lsp.DidCloseTextDocumentParams) -> None:
 
 @server.feature(lsp.WORKSPACE_DID_CHANGE_WATCHED_FILES)
 def _change_on_disk(ls: Server, params: lsp.DidChangeWatchedFilesParams) -> None:
+    ls.rescan()
     ls.refresh()
 
 
@@ -171,6 +199,50 @@ def _find_definitions(ls: Server, params: lsp.DefinitionParams) -> list[lsp.Loca
     word = document.find_word(offset)
     symbols = Names(document, word).resolve() if word else []
     return [to_location(ls.workspace, symbol.place) for symbol in symbols]
+
+
+@contextmanager
+def _search_workspace(ls: Server) -> Iterator[None]:
+    """Fail a request with its reason, rather than answer it in part."""
+    ls.rescan()
+    try:
+        with enforce(_SEARCH_LIMIT):
+            yield
+    except RenameError as error:
+        raise JsonRpcException(str(error), lsp.LSPErrorCodes.RequestFailed) from None
+    except (LimitReached, MemoryError) as error:
+        message = f"the search was stopped ({stop_of(error)})"
+        raise JsonRpcException(message, lsp.LSPErrorCodes.RequestFailed) from None
+
+
+@server.feature(lsp.TEXT_DOCUMENT_REFERENCES)
+def _find_references(ls: Server, params: lsp.ReferenceParams) -> list[lsp.Location]:
+    with _search_workspace(ls):
+        document, offset = ls.locate(params.text_document.uri, params.position)
+        word = document.find_word(offset)
+        declaration = word and find_declaration(document, word)
+        uses = find_uses(document, declaration) if declaration else []
+    wanted = (use for use in uses if params.context.include_declaration or use != declaration)
+    return [to_location(ls.workspace, use) for use in wanted]
+
+
+@server.feature(lsp.TEXT_DOCUMENT_PREPARE_RENAME)
+def _prepare_rename(ls: Server, params: lsp.PrepareRenameParams) -> lsp.Range | None:
+    with _search_workspace(ls):
+        document, offset = ls.locate(params.text_document.uri, params.position)
+        find_renamable(document, word := document.find_word(offset))
+    return to_range(ls.workspace, word) if word else None
+
+
+@server.feature(lsp.TEXT_DOCUMENT_RENAME)
+def _rename(ls: Server, params: lsp.RenameParams) -> lsp.WorkspaceEdit:
+    with _search_workspace(ls):
+        document, offset = ls.locate(params.text_document.uri, params.position)
+        uses = plan_rename(document, document.find_word(offset), params.new_name)
+    changes: dict[str, list[lsp.TextEdit]] = {}
+    for place in (to_location(ls.workspace, use) for use in uses):
+        changes.setdefault(place.uri, []).append(lsp.TextEdit(place.range, params.new_name))
+    return lsp.WorkspaceEdit(changes)
 
 
 @server.feature(lsp.TEXT_DOCUMENT_COMPLETION, lsp.CompletionOptions(trigger_characters=["."]))
