@@ -5,11 +5,11 @@
   language: python
   files: \.dsm$
 
-# A change to a spec affects models in other files, so this hook ignores the changed file names.
+# Changing or deleting a spec affects models in other files, so this hook ignores the changed file names.
 - id: dsmc-test
   name: dsmc test
   description: Check models against their expectations.
   entry: dsmc test
   language: python
-  files: \.dsm$
+  always_run: true
   pass_filenames: false

@@ -17,8 +17,10 @@ sys.meta_path.insert(0, AliasImporter())
 
 if TYPE_CHECKING:
     from dsmc.analyses.state_graph import state_graph
-    from dsmc.base.diagnostics import Diagnostic, Mistakes
+    from dsmc.base.diagnostics import Diagnostic, Mistakes, SpecError
     from dsmc.checker.api import Options, Report, check, load
+    from dsmc.checker.configuration import Configuration
+    from dsmc.checker.options import UnknownPropertyError
     from dsmc.checker.results import Result
     from dsmc.engine.outcome import Limits, Statistics, Verdict
     from dsmc.frontend.project import Job, Overrides
@@ -41,11 +43,15 @@ _WHERE = {
     "load": "checker.api",
     "Trace": "traces.model",
     "Reductions": "reduce.plan",
+    "SpecError": "base.diagnostics",
+    "UnknownPropertyError": "checker.options",
+    "Configuration": "checker.configuration",
 }
 
 __all__ = [  # noqa: RUF022 - in the order of `_WHERE`
     "Diagnostic", "Mistakes", "Limits", "Statistics", "Verdict", "state_graph", "Job", "Overrides",
-    "Options", "Report", "Result", "check", "load", "Trace", "Reductions",
+    "Options", "Report", "Result", "check", "load", "Trace", "Reductions", "SpecError",
+    "UnknownPropertyError", "Configuration",
 ]  # fmt: skip
 
 
@@ -55,3 +61,7 @@ def __getattr__(name: str) -> object:
     if name not in _WHERE:
         raise AttributeError(f"dsmc has no {name!r}")
     return getattr(importlib.import_module(f"dsmc.{_WHERE[name]}"), name)
+
+
+def __dir__() -> list[str]:
+    return [*__all__, "__version__"]

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from dsmc.base.diagnostics import Diagnostic
+from dsmc.base.diagnostics import Diagnostic, did_you_mean
 from dsmc.base.frozen import Frozen, replace
 from dsmc.checker.configuration import Configuration
 from dsmc.checker.coverage.count import Coverage, Passed
@@ -27,7 +27,8 @@ _CHOICES = {
 class Options(Frozen):
     """How to check a job. Raises `ValueError` for an unknown choice.
 
-    Most fields are the flags of `dsmc check`; `to_the_end` is `--all` and `order` is `--search`.
+    Most fields are the flags of `dsmc check`; `to_the_end`, or `explore_all`, is `--all`, and `order`
+    is `--search`.
     `strict` makes vacuity and uncovered code unmet expectations, `compiler` allows only one C
     compiler, and `handler_coverage` looks for handlers that never run when every property holds.
     """
@@ -67,10 +68,19 @@ class Options(Frozen):
     if not TYPE_CHECKING:  # type checkers derive the signature from the fields
 
         def __init__(self, *args: object, **named: object) -> None:
+            if "explore_all" in named:
+                named["to_the_end"] = named.pop("explore_all")
+            if isinstance(named.get("properties"), str):
+                named["properties"] = (named["properties"],)
             super().__init__(*args, **named)
             for field, choices in _CHOICES.items():
                 if (value := getattr(self, field)) not in choices:
                     raise ValueError(f"{field} must be one of {choices}, not {value!r}")
+
+    @property
+    def explore_all(self) -> bool:
+        """Another name for `to_the_end`."""
+        return self.to_the_end
 
     @property
     def config(self) -> SearchConfig:
@@ -107,6 +117,13 @@ class Explosion(Frozen):
     advice: tuple[str, ...]
 
 
+class UnknownPropertyError(KeyError):
+    """A report has no result of the name that was asked for."""
+
+    def __str__(self) -> str:
+        return str(self.args[0])  # `KeyError` would quote it
+
+
 class Report(Frozen):
     """Everything found out about a job. `surprises` is empty if all is as expected; `cached` says that
     it was found out before. `rounds` are those of runs by the synchronous schedule.
@@ -135,9 +152,34 @@ class Report(Frozen):
         """The bound of the states that were explored, as it was written; empty without one."""
         return within(self.system)
 
+    @property
+    def unmet_expectations(self) -> tuple[Surprise, ...]:
+        """Another name for `surprises`."""
+        return self.surprises
+
     def result(self, name: str) -> Result:
-        """The result of the property of that name."""
-        return next(r for r in self.results if r.name == name)
+        """Return the result of the property of that name. Raises `UnknownPropertyError`."""
+        for result in self.results:
+            if result.name == name:
+                return result
+        known = [result.name for result in self.results]
+        help = did_you_mean(name, known) or f"it has results for: {', '.join(known) or 'nothing'}"
+        raise UnknownPropertyError(f"the report has no result for `{name}`; {help}")
+
+    def __repr__(self) -> str:
+        verdicts = ", ".join(f"{result.name} {result.word}" for result in self.results)
+        return f"<Report {self.job.name or self.system.name}: {verdicts or 'no properties'}>"
+
+    def __str__(self) -> str:
+        stopped = self.statistics.stopped
+        lines = [
+            *(f"{r.name}: {r.word}{f' ({r.note})' if r.note else ''}" for r in self.results),
+            f"states: {self.statistics.states:,}{f' (stopped: {stopped})' if stopped else ''}",
+            *(f"{name}: {text}" for name, text in self.configuration.describe().items()),
+            *map(str, self.warnings),
+            *(f"expected: {s.expected}; found: {s.found}" for s in self.surprises),
+        ]
+        return "\n  ".join([": ".join(filter(None, (self.system.name, self.job.name))), *lines])
 
 
 def within(system: System) -> str:

@@ -11,6 +11,8 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
+from dsmc.traces.formats import FORMATS
+
 if TYPE_CHECKING:
     from dsmc.cli.stale_traces import Settled
     from dsmc.traces.model import Anomaly
@@ -18,13 +20,7 @@ if TYPE_CHECKING:
 _DEFAULT = ("txt", "svg", "dot", "json", "itf.json")
 _IMAGES = ("png", "pdf")
 #: The file extension of each format.
-_EXTENSIONS = {
-    "text": "txt",
-    **{name: name for name in ("svg", "dot", *_IMAGES, "json")},
-    "mermaid": "mmd",
-    "itf": "itf.json",
-    "itf-py": "py.itf.json",
-}
+_EXTENSIONS = FORMATS | {name: name for name in _IMAGES}
 _SELECTED = "dsmc.trace_formats"
 
 

@@ -55,6 +55,9 @@ class Job(Frozen):
     #: The name of the model in its declaration.
     span: Span = NOWHERE
 
+    def __repr__(self) -> str:
+        return f"<Job {self.path}{'::' * bool(self.name)}{self.name}>"
+
 
 def jobs_in(path: Path, overrides: Overrides = Overrides()) -> tuple[Job, ...]:  # noqa: B008
     """What a file asks to be checked: its models, or, if it has none, its spec.

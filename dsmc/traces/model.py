@@ -252,3 +252,33 @@ class Trace(Frozen):
     def message(self, number: int) -> Message:
         """The message of that number."""
         return self.messages[number]
+
+    @property
+    def decoded_states(self) -> tuple[dict[str, Any], ...]:
+        """The `states` with ordinary Python values, such as names for enum members and nodes."""
+        from dsmc.ir.names import legible
+        from dsmc.traces.values import decode_value
+
+        names = legible(name for name, _ in self.variables)
+        return tuple(
+            {names[name]: decode_value(of, state[name]) for name, of in self.variables}
+            for state in self.states
+        )
+
+    def render(self, format: str = "text") -> str:
+        """Return the trace in a textual format of `--trace-format`. Raises `ValueError` for another."""
+        from dsmc.traces.formats import FORMATS
+        from dsmc.traces.render import OPTIONAL, RENDERERS
+
+        if format not in FORMATS:
+            raise ValueError(f"format must be one of {tuple(FORMATS)}, not {format!r}")
+        return (RENDERERS | OPTIONAL)[FORMATS[format]](self)
+
+    def __repr__(self) -> str:
+        return f"<Trace: {self.headline}>"
+
+    def __str__(self) -> str:
+        return self.render()
+
+    def _repr_svg_(self) -> str:
+        return self.render("svg")

@@ -370,7 +370,7 @@ def test_the_form_of_itf(trace: Trace) -> None:
     assert len(set(data["vars"])) == len(data["vars"])
     assert len(data["states"]) == len(trace.states)
     for number, state in enumerate(data["states"]):
-        assert state.pop("#meta") == {"index": number}
+        assert state.pop("#meta")["index"] == number
         assert sorted(state) == sorted(data["vars"])
         for value in state.values():
             assert_itf(value)

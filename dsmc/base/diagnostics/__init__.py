@@ -38,6 +38,13 @@ class Diagnostic(Frozen):
         """Is it no mistake? Warnings are told, and change nothing."""
         return self.code.startswith("D8")
 
+    def __str__(self) -> str:
+        place = f"{self.span}: " if self.span.source.name else ""
+        help = f" ({self.help})" if self.help else ""
+        return (
+            f"{place}{'warning' if self.is_warning else 'error'}[{self.code}]: {self.message}{help}"
+        )
+
     @property
     def order(self) -> tuple[str, int, int, str, str]:
         """Sorting key: by file, then by place."""
@@ -79,14 +86,17 @@ class Problems:
 
 
 class Mistakes(Exception):
-    """Raised by the public API when a spec, a model or an option has mistakes."""
+    """Raised by the public API for errors in a spec, a model or an option. Also named `SpecError`."""
 
     def __init__(self, diagnostics: tuple[Diagnostic, ...]) -> None:
-        super().__init__("; ".join(f"{d.code} {d.message}" for d in diagnostics))
+        super().__init__("\n".join(map(str, diagnostics)))
         self.diagnostics = diagnostics
 
     def __reduce__(self) -> tuple[object, ...]:
         return Mistakes, (self.diagnostics,)
+
+
+SpecError = Mistakes
 
 
 def did_you_mean(name: str, known: Iterable[str]) -> str:

@@ -12,7 +12,7 @@ from typing import Any
 
 from dsmc.ir import types as t
 from dsmc.ir.evaluate import sort_key
-from dsmc.ir.names import legible
+from dsmc.ir.names import legible, shown
 from dsmc.ir.show import show
 from dsmc.ir.types import Type, Value
 from dsmc.traces.model import Trace
@@ -29,8 +29,8 @@ def render(trace: Trace, *, for_python: bool = False) -> str:
     variables = [(names[name], name, of) for name, of in trace.variables]
     states = [
         {
-            "#meta": {"index": number},
-            **{shown: _value(of, state[name], for_python) for shown, name, of in variables},
+            "#meta": {"index": number, **_describe_step(trace, number)},
+            **{key: _value(of, state[name], for_python) for key, name, of in variables},
         }
         for number, state in enumerate(trace.states)
     ]
@@ -42,16 +42,27 @@ def render(trace: Trace, *, for_python: bool = False) -> str:
             "format-description": "https://apalache-mc.org/docs/adr/015adr-trace.html",
             "description": trace.headline,
         },
-        "vars": [shown for shown, _, _ in variables],
+        "vars": [key for key, _, _ in variables],
         "states": states,
         **({} if trace.loop is None else {"loop": trace.loop}),
     }
     return json.dumps(data, indent=1, ensure_ascii=False) + "\n"
 
 
+def _describe_step(trace: Trace, number: int) -> dict[str, Any]:
+    """Return the step that leads to a state, for replaying the trace against an implementation."""
+    step = trace.steps[number]
+    return {
+        "action": shown(step.action) if number else "init",
+        "node": "" if step.lane is None else trace.lanes[step.lane].name,
+        "parameters": dict(step.labels),
+        "description": step.title,
+    }
+
+
 def _assign_identifiers(names: dict[str, str]) -> dict[str, str]:
     """Give each variable a distinct identifier. A name that is already one is unchanged."""
-    preferred = {name: re.sub(r"\W", "_", shown) for name, shown in names.items()}
+    preferred = {name: re.sub(r"\W", "_", text) for name, text in names.items()}
     assigned: dict[str, str] = {}
     for name in sorted(names, key=lambda name: preferred[name] != name):
         identifier = preferred[name]
@@ -98,8 +109,8 @@ def _variant(type: t.Option | t.Record | t.Message, value: Value, for_python: bo
     if for_python:
         tags, names = _rename_for_python(tags), _rename_for_python(names)
     values = (_value(kind, v, for_python) for (_, kind), v in zip(of, fields, strict=True))
-    shown = dict(zip(names, values, strict=True))
-    return shown if isinstance(type, t.Record) else {"tag": tags[case], "value": shown}
+    record = dict(zip(names, values, strict=True))
+    return record if isinstance(type, t.Record) else {"tag": tags[case], "value": record}
 
 
 def _rename_for_python(names: Sequence[str]) -> list[str]:
