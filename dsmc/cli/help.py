@@ -26,7 +26,7 @@ def list_options(context: click.Context) -> dict[str, list[tuple[str, str]]]:
     """Return the usage and description of each option of a command, by heading."""
     command = context.command
     rows = {
-        max(param.opts, key=len): row
+        next((name for name in param.opts if name.startswith("--")), param.opts[0]): row
         for param in command.get_params(context)
         if isinstance(param, click.Option) and (row := param.get_help_record(context))
     }
