@@ -3,11 +3,12 @@
 import pytest
 
 from dsmc import Options, check, load
-from dsmc.base.frozen import replace
 from dsmc.engine.outcome import Limits
 from dsmc.reduce.errors import excludes_range_errors
-from dsmc.reduce.plan import NO_REDUCTIONS, at_once, describe, plan
+from dsmc.reduce.interface import list_switches
+from dsmc.reduce.plan import NO_REDUCTIONS, at_once, only
 from tests.support.common import system_of, words
+from tests.support.rewritten import reduce_whole
 
 SLOTS = """
 const SLOTS: seq<0..1, 2> = [0, 1]
@@ -108,7 +109,7 @@ def test_a_reduction_keeps_range_errors(spec, text, reduction, fails):
     path = spec(f"spec s\n{text}\n")
     plain = decide(path, NO_REDUCTIONS)
     assert (plain.get("no_range_error") == "violated") == fails
-    assert decide(path, at_once(replace(NO_REDUCTIONS, **{reduction: True}))) == plain
+    assert decide(path, at_once(only(reduction))) == plain
 
 
 @pytest.mark.parametrize(
@@ -160,5 +161,14 @@ def test_a_quorum_that_keeps_its_messages_fires_only_once(finish, is_reduced):
     }}
     invariant logged {{ Leader.1.busy implies Leader.1.log != [] }}
     """)
-    parts = plan(system, replace(NO_REDUCTIONS, quorums=True), list)
-    assert ("quorum transitions" in describe(parts)) == is_reduced
+    part = reduce_whole(system, only("quorums"))
+    assert ("quorums" in list_switches(part.in_effect)) == is_reduced
+
+
+def test_a_range_error_after_the_last_violation_voids_the_proof_of_no_deadlock(spec):
+    text = """spec counter
+    role Counter { var n: 0..9 = 0; process { loop { n += 1; n += 1 } } }
+    invariant zero { Counter.1.n == 0 }
+    """
+    found = decide(spec(text), at_once(only("nonblocking")))
+    assert found == {"zero": "violated", "no_deadlock": "unknown", "no_range_error": "violated"}
