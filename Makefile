@@ -14,7 +14,7 @@ MADE := $(VENV)/stamp-made
 RUN := $(VENV)/stamp-run
 DEV := $(VENV)/stamp-dev
 
-.PHONY: help demo test check format golden bench bench-all bench-cluster bench-postgres bench-lineage docs fuzz wheel clean
+.PHONY: help demo test check format golden bench bench-all bench-cluster bench-postgres bench-lineage docs fuzz test-many wheel clean
 
 help:
 	@echo "make demo            find a bug in two-phase commit and draw it in out/"
@@ -23,7 +23,8 @@ help:
 	@echo "make format          format the code and specs"
 	@echo "make golden          regenerate counterexamples/"
 	@echo "make docs            regenerate the manual's tables and example output"
-	@echo "make fuzz            run every test, with slow ones and many random systems (hours)"
+	@echo "make fuzz            compare verdicts on generated specs [SECONDS=300 SEED=n SPECS=n PROCESSES=n]"
+	@echo "make test-many       run every test, with many random examples (hours)"
 	@echo "make bench           run the benchmarks and update bench/RESULTS.md (up to an hour)"
 	@echo "make bench-all       run the benchmarks at every size (hours)"
 	@echo "make bench-cluster   check the distributed search against its targets, on a private Ray"
@@ -101,6 +102,10 @@ docs: $(DEV)
 	$(BIN)/python -m tests.support.readme
 
 fuzz: $(DEV)
+	$(BIN)/python -m tests.support.fuzz $(SECONDS:%=--seconds %) $(SEED:%=--seed %) \
+	  $(SPECS:%=--specs %) $(PROCESSES:%=--processes %)
+
+test-many: $(DEV)
 	$(PYTEST) --hypothesis-profile=many
 
 wheel: $(DEV)

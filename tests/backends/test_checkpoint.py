@@ -28,7 +28,7 @@ from dsmc.checker.api import compile_job, load
 from dsmc.engine.outcome import Explored, Limits, SearchConfig
 from dsmc.engine.search import GROWS
 from dsmc.ir.system import APART, NoError, System
-from tests.support import random_protocols, random_specs
+from tests.support import random_specs, random_systems
 from tests.support.agreement import all_of
 from tests.support.common import ROOT, system_of
 
@@ -100,7 +100,7 @@ def test_random_systems(data: st.DataObject) -> None:
 
 @given(st.data())
 def test_random_protocols(data: st.DataObject) -> None:
-    text = data.draw(random_protocols.protocols()).text()
+    text = data.draw(random_systems.PLAIN).text()
     _agrees(system_of(text), data.draw(st.integers(1, 200)))
 
 

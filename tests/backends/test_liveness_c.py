@@ -14,7 +14,7 @@ from dsmc.checker.explicit.temporal import lives, lives_in_c
 from dsmc.engine.outcome import Limits, Lives, Verdict
 from dsmc.engine.search import INTERRUPTED, OUT_OF_MEMORY, memory_limit, states_limit
 from dsmc.frontend.project import Job
-from tests.support import random_protocols
+from tests.support import random_systems
 from tests.support.common import system_of, unless_too_large
 from tests.support.liveness import JOBS, live_specs
 from tests.support.liveness_c import assert_c_agrees, explored_in_c, in_c
@@ -55,7 +55,7 @@ ltl l { always (A.1.a == 0 implies next (B.1.b == 1 until A.1.a == 1)) }
 """
 
 
-@given(random_protocols.protocols())
+@given(random_systems.PLAIN)
 def test_random_protocols(protocol: Protocol) -> None:
     with unless_too_large():
         assert_c_agrees(system_of(f"{protocol.text()}\n{ASKED}"), most=TINY)

@@ -29,7 +29,7 @@ from dsmc.engine.simulate import SCHEDULERS, Plan, Simulated, simulate
 from dsmc.engine.splitmix import SplitMix
 from dsmc.frontend.project import Job
 from dsmc.ir.system import Law, Scenario, System
-from tests.support import random_protocols, random_specs
+from tests.support import random_specs, random_systems
 from tests.support.common import ROOT, one_of_some_specs, system_of
 from tests.support.processes import heed_interrupts, until, worked
 from tests.support.specs import HARD
@@ -141,7 +141,7 @@ def test_random_systems(data: st.DataObject) -> None:
 @given(st.data())
 def test_random_protocols(data: st.DataObject) -> None:
     """Messages and faults: bags, queues, crashes."""
-    assert_same(system_of(data.draw(random_protocols.protocols()).text()), *_drawn(data))
+    assert_same(system_of(data.draw(random_systems.PLAIN).text()), *_drawn(data))
 
 
 def _drawn(data: st.DataObject) -> list[Plan]:

@@ -27,10 +27,10 @@ from dsmc.ir.system import Action, Kind, System
 from dsmc.smt.cuts import Cuts
 from dsmc.smt.monotone import FALSE, TRUE, Formulas
 from dsmc.smt.solving import Clock
-from tests.support import random_protocols, random_rounds, random_specs
+from tests.support import random_specs, random_systems
 from tests.support.common import ROOT, TooLarge, system_of
+from tests.support.generator.shapes.calls import write_gossip
 from tests.support.lineages import assert_proofs, fewest, learning
-from tests.support.protocols import Protocol
 
 PROGRAMS = ROOT / "bench/lineage"
 Lowered = Callable[..., System]
@@ -269,9 +269,30 @@ def protocols(draw: st.DrawFn, texts: st.SearchStrategy[str]) -> str:
     return "\n".join([draw(texts), *properties, ""])
 
 
-SMALL = protocols(random_protocols.protocols().map(Protocol.text))
+SMALL = protocols(random_systems.protocols())
+ROUND_FAULTS = (
+    *(
+        f"{fault} at most 1"
+        for fault in ("lose", "lose M", "duplicate", "duplicate N", "partition")
+    ),
+    *(
+        f"{fault} at most 1 between steps"
+        for fault in ("crash A", "restart A", "restart B", "outage A")
+    ),
+    "lose at most 2",
+    "partition at most 1 heals",
+    "partition asymmetric at most 1 heals",
+    "partition {A.1} | {B.1} at most 1",
+)
+
+
+def write_faulty_gossip(rng):
+    faults = "; ".join(rng.sample(ROUND_FAULTS, rng.randint(1, 2)))
+    return f"{write_gossip(rng)}faults {{ {faults} }}"
+
+
 #: Their runs have more in them: few rounds are enough.
-RICH = protocols(random_rounds.protocols())
+RICH = protocols(random_systems.RANDOMS.map(write_faulty_gossip))
 
 
 #: Each example is some tens of runs.

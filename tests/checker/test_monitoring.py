@@ -16,7 +16,7 @@ from dsmc.reduce.monitors.rewrite import add_monitors
 from dsmc.reduce.plan import NO_REDUCTIONS, Reductions, at_once
 from dsmc.traces.validate import decides
 from tests.support.common import is_evening, system_of
-from tests.support.random_histories import random_spec
+from tests.support.generator.shapes.histories import write_history
 
 MONITORS = replace(NO_REDUCTIONS, monitors=True)
 WAYS = (
@@ -47,7 +47,7 @@ def find_lengths(machine, reductions, states=None, only=None):
 
 
 def compare(seed):
-    text = random_spec(random.Random(seed))
+    text = write_history(random.Random(seed))
     machine = PythonMachine(system_of(text))
     expected = find_lengths(machine, NO_REDUCTIONS, 1_500)
     if expected is not None:

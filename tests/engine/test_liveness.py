@@ -28,7 +28,7 @@ from tests.support.liveness import (
 )
 from tests.support.oracle import TooLarge
 from tests.support.protocols import Protocol
-from tests.support.random_protocols import protocols
+from tests.support.random_systems import PLAIN
 
 NODES = st.sampled_from(["A.1", "B.1"])
 FACTS = st.sampled_from(["a == 0", "a == 1", "b == 0", "b == 1"])
@@ -131,7 +131,7 @@ def test_a_formula_and_its_opposite(text: str, fair: bool) -> None:
     assert Verdict.VIOLATED in (verdicts["ltl0"], verdicts["opposite"])
 
 
-@given(protocols(), st.lists(st.tuples(NODES, FACTS), min_size=4, max_size=4))
+@given(PLAIN, st.lists(st.tuples(NODES, FACTS), min_size=4, max_size=4))
 def test_random_protocols(protocol: Protocol, asked: list[tuple[str, str]]) -> None:
     """Crashes, losses and copies: what is owed there, and what is not."""
     one, two, three, four = (f"{node}.{fact}" for node, fact in asked)

@@ -8,13 +8,14 @@ import pytest
 from hypothesis import event, given
 from hypothesis import strategies as st
 
-from tests.support import agreement, oracle, protocols, random_protocols
+from tests.support import agreement, oracle, protocols, random_systems
 from tests.support.common import TooLarge, is_evening, system_of, unless_too_large
+from tests.support.generator.shapes.modelled import draw_voting
 
 
 @given(st.data())
 def test_random_protocols(data: st.DataObject) -> None:
-    protocol = data.draw(random_protocols.protocols())
+    protocol = data.draw(random_systems.PLAIN)
     with unless_too_large():
         expected = protocols.states(protocol, limit=1_500)
     text = protocol.text()
@@ -30,7 +31,7 @@ def test_random_protocols(data: st.DataObject) -> None:
 def test_quorums_processes_and_partitions(network):
     seeds, compared = range(150 if is_evening() else 20), 0
     for seed in seeds:
-        protocol = random_protocols.voting_protocol(Random(f"{network} {seed}"), network)
+        protocol = draw_voting(Random(f"{network} {seed}"), network)
         try:
             expected = protocols.states(protocol, limit=600)
         except TooLarge:

@@ -16,7 +16,7 @@ from dsmc.engine.search import explore, states_limit
 from dsmc.frontend.project import Job
 from dsmc.ir.system import APART, System
 from dsmc.reduce.late import NOTICE, without_losses
-from tests.support import agreement, random_protocols
+from tests.support import agreement, random_systems
 from tests.support.common import TooLarge, small_jobs, system_of, unless_too_large
 
 MOST = 5_000
@@ -58,9 +58,7 @@ FAULTS = ("lose", "lose M", "lose at most 1", "lose at most 2", "lose N at most 
 
 @given(st.data())
 def test_random_protocols(data: st.DataObject) -> None:
-    text = (
-        data.draw(random_protocols.protocols()).text().replace("network fifo", "network unordered")
-    )
+    text = data.draw(random_systems.PLAIN).text().replace("network fifo", "network unordered")
     prop, faults = data.draw(st.sampled_from(PROPERTIES)), data.draw(st.sampled_from(FAULTS))
     assume("lose" not in text)
     with unless_too_large():

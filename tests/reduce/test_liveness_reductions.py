@@ -7,36 +7,16 @@ from dsmc import Options, check, load
 from dsmc.base.frozen import replace
 from dsmc.engine.outcome import Limits
 from dsmc.reduce.plan import NO_REDUCTIONS, Reductions, at_once
-from tests.support import random_liveness
-from tests.support.common import is_evening, words
+from tests.support.common import words
 
 STATIC = at_once(Reductions(partial_order=False, dead_steps=False))
 OPTIONS = Options(
     engine="c", compiler="tcc", threads=1, minimise=False, limits=Limits(states=5_000)
 )
-BATCHES, BATCH = (1_000, 10) if is_evening() else (1, 4)
 
 
 def run(path, reductions=STATIC, properties=("p",)):
     return check(load(path)[0], replace(OPTIONS, reductions=reductions, properties=properties))
-
-
-def compare(path):
-    """Return the reduced report, or None if the unreduced search does not finish."""
-    names = ("p0", "p1", "p2", "p3")
-    plain = run(path, NO_REDUCTIONS, names)
-    if not plain.statistics.complete:
-        return None
-    reduced = run(path, STATIC, names)
-    assert words(reduced) == words(plain), path.read_text()
-    return reduced
-
-
-@pytest.mark.parametrize("batch", range(BATCHES))
-@pytest.mark.parametrize("draw", [random_liveness.shared_memory, random_liveness.messages])
-def test_random_specs(spec, draw, batch):
-    reports = [compare(spec(draw(batch * BATCH + n))) for n in range(BATCH)]
-    assert batch or any(r and "liveness:" in r.statistics.reductions for r in reports)
 
 
 LOCK = """spec mutex

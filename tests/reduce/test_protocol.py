@@ -15,8 +15,8 @@ from dsmc.ir import system as y
 from dsmc.reduce.plan import NO_REDUCTIONS, Reductions, at_once
 from dsmc.smt import abstraction
 from tests.support.common import TooLarge, is_evening, system_of, words
-from tests.support.random_notifications import notifying_protocol
-from tests.support.random_quorums import protocol
+from tests.support.generator import generate
+from tests.support.generator.properties import SAFETY_MIXES
 from tests.support.rewritten import PROTOCOL, compare, compare_random, get_rewriting, reduce_whole
 
 BATCH = 20
@@ -54,13 +54,6 @@ def test_random_protocols(batch):
     assert counts["smaller"]
     assert counts["replayed"]
     assert batch or (counts["dead"] and counts["quorums"] and counts["local"])
-
-
-@pytest.mark.parametrize("seed", range(1_000 if is_evening() else 2))
-def test_random_protocols_with_all_reductions(tmp_path, seed):
-    text = protocol(seed)
-    plain = checked(tmp_path, text, NO_REDUCTIONS)
-    assert decided_by(plain).items() <= words(checked(tmp_path, text, Reductions(after=0))).items()
 
 
 # ---------------------------------------------------------------- dead messages
@@ -291,7 +284,7 @@ def test_random_notifications_and_flagged_replies(batch):
     counts = Counter()
     for seed in range(BATCH * batch, BATCH * (batch + 1)):
         with suppress(TooLarge):
-            counts += compare(system_of(notifying_protocol(seed)), limit=2_000)
+            counts += compare(generate(seed, ["notifications"], SAFETY_MIXES).system)
     assert counts["replayed"]
     assert batch or (counts["notifications"] and counts["rejections"])
 

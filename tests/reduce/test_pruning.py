@@ -1,41 +1,26 @@
 """Unobserved faults and safe states against the unreduced search."""
 
-import re
 from contextlib import suppress
-from random import Random
 
 import pytest
 
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
-from dsmc.checker.api import check, load
+from dsmc.checker.api import check, compile_job, load
 from dsmc.checker.options import Options
 from dsmc.engine.search import explore
 from dsmc.ir import system as y
 from dsmc.ir.access import of_property, variables_in
+from dsmc.ir.build import conj
 from dsmc.reduce.plan import NO_REDUCTIONS, at_once
 from tests.support.common import TooLarge, is_evening, system_of, words
-from tests.support.random_quorums import protocol
+from tests.support.generator import generate, load_text
+from tests.support.generator.properties import SAFETY_MIXES
 from tests.support.rewritten import PROTOCOL, get_rewriting, observations, reduce_whole
 
 LATE = replace(NO_REDUCTIONS, late=True)
 SAFE = replace(NO_REDUCTIONS, safe_states=True)
-BATCH = 5
-FAULTS = (
-    *["crash S at most 1", "crash S at most 2", "crash C at most 1"] * 2,
-    "crash C at most 1 between steps",
-    "crash S",
-    "restart S at most 1",
-    "restart C at most 1",
-    "partition at most 1",
-    "partition at most 1 heals",
-)
-OTHER_FAULTS = (
-    "lose at most 1",
-    "duplicate at most 1",
-    "byzantine S at most 1",
-    "omit send S at most 1",
-)
+BATCH = 3
 
 
 def lengths(machine):
@@ -45,7 +30,7 @@ def lengths(machine):
 
 def compare(text, reductions):
     """Assert that pruning loses nothing, and return what was pruned."""
-    system = system_of(text)
+    system = compile_job(load_text(text))
     if reductions.safe_states:  # these processes never block
         kept = (p for p in system.properties if not isinstance(p, y.NoDeadlock))
         system = replace(system, properties=tuple(kept))
@@ -54,7 +39,8 @@ def compare(text, reductions):
     pruned = tuple(phrase for record in pruning for phrase in record.phrases)
     if not pruned:
         return ()
-    full, reduced = PythonMachine(system), PythonMachine(replace(part.system, within=part.within))
+    within = conj(system.within, part.within)
+    full, reduced = PythonMachine(system), PythonMachine(replace(part.system, within=within))
     read = sorted(variables_in(e for prop in system.properties for e in of_property(prop)))
     lasting = [name for name in read if system.variable(name).storage is y.Storage.STABLE]
     visible = [] if reductions.safe_states or get_rewriting(part) else lasting
@@ -71,61 +57,17 @@ def compare(text, reductions):
     return pruned
 
 
-def faulty_protocol(seed):
-    rng = Random(-seed - 1)
-    faults = [rng.choice(FAULTS), *rng.sample(FAULTS + OTHER_FAULTS, rng.random() < 0.4)]
-    declared = "\n".join({tuple(f.split()[:2]): f for f in faults}.values())
-    return re.sub(r"faults \{[^}]*\}", f"faults {{ {declared} }}", protocol(seed))
-
-
-def lease_protocol(seed):
-    """Clients that work until a deadline. Some can start again, renew it or overflow a counter."""
-    rng = Random(seed)
-    held = rng.choice(["c.at(working) and c.now < c.ends", "c.at(working)", "c.now < c.ends"])
-    end = rng.choice(
-        ["ends := 0", "skip", "ends := now + 1", "uses += 1", "if uses < 1 { uses += 1 }"]
-    )
-    code = f"""ends := now + 1
-    receive {{ Grant {{ working: {end} }}\n timeout {{ skip }} }}"""
-    claims = (
-        f"invariant p {{ count(c for c in C if {held}) <= 1 }}",
-        f"invariant p {{ forall c in C, d in C: c != d and {held} implies not d.at(working) }}",
-        f"reachable p {{ count(c for c in C if {held}) >= 2 }}",
-        f"reachable p {{ exists c in C: {held} and c.uses == 1 }}",
-        f"invariant p {{ exists c in C: not ({held}) or c.now < {rng.randint(0, 2)} }}",
-    )
-    return f"""spec leases
-message Ask
-message Grant
-role S {{
-  clock now: 0..2
-  var ends: 0..3 = 0
-  on Ask {{ if now >= ends {{ ends := now + {rng.choice("011")}; reply Grant }} }}
-}}
-role C[2] {{
-  clock now: 0..2
-  var ends: 0..3 = 0
-  stable uses: 0..1 = {rng.choice("001")}
-  start {{ send Ask to S.1 }}
-  process {{ {rng.choice([code, code, f"loop {{ {code} }}"])} }}
-  {rng.choice(["", "", "action renew when uses == 0 { uses := 1; ends := 3 }"])}
-}}
-faults {{ {rng.choice(["", "", "restart S at most 1", "restart C at most 1", "crash C at most 1"])} }}
-{rng.choice(claims)}
-"""
-
-
 @pytest.mark.parametrize("batch", range(20_000 // BATCH if is_evening() else 1))
 @pytest.mark.parametrize(
-    ("draw", "flag"), [(faulty_protocol, "late"), (lease_protocol, "safe_states")]
+    ("shapes", "flag"), [(("calls", "pipeline"), "late"), (("leases", "threads"), "safe_states")]
 )
-def test_random_protocols(draw, flag, batch):
+def test_random_protocols(shapes, flag, batch):
     """Each batch compares `BATCH` pruned protocols, some under the protocol reductions too."""
     compared = 0
     for seed in range(1000 * batch, 1000 * (batch + 1)):
         reductions = replace(PROTOCOL if seed % 4 == 3 else NO_REDUCTIONS, **{flag: True})
         with suppress(TooLarge):
-            compared += bool(compare(draw(seed), reductions))
+            compared += bool(compare(generate(seed, shapes, SAFETY_MIXES).text, reductions))
         if compared == BATCH:
             break
     assert compared == BATCH

@@ -1,13 +1,16 @@
 """Partial-order reduction on FIFO networks preserves verdicts and trace lengths."""
 
+from itertools import count
+
 import pytest
 
 from dsmc import Options, check, load
 from dsmc.base.frozen import replace
 from dsmc.engine.outcome import Limits
 from dsmc.reduce.plan import NO_REDUCTIONS, Reductions, at_once
-from tests.support import random_quorums
 from tests.support.common import is_evening
+from tests.support.generator import generate
+from tests.support.generator.properties import SAFETY_MIXES
 
 ORDER = at_once(replace(NO_REDUCTIONS, partial_order=True))
 OPTIONS = Options(engine="python", minimise=False, limits=Limits(states=20_000))
@@ -64,8 +67,8 @@ def test_a_lost_message_is_still_found(spec):
 
 
 def draw(seed):
-    text = random_quorums.protocol(seed).replace("network fifo", "")
-    return text.replace("spec random", "spec random\nnetwork fifo").replace("duplicate\n", "")
+    specs = (generate(f"{seed} {n}", ["pipeline", "notifications"], SAFETY_MIXES) for n in count())
+    return next(spec.text for spec in specs if "network fifo" in spec.text)
 
 
 @pytest.mark.parametrize("batch", range(4_000 if is_evening() else 1))

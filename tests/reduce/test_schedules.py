@@ -22,7 +22,7 @@ from dsmc.reduce.plan import at_once
 from dsmc.reduce.por.order import ordered
 from dsmc.reduce.por.stubborn import NoOrderError
 from dsmc.reduce.symmetry.permute import Values
-from tests.support import random_protocols
+from tests.support import random_systems
 from tests.support.common import TooLarge, one_of_some_specs, system_of, unless_too_large
 from tests.support.reduced import ORDER, assert_same_answers
 
@@ -195,7 +195,7 @@ def test_models(job: Job) -> None:
 @settings(max_examples=max(1, settings.default.max_examples // 3))
 @given(st.data())
 def test_random_protocols(data: st.DataObject) -> None:
-    text = data.draw(random_protocols.protocols()).text()
+    text = data.draw(random_systems.PLAIN).text()
     assume("at most" in text)
     with suppress(NoOrderError), unless_too_large():
         if assert_same_steps(system_of(text.replace("network fifo", "network unordered"))):

@@ -163,6 +163,18 @@ def _connected(nodes: set[int], inner: list[Edge]) -> bool:
 # ---------------------------------------------------------------- properties
 
 
+def knows(prop: y.Temporal) -> bool:
+    """Is the property of one of the common shapes?"""
+    match prop.formula:
+        case f.Both(left, right):
+            return all(knows(replace(prop, formula=part)) for part in (left, right))
+        case f.Eventually(f.Now() | f.Always(f.Now())) | f.Always(
+            f.Eventually(f.Now()) | f.Either(f.Not(f.Now()), f.Eventually(f.Now()))
+        ):
+            return True
+    return False
+
+
 def violated(slow: Slow, prop: y.Temporal, *, by_hand: bool = False) -> bool:
     """Does a fair run break a property of one of the common shapes?"""
 

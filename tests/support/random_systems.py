@@ -3,26 +3,28 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from random import Random
 
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from dsmc.ir.system import System
-from tests.support import random_names, random_protocols, random_specs
+from tests.support import random_names, random_specs
 from tests.support.common import system_of, unless_too_large
+from tests.support.generator.shapes.modelled import draw_plain
 
 Texts = st.SearchStrategy[str]
 #: A test for each kind of systems.
 Test = Callable[..., None]
+RANDOMS = st.integers(0, 2**32).map(Random)
+#: Protocols that have an independent semantics.
+PLAIN = RANDOMS.map(draw_plain)
 
 
 def protocols(properties: tuple[str, ...] = ("",)) -> Texts:
     """Messages and faults; roles A and B, whose nodes have numbers `a` and `b`."""
-    return st.builds(
-        lambda protocol, prop: f"{protocol.text()}{prop}\n",
-        random_protocols.protocols(), st.sampled_from(properties),
-    )  # fmt: skip
+    return st.builds(lambda one, prop: f"{one.text()}{prop}\n", PLAIN, st.sampled_from(properties))
 
 
 def all_kinds(properties: tuple[str, ...] = ("",)) -> dict[str, Texts]:

@@ -15,8 +15,9 @@ from dsmc.reduce.passes import reduce_system
 from dsmc.reduce.plan import NO_REDUCTIONS
 from dsmc.traces.expand import Expansion
 from dsmc.traces.lift import list_forgotten
-from tests.support.common import TooLarge, system_of
-from tests.support.random_quorums import protocol
+from tests.support.common import TooLarge
+from tests.support.generator import generate
+from tests.support.generator.properties import SAFETY_MIXES
 
 PROTOCOL = replace(
     NO_REDUCTIONS, dead_messages=True, quorums=True, local_steps=True, rejections=True
@@ -117,10 +118,11 @@ def compare_random(seed):
         {"quorums": False, "local_steps": False, "rejections": False},
         {"dead_messages": False},
     )
+    spec = generate(seed, ("rounds", "voting", "calls"), SAFETY_MIXES)
     try:
-        return compare(system_of(protocol(seed)), replace(PROTOCOL, **options[seed % len(options)]))
+        return compare(spec.system, replace(PROTOCOL, **options[seed % len(options)]))
     except TooLarge:
         return Counter(too_large=1)
     except AssertionError as error:
-        error.add_note(f"seed {seed}:\n{protocol(seed)}")
+        error.add_note(f"seed {seed}:\n{spec.text}")
         raise

@@ -1,31 +1,9 @@
-"""Seeded random request/reply protocols with rounds, quorums, processes and faults.
+"""Request/reply protocols with rounds, and votes for quorums.
 
 Most have messages that become stale. Many also have a way to revive one: a round that goes back, a volatile
 variable, a second handler for the same message.
 """
 
-from __future__ import annotations
-
-from random import Random
-
-FAULTS = (
-    "lose at most 1",
-    "lose",
-    "duplicate at most 1",
-    "duplicate",
-    "corrupt Ack at most 1",
-    "crash S at most 1",
-    "crash C at most 1",
-    "restart S at most 1",
-    "restart C at most 1",
-    "restart C at most 1",
-    "partition at most 1",
-    "partition at most 1 heals",
-    "byzantine S at most 1",
-    "byzantine S at most 1",
-    "omit send S at most 1",
-    "slow C at most 1",
-)
 SERVERS = (
     "on Req(r) { if r > seen { seen := r; reply Ack(r, value) } }",
     "on Req(r) when r > seen { seen := r; reply Ack(r, value) }",
@@ -71,25 +49,22 @@ AGREED = ("v + 1", "v + round", "min(3, v + votes.len)", "min(3, got + v + 1)")
 RESULTS = ("max(w for w in votes)", "min(3, sum(w for w in votes))", "votes.len", "round", "1")
 
 
-def protocol(seed: int) -> str:
-    """The text of a spec."""
-    rng = Random(seed)
-    if seed % 3 == 2:
-        return voting_protocol(rng)
-    servers, clients, rounds = rng.choice([(2, 1, 2)] * 4 + [(3, 1, 1)] * 2 + [(2, 2, 1)])
-    fifo = rng.random() < 0.3
-    faults = rng.sample(FAULTS + ("reorder at most 1",) * fifo, rng.choice([0, 1, 1, 1, 2]))
+def write_rounds(rng):
+    """Clients that ask servers, once per round."""
+    servers, clients, rounds = rng.choice(
+        [(2, 1, 1)] * 3 + [(1, 1, 2)] * 3 + [(2, 1, 2), (1, 2, 1)]
+    )
+    fifo = rng.random() < 0.25
     is_process = rng.random() < 0.4
-
     counted = rng.random() < (0.05 if is_process else 0.3)
-    mixed = rng.random() < 0.15
+    mixed = rng.random() < 0.08
     server = rng.choice(SERVERS)
 
     def declare(*variables):
         return [f"{rng.choice(['stable', 'stable', 'volatile'])} {v}" for v in variables]
 
     lines = [
-        "spec random",
+        "spec rounds",
         "network fifo" * fifo,
         "message Req(r: 0..2)\nmessage Nack(r: 0..2)",
         "message Ack(r: 0..2, v: 0..1)" + " counted" * counted,
@@ -102,15 +77,12 @@ def protocol(seed: int) -> str:
         f"}}\nrole C[{clients}] {{",
         *declare("round: 0..2 = 0", "phase: 0..2 = 0", "got: 0..3 = 0", "heard: set<S> = {}"),
         "stable once: bool = false",
-        *(_process if is_process else _handlers)(rng, rounds),
+        *(_process if is_process else _handlers)(rng, rounds, servers),
         *rng.sample(SECOND_QUORUMS, counted and not is_process and rng.random() < 0.7),
         *rng.sample(CLIENT_EXTRAS, rng.choice([0, 0, 1] if is_process else [0, 1, 1, 2])),
         "action echo when not once { once := true; send Ack(0, 1) to S.1 }" * mixed,
         *rng.sample(REJECTED, "Nack" in server),
-        "}\nfaults {",
-        *{fault.split()[0]: fault for fault in faults}.values(),
         "}",
-        *_properties(rng, is_process),
     ]
     text = "\n".join(lines) + "\n"
     if "minus heard" in text:  # the votes then include their senders
@@ -118,14 +90,14 @@ def protocol(seed: int) -> str:
     return text
 
 
-def voting_protocol(rng):
+def write_voting(rng):
     """Two or three voters, some of which vote twice, and a learner with one or two quorums."""
-    voters, is_process = rng.choice([2, 2, 3]), rng.random() < 0.3
+    voters, is_process = rng.choice([2, 2, 2, 3]), rng.random() < 0.3
     counted = rng.random() < (0.1 if is_process else 0.6)
     notes = rng.random() < 0.4
     votes = [
         f"send Ack({rng.choice('112')}, {rng.choice('0vv')}) to C.1"
-        for _ in range(rng.randint(1, 4 - voters))
+        for _ in range(rng.choice((1, 1, 4 - voters)))
     ] + ["send Note to C.1"] * notes
     rng.shuffle(votes)
 
@@ -150,6 +122,9 @@ def voting_protocol(rng):
         )
         picky = "require votes.len == 2; " * (rng.random() < 0.1)
         parts = [f"on {quorum()} {guard} {{ {picky}phase := 2; got := {result} }}"]
+        if rng.random() < 0.2:  # it can fire again whenever its guard is reset
+            parts = [f"on {quorum()} when not once {{ once := true; got := min(3, got + 1) }}"]
+            parts.append("action rearm when once { once := false }")
         parts += rng.sample(SECOND_QUORUMS, rng.random() < (0.8 if counted else 0.2))
     extras = [one for one in CLIENT_EXTRAS if "Req" not in one] + [
         "action advance { round := 2 }"
@@ -170,25 +145,24 @@ def voting_protocol(rng):
         )
         * notes,
         *rng.sample(extras, rng.random() < 0.4),
-        f"}}\nfaults {{ {rng.choice(FAULTS + ('',) * 8)} }}",
-        *_properties(rng, is_process),
+        "}",
     ]
     return "\n".join(lines) + "\n"
 
 
-def _quorum(rng):
-    count = rng.choice(["quorum"] * 4 + ["2", "2", "1", "round"])
+def _quorum(rng, servers):
+    count = rng.choice(["quorum"] * 4 + [servers, servers, 1, "round"])
     senders = rng.choice(["S"] * 6 + ["s in S minus heard"])
     return f"{count} of Ack({rng.choice(['round', 'round', '_', '1'])}, v) from {senders} as votes"
 
 
-def _handlers(rng, rounds):
+def _handlers(rng, rounds, servers):
     when = rng.choice(["", "", " and phase != 1"])
     yield f"{rng.choice(['action', 'timeout'])} ask when round < {rounds}{when} {{"
     yield "round += 1; phase := 1; heard := {}; broadcast Req(round) to S }"
     if rng.random() < 0.3:
         test = rng.choice(["r == round and phase == 1", "phase == 1", "r >= round"])
-        count = "heard += s; if heard.len >= 2 { phase := 2; got := v + 1 }"
+        count = f"heard += s; if heard.len >= {servers} {{ phase := 2; got := v + 1 }}"
         forms = (f"when {test} {{ {count} }}", f"{{ if {test} {{ {count} }} }}")
         yield f"on Ack(r, v) from s {rng.choice(forms)}"
         return
@@ -198,13 +172,15 @@ def _handlers(rng, rounds):
     if "votes" not in guard and rng.random() < 0.4:
         guard, result = rng.choice([guard, guard, "when v >= got"]), rng.choice(AGREED)
     picky = "require votes.len == 2; " * (rng.random() < 0.05)
-    yield f"on {_quorum(rng)} {guard} {{ {picky}phase := 2; got := {result} }}"
+    yield f"on {_quorum(rng, servers)} {guard} {{ {picky}phase := 2; got := {result} }}"
     if guard == "when once" or rng.random() < 0.1:
         yield "action allow(s in S) when not once { once := true; heard += s }"
 
 
-def _process(rng, rounds):
-    arms = [f"{_quorum(rng)} {{ let best = {rng.choice(RESULTS + AGREED)}\n got := best }}"]
+def _process(rng, rounds, servers):
+    arms = [
+        f"{_quorum(rng, servers)} {{ let best = {rng.choice(RESULTS + AGREED)}\n got := best }}"
+    ]
     if rng.random() < 0.2:
         arms = ["Ack(round, v) { got := v + 1 }"]
     arms += rng.sample(["timeout { phase := 0 }", "Nack(n) { got := n }"], rng.choice([0, 0, 1, 2]))
@@ -215,15 +191,3 @@ def _process(rng, rounds):
     yield "}"
     yield rng.choice(["", "", "if got > 0 { phase := 2 } else { phase := 0 }", "assert got < 2"])
     yield "}\nlast: phase := 2\n}"
-
-
-def _properties(rng, is_process):
-    def condition():
-        tests = [f"c.{name} == {rng.randint(0, 2)}" for name in ("got", "got", "phase", "round")]
-        tests += [f"(exists s in S: s.seen == {rng.randint(0, 2)})", *["c.at(last)"] * is_process]
-        return f"exists c in C: c.got > 0 and {' and '.join(rng.sample(tests, rng.randint(1, 2)))}"
-
-    yield f"invariant safe {{ not ({condition()}) }}"
-    yield rng.choice(["", "", f"reachable possible {{ {condition()} }}"])
-    yield rng.choice(["", "", "quiescent done { forall c in C: c.round > 0 implies c.got > 0 }"])
-    yield rng.choice([""] * 5 + ["transition grows { forall c in C: c.got >= old(c.got) }"])

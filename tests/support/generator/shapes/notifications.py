@@ -1,24 +1,8 @@
-"""Seeded random protocols whose replies carry a computed flag, and whose servers notify a learner.
+"""Protocols whose replies carry a computed flag, and whose servers notify a learner.
 
-Many handlers of the learner depend on order or repetition, and many properties can become true again.
+Many handlers of the learner depend on order or repetition.
 """
 
-from __future__ import annotations
-
-from random import Random
-
-FAULTS = (
-    "lose at most 1",
-    "lose",
-    "duplicate at most 1",
-    "duplicate",
-    "crash S at most 1",
-    "restart S at most 1",
-    "restart C at most 1",
-    "restart L at most 1",
-    "partition at most 1 heals",
-    "omit send S at most 1",
-)
 REPLIES = (
     "reply Answer(seen, ok, 0)",
     "reply Answer(seen, ok, r)",
@@ -48,24 +32,15 @@ LEARNERS = (
     "when r > top { top := r }",
 )
 LEARNER_EXTRAS = ("action clear { noted := {} }", "action look when noted == {} { top := 1 }")
-LEARNED = ("L.1.top == 2", "2 in L.1.noted", "L.1.noted.len == 2", "L.1.top > 0") * 2
-NOT_YET_LEARNED = ("L.1.top == 1", "L.1.top == 0", "L.1.noted == {2}")
 
 
-def notifying_protocol(seed: int) -> str:
-    """The text of a spec."""
-    rng = Random(seed)
-    fifo = rng.random() < 0.5
-
-    def condition():
-        other = rng.choice(["C.1.got", "C.1.known", "C.1.round", "S.1.seen"])
-        return f"{rng.choice(LEARNED + NOT_YET_LEARNED)} and {other} == {rng.randint(0, 2)}"
-
+def write_notifications(rng):
+    fifo = rng.random() < 0.4
     lines = [
-        "spec random",
+        "spec notifications",
         "network fifo" * fifo,
         "message Req(r: 0..2)\nmessage Answer(t: 0..2, ok: bool, n: 0..2)\nmessage Note(r: 0..2)",
-        f"role S[{rng.choice([1, 1, 2])}] {{ {rng.choice(['stable', 'volatile'])} seen: 0..2 = 0",
+        f"role S[{rng.choice([1, 1, 1, 1, 2])}] {{ {rng.choice(['stable', 'volatile'])} seen: 0..2 = 0",
         "start { send Note(1) to L.1 }" * (rng.random() < 0.15),
         "on Req(r) { let ok = r > seen\n if ok { seen := r; send Note(r) to L.1 }",
         rng.choice(REPLIES),
@@ -76,11 +51,6 @@ def notifying_protocol(seed: int) -> str:
         "}\nrole L { var noted: set<0..2> = {}\n var top: 0..2 = 0\n var heard: set<S> = {}",
         f"on Note(r) {rng.choice(LEARNERS)}",
         *rng.sample(LEARNER_EXTRAS, rng.random() < 0.15),
-        "}\nfaults {",
-        *rng.sample(FAULTS + ("reorder at most 1",) * fifo, rng.random() < 0.7),
-        f"}}\ninvariant safe {{ not ({condition()}) }}",
-        rng.choice(["", f"reachable possible {{ {condition()} }}"]),
-        rng.choice(["", "", f"quiescent done {{ not ({condition()}) }}"]),
-        rng.choice([""] * 5 + ["transition slowly { L.1.top != old(L.1.top) + 1 }"]),
+        "}",
     ]
     return "\n".join(lines) + "\n"

@@ -1,17 +1,16 @@
-"""Random small protocols with faults and named guarantees. Some keep their guarantees and some do not."""
+"""Protocols with a history and named guarantees, which some of them keep."""
 
 from dsmc.frontend.typecheck.objects import OF_REGISTERS
 from dsmc.histories.delivery import GUARANTEES
 from dsmc.histories.isolation.levels import LEVELS
 
 
-def random_spec(rng):
-    text, names, faults = rng.choice((broadcast, register, transactions, commit, saga, replicas))(
-        lambda *ways: rng.choice(ways)
-    )
+def write_history(rng):
+    kinds = (broadcast, broadcast, register, transactions, commit, saga, replicas, custom_object)
+    text, names, faults = rng.choice(kinds)(lambda *ways: rng.choice(ways))
     chosen = rng.sample(names, rng.randint(1, min(3, len(names))))
     guarantees = "".join(f"guarantee {name}{'' if '(' in name else '(h)'}\n" for name in chosen)
-    return f"spec random\n{text}\n{guarantees}faults {{ {rng.choice(faults)} }}\n"
+    return f"spec history\n{text}\n{guarantees}faults {{ {rng.choice(faults)} }}\n"
 
 
 def broadcast(either):
@@ -123,7 +122,7 @@ def register(either):
         return f"atomic {{ {either(read, write) if n > 1 else write} }}"
 
     clients, process = either(
-        (2, "process"), (2, "process"), (1, "process worker[2]"), (1, "process")
+        (2, "process"), (1, "process"), (1, "process worker[2]"), (1, "process")
     )
     text = f"""message Copy(v: 0..6)
 history h: register<0..6> = 0
@@ -165,4 +164,18 @@ role Tx[2] {{
     }}
   }}
 }}"""
-    return text, list(LEVELS), ["", "", "crash Tx at most 1"]
+    return text, [*LEVELS, "no lost_update", "no write_skew"], ["", "", "crash Tx at most 1"]
+
+
+def custom_object(either):
+    take = either(
+        "atomic { end h.take -> free; free := false }", "end h.take -> free; free := false"
+    )
+    text = f"""object ticket {{
+  var unused: bool = true
+  fun take -> got: bool when got == unused = false
+}}
+history h: ticket
+var free: bool = true
+role Client[2] {{ process {{ begin h.take; {take} }} }}"""
+    return text, ["linearizable", "sequential", "available"], ["", "crash Client at most 1"]

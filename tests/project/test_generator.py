@@ -1,0 +1,118 @@
+"""The generator covers the language, and the comparisons built on it can fail."""
+
+from contextlib import suppress
+from random import Random
+
+import pytest
+
+from dsmc.base.diagnostics import Mistakes
+from dsmc.checker.api import program_of
+from dsmc.ir.faults import FAULTS
+from tests.support.common import is_evening
+from tests.support.fuzz import __main__ as command
+from tests.support.fuzz.compare import Way
+from tests.support.fuzz.coverage import find_constructs, list_constructs
+from tests.support.fuzz.shrink import shrink
+from tests.support.fuzz.trial import run_trial
+from tests.support.generator import forms, generate, load_text
+from tests.support.generator.code import Code
+from tests.support.generator.constructs import CONSTRUCTS
+from tests.support.generator.draft import Draft, Unavailable
+from tests.support.generator.faults import add_fault
+from tests.support.generator.properties import MIXES
+from tests.support.generator.shapes import SHAPES
+
+HOST = """spec host
+message M(v: 0..2)
+role R[2] {
+  var n: 0..2 = 0
+  action go when n == 0 { n := 1; broadcast M(n) to others }
+  on M(v) { n := v }
+}
+"""
+
+
+def expand_every_form():
+    draft = Draft(Random(0), HOST)
+    draft.spare_variables, (role,) = len(forms.TYPES) * 2, draft.roles
+    templates = [*forms.STATEMENTS, *forms.PARTIAL_STATEMENTS, *sum(forms.UPDATES.values(), ())]
+    for table in (forms.EXPRESSIONS, forms.PARTIAL_EXPRESSIONS):
+        templates += [f"@{of} := {form}" for of in table for form in table[of]]
+    for template in dict.fromkeys(templates):
+        body = Code(draft, role).expand(template, 0)
+        draft.add(role, f"action {draft.name('use')} {{ {body} }}")
+    return draft.text
+
+
+def draw_texts(seed):
+    """Yield one text for each construct, fault and shape."""
+    rng = Random(seed)
+    edits = [
+        *dict.fromkeys(CONSTRUCTS),
+        *(lambda d, name=name: add_fault(d, name) for name in FAULTS),
+    ]
+    for edit in edits:
+        with suppress(Unavailable):
+            edit(draft := Draft(rng, HOST))
+            yield draft.text
+    for shape in (*SHAPES.values(), *[SHAPES["history"]] * 8):
+        written = shape.write(rng)
+        yield written if isinstance(written, str) else written.text()
+    yield generate(seed, ["stages"], [tuple(dict.fromkeys(sum(MIXES, ()))) * 3]).text
+
+
+def test_every_construct_and_fault_is_generated():
+    """A new node of the syntax tree, keyword or row of `FAULTS` fails this until it is generated."""
+    text = expand_every_form()
+    program_of(load_text(text))
+    missing = list_constructs() - find_constructs(text)
+    for text in (text for seed in range(100) for text in draw_texts(seed)):
+        if found := missing & find_constructs(text):
+            with suppress(Mistakes):
+                program_of(load_text(text))
+                missing -= found
+        if not missing:
+            break
+    assert not missing
+
+
+@pytest.mark.parametrize("seed", range(1_000 if is_evening() else 12))
+def test_generated_specs(seed):
+    trial = run_trial(seed)
+    assert trial.failure is None, f"{command.COMMAND} --seed {seed} --specs 1"
+
+
+def test_a_seed_gives_the_same_spec():
+    assert generate(3).text == generate(3).text != generate(4).text
+
+
+def test_shrinking_keeps_only_what_fails():
+    def fails(text):
+        with suppress(Mistakes):
+            return program_of(load_text(text)) and "n := v" in text
+        return False
+
+    text, is_minimal = shrink(HOST, fails, 60)
+    assert is_minimal
+    assert " ".join(text.split()) == (
+        "spec host message M(v: 0..2) role R[1] { var n: 0..2 = 0 on M(v) { n := v } }"
+    )
+
+
+def test_a_failure_is_saved_with_its_command(tmp_path, monkeypatch, capsys):
+    def divide(*_):
+        return 1 / 0
+
+    arguments = ["--seed", "0", "--specs", "1", "--processes", "1", "--shrink", "0"]
+    with monkeypatch.context() as patch:
+        patch.setattr("tests.support.fuzz.compare.check", divide)
+        assert command.main([*arguments, "--out", str(tmp_path)]) == 1
+        again = (tmp_path / "0.dsm").read_text().splitlines()[1].removeprefix("# ")
+        assert again in capsys.readouterr().out
+    assert command.main(again.removeprefix(command.COMMAND).split()) == 0
+
+
+def test_an_unknown_way_is_rejected():
+    assert str(Way.parse("reduced,no-slices,python")) == "reduced,no-slices,python"
+    with pytest.raises(ValueError, match="no-such"):
+        Way.parse("reduced,no-such")

@@ -1,0 +1,159 @@
+"""Compares the unreduced check of a spec with one other way of deciding it."""
+
+from __future__ import annotations
+
+import functools
+import traceback
+from dataclasses import dataclass
+from pathlib import Path
+
+from dsmc.analyses.prove import prove
+from dsmc.base.diagnostics import Mistakes
+from dsmc.base.frozen import replace
+from dsmc.checker.api import Options, check, check_program, program_of
+from dsmc.engine.outcome import Limits, Verdict
+from dsmc.engine.stop import Cause
+from dsmc.ir import system as y
+from dsmc.reduce.plan import NO_REDUCTIONS, SWITCHES, Reductions, at_once
+from tests.support.fuzz import independent
+from tests.support.generator import load_text
+from tests.support.generator.properties import STATES
+
+_SECONDS = 30
+_PROOF_SECONDS = 2
+_REFERENCE = Options(
+    limits=Limits(states=4 * STATES),
+    reductions=NO_REDUCTIONS,
+    to_the_end=True,
+    engine="python",
+    compiler="tcc",
+    threads=1,
+    minimise=False,
+    handler_coverage=False,
+)
+
+
+@dataclass(frozen=True)
+class Way:
+    """`reduced`, `c`, `prove` or `oracle`. The other fields configure a reduced check."""
+
+    name: str
+    without: tuple[str, ...] = ()
+    engine: str = "auto"
+    minimise: bool = False
+
+    def __str__(self):
+        words = [self.name, *(f"no-{switch}" for switch in self.without)]
+        return ",".join(
+            words + ["python"] * (self.engine == "python") + ["minimise"] * self.minimise
+        )
+
+    @staticmethod
+    def parse(text):
+        name, *words = text.split(",")
+        without = tuple(word.removeprefix("no-") for word in words if word.startswith("no-"))
+        known = {"python", "minimise", *(f"no-{switch}" for switch in SWITCHES)}
+        if name not in ("reduced", "c", "prove", "oracle") or not known.issuperset(words):
+            raise ValueError(text)
+        return Way(name, without, "python" if "python" in words else "auto", "minimise" in words)
+
+
+class Disagreement(Exception):
+    """Shrinking preserves the `kind`."""
+
+    def __init__(self, kind, detail):
+        super().__init__(f"{kind}: {detail}")
+        self.kind = kind
+
+
+class Comparison:
+    """Raises `Mistakes` if the text is not a valid spec."""
+
+    def __init__(self, text):
+        self._job = load_text(text)
+
+    @functools.cached_property
+    def reference(self):
+        return self._check_unreduced(_REFERENCE)
+
+    def _check_unreduced(self, options):
+        return _run(lambda: check_program(self._job, program_of(self._job), options))
+
+    def compare(self, way):
+        """Return the report of a way, if it has one. Raises `Disagreement`."""
+        reference = self.reference
+        if way.name == "oracle":
+            for difference in _run(independent.list_differences, reference):
+                raise Disagreement("oracle", difference)
+            return None
+        if way.name == "prove":
+            proof = _run(prove, self._job, (), 2, _PROOF_SECONDS)
+            _compare_results(reference, proof.results, must_decide=False)
+            return None
+        if way.name == "c":
+            report = self._check_unreduced(replace(_REFERENCE, engine="c"))
+            counts = [(r.statistics.states, r.statistics.transitions) for r in (reference, report)]
+            if reference.statistics.complete and counts[0] != counts[1]:
+                raise Disagreement(
+                    "counts", f"states and transitions {counts[0]} became {counts[1]}"
+                )
+        else:
+            report = _run(check, self._job, _configure(way))
+        is_cut_short = report.statistics.cause is Cause.TIME_LIMIT or reference.statistics.stopped
+        _compare_results(reference, report.results, must_decide=not is_cut_short)
+        return report
+
+
+def _configure(way):
+    return replace(
+        _REFERENCE,
+        limits=Limits(states=50 * STATES, seconds=_SECONDS),
+        reductions=at_once(Reductions().without(way.without)),
+        to_the_end=False,
+        engine=way.engine,
+        minimise=way.minimise,
+    )
+
+
+def _run(function, *arguments):
+    try:
+        return function(*arguments)
+    except Mistakes:
+        raise
+    except Exception as error:
+        frame = traceback.extract_tb(error.__traceback__)[-1]
+        place = f"{type(error).__name__} in {Path(frame.filename).name}, {frame.name}"
+        raise Disagreement(place, error) from error
+
+
+def _compare_results(reference, results, *, must_decide):
+    """A search may end before a range error, but then it cannot claim that there is no run of some kind."""
+    expected = {result.name: result for result in reference.results}
+    has_error = any(_is_error(result) for result in reference.results)
+    for found in results:
+        known = expected.get(found.name)
+        sort = type(found.prop).__name__
+        change = (
+            f"{found.name} is {known.word if known else 'not violated'}, but was found {found.word}"
+        )
+        if known is None:
+            if _is_error(found) and not reference.statistics.stopped:
+                raise Disagreement("invented range error", change)
+        elif found.verdict is Verdict.UNKNOWN:
+            # Which runs a range error cuts off depends on the order of the search.
+            is_excused = has_error or isinstance(found.prop, y.NoError)
+            if must_decide and known.verdict is not Verdict.UNKNOWN and not is_excused:
+                raise Disagreement("undecided", f"{change} ({found.note})")
+        elif known.verdict is Verdict.UNKNOWN:
+            if has_error and found.steps is None:
+                raise Disagreement("hidden range error", change)
+        elif found.verdict is not known.verdict:
+            raise Disagreement(f"verdict of {sort}", change)
+        elif must_decide and found.shortest and found.steps != known.steps and sort != "Temporal":
+            raise Disagreement(
+                f"length of {sort}", f"{found.name}: {known.steps} steps, not {found.steps}"
+            )
+
+
+def _is_error(result):
+    return isinstance(result.prop, y.NoError) and result.verdict is Verdict.VIOLATED

@@ -1,0 +1,102 @@
+"""The generator of random protocol specs. CONTRIBUTING.md says how to extend it.
+
+A spec starts as a *shape* (`shapes/`): the text of a small protocol, in one of many variations. Random
+`constructs` and `faults` are added to it, whose code comes from the templates in `forms`. The result is
+explored, and gets `properties` that only a few of its states decide.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from contextlib import suppress
+from dataclasses import dataclass
+from pathlib import Path
+from random import Random
+
+from dsmc.base.diagnostics import Mistakes
+from dsmc.checker.api import compile_job
+from dsmc.frontend.project import load_draft
+from tests.support.common import TooLarge
+from tests.support.generator.constructs import CONSTRUCTS
+from tests.support.generator.draft import Draft, Unavailable
+from tests.support.generator.faults import add_fault
+from tests.support.generator.properties import MIXES, Properties, Sample, list_conditions
+from tests.support.generator.shapes import SHAPES
+from tests.support.protocols import Protocol
+
+
+@dataclass(frozen=True)
+class Spec:
+    """`rejected` counts the drafts before this one: too large, trivial, or by diagnostic code."""
+
+    text: str
+    shape: str
+    rejected: Counter
+    model: Protocol | None
+
+    @property
+    def system(self):
+        return compile_job(load_text(self.text))
+
+
+class GenerationError(Exception):
+    """dsmc raised the cause of this exception on the draft `text`."""
+
+    def __init__(self, text):
+        super().__init__(text)
+        self.text = text
+
+
+def generate(seed, shapes=None, mixes=MIXES):
+    """Return the spec of a seed, in one of the named shapes or in any."""
+    rng, rejected = Random(seed), Counter()
+    names = shapes or list(SHAPES)
+    shape = rng.choices(names, [SHAPES[name].weight for name in names])[0]
+    while True:
+        draft = draw_draft(rng, shape, shrink=rejected["too large"])
+        try:
+            return Spec(_add_properties(draft, mixes), shape, rejected, draft.model)
+        except Mistakes as mistakes:
+            rejected[mistakes.diagnostics[0].code] += 1
+        except TooLarge:
+            rejected["too large"] += 1
+        except Unavailable:
+            rejected["trivial"] += 1
+        except Exception as error:
+            raise GenerationError(draft.text) from error
+
+
+def draw_draft(rng, shape, shrink=0):
+    """Return a protocol without properties. It gets fewer additions with each step of `shrink`."""
+    written = SHAPES[shape].write(rng)
+    if isinstance(written, Protocol):
+        return Draft(rng, written.text(), model=written)
+    draft = Draft(rng, written)
+    draft.relevant_faults += SHAPES[shape].faults
+    draft.is_unbounded = SHAPES[shape].is_unbounded
+    additions = [rng.choice(CONSTRUCTS) for _ in range(rng.choice((0, 1, 1, 2, 2, 3)) - shrink)]
+    for add in additions + [add_fault] * rng.choice((0, 1, 1, 1, 2)[: max(2, 5 - shrink)]):
+        with suppress(Unavailable):
+            add(draft)
+    return draft
+
+
+def load_text(text):
+    """Return the job of a spec. Raises `Mistakes`."""
+    path = Path("generated.dsm")
+    _, jobs, problems = load_draft(path, {path: text})
+    if problems:
+        raise Mistakes(problems)
+    return jobs[0]
+
+
+def _add_properties(draft, mixes):
+    conditions = list_conditions(draft)
+    probes = "".join(f"reachable c{n} {{ {text} }}\n" for n, text in enumerate(conditions))
+    system = compile_job(load_text(draft.text + probes))
+    sample = Sample(system, conditions, is_unbounded=draft.is_unbounded)
+    if sample.size < 4:
+        raise Unavailable
+    is_enough = system.observers and draft.chance(0.6)
+    lines = [] if is_enough else Properties(draft, sample).write(mixes)
+    return draft.text + "".join(f"{line}\n" for line in lines)

@@ -1,0 +1,276 @@
+"""The constructs that are added to a shape. Each is a function that edits a draft."""
+
+from __future__ import annotations
+
+import re
+
+from dsmc.frontend.syntax import ast
+from dsmc.frontend.typecheck.traffic import inside
+from dsmc.ir.protocol import Detector, NetworkKind
+from tests.support.generator import forms
+from tests.support.generator.code import Code
+from tests.support.generator.draft import Unavailable
+
+#: Each construct stands here as often as its weight says.
+CONSTRUCTS = []
+MESSAGE_OPTIONS = ("lossy", "signed", "counted", "fair", *(kind.value for kind in NetworkKind))
+
+
+def construct(weight):
+    def register(function):
+        CONSTRUCTS.extend([function] * weight)
+        return function
+
+    return register
+
+
+def add_member(draft, *templates, role=None, **known):
+    """Add one of the templates to a role, and return the role."""
+    role = role or draft.choose(draft.roles)
+    draft.add(role, Code(draft, role).expand(draft.choose(templates), **known))
+    return role
+
+
+def _write_pattern(draft, kind):
+    """Return a pattern that binds all fields of a message, and their types."""
+    names = {draft.name("f"): of for of in draft.messages[kind].values()}
+    return f"{kind}({', '.join(names)})" if names else kind, names
+
+
+# ---------------------------------------------------------------- changes to the shape's code
+
+
+@construct(8)
+def add_statement(draft):
+    site = draft.choose(draft.sites)
+    block = draft.choose(part for part in inside(site.node) if isinstance(part, ast.Block))
+    statement = Code(draft, site.owner, site.names).expand("$step")
+    if block.items and draft.chance(0.6):
+        draft.insert(draft.choose(block.items).span.end, f"; {statement}")
+    else:
+        draft.insert(block.span.start + 1, f" {statement};")
+
+
+@construct(6)
+def add_condition(draft, sites=None, template="$bool", **known):
+    site = draft.choose(s for s in sites or draft.sites if not isinstance(s.node, ast.Process))
+    condition, guard = Code(draft, site.owner, site.names).expand(template, **known), site.node.when
+    if guard is None:
+        draft.sites.remove(site)  # its outline does not show the guard
+        draft.insert(site.node.body.span.start, f"when {condition} ")
+    elif draft.chance(0.5):
+        draft.insert(guard.span.start, f"{condition} and ")
+    else:
+        draft.insert(
+            site.node.body.span.start, f"{draft.choose(('and', 'and', 'or'))} {condition} "
+        )
+
+
+@construct(6)
+def add_variable(draft):
+    """A variable of any type, which one step changes and another tests."""
+    site, of = draft.choose(draft.sites), draft.choose(forms.TYPES)
+    name = Code(draft, site.owner).declare_changing(of)
+    tests = [form for form in forms.EXPRESSIONS["bool"] if re.search(rf"@{of}\b", form)]
+    add_condition(draft, [site], draft.choose([*tests, f"@{of} == ${of}"]), **{of: name})
+
+
+@construct(1)
+def add_label(draft):
+    """A statement that can throw."""
+    label, site = draft.name("call"), draft.choose(draft.sites)
+    call = draft.choose(("@int := $int", "@bool := true", "@int := successor(@int)"))
+    template = draft.choose((f"try {{ {label}: {call} }} catch {{ $step }}", f"{label}: {call}"))
+    statement = Code(draft, site.owner, site.names).expand(template)
+    draft.insert(site.node.body.span.start + 1, f" {statement};")
+    site.owner.labels.append(label)
+    draft.relevant_faults += ["fail", "lose reply of"]
+
+
+@construct(1)
+def add_ghost(draft):
+    site, name = draft.choose(draft.sites), draft.name("g")
+    value = Code(draft, site.owner, site.names).expand("$int")
+    draft.add(site.owner, f"ghost {name}: 0..2 = 0")
+    draft.insert(site.node.body.span.start + 1, f" {name} := {value};")
+    prefix = "p." * bool(site.owner.name)
+    site.owner.observations += [f"{prefix}{name} == {n}" for n in range(3)]
+
+
+@construct(1)
+def add_buffered(draft):
+    site = draft.choose(site for site in draft.sites if site.owner.name)
+    code, of = Code(draft, site.owner, site.names), draft.choose(("int", "seq"))
+    name = code.declare(of, "buffered")
+    write = "@int := $int" if of == "int" else "if @seq.len < 2 { @seq += $bit }"
+    sync = draft.choose(("sync", f"sync {name}", "if $bool { sync }"))
+    statements = code.expand(f"{write}; {sync}", **{of: name})
+    draft.insert(site.node.body.span.start + 1, f" {statements};")
+    draft.relevant_faults += ["restart", "outage"]
+
+
+# ---------------------------------------------------------------- steps
+
+
+@construct(4)
+def add_action(draft):
+    owner, name = draft.choose([*draft.roles * 3, draft.top]), draft.name("act")
+    kind = draft.choose(
+        ("action", "fair action", "strong fair action", "timeout")[: 3 + bool(owner.name)]
+    )
+    templates = [
+        f"{kind} {name} when $bool {{ $step }}",
+        f"{kind} {name} when $bool {{ $step; $step }}",
+    ]
+    if kind != "timeout":
+        templates.append(f"{kind} {name}(X in 0..2 where X != $int) when $bool {{ @int := X }}")
+    add_member(draft, *templates, role=owner)
+    owner.guarded.append(name)
+
+
+@construct(1)
+def add_initialisation(draft):
+    if draft.chance(0.3):
+        add_member(draft, "init { either { @int := 1 } or { $step } }", role=draft.top)
+    else:
+        add_member(
+            draft, "start { @int := $int }", "on start { $step }", "on start { $step; $step }"
+        )
+
+
+@construct(2)
+def add_hook(draft):
+    add_member(
+        draft,
+        "on crash { @int := $int }",
+        "on restart { $step }",
+        "on restart when $bool { $step }",
+    )
+    draft.relevant_faults += ["restart", "restart", "crash", "outage"]
+
+
+@construct(2)
+def add_process(draft):
+    label, lock = draft.name("here"), draft.name("guard")
+    head = draft.choose(("process", "process", "process", f"process {draft.name('thread')}[2]"))
+    body = draft.choose(
+        (
+            f"$step; {label}: $step",
+            f"await $bool; {label}: $step; $step",
+            f"loop {{ {label}: $step; if $bool {{ break }} }}",
+            f"loop {{ await $bool; {label}: $step; $step }}",
+            f"while $bool {{ $step }}; {label}: if $bool {{ stop }}; $step",
+            f"either {{ await $bool }} or {{ $step }}; {label}: $step",
+            f"lock {lock} {{ {label}: $step }}",
+            f"lock {lock} shared {{ {label}: $step }}",
+        )
+    )
+    role = add_member(draft, f"{head} {{ {body} }}")
+    if lock in body:
+        draft.declare(f"var {lock}: {'rwlock' if 'shared' in body else 'mutex'}")
+    role.observations += [f"p.at({label})", "p.finished"]
+
+
+# ---------------------------------------------------------------- messages
+
+
+@construct(3)
+def add_handler(draft, role=None, kind=None):
+    """Another receiver of a message."""
+    role = role or draft.choose(r for r in draft.roles if r.handles)
+    pattern, names = _write_pattern(draft, kind or draft.choose(role.handles))
+    templates = (
+        f"on {pattern} {{ $step }}",
+        f"on {pattern} {{ let X = $int }}",
+        f"on {pattern} from X when $bool {{ $step }}",
+        f"on {draft.choose('12')} of {pattern} when not @bool {{ @bool := true; $step }}",
+        f"process {{ receive {{ {pattern} {{ $step }} timeout {{ skip }} }} }}",
+    )
+    draft.add(role, Code(draft, role, names).expand(draft.choose(templates[: 4 + (not names)])))
+
+
+@construct(3)
+def add_message(draft, option=None):
+    kind, sender, receiver = draft.name("M"), draft.choose(draft.roles), draft.choose(draft.roles)
+    of = draft.choose(("", "", "bool", "0..2"))
+    option = option or draft.choose(("", *MESSAGE_OPTIONS))
+    draft.messages[kind] = {"n": of} if of else {}
+    draft.declare(f"message {kind}{f'(n: {of})' * bool(of)} {option}")
+    receiver.handles.append(kind)
+    add_handler(draft, receiver, kind)
+    send = f"broadcast {Code(draft, sender).write_message(kind)} to {receiver.name}"
+    once = f"{draft.choose(('action', 'timeout'))} {draft.name('emit')}"
+    draft.spare_variables += 1
+    add_member(draft, f"{once} when not @bool {{ @bool := true; {send} }}", role=sender)
+    if option == "signed":
+        message = Code(draft, receiver).write_message(kind)
+        check = f"action {draft.name('verify')} when signed({message}, {sender.name}) {{ $step }}"
+        add_member(draft, check, role=receiver)
+        draft.relevant_faults += ["byzantine", "corrupt"]
+
+
+@construct(3)
+def add_message_option(draft):
+    node = draft.choose(
+        d for d in draft.declarations if isinstance(d, ast.Message) and not d.options
+    )
+    draft.insert(node.span.end, f" {draft.choose(MESSAGE_OPTIONS)}")
+
+
+@construct(2)
+def set_network(draft, kinds=tuple(kind.value for kind in NetworkKind)):
+    if not draft.messages or "\nnetwork " in draft.text:
+        raise Unavailable
+    draft.declare(f"network {draft.choose(kinds)}")
+
+
+# ---------------------------------------------------------------- time and failure detectors
+
+
+@construct(1)
+def add_delay_bound(draft):
+    if draft.chance(0.5):
+        add_message(draft, "delay at most 1")
+    else:
+        set_network(draft, ("unordered delay at most 1", "fifo delay at most 1"))
+    draft.relevant_faults += ["delay", "pause"]
+
+
+@construct(2)
+def add_timer(draft):
+    name, step = draft.name("t"), draft.name("expire")
+    kind, storage = draft.choose(("deadline", "timeout")), draft.choose(("", "", "stable "))
+    role = add_member(
+        draft,
+        f"{storage}timer {name}: 0..1 = 1\n{kind} {step} when {name} == 0 {{ {name} := 1; @int := $int }}",
+        f"{storage}timer {name}: option<0..2> = some({draft.choose('12')})\n"
+        f"{kind} {step} when {name} == some(0) {{ {name} := none; @int := $int }}",
+    )
+    role.guarded.append(step)
+    draft.relevant_faults += ["drift", "pause", "slow"]
+
+
+@construct(1)
+def add_clock(draft):
+    name, drift = draft.name("clock"), draft.choose(("", "", " drift at most 1"))
+    step = f"timeout {draft.name('ring')} when {name} >= 1 and not @bool {{ @bool := true; $step }}"
+    role = add_member(draft, f"clock {name}: 0..2{drift}\n{step}")
+    role.observations += [f"p.{name} == {n}" for n in range(3)]
+    draft.relevant_faults.append("drift")
+
+
+@construct(1)
+def add_detector(draft):
+    watched = draft.choose(draft.roles).name
+    guard = f"when exists X in {watched}: suspects(X)"
+    role = add_member(draft, f"timeout {draft.name('react')} {guard} {{ $step }}")
+    role.observations.append(f"(exists q in {watched}: p.suspects(q))")
+    if "\ndetector " not in draft.text:
+        draft.declare(f"detector {draft.choose(Detector).value}")
+    draft.relevant_faults += ["crash", "restart"]
+
+
+@construct(1)
+def add_constant(draft):
+    add_member(draft, f"action {draft.name('act')} when @int == LIMIT {{ $step }}")
+    draft.relevant_faults.append("misconfigure")

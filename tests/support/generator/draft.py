@@ -1,0 +1,130 @@
+"""A spec under construction: the text of a shape, an outline of it, and the edits made so far."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from itertools import count
+
+from dsmc.base.source import Source
+from dsmc.frontend.syntax import ast
+from dsmc.frontend.syntax.parser import parse
+from dsmc.frontend.typecheck.traffic import inside
+
+
+class Unavailable(Exception):
+    """The draft lacks something that a template or construct needs. The caller tries another."""
+
+
+@dataclass
+class Owner:
+    """A role, or the top level (`name` is empty). Variables map to the text of their types."""
+
+    name: str
+    size: int
+    end: int
+    variables: dict[str, str] = field(default_factory=dict)
+    #: The messages that it handles, and its guarded actions and timeouts.
+    handles: list[str] = field(default_factory=list)
+    guarded: list[str] = field(default_factory=list)
+    labels: list[str] = field(default_factory=list)
+    #: Conditions that properties may test, besides those on variables. `p` is a node of the role.
+    observations: list[str] = field(default_factory=list)
+
+
+@dataclass(frozen=True)
+class Site:
+    """An action, handler, hook or process of the shape, with the message fields that it binds."""
+
+    owner: Owner
+    node: ast.Node
+    names: dict[str, str]
+
+
+class Draft:
+    """Edits are insertions at offsets of the shape's text, so its outline stays valid."""
+
+    def __init__(self, rng, text, model=None):
+        self.rng, self._text = rng, text
+        #: The same protocol for the independent semantics, if the shape has one.
+        self.model = model
+        #: How often an expression or statement is one that can fail.
+        self.risk = rng.choice((0, 0, 0.25, 0.5))
+        #: How many more variables may be declared. Each multiplies the states.
+        self.spare_variables = 2
+        #: The variables declared so far. Properties prefer them.
+        self.added = []
+        #: The faults that the constructs added so far react to.
+        self.relevant_faults = []
+        #: Whether a channel is meant to grow without bound.
+        self.is_unbounded = False
+        self.top = Owner("", 1, len(text))
+        self.roles, self.sites, self.messages = [], [], {}
+        self._insertions, self._numbers = [], count(1)
+        parsed = parse(Source("shape", text))
+        assert not parsed.problems, f"{parsed.problems[0].message} in\n{text}"
+        self.declarations = parsed.file.items
+        for node in self.declarations:
+            if isinstance(node, ast.Message):
+                self.messages[node.name.text] = {f.name.text: f.type.span.text for f in node.fields}
+        for node in self.declarations:
+            if isinstance(node, ast.Role):
+                size = node.count.value if node.count else 1
+                self.roles.append(Owner(node.name.text, size, node.span.end - 1))
+                for member in node.members:
+                    self._outline(self.roles[-1], member)
+            else:
+                self._outline(self.top, node)
+
+    def _outline(self, owner, node):
+        match node:
+            case ast.Variable(storage, name, of) if storage != "ghost":
+                owner.variables[name.text] = of.span.text
+            case ast.Clock(name):
+                owner.observations += [f"p.{name.text} == {n}" for n in range(3)]
+            case ast.Handler(pattern):
+                fields = zip(pattern.arguments, self.messages[pattern.message].values())  # noqa: B905
+                names = {a.span.text: of for a, of in fields if a.span.text.isalpha()}
+                self.sites.append(Site(owner, node, names))
+            case ast.QuorumHandler() | ast.Hook() | ast.Process():
+                self.sites.append(Site(owner, node, {}))
+            case ast.Action() | ast.Timeout():
+                self.sites.append(Site(owner, node, {}))
+                owner.guarded += [node.name.text] * bool(node.when)
+        for part in inside(node):
+            if isinstance(part, ast.Pattern):
+                owner.handles.append(part.message)
+            elif isinstance(part, ast.Labelled):
+                owner.labels.append(part.label)
+
+    @property
+    def text(self):
+        text = self._text
+        for offset, addition in sorted(self._insertions, key=lambda one: one[0])[::-1]:
+            text = text[:offset] + addition + text[offset:]
+        return text
+
+    def insert(self, offset, text):
+        self._insertions.append((offset, text))
+
+    def add(self, owner, member):
+        """Add a member to a role, or a declaration to the top level."""
+        self.insert(owner.end, f"\n{member}\n")
+
+    def declare(self, declaration):
+        """Add a declaration to the top level, unless it is there."""
+        if declaration not in self.text:
+            self.add(self.top, declaration)
+
+    def name(self, stem):
+        """Return an unused name."""
+        return f"{stem}{next(self._numbers)}"
+
+    def choose(self, options):
+        """Return one of the options. Raises `Unavailable` if there are none."""
+        options = list(options)
+        if not options:
+            raise Unavailable
+        return self.rng.choice(options)
+
+    def chance(self, probability):
+        return self.rng.random() < probability

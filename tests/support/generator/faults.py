@@ -1,0 +1,82 @@
+"""Adds faults to a draft. A clause is derived from its row in `FAULTS`."""
+
+from __future__ import annotations
+
+from dsmc.ir.faults import FAULTS, Takes
+from tests.support.generator import constructs
+from tests.support.generator.code import Code
+from tests.support.generator.draft import Unavailable
+
+#: The faults that reductions treat specially are drawn more often.
+_FAVOURED = (
+    "crash",
+    "crash",
+    "restart",
+    "restart",
+    "lose",
+    "lose",
+    "lose",
+    "duplicate",
+    "partition",
+)
+#: What a fault needs in order to occur: one of some words in the spec, or else a construct.
+_NEEDS = {
+    "drift": (("clock ", "timer "), constructs.add_timer),
+    "delay": (("delay at most",), constructs.add_delay_bound),
+    "reorder": (("fifo",), lambda draft: constructs.set_network(draft, ("fifo",))),
+    "misconfigure": (("LIMIT",), constructs.add_constant),
+    "fail": (("call",), constructs.add_label),
+    "lose reply of": (("call",), constructs.add_label),
+}
+#: Without a budget, these keep the state space small and finite.
+_UNLIMITED = ("lose", "duplicate", "restart", "crash", "reorder", "mutate", "slow")
+
+
+def add_fault(draft, name=None):
+    """Raises `Unavailable` if the chosen fault does not fit the draft."""
+    is_relevant = draft.relevant_faults and draft.chance(0.6)
+    name = name or draft.choose(draft.relevant_faults if is_relevant else (*FAULTS, *_FAVOURED))
+    form = FAULTS[name]
+    if not draft.messages and (form.takes is Takes.MESSAGE or form.groups):
+        raise Unavailable
+    words, add = _NEEDS.get(name, (("",), None))
+    if not any(word in draft.text for word in words):
+        add(draft)
+    target, code = _choose_target(draft, form)
+    clause = [name, target, f"over {draft.choose('01')}" * (name == "cascade")]
+    is_unlimited = name in _UNLIMITED and draft.chance(0.2)
+    clause += [f"at most {draft.choose('11112')}"] * (not is_unlimited)
+    clause += [word for word in form.words if draft.chance(0.35)]
+    if name != "drift" and not is_unlimited and draft.chance(0.2 + draft.risk):
+        clause.append(f"when {code.expand('$bool')}")
+    draft.declare(f"faults {{ {' '.join(filter(None, clause))} }}")
+
+
+def _choose_target(draft, form):
+    """Return the argument of a fault, and the scope of its condition."""
+    role = draft.choose(draft.roles)
+    node = f"{role.name}.1"
+    outside = {f"{node}.{name}": of for name, of in role.variables.items()} | draft.top.variables
+    code = Code(draft, draft.top, readable=outside)
+    match form.takes:
+        case Takes.ROLE:
+            everyone = ", ".join(r.name for r in draft.roles)
+            if draft.chance(0.15):
+                return everyone, code
+            target = node if draft.chance(0.1) else role.name
+            return target, Code(draft, role, readable=role.variables)
+        case Takes.MESSAGE if draft.chance(0.4):
+            kind = draft.choose(draft.messages)
+            return kind, Code(draft, draft.top, readable=outside | draft.messages[kind])
+        case Takes.LABEL:
+            labels = (label for r in (draft.top, *draft.roles) for label in r.labels)
+            return draft.choose(label for label in labels if label.startswith("call")), code
+        case Takes.CONSTANT:
+            return "LIMIT in 0..2", code
+        case Takes.CODE:
+            return draft.choose(role.guarded), code
+        case Takes.NOTHING if form.groups and draft.chance(0.3):
+            rest = [f"{r.name}.{n + 1}" for r in draft.roles for n in range(r.size)]
+            rest.remove(node)
+            return f"{{{node}}} | {{{', '.join(rest)}}}", code
+    return "", code

@@ -1,0 +1,228 @@
+"""Sharp properties: each is chosen from the reachable states, so that few states decide it.
+
+A *literal* is a condition or its negation, with the set of states that satisfy it as a bit mask. A
+conjunction that only one state satisfies is missed if a reduction loses that state. One that no state
+satisfies, although each smaller conjunction is satisfied, is reached if a reduction invents one.
+"""
+
+from __future__ import annotations
+
+import re
+from functools import reduce
+from operator import and_
+
+from dsmc.backends.python.machine import PythonMachine
+from dsmc.engine.liveness.formula import may_be
+from tests.support.common import TooLarge
+from tests.support.generator import forms
+from tests.support.generator.code import Code
+from tests.support.generator.draft import Unavailable
+
+#: The most states of a generated spec. Of an unbounded one, only the first are sampled.
+STATES = 400
+_CANDIDATES = 60
+_TEMPORAL = (
+    "eventually {name} {{ {0} }}",
+    "always eventually {name} {{ {0} }}",
+    "eventually always {name} {{ {0} }}",
+    "{name}: {1} leads to {0}",
+    "ltl {name} {{ (always eventually {1}) implies (always eventually {0}) }}",
+    "ltl {name} {{ {1} until {0} }}",
+    "ltl {name} {{ always ({1} implies next {0}) }}",
+)
+#: The kinds of property that one spec has. Each kind rules out some reductions.
+SAFETY_MIXES = (
+    *[("safety",)] * 8,
+    *[("safety", "rest")] * 3,
+    ("rest",),
+    ("safety", "transition"),
+    ("safety", "constraint"),
+)
+MIXES = (
+    *SAFETY_MIXES,
+    *[("temporal",)] * 3,
+    ("safety", "temporal"),
+    ("safety", "rest", "transition", "temporal", "other"),
+    ("safety", "other"),
+    ("temporal", "constraint"),
+    ("safety", "rest", "constraint"),
+)
+
+
+def list_conditions(draft):
+    """Return conditions on a few variables, so that reductions may hide the others."""
+    groups, preferred = [], []
+    for owner in (draft.top, *draft.roles):
+        prefix = "p." * bool(owner.name)
+        for name, of in owner.variables.items():
+            if tests := _list_tests(prefix + name, of, owner):
+                (preferred if name in draft.added else groups).append((owner, tests))
+        if owner.name and draft.chance(0.3):
+            groups.append((owner, ["p.up"]))
+        labels = [f"p.at({label})" for label in owner.labels if not label.startswith("call")]
+        preferred += [(owner, some) for some in (owner.observations, labels) if some]
+    if draft.messages and not draft.is_unbounded and draft.chance(0.06):
+        preferred.append(
+            (draft.top, [f"{draft.choose(draft.messages)} in network", "network.len > 1"])
+        )
+    chosen = draft.rng.sample(groups, min(len(groups), draft.rng.randint(2, 4)))
+    chosen += [group for group in preferred if draft.chance(0.6)]
+    conditions = [_quantify(draft, owner, test) for owner, tests in chosen for test in tests]
+    for owner, tests in chosen:
+        other = draft.choose(test for its, some in chosen if its is owner for test in some)
+        if owner.size > 1:
+            conditions.append(_quantify(draft, owner, f"{draft.choose(tests)} and {other}"))
+    if draft.risk and chosen and draft.chance(0.3):
+        owner = draft.choose(chosen)[0]
+        readable = {"p." * bool(owner.name) + name: of for name, of in owner.variables.items()}
+        conditions.append(
+            _quantify(draft, owner, Code(draft, owner, readable=readable).expand("$bool"))
+        )
+    return list(dict.fromkeys(conditions))
+
+
+def _list_tests(variable, text, owner):
+    if bounds := re.fullmatch(r"(\d)\.\.(\d)", text):
+        low, high = map(int, bounds.groups())
+        return [f"{variable} == {n}" for n in range(low, high + 1)] + [f"{variable} > {low}"]
+    for of in forms.TYPES.values():
+        if of.text.replace("$role", owner.name) == text:
+            tests = of.tests or [f"V == {value}" for value in of.values]
+            return [test.replace("V", variable) for test in tests]
+    if text.startswith(("set<", "seq<")):
+        return [f"{variable}.len == {n}" for n in range(3)]
+    return [f"{variable} == none"] * text.startswith("option<")
+
+
+def _quantify(draft, owner, test):
+    if not owner.name:
+        return f"({test})"
+    if owner.size == 1 or draft.chance(0.03):
+        return "(" + re.sub(r"\bp\b", f"{owner.name}.1", test) + ")"
+    form = draft.choose(
+        ("exists p in {}: {}",) * 2 + ("forall p in {}: {}", "count(p for p in {} if {}) > 1")
+    )
+    return f"({form.format(owner.name, test)})"
+
+
+class Sample:
+    """The reachable states of a system whose properties `c0`, `c1`, … are the conditions."""
+
+    def __init__(self, system, conditions, *, is_unbounded):
+        machine = PythonMachine(system)
+        states = machine.initial()[0]
+        numbers = {state: n for n, state in enumerate(states)}
+        self.steps, self.quiescent = [], 0
+        for here, state in enumerate(states):
+            if len(states) > STATES:
+                if is_unbounded:
+                    break
+                raise TooLarge
+            successors = []
+            work, _ = machine.expand(state, successors, [])
+            self.quiescent |= (set(successors[:work]) <= {state}) << here
+            for successor in dict.fromkeys(successors):
+                if numbers.setdefault(successor, len(states)) == len(states):
+                    states.append(successor)
+                self.steps.append((here, numbers[successor]))
+        self.size, self.all = len(states), (1 << len(states)) - 1
+        by_name = {prop.name: prop for prop in system.properties}
+        facts = machine.facts([by_name[f"c{n}"].expr for n in range(len(conditions))])
+        values = [facts(state) for state in states]
+        self.literals = {}
+        for number, condition in enumerate(conditions):
+            true = sum(
+                1 << n for n, value in enumerate(values) if not value & may_be(number, False)
+            )
+            if 0 < true < self.all:
+                self.literals |= {condition: true, f"(not {condition})": self.all ^ true}
+
+
+class Properties:
+    """Writes properties that are sharp for a sample."""
+
+    def __init__(self, draft, sample):
+        self._draft, self._sample = draft, sample
+
+    def write(self, mixes):
+        """Return the declarations. Raises `Unavailable` if no condition ever changes."""
+        draft = self._draft
+        if not self._sample.literals:
+            raise Unavailable
+        mix = ("safety", "rest", "temporal") if draft.is_unbounded else draft.choose(mixes)
+        return [line for kind in mix for line in getattr(self, f"_write_{kind}")()]
+
+    def _draw_conjunction(self, size):
+        literals = self._sample.literals
+        parts = self._draft.rng.sample(list(literals), min(size, len(literals)))
+        return " and ".join(parts), [literals[part] for part in parts]
+
+    def _find_sharp(self, among):
+        """Return a conjunction that few of some states satisfy, and one that all just miss."""
+        rare, missed = [], []
+        for _ in range(_CANDIDATES):
+            text, masks = self._draw_conjunction(self._draft.choose((1, 2, 2, 3, 3, 4)))
+            if states := reduce(and_, masks, among):
+                depth = (states & -states).bit_length()
+                rare.append((states.bit_count() * self._sample.size / depth, text))
+            elif all(reduce(and_, masks[:n] + masks[n + 1 :], among) for n in range(len(masks))):
+                subjects = {
+                    re.sub(r"\W|\d+\b|not|exists|forall", "", part) for part in text.split(" and ")
+                }
+                missed.append((-len(subjects), text))
+        return min(rare, default=(0, "true"))[1], min(missed, default=(0, "false"))[1]
+
+    def _write_safety(self):
+        draft = self._draft
+        for _ in range(draft.choose((1, 1, 2))):
+            rare, missed = self._find_sharp(self._sample.all)
+            for text in draft.choose(((rare,), (missed,), (rare, missed), (rare, missed))):
+                if draft.chance(0.3):
+                    yield f"reachable {draft.name('p')} {{ {text} }}"
+                else:
+                    yield f"invariant {draft.name('p')} {{ not ({text}) }}"
+
+    def _write_rest(self):
+        draft = self._draft
+        text = draft.choose(self._find_sharp(self._sample.quiescent))
+        if draft.chance(0.3):
+            yield f"no deadlock\nfinal {{ not ({text}) }}"
+        else:
+            yield f"quiescent {draft.name('p')} {{ not ({text}) }}"
+
+    def _write_transition(self):
+        def count_steps(pair):
+            before, after = (self._sample.literals[literal] for literal in pair)
+            return sum(before >> a & after >> b & 1 for a, b in self._sample.steps) or 1.5
+
+        literals = list(self._sample.literals)
+        before, after = min(
+            (self._draft.rng.choices(literals, k=2) for _ in range(4)), key=count_steps
+        )
+        yield f"transition {self._draft.name('p')} {{ not (old({before}) and {after}) }}"
+
+    def _write_temporal(self):
+        """A goal that is false at first and true in every quiescent state depends on fairness."""
+        draft, literals, resting = self._draft, self._sample.literals, self._sample.quiescent
+        goals = [text for text, mask in literals.items() if not mask & 1 and not resting & ~mask]
+        for _ in range(draft.choose((1, 2, 3))):
+            goal = draft.choose(goals if goals and draft.chance(0.7) else literals)
+            form = draft.choose(_TEMPORAL[: draft.choose((4, 6, 7))])
+            if each := re.fullmatch(r"\(forall (p in \w+): (.*)\)", goal):
+                form = draft.choose(
+                    (
+                        form,
+                        f"ltl {{name}} {{{{ forall {each[1]}: always eventually ({each[2]}) }}}}",
+                    )
+                )
+            yield form.format(goal, draft.choose(literals), name=draft.name("p"))
+
+    def _write_constraint(self):
+        yield f"explore while not ({self._draw_conjunction(self._draft.choose((1, 2, 2)))[0]})"
+
+    def _write_other(self):
+        draft = self._draft
+        steps = [f"{r.name}.{name}" for r in draft.roles for name in r.guarded] + draft.top.guarded
+        if steps:
+            yield f"reachable {draft.name('p')} by action {draft.choose(steps)}"
+        yield f"law {draft.name('p')}(a in 0..2, b in 0..2) {{ max(a, b) >= {draft.choose('a1')} }}"

@@ -1,0 +1,131 @@
+"""Protocols in which nodes call each other, forward a token, or gossip."""
+
+
+def write_calls(rng):
+    """A client process that calls one or all servers and waits for an answer."""
+    field = rng.random() < 0.4
+    answer = rng.choice(("got := n", "got := max(got, n)")) if field else "got := min(2, got + 1)"
+    pattern, reply = ("Answer(n)", "reply Answer(served)") if field else ("Answer", "reply Answer")
+    call, sender = rng.choice(
+        (
+            ("pick s in Server; send Request to s", "from s"),
+            ("broadcast Request to Server", ""),
+            ("for s in Server { send Request to s }", ""),
+        )
+    )
+    timeout = rng.choice(("", "", "timeout { skip }", "timeout { got := 2 }"))
+    effects = rng.sample(
+        ("served := min(2, served + 1)", "touched := true"), rng.choice((0, 1, 1, 2))
+    )
+    effects.insert(rng.randint(0, len(effects)), reply)
+    servers, clients = rng.choice(((2, 1), (2, 1), (1, 1), (1, 2)))
+    return f"""spec calls
+message Request
+message Answer{"(n: 0..2)" * field}
+role Server[{servers}] {{
+{rng.choice(("var", "stable", "stable"))} served: 0..2 = 0
+{rng.choice(("var", "stable"))} touched: bool = false
+on Request {rng.choice(("", "", "when served == 0"))} {{ {"; ".join(effects)} }}
+}}
+role Client[{clients}] {{
+stable got: 0..2 = 0
+process {{ {call}; receive {{ {pattern} {sender} {{ {answer} }} {timeout} }} }}
+}}
+"""
+
+
+def write_pipeline(rng):
+    """A few messages between two or three nodes. Few steps keep the solver's analyses cheap."""
+    sends = [
+        f"send {rng.choice(('Put(0)', 'Put(1)', 'Put(1)', 'Flush'))} to Store.1" for _ in range(2)
+    ]
+    put = rng.choice(
+        (
+            "{ value := v + 1 }",
+            "{ value := min(2, value + v) }",
+            "when v >= value { value := v + 1 }",
+            "{ if v >= value { value := v + 1 } }",
+            "when not closed { value := v + 1 }",
+        )
+    )
+    flush = rng.choice(("closed := true", "value := 0", "closed := value == 1"))
+    return f"""spec pipeline
+{"network fifo" * (rng.random() < 0.4)}
+message Put(v: 0..1)
+message Flush
+role Source[{rng.choice("112")}] {{
+stable sent: bool = false
+{rng.choice(("action", "timeout"))} emit when not sent {{ sent := true; {"; ".join(sends)} }}
+}}
+role Store {{
+{rng.choice(("var", "stable"))} value: 0..2 = 0
+{rng.choice(("var", "stable"))} closed: bool = false
+on Put(v) {put}
+on Flush {{ {flush} }}
+{rng.choice(("", "", "action close { closed := true }", "fair action toggle { closed := not closed }"))}
+}}
+"""
+
+
+_CONDITIONS = (
+    "a == 0",
+    "a != 1",
+    "b == 0",
+    "b == 1",
+    "seen != {}",
+    "count(seen) < 2",
+    "B.1 in seen",
+)
+
+
+def write_gossip(rng):
+    """Roles `A` and `B` with random code, which remember in `seen` whom they have heard from."""
+
+    def condition(bound=False):
+        first, second = rng.sample(_CONDITIONS + ("v == b", "s in seen") * bound, 2)
+        return rng.choice((first, first, f"({first} {rng.choice(('and', 'or'))} {second})"))
+
+    def statement(bound=False, depth=1):
+        value = rng.choice("01b" + "v" * bound)
+        message = f"{rng.choice('MN')}({value})"
+        sends = (
+            f"send {message} to {rng.choice(('A.1', 'B.1', 's')[: 2 + bound])}",
+            f"broadcast {message} to {rng.choice(('A', 'others', 'others minus seen', 'seen'))}",
+            f"for p in seen {{ send {message} to p }}",
+        )
+        options = [f"{rng.choice('ab')} := {value}", f"seen += {'s' if bound else 'self'}"]
+        options.append(f"if tries < 1 {{ tries += 1; {rng.choice(sends)} }}")
+        if depth and rng.random() < 0.4:
+            first, second = statement(bound, 0), statement(bound, 0)
+            options = [
+                f"if {condition(bound)} {{ {first} }} else {{ {second} }}",
+                f"either {{ {first} }} or {{ {second} }}",
+                f"if true {{ pick p in others where p not in seen; seen += p; send {message} to p }}",
+                f"require {condition(bound)}",
+            ]
+        return rng.choice(options)
+
+    def role(name, size):
+        kind = rng.choice(("fair action", "timeout", "action"))
+        again = f"tries += 1; send M(b) to B.1; {statement()}"
+        receive = f"receive {{ M(v) from s {{ {statement(True)} }} timeout {{ skip }} }}"
+        extras = (
+            f"{kind} again when tries < 2 and {condition()} {{ {again} }}",
+            f"on quorum of M(1) from A when {condition()} {{ {statement()} }}",
+            f"process {{ {receive}; await {condition()}; a := 2 }}",
+        )
+        variables = ("a: 0..2 = 0", "b: 0..1 = 0", "seen: set<Node> = {}")
+        return [
+            f"role {name}[{size}] {{\nstable tries: 0..2 = 0",
+            *(f"{rng.choice(('volatile', 'stable'))} {variable}" for variable in variables),
+            f"start {{ send {rng.choice('MN')}({rng.choice('01')}) to {'B.1' if name == 'A' else 'A.1'} }}",
+            *(
+                f"on {m}(v) from s when {rng.choice(('true', condition(True)))} {{ {statement(True)} }}"
+                for m in "MN"
+            ),
+            *rng.sample(extras, rng.randint(0, 1)),
+            "}",
+        ]
+
+    head = f"spec gossip\nnetwork {rng.choice(('unordered', 'fifo'))}\nmessage M(v: 0..1)\nmessage N(v: 0..1)"
+    return "\n".join([head, *role("A", rng.choice((1, 2, 2))), *role("B", 1), ""])

@@ -1,0 +1,71 @@
+"""Protocols that depend on time or on retransmission."""
+
+
+def write_leases(rng):
+    """Clients that work until a deadline. Some can start again, renew it or overflow a counter."""
+    end = rng.choice(
+        ("ends := 0", "skip", "ends := now + 1", "uses += 1", "if uses < 1 { uses += 1 }")
+    )
+    code = f"ends := now + 1; receive {{ Grant {{ working: {end} }} timeout {{ skip }} }}"
+    clients, horizon = rng.choice(((1, 2), (1, 2), (2, 1)))
+    return f"""spec leases
+message Ask
+message Grant
+role S {{
+clock now: 0..{horizon}
+var ends: 0..3 = 0
+on Ask {{ if now >= ends {{ ends := now + {rng.choice("011")}; reply Grant }} }}
+}}
+role C[{clients}] {{
+clock now: 0..{horizon}
+var ends: 0..3 = 0
+stable uses: 0..1 = {rng.choice("001")}
+start {{ send Ask to S.1 }}
+process {{ {rng.choice([code, code, f"loop {{ {code} }}"])} }}
+{rng.choice(["", "", "action renew when uses == 0 { uses := 1; ends := 3 }"])}
+}}
+"""
+
+
+def write_heartbeats(rng):
+    """A sender with a period, and a monitor with a timer."""
+    return f"""spec heartbeats
+network {rng.choice(("unordered", "fifo"))} delay at most 1
+message Beat
+role Sender {{
+timer period: 0..1 = {rng.choice("01")}
+stable beats: 0..2 = 0
+{rng.choice(("deadline", "deadline", "timeout"))} beat when period == 0 and beats < 2 {{
+  beats += 1; send Beat to Monitor.1; period := 1
+}}
+}}
+role Monitor {{
+timer patience: 0..2 = 2
+var alarmed: bool = false
+on Beat {{ patience := {rng.choice("12")}; {rng.choice(("skip", "alarmed := false"))} }}
+{rng.choice(("deadline", "timeout"))} alarm when patience == 0 and not alarmed {{ alarmed := true }}
+}}
+"""
+
+
+def write_retries(rng):
+    """A client that retransmits forever, so the channel is unbounded."""
+    send = "send Ping to Server.1"
+    retry = rng.choice((send, send, f"either {{ {send} }} or {{ state := 2 }}"))
+    serve = rng.choice(("served := min(2, served + 1)", "served := 1; reply Pong"))
+    return f"""spec retries
+{"network fifo" * (rng.random() < 0.15)}
+message Ping
+message Pong
+role Client {{
+var state: 0..2 = 0
+{rng.choice(("timeout", "timeout", "action"))} retry when state == 0 {{ {retry} }}
+on Pong {rng.choice(("", "when state == 0"))} {{ state := 1 }}
+}}
+role Server {{
+var open: bool = {rng.choice(("true", "false", "false"))}
+var served: 0..2 = 0
+on Ping {rng.choice(("", "when open", "when open"))} {{ {serve} }}
+{rng.choice(("", "", "action open_up { open := true }", "timeout close when open { open := false }"))}
+}}
+"""
