@@ -42,6 +42,10 @@ class Result(Frozen):
         """The property's name."""
         return self.prop.name
 
+    def __repr__(self) -> str:
+        steps = "" if self.steps is None else f", steps={self.steps}"
+        return f"<Result {self.name}: {self.word}{steps}{f' ({self.note})' if self.note else ''}>"
+
     @property
     def word(self) -> str:
         """The verdict in the word that fits the sort of property."""

@@ -97,9 +97,11 @@ for _command in (
 
 
 def entry() -> None:
-    """The program. What we did not foresee is a bug of ours, and says so without a traceback."""
-    signal.signal(signal.SIGTERM, signal.default_int_handler)  # as Ctrl-C: what is known is told
-    gc.set_threshold(500_000)  # trees have no cycles: looking for some is a tenth of a small check
+    """Run the program. An unforeseen exception is reported as a bug in dsmc, without a traceback."""
+    signal.signal(
+        signal.SIGTERM, signal.default_int_handler
+    )  # report partial results, as for Ctrl-C
+    gc.set_threshold(500_000)  # trees have no cycles, and collection took a tenth of a small check
     atexit.register(gc.freeze)  # or the interpreter would scan everything once more as it exits
     tolerate_encoding()
     try:

@@ -18,7 +18,6 @@ from dsmc.cli.options import (
     MAX_MEMORY,
     MISTAKE,
     OK,
-    OUT,
     SURPRISE,
     complain,
     finite_seconds,
@@ -63,7 +62,12 @@ def history() -> None:
     help=f"Time limit for each guarantee. Default: {_SECONDS:g}, not counting reading the file.",
 )
 @MAX_MEMORY
-@OUT
+@click.option(
+    "--out",
+    type=click.Path(path_type=Path, file_okay=False),
+    metavar="DIR",
+    help="Write each violation to DIR as text, SVG and HTML, and a dependency cycle also as DOT.",
+)
 @HISTORY_TRACE_FORMAT
 @page_options
 @JSON

@@ -40,7 +40,7 @@ def _names(_: click.Context, __: click.Parameter, value: tuple[str, ...]) -> tup
 
 def _ranges(_: click.Context, __: click.Parameter, value: tuple[str, ...]) -> dict[str, range]:
     """`R=1..5` as a range."""
-    found = {}
+    found: dict[str, range] = {}
     for text in value:
         parts = re.fullmatch(r"\s*(\w+)\s*=\s*(-?\d+)\s*\.\.\s*(-?\d+)\s*", text)
         values = range(int(parts[2]), int(parts[3]) + 1) if parts else range(0)

@@ -38,7 +38,7 @@ def test_reports_print_briefly(report):
     assert repr(report) == "<Report shapes: agreement violated>"
     assert str(report).splitlines()[:3] == ["shapes", "  agreement: violated", "  states: 2"]
     assert report.unmet_expectations == report.surprises != ()
-    assert max(len(repr(one)) for one in (report.job, result.trace)) < 200
+    assert max(len(repr(one)) for one in (report.job, result, result.trace)) < 200
 
 
 def test_decoded_states(report):

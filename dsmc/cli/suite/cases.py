@@ -57,7 +57,7 @@ class Finding(Frozen):
     message: str
     span: Span
     level: str = "error"
-    #: The message of a failed assertion.
+    #: The message of a failed assertion, or the sentence that names an anomaly.
     detail: str = ""
     #: The place and title of each step of the counterexample.
     steps: tuple[tuple[Span, str], ...] = ()
@@ -273,6 +273,7 @@ def _add_counterexample(finding: Finding, result: Result) -> Finding:
         for taken, step in zip(trace.execution.steps, trace.steps[1:], strict=False)
     )
     detail = result.prop.doc if isinstance(result.prop, Assertion) else ""
+    detail = trace.diagnosis.sentence if trace.diagnosis else detail
     return replace(finding, detail=detail, steps=steps)
 
 

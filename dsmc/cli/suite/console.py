@@ -62,7 +62,9 @@ class Console:
         elif has_table:
             ran = (case for case in cases if case.status is not Status.NOT_RUN)
             rows = [(c.title or c.name, _style_status(c), *format_counts(c), c.scope) for c in ran]
-            self._echo(table(rows, ("model", "", "states", "transitions", "seconds", "")).rstrip())
+            self._echo(
+                table([*rows], ("model", "", "states", "transitions", "seconds", "")).rstrip()
+            )
             for line in (f"{case.title}: {line}" for case in cases for line in case.vacuous):
                 self._echo(click.style(line, fg="yellow"))
         uncovered = (f"{case.file.as_posix()}::{line}" for case in cases for line in case.uncovered)
