@@ -212,6 +212,16 @@ def test_a_search_settles_what_the_sample_cannot(codes, last, states, expected):
     assert codes(text, limits=Limits(states)) == expected
 
 
+@pytest.mark.usefixtures("small_sample")
+@pytest.mark.parametrize(("last", "expected"), [(300, []), (299, ["D816"])])
+def test_a_fault_among_unbounded_retransmissions(codes, last, expected):
+    text = f"""message Beat
+        role A {{ timeout beat {{ send Beat to B.1 }} }}
+        role B {{ var n: 0..300; on Beat {{ n := min(n + 1, {last}) }} }}
+        faults {{ crash B when n == 300 }}"""
+    assert codes(text) == expected
+
+
 # ---------------------------------------------------------------- pitfalls
 
 SINGLE_VOTE = """message Vote

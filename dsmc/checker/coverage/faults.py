@@ -47,9 +47,13 @@ def list_marked(statement: s.Statement, faults: Sequence[Fault]) -> list[Fault]:
 
 def instrument_faults(
     system: y.System, declared: Sequence[Fault], chosen: Sequence[Fault]
-) -> tuple[y.System, dict[str, Fault]]:
-    """Make each chosen fault violate an assertion of its own, and return the faults by its name."""
-    first = len(system.properties)
+) -> tuple[y.System, dict[int, Fault]]:
+    """Make each chosen fault violate an assertion of its own, and return the faults by its number.
+
+    The system loses all properties but its assertions and range errors.
+    """
+    kept = tuple(p for p in system.properties if isinstance(p, y.NoError | y.Assertion))
+    first = len(kept)
     assertions = [y.Assertion(own(f"fault {n}"), first + n) for n in range(len(chosen))]
 
     def report(faults: list[Fault]) -> s.Block:
@@ -64,6 +68,6 @@ def instrument_faults(
         replace(a, body=(*report(list_committed(a, declared)), *rewrite(a.body)))
         for a in system.actions
     )
-    properties = (*system.properties, *assertions)
+    properties = (*kept, *assertions)
     system = replace(system, init=rewrite(system.init), actions=actions, properties=properties)
-    return system, {a.name: fault for a, fault in zip(assertions, chosen, strict=True)}
+    return system, {a.number: fault for a, fault in zip(assertions, chosen, strict=True)}

@@ -62,12 +62,13 @@ def _explore(
         if compared and not verdicts:  # no safe form can violate more
             suspects = [suspect for suspect in suspects if not suspect.safe_form]
     if doubtful or program.deadlines or any(suspect.situation for suspect in suspects):
-        bare = lower(replace(program, properties=list_probes(suspects), promises=()))
-        system, faults = instrument_faults(bare, program.faults, doubtful)
+        bare = replace(program, properties=(), promises=())
+        probed = lower(replace(bare, properties=list_probes(suspects)))
+        system, faults = instrument_faults(probed, program.faults, doubtful)
         sample = Sample(system)
         yield from find_stopped_time(sample, program.deadlines)
-        yield from find_impossible(sample, faults, searches)
-        suspects = keep_witnessed(suspects, system, sample)
+        yield from find_impossible(bare, sample, faults, searches)
+        suspects = keep_witnessed(suspects, probed, sample)
     yield from confirm(suspects, program, verdicts, searches)
 
 

@@ -4,14 +4,17 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.diagnostics import Diagnostic
-from dsmc.checker.coverage.faults import describe_fault
+from dsmc.checker.coverage.faults import describe_fault, instrument_faults
 from dsmc.checker.explicit.covering import list_possible
+from dsmc.checker.explicit.variants import with_copies
 from dsmc.checker.hazards.sample import Sample
 from dsmc.checker.hazards.searches import Searches
+from dsmc.frontend.lower import lower
 from dsmc.ir import expr as x
 from dsmc.ir.faults import DRIFT, FAULTS, PAUSE, SLOW, Takes
-from dsmc.ir.protocol import Fault, Program
+from dsmc.ir.protocol import Fault, NetworkKind, Program
 
 #: Without a condition, these can strike a node in the initial state.
 _IMMEDIATE = ("crash", "restart", "outage", "byzantine", PAUSE, SLOW)
@@ -35,21 +38,21 @@ def list_doubtful(program: Program) -> list[Fault]:
 
 
 def find_impossible(
-    sample: Sample, faults: dict[str, Fault], searches: Searches
+    program: Program, sample: Sample, faults: dict[int, Fault], searches: Searches
 ) -> Iterator[Diagnostic]:
-    """Yield a warning for each fault whose assertion, given by name, is certainly never violated."""
-    machine = sample.machine
-    numbered = enumerate(machine.system.properties)
-    left = {number: faults[prop.name] for number, prop in numbered if prop.name in faults}
-    if not left or any(sample.violated >= left.keys() for _ in sample):
+    """Yield a warning for each fault whose assertion, given by number, is certainly never violated."""
+    if not faults or any(sample.violated >= faults.keys() for _ in sample):
         return
-    unseen = left.keys() - sample.violated
+    machine, unseen = sample.machine, faults.keys() - sample.violated
     if machine.error in sample.violated:  # the fault may lie behind a step without a result
         return
-    if not sample.complete:
-        possible = unseen & list_possible(machine.system)
-        unseen = (unseen - possible) | searches.find_unviolated(machine, possible)
-    for fault in (left[number] for number in unseen):
+    doubtful = set() if sample.complete else unseen & list_possible(machine.system)
+    impossible = [faults[number] for number in unseen - doubtful]
+    if (never := searches.find_unviolated(machine, doubtful)) is not None:
+        impossible += [faults[number] for number in never]
+    elif not machine.system.watched:
+        impossible += _search_merged(program, [faults[number] for number in doubtful], searches)
+    for fault in impossible:
         reason = _REASONS.get(FAULTS[fault.name].takes, "no reachable state enables it")
         yield Diagnostic(
             "D816",
@@ -58,3 +61,15 @@ def find_impossible(
             reason if fault.when == x.TRUE else "its condition is never true where it could strike",
             "the verdicts say nothing about this fault; correct its declaration or remove it",
         )
+
+
+def _search_merged(program: Program, chosen: list[Fault], searches: Searches) -> list[Fault]:
+    """Return the faults that do not occur even if identical messages are merged and duplicated.
+
+    That over-approximates everything but the length of a queue, on which `reorder` depends.
+    """
+    kinds = (m.kind.name for m in program.messages if m.network is not NetworkKind.SYNCHRONOUS)
+    merged = with_copies(program, kinds)
+    chosen = [fault for fault in chosen if fault.name != "reorder"]
+    system, faults = instrument_faults(lower(merged), merged.faults, chosen)
+    return [faults[n] for n in searches.find_unviolated(PythonMachine(system), set(faults)) or ()]

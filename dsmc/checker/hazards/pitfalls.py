@@ -7,7 +7,7 @@ must change a verdict.
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
-from itertools import product
+from itertools import islice, product
 
 from dsmc.base.diagnostics import Diagnostic
 from dsmc.base.source import Span
@@ -24,6 +24,9 @@ from dsmc.ir.build import conj, default, disj
 from dsmc.ir.names import own
 from dsmc.ir.protocol import Program
 from dsmc.reduce.protocol.quorums import may_be_collection
+
+#: A situation is sought in this many sampled states. Most suspects are harmless, and cost all of them.
+_SITUATION_STATES = 1500
 
 
 def list_probes(suspects: Sequence[Suspect]) -> tuple[y.Property, ...]:
@@ -46,7 +49,7 @@ def keep_witnessed(suspects: Sequence[Suspect], system: y.System, sample: Sample
     unseen = {number: bit for bit, number in enumerate(conditions)}
     if unseen:
         facts = sample.machine.facts(list(conditions.values()))
-        for found in map(facts, sample):
+        for found in map(facts, islice(sample, _SITUATION_STATES)):
             unseen = {n: bit for n, bit in unseen.items() if not _shows(suspects[n], found, bit)}
             if not unseen:
                 break

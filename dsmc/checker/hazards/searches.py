@@ -19,7 +19,7 @@ from dsmc.engine.stop import Cause
 from dsmc.frontend.pitfalls.liveness import checks_liveness
 from dsmc.frontend.project import Job
 from dsmc.ir.protocol import Program
-from dsmc.reduce.plan import NO_REDUCTIONS
+from dsmc.reduce.plan import NO_REDUCTIONS, Reductions
 
 #: The state limit of a search, and the lower one for liveness and for the Python engine.
 FAST_STATES, SLOW_STATES = 200_000, 10_000
@@ -38,18 +38,19 @@ class Searches:
             threads=1,
             compiler=options.compiler,
             fair=options.fair,
-            reductions=_REDUCTIONS,
             minimise=False,
             hunt=False,
         )
 
-    def find_unviolated(self, machine: PythonMachine, assertions: set[int]) -> set[int]:
-        """Return those of the assertions that certainly hold."""
+    def find_unviolated(self, machine: PythonMachine, assertions: set[int]) -> set[int] | None:
+        """Return those of the assertions that certainly hold; None if channels grow without bound."""
         if not assertions:
             return set()
-        check = self._prepare(is_slow=False)
+        check = self._prepare(_REDUCTIONS, is_slow=False)
         found = search_assertions(check, machine, assertions, check.options.limits.states)
         _pass_on_interrupt(check, found.statistics)
+        if found.statistics.cause is Cause.UNBOUNDED_CHANNEL:
+            return None
         is_certain = found.statistics.complete and machine.error not in found.decided
         return assertions - found.decided.keys() if is_certain else set()
 
@@ -62,7 +63,7 @@ class Searches:
                 p for p in program.promises if any(name.startswith(p.property) for name in names)
             ),
         )
-        check = self._prepare(is_slow=checks_liveness(program))
+        check = self._prepare(NO_REDUCTIONS, is_slow=checks_liveness(program))
         try:
             report = decide(check, Variant(program, "warnings", states=check.options.limits.states))
         except Mistakes:
@@ -70,10 +71,11 @@ class Searches:
         _pass_on_interrupt(check, report.statistics)
         return {result.name: result for result in report.results if result.name in names}
 
-    def _prepare(self, *, is_slow: bool) -> Check:
+    def _prepare(self, reductions: Reductions, *, is_slow: bool) -> Check:
         states = SLOW_STATES if is_slow or self.options.engine == "python" else FAST_STATES
         limits = Limits(min(states, self.options.limits.states or states))
-        return Check(self._job, replace(self.options, limits=limits), Runner(limits), optional=True)
+        options = replace(self.options, limits=limits, reductions=reductions)
+        return Check(self._job, options, Runner(limits), optional=True)
 
 
 def _pass_on_interrupt(check: Check, statistics: Statistics) -> None:
