@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from contextlib import suppress
 
 from dsmc.base.diagnostics import Diagnostic, Mistakes
@@ -27,49 +27,56 @@ def find_warnings(
 
     `variants` are the systems that it checked with faults that the job does not declare.
     """
-    return _collect(job, tuple(results), variants=variants)
+    with overtime():
+        return _sort(_generate(job, tuple(results), variants=variants))
 
 
-@overtime()
-def _collect(
+def _generate(
     job: Job,
     results: tuple[Result, ...],
     options: Options | None = None,
     cache: Cache | None = None,
     variants: Iterable[System] = (),
-) -> tuple[Diagnostic, ...]:
-    """`options` are given if the results come from a check of the job's own program."""
+) -> Iterator[Diagnostic]:
+    """The cheap ones come first. `options` are given if the results are of the job's own program."""
     from dsmc.checker.hazards.examination import examine_lassos, examine_program, examine_variant
     from dsmc.checker.hazards.searches import Searches
 
-    found, searches = list(warnings_of(job.files)), Searches(job, options or Options())
+    yield from warnings_of(job.files)
+    searches = Searches(job, options or Options())
     with suppress(Mistakes):  # the command reports the errors of a model itself
         program = unchosen(job)
-        found += warn_of_comments(job.files, job.instance)
-        found += examine_lassos(program, results, searches if options else None)
-        found += examine_program(program, results if options else (), searches, cache)
-        found += (one for system in variants for one in examine_variant(program, system))
-    first = {(one.code, one.span, one.message): one for one in reversed(found)}
+        yield from warn_of_comments(job.files, job.instance)
+        yield from examine_lassos(program, results, searches if options else None)
+        yield from examine_program(program, results if options else (), searches, cache)
+        for system in variants:
+            yield from examine_variant(program, system)
+
+
+def _sort(found: Iterable[Diagnostic]) -> tuple[Diagnostic, ...]:
+    """Return them in source order. Of those that differ only in their example, the first stays."""
+    first = {(one.code, one.span, one.message): one for one in reversed(list(found))}
     return tuple(sorted(first.values(), key=lambda one: one.order))
 
 
 def add_basis(report: Report, options: Options, cache: Cache | None) -> Report:
     """Record the configuration, and add the model's warnings to those of the check."""
-    configuration, found = read_configuration(report.job), report.warnings
+    configuration, found = read_configuration(report.job), list(report.warnings)
     limits = options.limits
     total = None if limits.seconds is None else limits.all_seconds
     try:
         if not report.interrupted:
             with enforce(total, limits.memory, limits.all_seconds - (limits.seconds or 0)):
-                found = (*_collect(report.job, report.results, options, cache), *found)
                 if configuration.constants:
                     configuration = evaluate_configuration(report.job)
+                with overtime():  # `extend` keeps the warnings that precede a limit
+                    found.extend(_generate(report.job, report.results, options, cache))
     except (KeyboardInterrupt, MemoryError) as error:
         stop = stop_of(error)
         notes = (*report.notes, f"not checked for warnings ({stop})")
         report = replace(report, notes=notes, interrupted=stop.cause is Cause.INTERRUPTED)
     return replace(
         report,
-        warnings=tuple(sorted(dict.fromkeys(found), key=lambda w: w.order)),
+        warnings=_sort(found),
         configuration=replace(configuration, fair=options.fair),
     )

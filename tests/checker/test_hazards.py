@@ -8,8 +8,8 @@ from dsmc.checker.api import Options, check, load
 from dsmc.checker.cache.store import cache
 from dsmc.checker.hazards import sample
 from dsmc.cli import main
-from dsmc.cli.lsp.problems import diagnose_job
 from dsmc.engine.outcome import Limits
+from dsmc.frontend.compile import warnings
 
 
 @pytest.fixture
@@ -279,9 +279,9 @@ def test_a_pitfall_is_reported_only_where_it_matters(codes, text, expected):
 
 
 @pytest.mark.parametrize("code", ["D804", "D805", "D806", "D807", "D809", "D810", "D812"])
-def test_the_editor_shows_what_needs_no_search(spec, code):
+def test_the_front_end_gives_the_editor_what_needs_no_search(spec, code):
     (job,) = load(spec(CODES[code].wrong))
-    assert [warning.code for warning in diagnose_job(job)] == [code]
+    assert [warning.code for warning in warnings(job)] == [code]
 
 
 @pytest.mark.parametrize("network", ["unordered", "fifo"])

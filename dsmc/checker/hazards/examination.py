@@ -30,8 +30,8 @@ _NO_WARNINGS = "none"
 
 def examine_program(
     program: Program, results: Sequence[Result], searches: Searches, cache: Cache | None
-) -> list[Diagnostic]:
-    """Return the warnings about the reachable states. `results`, if any, are of this very program."""
+) -> Iterator[Diagnostic]:
+    """Yield the warnings about the reachable states. `results`, if any, are of this very program."""
     suspects, doubtful = list(list_suspects(program)), list_doubtful(program)
     key = ""
     if cache and (suspects or doubtful or program.deadlines):
@@ -40,11 +40,13 @@ def examine_program(
         verdicts = tuple((result.name, result.verdict) for result in results)
         key = key_of("warnings", program, verdicts, searches.options)
         if cache.answers.get(key) == _NO_WARNINGS:
-            return []
-    found = list(_explore(program, suspects, doubtful, results, searches))
-    if cache and key and not found:
+            return
+    found = _explore(program, suspects, doubtful, results, searches)
+    if first := next(found, None):
+        yield first
+        yield from found
+    elif cache and key:
         cache.answers.put(key, _NO_WARNINGS)
-    return found
 
 
 def _explore(
