@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import functools
 import itertools
+import math
 from collections.abc import Callable, Collection, Iterator, Mapping
 from typing import TYPE_CHECKING
 
@@ -44,6 +45,8 @@ if TYPE_CHECKING:
 
 #: A firing goes through the subsets of its senders.
 _MAX_SENDERS = 12
+#: Spurious firings may run through all values of a place that has at most this many.
+_MAX_VALUES = 1_000
 
 
 def can_postpone(network: Network, prover: Prover, quorum: Quorum) -> bool:
@@ -103,13 +106,15 @@ def _keeps_messages(network: Network, quorum: Quorum) -> bool:
 
 
 def _fires_once(network: Network, prover: Prover, quorum: Quorum) -> bool:
-    """Does a firing make its messages useless for good, or a repetition idle? Otherwise keeping them
-    would add spurious runs, perhaps without end.
+    """Does a firing prevent its own repetition? Otherwise keeping its messages would add spurious runs.
+
+    If repetitions could fill a large variable, this must be proved to last. If not, they end soon, and
+    it is enough that the firing updates its guard or that an immediate repetition is idle.
     """
     idle, limited = _idle_condition(network, quorum), _list_limited(network)
-    stays_idle = prover.proves_after(
-        idle, blocks(st for st in network.writers(idle) if st not in limited), idle
-    )
+    is_small = not _has_large_updates(network)
+    writers = (step for step in network.writers(idle) if step not in limited)
+    trusts_idle = is_small or prover.proves_after(idle, blocks(writers), idle)
 
     @functools.cache
     def is_spent(route: Route) -> x.Expr:
@@ -117,14 +122,26 @@ def _fires_once(network: Network, prover: Prover, quorum: Quorum) -> bool:
         goal, hidden = any_of((unusable, idle)), {quorum.variable.name}
         return strengthen_until_stable(network, prover, route, goal, hidden, limited)
 
-    return all(
-        (
-            stays_idle
-            and _holds_after_firing(prover, quorum, step, lambda _, usable: implies(usable, idle))
-        )
-        or _holds_after_firing(prover, quorum, step, lambda route, _: is_spent(route))
-        for step in _late_firings(quorum)
-        if not step.crashes
+    def is_final(step: Step) -> bool:
+        if is_small and step.writes & network.reads(quorum.ready):
+            return True
+        holds = functools.partial(_holds_after_firing, prover, quorum, step)
+        if trusts_idle and holds(lambda _, usable: implies(usable, idle)):
+            return True
+        return holds(lambda route, _: is_spent(route))
+
+    return all(is_final(step) for step in _late_firings(quorum) if not step.crashes)
+
+
+def _has_large_updates(network: Network) -> bool:
+    """Does a step compute the value of a place with very many values, other than a channel?"""
+    code = (st for step in network.steps for st in s.walk(step.body))
+    return any(
+        (t.size(st.place.type) or math.inf) > _MAX_VALUES
+        for st in code
+        if isinstance(st, s.Assign)
+        and not isinstance(st.value, x.Lit)
+        and st.place.base.name not in network.system.channels
     )
 
 
