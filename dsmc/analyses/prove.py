@@ -8,7 +8,7 @@ from dsmc.base.frozen import Frozen, replace
 from dsmc.base.limits import overtime
 from dsmc.base.source import NOWHERE
 from dsmc.checker.api import compile_job
-from dsmc.checker.audit import Encoding, audit_system
+from dsmc.checker.audit import audit_system
 from dsmc.checker.audit.effort import scale_effort
 from dsmc.checker.audit.values import narrow_choices
 from dsmc.checker.bounded import asked, follower, refusal, report_run, run_of, told
@@ -24,6 +24,7 @@ from dsmc.ir import system as y
 from dsmc.ir import types as t
 from dsmc.ir.system import Property, System
 from dsmc.ir.width import most_choices
+from dsmc.reduce.plan import Encoding
 from dsmc.smt.candidates import Candidate, guessed
 from dsmc.smt.proving import Proven, Prover
 from dsmc.smt.solving import Clock
@@ -102,20 +103,22 @@ class _Auditor:
         self.failure = ""
         if machine.error not in prover.proved:
             return
-        claims = frozenset((*prover.proved, *prover.base.open_))
         steps = scale_effort(system) + prover.k * work
         try:
             with overtime():  # the proofs would be lost without it
                 if most_choices(system) > _MOST_CHOICES:
                     self.machine = PythonMachine(narrow_choices(system))
-                audit = audit_system(self.machine, claims, steps, Encoding.EXACT, system)
+                audit = audit_system(
+                    self.machine,
+                    frozenset(prover.proved),
+                    steps,
+                    (Encoding.EXACT,),
+                    encoded=system,
+                    undecided=frozenset(prover.open_),
+                )
+            self.runs, self.failure = audit.runs, audit.failure
         except (KeyboardInterrupt, MemoryError) as error:
             prover.stopped, prover.proved = stop_of(error), {}
-            return
-        self.runs = audit.runs
-        refuted = (system.properties[n].name for n in audit.runs if n in prover.proved)
-        name = next(refuted, None)
-        self.failure = audit.mismatch or (f"a random run decides `{name}`" if name else "")
 
 
 def _warn(failure: str) -> tuple[Diagnostic, ...]:

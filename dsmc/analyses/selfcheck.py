@@ -175,7 +175,9 @@ def selfcheck(
 
     def compared(way: Way, limits: Limits) -> Found:
         if way.formulas:
-            one = Found(way, _by_formulas(plain, way, limits, before))
+            report = _by_formulas(plain, way, limits, before)
+            failed = tuple(w.message for w in report.warnings if w.code == "D825")
+            one = Found(way, report, "", failed)
         else:
             one = _found(plain, program, way, limits, _told(watch, way))
         before.append(replace(one, differences=(*one.differences, *differences(before, one))))

@@ -31,7 +31,7 @@ def proof(job: Job, seconds: float) -> Report:
     """What is proved."""
     found = prove(job, seconds=seconds)
     statistics = Statistics(0, 0, 0, 0, 0, found.seconds, complete=False, engine=Engine("z3"))
-    report = Report(job, found.system, found.results, statistics, ())
+    report = Report(job, found.system, found.results, statistics, (), warnings=found.warnings)
     return _told(report, "not proved", lambda result: result.verdict is Verdict.UNKNOWN)
 
 

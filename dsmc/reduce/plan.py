@@ -6,6 +6,7 @@ reductions all derive from the table. Every command imports this module, so it i
 
 from __future__ import annotations
 
+import enum
 from collections.abc import Iterable
 
 from dsmc.base.frozen import Frozen, replace
@@ -72,6 +73,14 @@ class Reductions(Frozen):
         return replace(self, **dict.fromkeys(switches, False))
 
 
+class Encoding(enum.Enum):
+    """An SMT encoding of a system."""
+
+    #: Channels and other unbounded values are arbitrary (`smt.abstraction`).
+    PARTIAL = enum.auto()
+    EXACT = enum.auto()
+
+
 class Switch(Frozen):
     """A Boolean field of `Reductions` that enables one reduction."""
 
@@ -80,6 +89,8 @@ class Switch(Frozen):
     #: The help for its flag, `--no-FIELD`. Without one, only the switch that it `needs` has a flag.
     help: str = ""
     needs: str = ""
+    #: The encoding that its proofs rest on, which the audit then checks.
+    encoding: Encoding | None = None
 
 
 SWITCHES = {
@@ -92,34 +103,50 @@ SWITCHES = {
         "dead values", "Do not reset dead variables, whose values are never read again."
     ),
     "dead_messages": Switch(
-        "dead messages", "Keep messages whose delivery can no longer have an effect."
+        "dead messages",
+        "Keep messages whose delivery can no longer have an effect.",
+        encoding=Encoding.PARTIAL,
     ),
     "quorums": Switch(
-        "quorum transitions", "Receive a quorum message by message, not in one step."
+        "quorum transitions",
+        "Receive a quorum message by message, not in one step.",
+        encoding=Encoding.PARTIAL,
     ),
     "rejections": Switch(
         "rejections",
         "Store the rejections of stale requests like any other message.",
         needs="dead_messages",
+        encoding=Encoding.PARTIAL,
     ),
     "local_steps": Switch(
-        "local steps", "Do not merge invisible local steps or deliver notifications at once."
+        "local steps",
+        "Do not merge invisible local steps or deliver notifications at once.",
+        encoding=Encoding.PARTIAL,
     ),
-    "partial_order": Switch("partial order", "Disable partial-order reduction."),
+    "partial_order": Switch(
+        "partial order", "Disable partial-order reduction.", encoding=Encoding.EXACT
+    ),
     "late": Switch(
         "loss as delay", "Explore loss, partitions and crashes even where they look like delay."
     ),
-    "unobserved_faults": Switch("unobserved faults", needs="late"),
-    "safe_states": Switch("safe states", "Expand states from which no violation is possible."),
+    "unobserved_faults": Switch("unobserved faults", needs="late", encoding=Encoding.PARTIAL),
+    "safe_states": Switch(
+        "safe states",
+        "Expand states from which no violation is possible.",
+        encoding=Encoding.PARTIAL,
+    ),
     "schedules": Switch(
         "fault schedules",
         "Do not replace fault budgets by fault schedules in partial-order reduction.",
         needs="partial_order",
+        encoding=Encoding.EXACT,
     ),
     "dead_steps": Switch(
-        "dead steps", "Keep actions that are never enabled and guards that are always true."
+        "dead steps",
+        "Keep actions that are never enabled and guards that are always true.",
+        encoding=Encoding.EXACT,
     ),
-    "nonblocking": Switch("non-blocking processes", needs="dead_steps"),
+    "nonblocking": Switch("non-blocking processes", needs="dead_steps", encoding=Encoding.PARTIAL),
     "slices": Switch("slices", "Disable slicing (cone-of-influence reduction)."),
 }
 #: The switches that have a flag, by that flag.

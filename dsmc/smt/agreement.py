@@ -56,7 +56,7 @@ class Agreement:
     def admits_start(self, state: Values) -> bool:
         """Is it an initial state of the encoding?"""
         ways = self._encode(None, lambda steps, _: steps.initial("start."))
-        return ways is None or any(self._leads_to(way, {}, {}, state) for way in ways)
+        return ways is None or any(self._leads_to(way, {}, state, state) for way in ways)
 
     def admits_step(self, action: y.Action, labels: Labels, before: Values, after: Values) -> bool:
         """Can the encoded action, with these parameters, lead from one state to the other?"""

@@ -159,15 +159,17 @@ invariant hard { not (n == 499 and m == 3) }
 
 
 def test_a_base_that_fails_is_a_run(spec: Callable[[str], Path]) -> None:
-    """It takes two steps: one is not enough to say so, two are."""
+    """It takes two steps: the base case needs k = 3. Below that, only the audit finds the run."""
     text = """spec s
 var n: 0..9 = 0
 action up when n < 9 { n += 1 }
 invariant few { n < 2 }
 """
-    assert words(proof_of(spec(text), most=2))["few"] == "unknown"
+    audited = proof_of(spec(text), most=2)
+    assert (words(audited)["few"], audited.results[0].shortest) == ("violated", False)
+    assert not audited.warnings
     (result, _) = proof_of(spec(text), most=3).results
-    assert (result.word, result.steps) == ("violated", 2)
+    assert (result.word, result.steps, result.shortest) == ("violated", 2, True)
     assert result.trace is not None
     assert result.trace.verdict == "violated"
 

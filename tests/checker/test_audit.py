@@ -8,11 +8,16 @@ from click.testing import CliRunner
 
 from dsmc.analyses.prove import prove
 from dsmc.backends.python.machine import PythonMachine
-from dsmc.checker.api import check, load
-from dsmc.checker.audit import Encoding, audit_system
+from dsmc.base.frozen import replace
+from dsmc.checker.api import Options, check, load
+from dsmc.checker.audit import audit_system
 from dsmc.checker.audit.values import draw_value
+from dsmc.checker.explicit.incidents import STRICT
 from dsmc.cli import main
+from dsmc.engine.doubts import ReductionError
 from dsmc.ir import types as t
+from dsmc.reduce import passes
+from dsmc.reduce.plan import Encoding, Reductions, at_once, only
 from dsmc.smt import abstraction, expressions, folds, laws, operators, proving, steps
 from dsmc.smt import scalar as sc
 from dsmc.smt import values as v
@@ -74,9 +79,10 @@ def widened_none(monkeypatch):
     abstraction._answers.cache_clear()
 
 
-def audited(system, encoding=Encoding.NONE, effort=3_000):
+def audited(system, encoding=None, effort=3_000):
     machine = PythonMachine(system)
-    return audit_system(machine, frozenset(range(len(system.properties))), effort, encoding)
+    claims = frozenset(range(len(system.properties)))
+    return audit_system(machine, claims, effort, [encoding] if encoding else [])
 
 
 @pytest.mark.parametrize("encoding", ENCODINGS)
@@ -175,3 +181,47 @@ def test_random_values_cover_their_type():
     of = t.Tuple((t.Option(t.Int(-1, 0)), t.Set(t.BOOL), t.Seq(t.BOOL, 1), t.Bag(t.BOOL, 1)))
     source = random.Random(0)
     assert {draw_value(of, source) for _ in range(8_000)} == set(t.values(of))
+
+
+REDUCED = Options(engine="python", reductions=at_once(Reductions()), handler_coverage=False)
+
+
+def list_audits(report):
+    return [entry.outcome for entry in report.attempts if entry.reason == "audit"]
+
+
+def test_only_reduced_checks_are_audited(spec):
+    (job,) = load(spec(RESIGN.replace("leader := none; ", "")))
+    assert not list_audits(check(job))
+    (outcome,) = list_audits(check(job, REDUCED))
+    assert outcome.startswith("passed")
+
+
+def test_a_check_continues_without_a_wrong_encoding(spec, widened_none, monkeypatch):
+    (job,) = load(spec(RESIGN))
+    with pytest.raises(ReductionError, match="excludes a step"):
+        check(job, REDUCED)
+    monkeypatch.delenv(STRICT)
+    report = check(job, REDUCED)
+    assert words(report) == {"quiet": "violated"}
+    assert "D820" in [warning.code for warning in report.warnings]
+
+
+def test_a_check_continues_without_a_reduction_that_loses_runs(spec, monkeypatch):
+    def drop_last_action(system):
+        return replace(system, actions=system.actions[:-1])
+
+    monkeypatch.setattr(passes, "without_losses", drop_last_action)
+    monkeypatch.delenv(STRICT)
+    (job,) = load(
+        spec("""var n: 0..9 = 0
+        action reset { n := 0 }
+        action up when n < 9 { n += 1 }
+        invariant small { n < 5 }
+        invariant tame { n * n != 7 }
+    """)
+    )
+    report = check(job, replace(REDUCED, reductions=at_once(only("late"))))
+    assert words(report) == {"small": "violated", "tame": "holds"}
+    assert report.result("small").steps == 5
+    assert "verdict on `small`" in report.warnings[0].message

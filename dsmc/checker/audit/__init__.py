@@ -7,7 +7,7 @@ timed, so the same check always gets the same audit. Passing it proves nothing.
 
 from __future__ import annotations
 
-import enum
+from collections.abc import Sequence
 
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import Frozen
@@ -15,21 +15,16 @@ from dsmc.checker.audit.effort import Effort
 from dsmc.checker.audit.runs import take_runs
 from dsmc.engine.outcome import Run
 from dsmc.ir.system import System
-
-
-class Encoding(enum.Enum):
-    """The SMT encoding on which a verdict rests."""
-
-    NONE = enum.auto()
-    #: Channels and other unbounded values are arbitrary (`smt.abstraction`).
-    PARTIAL = enum.auto()
-    EXACT = enum.auto()
+from dsmc.reduce.plan import Encoding
 
 
 class Audit(Frozen):
-    """The `runs` that decide properties, by number, and what the encoding gets wrong, if anything."""
+    """The outcome of an audit. `failure` says in one line why it failed, and is empty if it passed."""
 
+    failure: str
+    #: The runs that decide properties, by number.
     runs: dict[int, Run]
+    #: What the encoding gets wrong, if anything.
     mismatch: str
     #: How many steps were taken, and how many steps and conditions were compared with the encoding.
     steps: int
@@ -40,23 +35,27 @@ def audit_system(
     machine: PythonMachine,
     claims: frozenset[int],
     steps: int,
-    encoding: Encoding = Encoding.NONE,
+    encodings: Sequence[Encoding] = (),
+    *,
     encoded: System | None = None,
+    undecided: frozenset[int] = frozenset(),
 ) -> Audit:
     """Look for runs that decide the `claims`, with the effort of about that many `steps`.
 
-    If the machine takes only some steps of the system that was `encoded`, that system is given too.
+    Runs for the `undecided` properties are returned too, but are no failure. If the machine takes only
+    some steps of the system that was `encoded`, that system is given.
     """
-    if encoding is Encoding.NONE:
-        sample = take_runs(machine, claims, Effort(steps))
-        return Audit(sample.decided, "", sample.steps, 0)
-    from dsmc.checker.audit.encoding import Comparison
+    walking = steps // 3 if encodings else steps
+    sample = take_runs(machine, claims | undecided, Effort(walking))
+    mismatch, compared = "", 0
+    for encoding in encodings:
+        from dsmc.checker.audit.encoding import Comparison
 
-    effort = Effort(steps // 3)
-    sample = take_runs(machine, claims, effort)
-    rest = Effort(steps - min(effort.spent, steps // 3))
-    comparison = Comparison(
-        machine, encoded or machine.system, rest, exact=encoding is Encoding.EXACT
-    )
-    mismatch = comparison.find_mismatch(sample)
-    return Audit(sample.decided, mismatch, sample.steps, comparison.count)
+        effort = Effort((steps - walking) // len(encodings))
+        exact = encoding is Encoding.EXACT
+        comparison = Comparison(machine, encoded or machine.system, effort, exact=exact)
+        mismatch = mismatch or comparison.find_mismatch(sample)
+        compared += comparison.count
+    names = (machine.system.properties[n].name for n in sorted(claims.intersection(sample.decided)))
+    refuted = next((f"a random run contradicts the verdict on `{name}`" for name in names), "")
+    return Audit(mismatch or refuted, sample.decided, mismatch, sample.steps, compared)

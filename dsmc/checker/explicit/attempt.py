@@ -43,6 +43,8 @@ class Query(Frozen):
     false_alarms: tuple[str, ...] = ()
     #: Why the searches are repeated, if the log should say so.
     reason: Reason | None = None
+    #: Whether to audit what reduced systems prove.
+    audit: bool = False
 
 
 class Reason(enum.Enum):
@@ -61,6 +63,7 @@ class Reason(enum.Enum):
     DEPTH_FIRST = "depth-first search"
     NO_FAULTS = "without faults"
     FEWER_FAULTS = "with fault budgets of 1"
+    AUDIT = "audit"
 
 
 class Budget(Frozen):
@@ -93,6 +96,16 @@ class Prepared(Frozen):
     stopped: str = ""
     #: The defect that ended the preparation, if any.
     doubts: tuple[Doubt, ...] = ()
+
+
+class Auditing(Frozen):
+    """Audit the claim that no run decides some properties, made after so many transitions with the
+    reductions of some switches. The result is an `Explored` with the runs and doubts that it finds.
+    """
+
+    claims: frozenset[int]
+    switches: tuple[str, ...]
+    transitions: int
 
 
 class Incident(Frozen):
@@ -147,7 +160,7 @@ class Snapshot(Frozen):
 
 
 #: A piece of the plan: it yields requests, receives their results, and returns a conclusion.
-Steps: TypeAlias = Generator[Attempt | Preparation | Incident, Any, T]
+Steps: TypeAlias = Generator[Attempt | Preparation | Auditing | Incident, Any, T]
 Advice: TypeAlias = Generator[Hunt | Preparation, Any, bool]
 
 

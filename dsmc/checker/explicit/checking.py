@@ -118,7 +118,7 @@ def _adapt(check: Check, variant: Variant) -> Check:
 
 def _search(check: Check, target: Subject, variant: Variant, previous: dict[int, Run]) -> Findings:
     """Search, unless any counterexample is enough and a `previous` one still replays."""
-    query, note = _make_query(target, check.options), ""
+    query, note = replace(_make_query(target, check.options), audit=not check.optional), ""
     if previous and check.options.first:
         unknown = dict.fromkeys(query.temporal, Lived(Verdict.UNKNOWN, NOTHING.stopped))
         return Findings(Explored(previous, NOTHING), {}, {}, Lives(unknown))

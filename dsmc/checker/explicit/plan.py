@@ -25,6 +25,7 @@ from dsmc.checker.explicit.attempt import (
     Steps,
     Supervisor,
 )
+from dsmc.checker.explicit.auditing import audit_round
 from dsmc.checker.explicit.retry import Round, retry
 from dsmc.checker.explicit.supervisors import (
     SHORTEN_SECONDS,
@@ -121,7 +122,8 @@ def _search_for_lassos(query: Query) -> Steps[Round]:
     if not prepared.parts:
         return Round(_end_early(prepared))
     attempt = Attempt(Reason.LIVENESS, query.wanted, query.config, liveness=True)
-    return Round((yield from _search_parts(query, attempt, prepared.parts)), prepared.parts)
+    found = yield from _search_parts(query, attempt, prepared.parts)
+    return Round((yield from audit_round(query, found, prepared.parts)), prepared.parts)
 
 
 def _check_safety(query: Query) -> Plan:
@@ -160,7 +162,8 @@ def _search_and_hunt(query: Query, slow: SlowProperties) -> Steps[Round]:
     slow.found.update(hunter.found)  # the hunter has left the search time for shorter traces
     searched = replace(query, wanted=query.wanted - _list_settled(query, last.parts))
     found = merge.merge_hunted(searched, last.found, hunter.found)
-    return replace(last, found=replace(found, doubts=found.doubts + hunter.doubts))
+    found = replace(found, doubts=found.doubts + hunter.doubts)
+    return replace(last, found=(yield from audit_round(query, found, last.parts)))
 
 
 def _shorten(query: Query, found: Explored) -> Plan:

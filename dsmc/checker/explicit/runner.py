@@ -12,9 +12,10 @@ from dsmc.backends import tiers
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.diagnostics import Diagnostic
 from dsmc.base.frozen import replace
-from dsmc.base.limits import no_overtime
+from dsmc.base.limits import no_overtime, overtime
 from dsmc.checker.explicit.attempt import (
     Attempt,
+    Auditing,
     Hunt,
     Incident,
     Preparation,
@@ -24,6 +25,7 @@ from dsmc.checker.explicit.attempt import (
     Snapshot,
     follow,
 )
+from dsmc.checker.explicit.auditing import run_audit
 from dsmc.checker.explicit.hunts import restrict_faults, run_randomly
 from dsmc.checker.explicit.incidents import warn
 from dsmc.checker.explicit.merge import nothing_explored
@@ -119,13 +121,17 @@ class _Execution:
         )
         return (*steps, *self._safe_faults.items())
 
-    def run(self, request: Attempt | Preparation | Hunt | Incident) -> Explored | Prepared | None:
+    def run(
+        self, request: Attempt | Preparation | Hunt | Auditing | Incident
+    ) -> Explored | Prepared | None:
         """Run a request and log its cost."""
         if isinstance(request, Incident):
             self._runner.warnings[warn(request.doubt)] = None
             self._safe_steps.clear()  # they may rest on the same reduction
             self._safe_faults.clear()
             return None
+        if isinstance(request, Auditing):
+            return self._audit(request)
         if isinstance(request, Hunt):
             return self._hunt(request)
         if isinstance(request, Attempt):
@@ -288,6 +294,20 @@ class _Execution:
         limits, fair = self._runner.restrict(self._query.limits), self._query.fair
         return lives_in_c(driver, self._machine.system, stopped, fair=fair, limits=limits)
 
+    @overtime()  # the verdicts would be lost without it
+    def _audit(self, request: Auditing) -> Explored:
+        began = time.perf_counter()
+        try:
+            found, outcome = run_audit(self._machine, request)
+        except (KeyboardInterrupt, MemoryError) as error:
+            found, outcome = nothing_explored(stop_of(error)), stop_of(error)
+        except ReductionError as error:
+            found = replace(nothing_explored(""), doubts=(error.doubt,))
+            outcome = _describe_failure(error)
+        self._runner.notice(found.statistics.stopped)
+        self._log(Reason.AUDIT, time.perf_counter() - began, None, outcome)
+        return found
+
     # ------------------------------------------------------------ hunts
 
     def _hunt(self, hunt: Hunt) -> Explored:
@@ -298,6 +318,7 @@ class _Execution:
             wanted=hunt.properties,
             temporal=frozenset(),
             hunt=False,
+            audit=False,
             supervisors=(Deadline(hunt.seconds),),
         )
         if hunt.reason in (Reason.NO_FAULTS, Reason.FEWER_FAULTS):

@@ -1,0 +1,68 @@
+"""What a round of reduced searches claims, and what becomes of it after its audit (see `checker.audit`)."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from dsmc.backends.python.machine import PythonMachine
+from dsmc.base.frozen import replace
+from dsmc.checker.explicit import merge
+from dsmc.checker.explicit.attempt import Auditing, Query, Steps
+from dsmc.engine.doubts import Doubt, DoubtKind, blame
+from dsmc.engine.outcome import Explored, Verdict
+from dsmc.reduce.interface import Reduced, list_switches
+from dsmc.reduce.plan import SWITCHES
+
+
+def audit_round(query: Query, found: Explored, parts: Sequence[Reduced]) -> Steps[Explored]:
+    """Audit what reduced systems have proved. Unless the audit passes, only runs remain of the result.
+
+    Like the rest of the plan, this is pure.
+    """
+    switches = list_switches(record for part in parts for record in part.in_effect)
+    claims = _list_claims(query, found)
+    if not (query.audit and switches and claims):
+        return found
+    audited: Explored = yield Auditing(claims, switches, found.statistics.transitions)
+    stopped = audited.statistics.stopped
+    if not (audited.doubts or stopped):
+        return found
+    s = found.statistics
+    return replace(
+        found,
+        decided=found.decided | audited.decided,
+        not_shortest=found.not_shortest.union(audited.decided),
+        statistics=replace(s, complete=False, complete_depth=0, stopped=stopped or s.stopped),
+        proven=frozenset(),
+        lives=found.lives and replace(found.lives, found=merge.find_lassos(found)),
+        doubts=found.doubts + audited.doubts,
+    )
+
+
+def _list_claims(query: Query, found: Explored) -> frozenset[int]:
+    """The safety properties that no run is said to decide. Liveness holds only without range errors."""
+    if any(lived.verdict is Verdict.HOLDS for lived in merge.find_verdicts(found).values()):
+        return frozenset({query.error})
+    doubted = [doubt.properties for doubt in found.doubts]
+    if query.error in found.decided or None in doubted:
+        return frozenset()
+    claims = found.proven & (query.wanted - query.limits.aside | {query.error})
+    return claims.difference(found.decided, *filter(None, doubted))
+
+
+def run_audit(machine: PythonMachine, request: Auditing) -> tuple[Explored, str]:
+    """Return the runs and the doubt that an audit finds, and its outcome for the log."""
+    from dsmc.checker.audit import audit_system
+    from dsmc.checker.audit.effort import scale_effort
+
+    solved = tuple(switch for switch in request.switches if SWITCHES[switch].encoding)
+    encodings = dict.fromkeys(filter(None, (SWITCHES[switch].encoding for switch in solved)))
+    steps = scale_effort(machine.system, request.transitions)
+    with blame(*request.switches):
+        audit = audit_system(machine, request.claims, steps, tuple(encodings))
+    found = replace(merge.nothing_explored(""), decided=audit.runs)
+    if not audit.failure:
+        return found, f"passed: {audit.steps:,} random steps, {audit.compared:,} SMT comparisons"
+    suspects = solved if audit.mismatch else request.switches
+    doubt = Doubt(DoubtKind.FAILED_AUDIT, suspects, audit.failure)
+    return replace(found, doubts=(doubt,)), f"failed: {audit.failure}"
