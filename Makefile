@@ -82,6 +82,7 @@ bench: $(DEV)
 	$(BIN)/python -m bench.liveness --limit 60 --runs 3
 	$(BIN)/python -m bench.histories
 	$(BIN)/python -m bench.ladder
+	$(BIN)/python -m bench.audit
 
 bench-all: $(DEV)
 	$(BIN)/python -m bench.peers --all --runs 2

@@ -79,7 +79,7 @@ def _explosion(found: Explosion) -> dict[str, Any]:
 def _attempt(entry: LogEntry) -> dict[str, Any]:
     s = entry.statistics
     return {
-        "kind": "search" if s else "preparation",
+        "kind": "search" if s else "audit" if entry.reason == "audit" else "preparation",
         "reason": entry.reason,
         "variant": entry.variant,
         "seconds": round(entry.seconds, 6),

@@ -255,7 +255,7 @@ def reductions_text(report: Report) -> str:
 
 def _attempt(entry: LogEntry) -> tuple[str, ...]:
     s = entry.statistics
-    name = entry.description if s else f"prepare {entry.description}"
+    name = entry.description if s or entry.reason == "audit" else f"prepare {entry.description}"
     name = f"{entry.variant}: {name}" if entry.variant else name
     engine, states = (s.engine.name, f"{s.states:,}") if s else ("", "")
     return name, engine, states, f"{entry.seconds:.2f}", entry.outcome

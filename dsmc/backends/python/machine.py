@@ -42,6 +42,8 @@ Owed: TypeAlias = tuple[Any, ...]
 #: Appends the steps from a state, and the number of the property that a step without result violates.
 Labelled: TypeAlias = Callable[[Any, list[tuple[Owed | None, Any]], list[int]], None]
 ByAction: TypeAlias = Callable[[Any, list[Any], list[int]], None]
+#: The number of an action, the encoded labels and events of one of its steps, and the target.
+RawStep: TypeAlias = tuple[int, tuple[Any, ...], tuple[Any, ...], State]
 Facts: TypeAlias = Callable[[Any], int]
 
 _TOO_DEEP = Diagnostic(
@@ -187,11 +189,20 @@ class PythonMachine:
 
     def choices(self, state: State, found: list[Any] | None = None) -> list[Choice]:
         """See `Walkable`."""
+        steps = self.list_raw_steps(state, found)
+        return [Choice(n, self._actor(n, labels), target) for n, labels, _, target in steps]
+
+    def list_raw_steps(self, state: State, found: list[RawStep] | None = None) -> list[RawStep]:
+        """Return the steps from a state that have a result, without the cost of decoding them."""
         found = [] if found is None else found
         for action in self._traced["actions"]:
             with suppress(RangeError):
                 action(state, found, [(), (), ""])
-        return [Choice(n, self._actor(n, labels), target) for n, labels, _, target in found]
+        return found
+
+    def decode_step(self, step: RawStep) -> TracedStep:
+        """Return a step with its labels and events as plain values."""
+        return self._story(*step)
 
     def _actor(self, number: int, labels: tuple[Any, ...]) -> int:
         first, place = self._actors[number]

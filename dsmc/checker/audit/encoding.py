@@ -11,7 +11,7 @@ import random
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
 
-from dsmc.backends.python.machine import PythonMachine
+from dsmc.backends.python.machine import PythonMachine, RawStep
 from dsmc.checker.audit.effort import Effort
 from dsmc.checker.audit.runs import SEED, Sample
 from dsmc.engine.growing import EnoughError
@@ -28,7 +28,7 @@ from dsmc.smt.interrupts import heeded
 #: The cost of a comparison, apart from its terms.
 _COMPARISON_COST = 20
 
-_Step = tuple[State, State]
+_Step = tuple[State, RawStep]
 
 
 class Comparison:
@@ -49,11 +49,11 @@ class Comparison:
     def find_mismatch(self, sample: Sample) -> str:
         """Describe the first thing that the encoding gets wrong. Empty if there is none."""
         steps: dict[int, list[_Step]] = {}
-        for state, choices in sample.enabled.items():
-            for choice in choices:
-                steps.setdefault(choice.action, []).append((state, choice.target))
+        for state, enabled in sample.enabled.items():
+            for step in enabled:
+                steps.setdefault(step[0], []).append((state, step))
         states = list(sample.enabled)
-        every = [step for some in steps.values() for step in some]
+        every = [(source, step[-1]) for some in steps.values() for source, step in some]
         every = every or [(state, state) for state in sample.initial]
         turns = [self._compare_steps(number, some, states) for number, some in steps.items()]
         turns += [self._compare_property(prop, every) for prop in self._system.properties]
@@ -90,16 +90,15 @@ class Comparison:
 
     def _compare_steps(self, number: int, steps: list[_Step], states: list[State]) -> Iterator[str]:
         """After each step comes its guard, with the same parameters in a state where it may be false."""
-        own, action = self._machine.system.actions[number], self._system.actions[number]
+        action = self._system.actions[number]
         name, has_guard = shown(action.name), action.guard != x.TRUE and _is_evaluable(action.guard)
         remaining = self._random.sample(steps, len(steps))
         labels: Labels = ()
         for other in self._random.sample(states, len(states)):
             if remaining:
-                source, target = remaining.pop()
-                taken = self._machine.steps_from(source, [own])
-                labels = next(step.labels for step in taken if step.target == target)
-                before, after = self._decode(source), self._decode(target)
+                source, step = remaining.pop()
+                labels = self._machine.decode_step(step).labels
+                before, after = self._decode(source), self._decode(step[-1])
                 agrees = self._agreement.admits_step(action, labels, before, after)
                 yield "" if agrees else f"the encoding excludes a step of `{name}`"
             if has_guard:
@@ -107,7 +106,9 @@ class Comparison:
                 agrees = self._compare_condition(action.guard, labels, state, state)
                 yield "" if agrees else f"the guard of `{name}` is encoded wrongly"
 
-    def _compare_property(self, prop: y.Property, steps: list[_Step]) -> Iterator[str]:
+    def _compare_property(
+        self, prop: y.Property, steps: list[tuple[State, State]]
+    ) -> Iterator[str]:
         evaluable = list(filter(_is_evaluable, _list_conditions(prop)))
         order = self._random.sample(steps, len(steps)) if evaluable else []
         for (source, target), condition in zip(order, itertools.cycle(evaluable)):

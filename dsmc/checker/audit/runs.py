@@ -5,8 +5,9 @@ from __future__ import annotations
 import itertools
 from collections.abc import Sequence
 from contextlib import suppress
+from operator import itemgetter
 
-from dsmc.backends.python.machine import PythonMachine
+from dsmc.backends.python.machine import PythonMachine, RawStep
 from dsmc.base.frozen import Frozen
 from dsmc.checker.audit.effort import Effort
 from dsmc.engine.growing import EnoughError
@@ -31,7 +32,7 @@ class Sample(Frozen):
 
     decided: dict[int, Run]
     initial: Sequence[State]
-    enabled: dict[State, list[Choice]]
+    enabled: dict[State, list[RawStep]]
     steps: int
 
 
@@ -41,17 +42,17 @@ def take_runs(machine: PythonMachine, claims: frozenset[int], effort: Effort) ->
     """
     lookout = Lookout(machine, claims)
     initial = lookout.start()
-    visited: dict[State, list[list[Choice]]] = {}
-    steps = 0
+    visited: dict[State, list[list[RawStep]]] = {}
+    taken = 0
 
-    def list_actions(path: list[State]) -> list[list[Choice]]:
+    def list_actions(path: list[State]) -> list[list[RawStep]]:
         """The steps of each action from the last state."""
         if path[-1] not in visited:
-            choices = machine.choices(path[-1])
+            steps = machine.list_raw_steps(path[-1])
             lookout.look(path)
-            cost = len(choices) + len(machine.system.actions) // _ACTIONS_PER_STEP
+            cost = len(steps) + len(machine.system.actions) // _ACTIONS_PER_STEP
             is_first = not visited  # it is free, or a wide first step would end the audit
-            by_action = itertools.groupby(choices, key=lambda choice: choice.action)
+            by_action = itertools.groupby(steps, key=itemgetter(0))
             visited[path[-1]] = [list(group) for _, group in by_action]
             effort.spend(0 if is_first else cost)
         return visited[path[-1]]
@@ -66,8 +67,9 @@ def take_runs(machine: PythonMachine, claims: frozenset[int], effort: Effort) ->
                 actions = list_actions(path) if lookout.may_go_on(path[-1]) else []
                 if not actions:
                     break
-                path.append(choose([random.choice(group) for group in actions], step).target)
-                steps += 1
+                choices = [Choice(n, n, target) for n, _, _, target in map(random.choice, actions)]
+                path.append(choose(choices, step).target)
+                taken += 1
     random = SplitMix(SEED)
     enabled = {state: [random.choice(g) for g in actions] for state, actions in visited.items()}
-    return Sample(lookout.decided, initial, enabled, steps)
+    return Sample(lookout.decided, initial, enabled, taken)
