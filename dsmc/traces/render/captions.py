@@ -97,7 +97,10 @@ def describe_traffic(trace: Trace, step: Step) -> Iterator[Caption]:
         text = words.sending(trace, step, sender, label, [name for name, _ in ends])
         is_plain = not any(fate for _, fate in ends) and not step.fault
         if ending or not (is_plain or words.is_in_title(step, text)):
-            text = words.sending(trace, step, sender, label, list(map("".join, ends)))
+            if len({fate for _, fate in ends}) == 1:
+                text += ends[0][1]
+            else:
+                text = words.sending(trace, step, sender, label, list(map("".join, ends)))
             yield Caption(text, Style(_DETAIL), ending)
     for m in map(trace.message, step.dropped):
         if m.sent != step.number:

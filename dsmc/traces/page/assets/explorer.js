@@ -213,6 +213,7 @@ addEventListener("hashchange", ({ oldURL }) => {
   enqueue(route);
 });
 document.body.classList.add("exploring");
+$("aside").prepend($("#explanation")); // the diagram shares its column with the choices
 
 const keepPolling = () => enqueue(poll).then(() => setTimeout(keepPolling, POLL_MS));
 keepPolling();
