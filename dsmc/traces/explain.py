@@ -55,6 +55,8 @@ def reasons(
             return [f"step {len(steps) - 1}: {steps[-1].error}"] if steps[-1].error else []
         case _ if not states:
             return []
+        case _ if any(prop.name in observer.properties for observer in system.observers):
+            return stuck(system, world) if isinstance(prop, y.Quiescent) else []  # see `diagnose`
         case y.Quiescent():
             return [*Why(world).false(_words(prop), {}), *waiting(system, world)]
         case y.Invariant() | y.Transition():

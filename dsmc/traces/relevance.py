@@ -94,8 +94,10 @@ class _Slice:
         self._readers: dict[str, set[int | None]] = {}
         flows = [flow for some in self._flows.values() for flow in some]
         self._values = _find_value_sources(self._everywhere, flows) if trace.operations else set()
-        if trace.anomaly is not None:  # the cycle explains the rest, so only stored values remain
-            history = next(o.history for o in system.observers if prop.name in o.properties)
+        history = next((o.history for o in system.observers if prop.name in o.properties), None)
+        #: The bars of transactions explain themselves, so only the stored values are added.
+        self._values_only = history is not None and history.object == "transactions" and not history.definition
+        if history is not None and self._values_only:
             stored = next(m.asks[1] for m in history.methods if m.name == "write")
             self._values = {n for n in self._values if stored in t.inside(self._variables[n].type)}
         if trace.decisive is None:  # what matters is why nothing else happens
@@ -127,8 +129,7 @@ class _Slice:
         name = name if change.owner is None else f"{self._trace.lanes[change.owner].role}.{name}"
         if name not in self._variables or self._variables[name].storage in HIDDEN:
             return False  # a local name, which says what the step computed
-        is_told_by_cycle = self._trace.anomaly is not None
-        matters = self._matters(name, {change.owner}) and not is_told_by_cycle
+        matters = self._matters(name, {change.owner}) and not self._values_only
         return not matters and name not in self._values
 
     def _find_recovered(self, step: Step) -> Iterator[Change]:

@@ -216,8 +216,6 @@ class _Teller:
             messages = tuple(self._ledger.messages)
             known = Told(run, tuple(steps), self._lanes, messages)
             return sentences(self._machine, known)
-        if any(self._prop.name in observer.properties for observer in self._system.observers):
-            return []  # `diagnose` explains it
         return reasons(self._system, self._prop, states, told)
 
     def _start(self, begun: Sequence[Event], first: list[Values], starts: Iterable[State]) -> Step:

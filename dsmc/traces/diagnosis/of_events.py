@@ -48,6 +48,9 @@ def diagnose_events(
         sends = (e for e in entries if e.method == "send" and e.value in breach.awaited)
         missed = [m for send in sends for m in _find_carriers(trace, send, lane)]
     details = tuple(_explain(trace, missed))
+    if what is None and breach.absent is not None:  # the reasons say why nothing else happens
+        own = f"{breach.absent[0]}: "
+        details += tuple(r for r in trace.reasons if r.startswith(own) or " waits " in r)
     if what is None and not missed:
         missed = [m for m in trace.messages if m.fate == "lost"]
     causes = (e for e in cited if what is not None or e.method == "deliver")

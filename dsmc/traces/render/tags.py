@@ -12,7 +12,7 @@ from dsmc.traces.render.shapes import BLUE, PURPLE, RED, WHITE, Box, Group, Poin
 REACH = 16.0  # from a lane to its tags
 PITCH = 18.0  # between the tags of one step
 _HEIGHT = 16.0
-_LONGEST = 32  # of a longer tag only the verb is drawn; the step's text has the rest
+_LONGEST = 32  # a longer tag loses its field names, then all but its verb
 #: The text colour, fill and outline for each emphasis.
 _LOOKS = {"": (PURPLE, "#f5f3ff", "#c4b5fd"), CITED: (WHITE, BLUE, ""), CULPRIT: (WHITE, RED, "")}
 _STYLE = Style(size=10)
@@ -24,7 +24,9 @@ def measure_tag(tag: Tag) -> float:
 
 
 def _shorten(tag: Tag) -> str:
-    return tag.text if len(tag.text) <= _LONGEST else re.split(r"(?<!\d)[ (]", tag.text)[0]
+    forms = (tag.text, re.sub(r"(?<=[( ])\w+: ", "", tag.text))
+    verb = re.split(r"(?<!\d)[ (]", tag.text)[0]
+    return next((text for text in forms if len(text) <= _LONGEST), verb)
 
 
 class Stack:

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import re
+
 from dsmc.ir import stmt as s
 
 #: A longer `atomic` block is not quoted. A trace titles its step by what it did.
@@ -10,7 +12,7 @@ _LONGEST_BLOCK = 60
 
 def title(statement: s.Statement | s.Arm | s.Collect) -> str:
     """A simple statement on one line, or the head of a compound one."""
-    lines = [line.split("#", 1)[0].strip() for line in statement.span.text.split("\n")]
+    lines = [line.split("#", 1)[0].strip() for line in _cut_body(statement).split("\n")]
     if isinstance(statement, s.Atomic):
         text = _joined(lines)
         return text if len(text) <= _LONGEST_BLOCK else "atomic block"
@@ -23,6 +25,17 @@ def title(statement: s.Statement | s.Arm | s.Collect) -> str:
 def unlabelled(statement: s.Labelled) -> str:
     """The title of what stands behind a label."""
     return title(statement).partition(":")[2].lstrip()
+
+
+def _cut_body(statement: s.Statement | s.Arm | s.Collect) -> str:
+    """The source of a statement; of a branch or loop, up to the brace that opens its body."""
+    whole = statement.span
+    if isinstance(statement, s.If | s.While | s.For):
+        head = (statement.domain if isinstance(statement, s.For) else statement.condition).span
+        if head.source == whole.source and whole.start < head.end < whole.end:
+            brace = re.compile(r"[\s)]*\{").match(whole.text, head.end - whole.start)
+            return whole.text[: brace.end()] if brace else whole.text
+    return whole.text
 
 
 def _joined(lines: list[str]) -> str:
