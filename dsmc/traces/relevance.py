@@ -96,7 +96,9 @@ class _Slice:
         self._values = _find_value_sources(self._everywhere, flows) if trace.operations else set()
         history = next((o.history for o in system.observers if prop.name in o.properties), None)
         #: The bars of transactions explain themselves, so only the stored values are added.
-        self._values_only = history is not None and history.object == "transactions" and not history.definition
+        self._values_only = (
+            history is not None and history.object == "transactions" and not history.definition
+        )
         if history is not None and self._values_only:
             stored = next(m.asks[1] for m in history.methods if m.name == "write")
             self._values = {n for n in self._values if stored in t.inside(self._variables[n].type)}

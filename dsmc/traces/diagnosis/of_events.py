@@ -50,7 +50,8 @@ def diagnose_events(
     details = tuple(_explain(trace, missed))
     if what is None and breach.absent is not None:  # the reasons say why nothing else happens
         own = f"{breach.absent[0]}: "
-        details += tuple(r for r in trace.reasons if r.startswith(own) or " waits " in r)
+        blocked = [f"  {r}" for r in trace.reasons if r.startswith(own) or " waits " in r]
+        details += ("No further step is enabled:", *blocked) if blocked else ()
     if what is None and not missed:
         missed = [m for m in trace.messages if m.fate == "lost"]
     causes = (e for e in cited if what is not None or e.method == "deliver")

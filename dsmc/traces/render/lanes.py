@@ -8,6 +8,8 @@ from dsmc.traces.model import Cut, Trace
 from dsmc.traces.render.frame import place_lanes
 from dsmc.traces.render.tags import REACH, measure_tag
 
+_ROOMY = 190.0  # a gap with room for the labels of highlighted arrows
+
 
 class Lanes:
     """`xs` has the x of each lane, and `order` the lanes from left to right. The sides of the first
@@ -25,11 +27,12 @@ class Lanes:
             room[place] = max(room[place], REACH + measure_tag(tag) + 6)
         has_arrows = bool(trace.messages or trace.anomaly)
         plain, right = place_lanes(names, with_arrows=has_arrows)
+        least = _ROOMY if trace.chain and len(names) <= 3 else 0
         inner = [0.0, *room[1:-1], 0.0]  # the outer lanes have their tags outside
         xs = [max(plain[0], room[0] + 20) if len(names) > 1 else plain[0]]
         for place, (a, b) in enumerate(pairwise(plain)):
             needed = max(inner[place : place + 2])
-            xs.append(xs[-1] + max(b - a, 2 * needed + 8 if place in walls else needed + 18))
+            xs.append(xs[-1] + max(b - a, least, 2 * needed + 8 if place in walls else needed + 18))
         self.xs = [xs[self.order.index(lane)] for lane in range(len(names))]
         self.right = xs[-1] + max(right - plain[-1], room[-1] + 10)
 

@@ -126,9 +126,12 @@ class Layout:
 
 
 def _wrap(text: str) -> list[str]:
-    """Wrap text, breaking a change at its arrow and keeping field names with their values."""
+    """Wrap text, breaking a list at a semicolon and a change at its arrow, and keeping field names with their values."""
     if len(text) <= _COLUMNS:
         return [text]
+    first, semicolon, rest = text.partition("; ")
+    if semicolon and len(first) < _COLUMNS:
+        return [f"{first};", *_wrap(f"    {rest}")]
     was, arrow, now = text.replace(": ", ":\0").partition(f" {words.ARROW} ")
     wrapper = textwrap.TextWrapper(
         _COLUMNS, subsequent_indent="    ", max_lines=_LINES, placeholder=" …"

@@ -26,7 +26,10 @@ def render(trace: Trace) -> str:
         ),
         *([_note(trace, None, [trace.diagnosis.sentence])] if trace.diagnosis else []),
     ]
-    final = (caption.text for caption in chain(captions.describe_late(trace), captions.describe_end(trace)))
+    final = (
+        caption.text
+        for caption in chain(captions.describe_late(trace), captions.describe_end(trace))
+    )
     end = _note(trace, None, [*final, *words.why(trace), *captions.describe_folded(trace)])
     if _measure([end]) > LIMIT // 2:
         end = _note(trace, None, [words.ending(trace), "the text trace has the explanation"])
