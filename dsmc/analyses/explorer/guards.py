@@ -69,7 +69,7 @@ def _explain_action(
     system: System, world: World, action: Action, taken: set[tuple[object, ...]]
 ) -> Iterator[Data]:
     origin = action.origin
-    common = {"fault": origin.kind is Kind.FAULT, "source": locate(origin.span)}
+    common: Data = {"fault": origin.kind is Kind.FAULT, "source": locate(origin.span)}
     try:
         instances = list(choices(world, action))
     except RangeError:  # listed as an enabled step that fails

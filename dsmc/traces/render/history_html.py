@@ -59,7 +59,9 @@ def _view_history(guarantee: str, happened: Happenings, found: Violated) -> Data
         one = shown[row]
         y = placed[one.id].bottom if returns else placed[one.id].top
         rows.append((y - ROW / 2, y + ROW / 2))
-        bar = bars.setdefault(one.id, {"lane": lane_of[row], "begun": len(steps)})
+        bar = bars.setdefault(
+            one.id, {"lane": lane_of[row], "text": one.short, "begun": len(steps)}
+        )
         bar["ended"] = len(steps) if returns else None
         event = ["completes" if returns else "is invoked"] if happened.timed else []
         is_bad = placed[one.id].kind == "bad"
@@ -86,6 +88,7 @@ def _view_history(guarantee: str, happened: Happenings, found: Violated) -> Data
         "entries": [],
         "steps": steps,
         "messages": _list_dependencies(found, bars),
+        "operations": list(bars.values()) if happened.timed else [],
         "sources": {},
         "history": {
             "head": ("", "session", *happened.titles, *times),

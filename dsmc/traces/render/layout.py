@@ -126,7 +126,7 @@ class Layout:
 
 
 def _wrap(text: str) -> list[str]:
-    """Wrap text, breaking a list at a semicolon and a change at its arrow, and keeping field names with their values."""
+    """Wrap text at a semicolon or at the arrow of a change, keeping field names with their values."""
     if len(text) <= _COLUMNS:
         return [text]
     first, semicolon, rest = text.partition("; ")
