@@ -3,13 +3,19 @@
 import pytest
 from click.testing import CliRunner
 
+from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.diagnostics.codes import CODES
-from dsmc.checker.api import Options, check, load
+from dsmc.base.frozen import replace
+from dsmc.checker.api import Options, check, load, program_of
 from dsmc.checker.cache.store import cache
+from dsmc.checker.coverage.faults import describe_fault
 from dsmc.checker.hazards import sample
+from dsmc.checker.warnings import find_warnings
 from dsmc.cli import main
 from dsmc.engine.outcome import Limits
 from dsmc.frontend.compile import warnings
+from dsmc.frontend.lower import lower
+from tests.support.generator import generate, load_text
 
 
 @pytest.fixture
@@ -220,6 +226,35 @@ def test_a_fault_among_unbounded_retransmissions(codes, last, expected):
         role B {{ var n: 0..300; on Beat {{ n := min(n + 1, {last}) }} }}
         faults {{ crash B when n == 300 }}"""
     assert codes(text) == expected
+
+
+def list_occurring(program):
+    """Return the names of the faults in all steps of the system; None if it has a range error."""
+    machine = PythonMachine(lower(replace(program, properties=(), promises=())))
+    names, seen = set(), set(states := list(machine.starts))
+    for state in (s for s in states if not machine.is_within or machine.is_within(s)):
+        for step in machine.steps_from(state):
+            if step.target is None or len(states) > 3000:
+                return None
+            labelled = (event.kind for event in step.events if event.text)
+            names |= {step.action.origin.fault, *labelled}
+            if step.target not in seen:
+                seen.add(step.target)
+                states.append(step.target)
+    return names
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", range(20))
+def test_impossible_faults_agree_with_an_exhaustive_search(seed):
+    job = load_text(generate(seed).text)
+    program = program_of(job)
+    warned = [w.message.split("`")[1] for w in find_warnings(job) if w.code == "D816"]
+    occurring = list_occurring(program)
+    declared = [f for f in program.faults if f.limit != 0 and f.name != "drift"]
+    for name in {f.name for f in declared} if occurring is not None else ():
+        never = all(describe_fault(f) in warned for f in declared if f.name == name)
+        assert never == (name not in occurring), name
 
 
 # ---------------------------------------------------------------- pitfalls
