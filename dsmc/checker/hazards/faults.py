@@ -16,7 +16,7 @@ from dsmc.ir import expr as x
 from dsmc.ir.faults import DRIFT, FAULTS, PAUSE, SLOW, Takes
 from dsmc.ir.protocol import Fault, NetworkKind, Program
 
-#: Without a condition, these can strike a node in the initial state.
+#: Without a condition or a state constraint, these can strike a node in the initial state.
 _IMMEDIATE = ("crash", "restart", "outage", "byzantine", PAUSE, SLOW)
 _REASONS = {
     Takes.MESSAGE: "no message that it could affect is ever in flight",
@@ -32,7 +32,7 @@ def list_doubtful(program: Program) -> list[Fault]:
         fault
         for fault in program.faults
         if fault.limit != 0
-        and not (fault.name in _IMMEDIATE and fault.when == x.TRUE)
+        and not (fault.name in _IMMEDIATE and fault.when == program.within == x.TRUE)
         and not (fault.name == DRIFT and has_clocks)
     ]
 
