@@ -10,6 +10,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
+from dsmc.base.diagnostics import Mistakes
 from dsmc.base.frozen import replace
 from dsmc.checker.api import Options, Report, check, load
 from dsmc.engine.outcome import Verdict
@@ -682,3 +683,28 @@ def test_what_an_object_holds_first(
     """Where nobody says it, and nothing is ever none, it is what a variable of the type holds."""
     report = checked(ASKED.format(history=history, code=code, guarantee=guarantee))
     assert report.result(guarantee).verdict is verdict
+
+
+NAMED_SAGA = """enum Step {{ pay, ship }}
+history h: saga<{of}>
+role Shop {{ on start {{ h.step(pay); h.step(ship); {undo}; h.end }} }}
+guarantee all_or_compensated(h)
+"""
+
+
+@pytest.mark.parametrize(
+    ("undo", "word"),
+    [
+        ("h.compensate(ship); h.compensate(pay)", "holds"),
+        ("h.compensate(pay); h.compensate(ship)", "violated"),
+    ],
+)
+def test_saga_steps_can_be_named(checked, undo, word) -> None:
+    result = checked(NAMED_SAGA.format(of="Step", undo=undo)).result("all_or_compensated")
+    assert result.word == word
+    assert word == "holds" or "compensated step pay before" in result.trace.diagnosis.sentence
+
+
+def test_saga_steps_are_numbers_or_enum_members(checked) -> None:
+    with pytest.raises(Mistakes, match="the steps of a saga"):
+        checked(NAMED_SAGA.format(of="bool", undo="skip"))

@@ -32,7 +32,8 @@ def history(scope: Scope, node: ast.History) -> History | None:
         known = [n for n, d in scope.declared.items() if isinstance(d.node, ast.Object)]
         scope.unknown(word, node.type.span, "history object", [*OBJECTS, *known], few=True)
         return None
-    if len(written) != of.types:
+    names_steps = word == "saga" and len(written) == 1
+    if len(written) != of.types and not names_steps:
         _wrong_count(scope, node.type.span, word, of.types)
         return None
     given = [types.resolve(scope, part) for part in written]
@@ -51,6 +52,14 @@ def history(scope: Scope, node: ast.History) -> History | None:
             "D303",
             node.type.span,
             "a `commit` history takes the role of the voting nodes as its argument",
+        )
+        return None
+    if names_steps and not isinstance(given[0], t.Enum | t.Unknown):
+        scope.problems.add(
+            "D303",
+            node.type.span,
+            "the steps of a saga are integers, or the members of an `enum` without fields",
+            help="write `saga`, or `saga<Step>` with `enum Step { … }`",
         )
         return None
     made = History(node.name.text, word, of.methods(*given), start, _held(of, given), role)

@@ -60,8 +60,8 @@ def _replicas(update: Type, value: Type) -> tuple[Method, ...]:
     )  # fmt: skip
 
 
-def _saga() -> tuple[Method, ...]:
-    steps = (Method(name, (INTEGER,), None) for name in ("step", "compensate"))
+def _saga(step: Type = INTEGER) -> tuple[Method, ...]:
+    steps = (Method(name, (step,), None) for name in ("step", "compensate"))
     return (*steps, Method("end", (), None))
 
 

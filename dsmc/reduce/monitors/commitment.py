@@ -76,6 +76,17 @@ class CommitMonitor(Monitor):
         return self.exists(waiting, lambda node: x.negation(read(self._excused, node)))
 
 
+def _number_step(step: x.Expr) -> x.Expr:
+    """Return the position of a named step. A numbered step is returned as it is."""
+    if not isinstance(step.type, t.Enum):
+        return step
+    positions = t.Int(0, len(step.type.members) - 1)
+    number: x.Expr = x.Lit(0, positions)
+    for n in range(1, len(step.type.members)):
+        number = x.Cond(x.equal(step, x.Lit(n, step.type)), x.Lit(n, positions), number, positions)
+    return number
+
+
 class SagaMonitor(Monitor):
     """Keeps the steps in effect as a set, and so rings the alarm unless they are small and ascending."""
 
@@ -104,7 +115,7 @@ class SagaMonitor(Monitor):
         if event.method == "end":
             is_early = conj(compensating, x.negation(is_empty(done)))
             return self.alarm_if(is_early), assign(self._ended, x.TRUE, node)
-        (number,), step, top = event.args, self.fresh(done.type), self.fresh(done.type)
+        number, step, top = _number_step(*event.args), self.fresh(done.type), self.fresh(done.type)
         code = (
             s.Let(step.name, self.select(x.whole(_STEPS), lambda n: x.equal(n, number))),
             s.Let(top.name, self.select(done, lambda n: apply(Op.GE, n, number))),

@@ -75,7 +75,10 @@ role Leader {{
 
 def saga(either):
     number = either("place", "place", "3 - place")
-    text = f"""history h: saga
+    history = either("history h: saga", "enum Step { pay, ship }\nhistory h: saga<Step>")
+    if "Step" in history:
+        number = f"if {number} == 1 then pay else ship"
+    text = f"""{history}
 role Runner[2] {{
   {either("var", "stable")} place: 0..2 = 0
   {either("var", "stable")} failed: bool = false
