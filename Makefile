@@ -14,11 +14,12 @@ MADE := $(VENV)/stamp-made
 RUN := $(VENV)/stamp-run
 DEV := $(VENV)/stamp-dev
 
-.PHONY: help demo test check format golden bench bench-all bench-cluster bench-postgres bench-lineage docs fuzz test-many wheel clean
+.PHONY: help demo test test-slow check format golden bench bench-all bench-cluster bench-postgres bench-lineage docs fuzz test-many wheel clean
 
 help:
 	@echo "make demo            find a bug in two-phase commit and draw it in out/"
-	@echo "make test            run the tests and all models"
+	@echo "make test            run the quick tests (about 5 minutes)"
+	@echo "make test-slow       run the other tests and models"
 	@echo "make check           check formatting, lint, types and import contracts"
 	@echo "make format          format the code and specs"
 	@echo "make golden          regenerate counterexamples/"
@@ -57,6 +58,9 @@ demo: $(RUN)
 
 test: $(DEV)
 	$(PYTEST)
+
+test-slow: $(DEV)
+	$(PYTEST) --tier slow
 
 check: $(DEV)
 	$(BIN)/ruff format --check .

@@ -46,15 +46,25 @@ settings.register_profile(
 settings.load_profile("dsmc")
 
 
+def pytest_addoption(parser: pytest.Parser) -> None:
+    parser.addoption(
+        "--tier",
+        choices=("quick", "slow", "all"),
+        help="the tests to run (default: quick, or all with the profile `many`)",
+    )
+
+
 def pytest_configure(config: pytest.Config) -> None:
-    config.addinivalue_line("markers", "slow: runs only in `make fuzz`")
-    config.addinivalue_line("markers", "sampled: runs a third of its cases, and all in `make fuzz`")
+    config.addinivalue_line("markers", "slow: runs in `make test-slow`")
+    config.addinivalue_line("markers", "sampled: two thirds of its cases run in `make test-slow`")
 
 
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
     dropped = _find_duplicate_models(items)
-    if not is_evening():
-        dropped |= _find_fuzz_only(items)
+    tier = config.getoption("tier") or ("all" if is_evening() else "quick")
+    if tier != "all":
+        slow = _find_slow(items)
+        dropped |= slow if tier == "quick" else set(items) - slow
     config.hook.pytest_deselected(items=[*dropped])
     items[:] = [item for item in items if item not in dropped]
 
@@ -65,13 +75,15 @@ def pytest_collection_finish() -> None:
     gc.freeze()
 
 
-def _find_fuzz_only(items: list[pytest.Item]) -> set[pytest.Item]:
-    """Return the slow tests and two thirds of the cases of each sampled test."""
+def _find_slow(items: list[pytest.Item]) -> set[pytest.Item]:
+    """Return the slow tests and two thirds of the cases of each sampled test and model file."""
     found = {item for item in items if item.get_closest_marker("slow")}
     cases = defaultdict(list)
     for item in items:
         if item.get_closest_marker("sampled"):
             cases[item.nodeid.partition("[")[0]].append(item)
+        elif item.path.suffix == ".dsm":
+            cases[item.path.name].append(item)
     for group in cases.values():
         group.sort(key=lambda item: zlib.crc32(item.nodeid.encode()))
         found.update(group[(len(group) + 2) // 3 :])
