@@ -21,7 +21,8 @@ class DoubtKind(enum.Enum):
     RANGE_ERROR = enum.auto()
     #: A real range error may hide states that the original reaches before it.
     HIDDEN_STATES = enum.auto()
-    UNBOUNDED_CHANNEL = enum.auto()
+    #: A channel or another collection grows without bound, perhaps only in the reduced system.
+    GROWTH = enum.auto()
     FAILED_AUDIT = enum.auto()
     FAILED_REPLAY = enum.auto()
     EXCEPTION = enum.auto()

@@ -142,7 +142,7 @@ class Applied(Frozen):
     exact: frozenset[str]
     #: For these, no run of the source is shorter than the shortest reduced run, which lifts to one as long.
     shortest: frozenset[str]
-    #: A range error, hidden states or an unbounded channel raise a doubt only if a fallback is on them.
+    #: A range error, hidden states or unbounded growth raise a doubt only if a fallback is on them.
     fallbacks: tuple[Fallback, ...] = ()
     #: These hold without a search, and the reduced system lacks them.
     settled: frozenset[str] = frozenset()

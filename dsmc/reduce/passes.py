@@ -42,7 +42,7 @@ from dsmc.reduce.symmetry.detect import relax_order, restore_symmetry, symmetry
 from dsmc.reduce.symmetry.local_names import make_locals_optional
 from dsmc.reduce.symmetry.permute import Symmetric, Values
 
-_SPURIOUS, _GROWTH = DoubtKind.SPURIOUS_RUN, DoubtKind.UNBOUNDED_CHANNEL
+_SPURIOUS, _GROWTH = DoubtKind.SPURIOUS_RUN, DoubtKind.GROWTH
 _PROTOCOL = ("dead_messages", "quorums", "local_steps")
 _ORDER_MATTERS = "symmetry was restricted, because the order of a loop or quantifier may matter"
 #: What a failing step would still have done depends on the order of names and steps.

@@ -15,7 +15,7 @@ _WARNINGS = {
     DoubtKind.FAILED_AUDIT: ("D820", "the audit of a reduced search failed"),
     DoubtKind.FAILED_REPLAY: ("D821", "a trace found with reductions does not replay"),
     DoubtKind.EXCEPTION: ("D822", "a reduction failed with an internal error"),
-    DoubtKind.UNBOUNDED_CHANNEL: ("D823", "a reduction made a channel grow without bound"),
+    DoubtKind.GROWTH: ("D823", "a reduction made the state space grow without bound"),
 }
 #: The codes that reveal a defect in dsmc.
 DEFECTS = frozenset(code for kind, (code, _) in _WARNINGS.items() if kind.is_defect)

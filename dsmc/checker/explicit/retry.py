@@ -49,7 +49,7 @@ def retry(
             fallback = _choose_fallback(query, doubt, last.parts)
             weaker = _apply(weaker, doubt, fallback)
             notes += filter(None, [fallback.note])
-            if doubt.kind is DoubtKind.UNBOUNDED_CHANNEL and isinstance(fallback.change, Disable):
+            if doubt.kind is DoubtKind.GROWTH and isinstance(fallback.change, Disable):
                 off = tuple(s for s in doubt.suspects if s in fallback.change.switches)
                 growth = replace(doubt, suspects=off)
         doubted = _list_doubted(query, doubts)

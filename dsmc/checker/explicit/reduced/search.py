@@ -15,6 +15,8 @@ from dsmc.base.frozen import replace
 from dsmc.base.limits import overtime
 from dsmc.checker.explicit.attempt import Attempt, Reason
 from dsmc.checker.explicit.hunts import run_randomly
+from dsmc.checker.explicit.merge import nothing_explored
+from dsmc.checker.explicit.reduced.growth import find_filling_run
 from dsmc.checker.explicit.temporal import LIMITS, decide_reduced
 from dsmc.engine.doubts import Doubt, DoubtKind, blame
 from dsmc.engine.liveness.asked import temporal
@@ -63,6 +65,8 @@ class _Search:
 
     def decide_safety(self, limits: Limits, watch: Watcher) -> Explored:
         attempt, part = self._attempt, self._part
+        if (doubt := self._doubt(DoubtKind.GROWTH)) and self._fills_spuriously():
+            return replace(nothing_explored(""), doubts=(doubt,))
         alarms = self._get_numbers(part.stop_at)
         untold = limits.untold - alarms if attempt.traces else frozenset(self._numbers)
         found = self._explore(replace(limits, enough=limits.enough | alarms, untold=untold), watch)
@@ -108,6 +112,14 @@ class _Search:
             doubts=(doubt,) if unknown and not s.stopped else (),
         )
 
+    def _fills_spuriously(self) -> bool:
+        name = self._names[self._original.error]
+        adds_runs = any(
+            name not in r.exact for r in self._part.applied if r.answers(DoubtKind.GROWTH)
+        )
+        run = find_filling_run(self._machine) if adds_runs else None
+        return run is not None and isinstance(self._lifter.lift_path(run, name), Spurious)
+
     def _explore(self, limits: Limits, watch: Watcher, whole: Whole | None = None) -> Explored:
         """Search in the numbers of the reduced system. The runs are not lifted yet."""
         attempt, own = self._attempt, self._translate
@@ -148,7 +160,7 @@ class _Search:
                 alone = frozenset({number})
                 doubts.append(Doubt(DoubtKind.SPURIOUS_RUN, lifted.suspects, properties=alone))
         pump = None
-        if found.pump and not self._doubt(DoubtKind.UNBOUNDED_CHANNEL):
+        if found.pump and not self._doubt(DoubtKind.GROWTH):
             path = self._lifter.lift_path(found.pump.run, self._names[error])
             pump = None if isinstance(path, Spurious) else Pump(path, found.pump.start)
         long = frozenset(decided) - untold - self._get_numbers(self._part.shortest)
@@ -159,7 +171,7 @@ class _Search:
         s = found.statistics
         is_open = not self._attempt.properties - probes <= found.decided.keys()
         holds = {
-            DoubtKind.UNBOUNDED_CHANNEL: s.cause is Cause.UNBOUNDED_CHANNEL,
+            DoubtKind.GROWTH: s.cause is Cause.UNBOUNDED_CHANNEL,
             DoubtKind.HIDDEN_STATES: s.complete
             and is_open
             and self._original.error in found.decided,

@@ -1,0 +1,50 @@
+"""Looks for a run that fills a sequence or bag, before the search of an over-approximation.
+
+The engines notice only channels that grow without bound. If a reduction lets another collection grow,
+its search would go on until a limit ends it.
+"""
+
+from __future__ import annotations
+
+import functools
+
+from dsmc.backends.python.machine import PythonMachine
+from dsmc.engine.growing import some_of
+from dsmc.engine.machine import State
+from dsmc.engine.outcome import Run
+from dsmc.engine.splitmix import SplitMix
+from dsmc.ir import types as t
+
+_WALKS, _LONGEST = 5, 200
+#: A collection of this many elements is suspicious in a model that can be searched exhaustively.
+_LARGE = 24
+
+
+def find_filling_run(machine: PythonMachine) -> Run | None:
+    """Return a seeded random run that makes an unbounded collection, other than a channel, large."""
+    system = machine.system
+    watched = [v for v in system.variables if not (t.fixed(v.type) or v.name in system.channels)]
+    initial = some_of(machine.initial) if watched else []
+    for walk in range(_WALKS if initial else 0):
+        random = SplitMix(0, walk)
+        states = [random.choice(initial)]
+        while len(states) < _LONGEST and (successors := _list_successors(machine, states[-1])):
+            states.append(random.choice(successors))
+            values = machine.decode(states[-1])
+            if any(_measure(v.type, values[v.name]) >= _LARGE for v in watched):
+                return Run(tuple(states))
+    return None
+
+
+def _list_successors(machine: PythonMachine, state: State) -> list[State]:
+    if machine.is_within and not machine.is_within(state):
+        return []
+    expand = functools.partial(machine.expand, state)
+    return [other for other in some_of(lambda out: expand(out, [])) if other != state]
+
+
+def _measure(of: t.Type, value: t.Value) -> int:
+    """Return the size of the largest collection in a variable, which may have one for each node."""
+    if isinstance(of, t.Map):
+        return max((_measure(of.value, one) for one in value), default=0)
+    return len(value) if isinstance(of, t.Seq | t.Bag) else 0
