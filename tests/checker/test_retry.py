@@ -112,7 +112,8 @@ def test_the_command_prints_the_warning_each_time(spec, monkeypatch, tmp_path):
     assert "`--no-slices`" in result.output
     (report,) = json.loads(CliRunner().invoke(main, [*command, "--json"]).stdout)
     assert [warning["code"] for warning in report["warnings"]] == ["D822"]
-    assert report["reductions"]["applied"] == report["attempts"][-1]["applied"] == ["symmetry"]
+    searches = [attempt["applied"] for attempt in report["attempts"] if attempt["kind"] == "search"]
+    assert report["reductions"]["applied"] == searches[0] == ["symmetry"]
 
 
 @pytest.mark.parametrize("error", [KeyboardInterrupt(), MemoryError()])
