@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
 from contextlib import suppress
+from math import isfinite
 from typing import Any, TypeAlias, TypeVar
 
 from dsmc.ir import expr as x
@@ -19,6 +20,7 @@ from dsmc.smt import values as v
 from dsmc.smt.abstraction import make_havoc_encoding
 from dsmc.smt.expressions import Encoder, World
 from dsmc.smt.replacing import Mentions, Replaced
+from dsmc.smt.sampling import Samples
 from dsmc.smt.scalar import Scalar, Truth
 from dsmc.smt.solving import Clock, GaveUp, Solver
 from dsmc.smt.steps import State, Steps, Way
@@ -51,6 +53,7 @@ class Agreement:
         self._mentions = Mentions()
         self._encoded: dict[Hashable, Any] = {}
         self._names: dict[int, int] = {}
+        self._samples = Samples()
         self._solver: Solver | None = None
 
     def admits_start(self, state: Values) -> bool:
@@ -134,6 +137,9 @@ class Agreement:
         if sc.known(formula):
             return bool(formula)
         parts = terms.inside((formula,), lambda _: False)
+        self._spend(len(parts))
+        if all(map(_is_bounded, parts)) and self._samples.satisfying(formula):
+            return True
         self._spend(_QUERY_COST + _OPERATOR_COST * len(parts))
         ranges = [sc.inside(p) for p in parts if isinstance(p, terms.Name) and p.ends is not None]
         self._solver = self._solver or Solver(Clock())
@@ -141,6 +147,10 @@ class Agreement:
             return self._solver.model(formula, ranges) is not None
         except GaveUp:
             return True
+
+
+def _is_bounded(term: terms.Term) -> bool:
+    return not isinstance(term, terms.Applied) and all(map(isfinite, term.ends or ()))
 
 
 def _make_symbols(

@@ -37,6 +37,7 @@ def audit_system(
     steps: int,
     encodings: Sequence[Encoding] = (),
     *,
+    seed: int = 0,
     encoded: System | None = None,
     undecided: frozenset[int] = frozenset(),
 ) -> Audit:
@@ -46,14 +47,14 @@ def audit_system(
     some steps of the system that was `encoded`, that system is given.
     """
     walking = steps // 3 if encodings else steps
-    sample = take_runs(machine, claims | undecided, Effort(walking))
+    sample = take_runs(machine, claims | undecided, Effort(walking), seed)
     mismatch, compared = "", 0
     for encoding in encodings:
         from dsmc.checker.audit.encoding import Comparison
 
         effort = Effort((steps - walking) // len(encodings))
         exact = encoding is Encoding.EXACT
-        comparison = Comparison(machine, encoded or machine.system, effort, exact=exact)
+        comparison = Comparison(machine, encoded or machine.system, effort, seed, exact=exact)
         mismatch = mismatch or comparison.find_mismatch(sample)
         compared += comparison.count
     names = (machine.system.properties[n].name for n in sorted(claims.intersection(sample.decided)))

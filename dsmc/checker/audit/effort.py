@@ -7,7 +7,7 @@ from dsmc.ir.system import System
 
 #: Every audit gets this many steps, and more for each action: preparing a reduction or a proof costs
 #: more for each action, too.
-_LEAST = 2_000
+_LEAST = 4_000
 _PER_ACTION = 400
 #: A step of the audit costs about as much as ten transitions of the C engine.
 _TRANSITIONS_PER_STEP = 200

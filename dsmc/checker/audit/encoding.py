@@ -13,7 +13,7 @@ from contextlib import suppress
 
 from dsmc.backends.python.machine import PythonMachine, RawStep
 from dsmc.checker.audit.effort import Effort
-from dsmc.checker.audit.runs import SEED, Sample
+from dsmc.checker.audit.runs import Sample
 from dsmc.engine.growing import EnoughError
 from dsmc.engine.machine import State
 from dsmc.ir import expr as x
@@ -35,13 +35,13 @@ class Comparison:
     """Compares a machine with the encoding of a system, until the effort is spent."""
 
     def __init__(
-        self, machine: PythonMachine, system: y.System, effort: Effort, *, exact: bool
+        self, machine: PythonMachine, system: y.System, effort: Effort, seed: int, *, exact: bool
     ) -> None:
         self._machine, self._system, self._effort = machine, system, effort
         self._agreement = Agreement(system, effort.spend, exact=exact)
         self._functions = {function.name: function for function in system.functions}
         self._decode = functools.cache(machine.decode)
-        self._random = random.Random(SEED)  # noqa: S311
+        self._random = random.Random(seed)  # noqa: S311
         self._exact = exact
         self.count = 0
 
@@ -56,8 +56,8 @@ class Comparison:
         every = [(source, step[-1]) for some in steps.values() for source, step in some]
         every = every or [(state, state) for state in sample.initial]
         turns = [self._compare_steps(number, some, states) for number, some in steps.items()]
-        turns += [self._compare_property(prop, every) for prop in self._system.properties]
         self._random.shuffle(turns)
+        turns += [self._compare_property(prop, every) for prop in self._system.properties]
         if self._exact:
             turns.append(self._compare_starts(sample.initial))
         with suppress(EnoughError):

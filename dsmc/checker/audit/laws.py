@@ -5,7 +5,6 @@ from __future__ import annotations
 from contextlib import suppress
 from random import Random
 
-from dsmc.checker.audit.runs import SEED
 from dsmc.checker.audit.values import draw_value
 from dsmc.ir.evaluate import World, evaluate
 from dsmc.ir.ops import RangeError
@@ -18,7 +17,7 @@ _CASES = 100
 
 def audit_law(system: System, law: Law) -> dict[str, Value] | None:
     """Return values for which a law is false or undefined, if random ones include any."""
-    random, premise = Random(SEED), make_premise(law)  # noqa: S311
+    random, premise = Random(0), make_premise(law)  # noqa: S311
     world = World({function.name: function for function in system.functions})
     for _ in range(_CASES):
         values = {param.name: draw_value(param.type, random) for param in law.params}

@@ -17,7 +17,6 @@ from dsmc.engine.outcome import Run
 from dsmc.engine.simulate import Choice, swarm, uniform
 from dsmc.engine.splitmix import SplitMix
 
-SEED = 0
 #: The first run has at most this many steps, and each later run one more.
 _FIRST_DEPTH = 60
 #: The cost of choosing a step, and of trying this many actions in a new state.
@@ -36,7 +35,7 @@ class Sample(Frozen):
     steps: int
 
 
-def take_runs(machine: PythonMachine, claims: frozenset[int], effort: Effort) -> Sample:
+def take_runs(machine: PythonMachine, claims: frozenset[int], effort: Effort, seed: int) -> Sample:
     """Take runs within the state constraint until the effort is spent. Each successor of a visited state is
     checked, whether or not the run goes there.
     """
@@ -59,7 +58,7 @@ def take_runs(machine: PythonMachine, claims: frozenset[int], effort: Effort) ->
 
     with suppress(EnoughError):
         for number in itertools.count() if initial else ():
-            random = SplitMix(SEED, number)
+            random = SplitMix(seed, number)
             choose = (uniform, swarm)[number % 2](random, 0)
             path = [random.choice(initial)]
             for step in range(_FIRST_DEPTH + number):
@@ -70,6 +69,6 @@ def take_runs(machine: PythonMachine, claims: frozenset[int], effort: Effort) ->
                 choices = [Choice(n, n, target) for n, _, _, target in map(random.choice, actions)]
                 path.append(choose(choices, step).target)
                 taken += 1
-    random = SplitMix(SEED)
+    random = SplitMix(seed)
     enabled = {state: [random.choice(g) for g in actions] for state, actions in visited.items()}
     return Sample(lookout.decided, initial, enabled, taken)

@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Iterable
 from random import Random
 
-from dsmc.checker.audit.runs import SEED
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.evaluate import sort_key
@@ -55,10 +54,11 @@ def _draw_elements(of: t.Type, bound: int | None, random: Random) -> list[t.Valu
 
 def narrow_choices(system: System) -> System:
     """Return the system with a few random values for each large choice. Its steps are steps of the system."""
-    random = Random(SEED)  # noqa: S311
+    random = Random(0)  # noqa: S311
 
     def draw(number: int, params: Iterable[Param], block: s.Block, count: int) -> Taken:
-        picks = (*params, *(st for st in s.walk(block) if isinstance(st, s.Pick)))
+        picks: list[Param | s.Pick] = [st for st in s.walk(block) if isinstance(st, s.Pick)]
+        picks += params
         large = (p for p in picks if t.fixed(p.type) and (t.size(p.type) or count + 1) > count)
         values = ((p.name, draw_value(p.type, random)) for p in large for _ in range(count))
         return Taken(number, tuple(values))

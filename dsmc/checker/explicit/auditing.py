@@ -50,7 +50,7 @@ def _list_claims(query: Query, found: Explored) -> frozenset[int]:
     return claims.difference(found.decided, *filter(None, doubted))
 
 
-def run_audit(machine: PythonMachine, request: Auditing) -> tuple[Explored, str]:
+def run_audit(machine: PythonMachine, request: Auditing, seed: int) -> tuple[Explored, str]:
     """Return the runs and the doubt that an audit finds, and its outcome for the log."""
     from dsmc.checker.audit import audit_system
     from dsmc.checker.audit.effort import scale_effort
@@ -59,7 +59,7 @@ def run_audit(machine: PythonMachine, request: Auditing) -> tuple[Explored, str]
     encodings = dict.fromkeys(filter(None, (SWITCHES[switch].encoding for switch in solved)))
     steps = scale_effort(machine.system, request.transitions)
     with blame(*request.switches):
-        audit = audit_system(machine, request.claims, steps, tuple(encodings))
+        audit = audit_system(machine, request.claims, steps, tuple(encodings), seed=seed)
     found = replace(merge.nothing_explored(""), decided=audit.runs)
     if not audit.failure:
         return found, f"passed: {audit.steps:,} random steps, {audit.compared:,} SMT comparisons"

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import functools
+import itertools
 import math
 import time
 from collections.abc import Callable
@@ -107,6 +108,7 @@ class _Execution:
         self._note = note
         self._solver: tuple[Preparation, Pausable[Prepared]] | None = None
         self._ordering: Ordering | None = None
+        self._audits = itertools.count()
         #: For each property, the length up to which all runs were checked, and the faults under
         #: which it was checked exhaustively.
         self._safe_steps: dict[int, int] = {}
@@ -298,7 +300,7 @@ class _Execution:
     def _audit(self, request: Auditing) -> Explored:
         began = time.perf_counter()
         try:
-            found, outcome = run_audit(self._machine, request)
+            found, outcome = run_audit(self._machine, request, seed=next(self._audits))
         except (KeyboardInterrupt, MemoryError) as error:
             found, outcome = nothing_explored(stop_of(error)), stop_of(error)
         except ReductionError as error:
