@@ -315,6 +315,11 @@ async def test_references(edit, place, lines):
     assert [line for _, line in await edit(mark(place) + MORE).find_references()] == lines
 
 
+async def test_a_built_in_operation_is_no_use_of_an_action(edit):
+    text = "history h: register<bool> = false\nrole R { action ¦read { begin h.read } }\nscenario s { R.1.read }"
+    assert [line for _, line in await edit(text).find_references()] == [1, 2]
+
+
 async def test_references_and_rename_across_files(edit, tmp_path):
     (tmp_path / "m.dsm").write_text('# N\nmodel m of "s.dsm" { const N = 3 }')
     (tmp_path / "unrelated.dsm").write_text("const N = 1")

@@ -25,33 +25,36 @@ class RenameError(Exception):
 
 def find_declaration(document: Document, word: Span) -> Span | None:
     """Return the place where the word is declared."""
-    places = [symbol.place for symbol in Names(document, word).resolve()]
-    if len(places) <= 1:
-        return places[0] if places else None
+    names = Names(document, word)
+    places = [symbol.place for symbol in names.resolve()]
+    if len(places) == 1 and not names.is_qualified:
+        return places[0]
     return next((p for p in places if _key(word) in map(_key, find_uses(document, p))), None)
 
 
 def find_uses(document: Document, declaration: Span) -> list[Span]:
     """Return every occurrence of a declared name, including the declaration."""
     documents = _list_related(document, declaration)
-    certain, doubtful = [], []
+    uses, doubtful = set[Span](), set[Span]()
     for one, word in _list_words(documents, declaration.text):
-        places = [_key(symbol.place) for symbol in Names(one, word).resolve()]
+        names = Names(one, word)
+        places = [_key(symbol.place) for symbol in names.resolve()]
         if places == [_key(declaration)]:
-            certain.append(word)
-        elif not places or _key(declaration) in places:
-            doubtful.append(word)
+            uses.add(word)
+        may_be_use = not places or _key(declaration) in places
+        if may_be_use and (word not in uses or names.is_qualified):  # `x.read` may be built in
+            doubtful.add(word)
     unused = _find_unused_name(documents, declaration.text)
     known = {_key(error.span) for error in _list_errors(documents)} if doubtful else set()
     while doubtful and unused:
-        errors = _list_errors(_apply(documents, certain, unused))
+        errors = _list_errors(_apply(documents, uses, unused))
         ends = {(d.span.source.name, d.span.end) for d in errors if _key(d.span) not in known}
-        broken = [word for word in doubtful if (word.source.name, word.end) in ends]
-        if not broken:
+        misjudged = {word for word in doubtful if (word.source.name, word.end) in ends}
+        if not misjudged:
             break
-        certain += broken
-        doubtful = [word for word in doubtful if word not in broken]
-    return sorted(certain, key=_key)
+        uses ^= misjudged
+        doubtful -= misjudged
+    return sorted(uses, key=_key)
 
 
 def find_renamable(document: Document, word: Span | None) -> Span:
