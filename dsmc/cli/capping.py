@@ -32,7 +32,8 @@ def cap(jobs: Sequence[Any], options: Any, out: Path | None, as_json: bool) -> N
     partitions if it declares any, and otherwise every possible split. Exits with 0, or with 3 if a
     result is unknown.
     """
-    reporter = AsJson(_as_data, out, _drawn) if as_json else AsText(_text, out, _drawn)
+    as_text = AsText(_text, out, _drawn, lambda table: f"{table.summary}\n")
+    reporter = AsJson(_as_data, out, _drawn) if as_json else as_text
     with_page = WithPage(reporter, "build_cap_section")
     sys.exit(each(jobs, partial(_table, options=options), _code, with_page, _find_basis))
 
@@ -88,7 +89,7 @@ def _text(table: Any) -> str:
         columns(cells, ("", "without a partition", "during a partition")).rstrip("\n"),
         *dict.fromkeys(said for row in table.rows for r in (row.without, row.during)
                        for said in _reasons(r)),
-        f"{table.summary}\n",
+        "",
     ]  # fmt: skip
     return "\n".join(told)
 

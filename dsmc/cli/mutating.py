@@ -54,10 +54,7 @@ def mutate(jobs: Sequence[Any], options: Any, as_json: bool) -> None:
         data["configurations"] = [{"model": name, **one.as_data()} for name, one in bases.items()]
         click.echo(json.dumps(data, indent=1, ensure_ascii=False))
     else:
-        click.echo(_text(found, several=len(jobs) > 1), nl=False)
-        for name, basis in bases.items():
-            for line in basis.render_lines():
-                click.echo(f"  {name}: {line}" if len(jobs) > 1 else f"  {line}")
+        click.echo(_text(found, bases), nl=False)
     for warning in dict.fromkeys(w for basis in bases.values() for w in basis.warnings):
         click.echo(render(warning), err=True)
     sys.exit(_code(found))
@@ -89,17 +86,19 @@ def _find_bases(jobs: Sequence[Any], found: Any) -> dict[str, Any]:
     }
 
 
-def _text(found: Any, *, several: bool) -> str:
+def _text(found: Any, bases: dict[str, Any]) -> str:
     from dsmc.analyses.mutation.report import row, summary
     from dsmc.analyses.mutation.run import Fate
     from dsmc.cli.text_report import table
 
     colours = {Fate.KILLED: "green", Fate.SURVIVED: "red", Fate.UNKNOWN: "yellow"}
-    rows = []
+    rows, several = [], len(bases) > 1
     for mutant in found.mutants:
         fate, *rest = row(mutant, models=several)
         rows.append((click.style(fate, fg=colours[mutant.fate]), *rest))
     told = table(rows, ("", "location", "change", "killed by")) if rows else ""
+    for name, basis in bases.items():
+        told += "".join(f"  {f'{name}: ' * several}{line}\n" for line in basis.render_lines())
     return f"{told}{summary(found)}\n"
 
 

@@ -97,7 +97,7 @@ def solve(
     cache = None if no_cache else known_answers()
     ask = partial(_solved, names=names, ranges=ranges, options=asked, cache=cache)
     text = partial(_text, traces=traces)
-    reporter = AsJson(_as_data, out, _drawn) if as_json else AsText(text, out, _drawn)
+    reporter = AsJson(_as_data, out, _drawn) if as_json else AsText(text, out, _drawn, _conclude)
     sys.exit(each(jobs, ask, lambda table: LIMIT if table.is_open else OK, reporter, _find_basis))
 
 
@@ -140,7 +140,6 @@ def _as_data(table: Any) -> dict[str, Any]:
 
 
 def _text(table: Any, *, traces: bool) -> str:
-    from dsmc.analyses.solve.report import mistakes, sentence, unknown
     from dsmc.cli.text_report import table as columns
     from dsmc.traces.render.text import render
 
@@ -148,7 +147,14 @@ def _text(table: Any, *, traces: bool) -> str:
     told = [render(trace) for trace in shown if trace is not None] if traces else []
     head = (*table.names, *(answer.property for answer in table.answers))
     told += [click.style(_title(table), bold=True)]
-    told += [columns([_row(row, table) for row in table.rows], head).rstrip("\n")]
+    told += [columns([_row(row, table) for row in table.rows], head)]
+    return "\n".join(told)
+
+
+def _conclude(table: Any) -> str:
+    from dsmc.analyses.solve.report import mistakes, sentence, unknown
+
+    told = []
     for answer in table.answers:
         told += [sentence(answer, table), *(f"  {line}" for line in unknown(answer, table))]
     told += [f"  {line}" for line in mistakes(table)]

@@ -254,7 +254,8 @@ def _overridden(overrides: Overrides, problems: Problems) -> Instance:
     """What the command line sets, parsed as a model's lines."""
     lines = [f"const {text.replace('=', ' = ', 1)}" for text in overrides.constants]
     if overrides.faults is not None:
-        lines.append(f"faults {{ {overrides.faults}\n}}")  # the text may end in a comment
+        end = "\n" if "#" in overrides.faults else " "  # a comment would hide the brace
+        lines.append(f"faults {{ {overrides.faults}{end}}}")
     wrong = [text for text in overrides.constants if not _is_constant(text, problems)]
     if not lines or wrong:
         return Instance()

@@ -316,7 +316,8 @@ async def test_references(edit, place, lines):
 
 
 async def test_a_built_in_operation_is_no_use_of_an_action(edit):
-    text = "history h: register<bool> = false\nrole R { action ¦read { begin h.read } }\nscenario s { R.1.read }"
+    text = "history h: register<bool> = false\nrole R { action ¦read { begin h.read } }\n"
+    text += "scenario s { R.1.read }"
     assert [line for _, line in await edit(text).find_references()] == [1, 2]
 
 

@@ -158,7 +158,10 @@ _INSERTABLE = (
 
 def _list_insertable(tokens: list[Token], at: int) -> Iterator[str]:
     """Leave out what would parse, as an operator or a name, but that nothing before it calls for."""
-    part = [t.type for t in takewhile(lambda t: t.type != "_SEP", reversed(tokens[:at]))]
+    part = [
+        t.type
+        for t in takewhile(lambda t: t.type not in ("_SEP", "_LBRACE"), reversed(tokens[:at]))
+    ]
     is_wanted = {
         "MORETHAN": part.count("LESSTHAN") > part.count("MORETHAN"),
         "TO": not {"SEND", "BROADCAST", "LEADS", "FROM"}.isdisjoint(part),
