@@ -95,6 +95,7 @@ def _prove_no_deadlock(part: Reduced, goal: Goal) -> Reduced:
         return part
     from dsmc.reduce.errors import excludes_range_errors
 
+    is_conditional = settled & goal.undecided and not excludes_range_errors(source)
     record = Applied(
         ("nonblocking",),
         source,
@@ -103,7 +104,7 @@ def _prove_no_deadlock(part: Reduced, goal: Goal) -> Reduced:
         exact=every,
         shortest=every,
         settled=settled,
-        assumes=frozenset() if excludes_range_errors(source) else _list_errors(source),
+        assumes=_list_errors(source) if is_conditional else frozenset(),
     )
     rest = tuple(prop for prop in source.properties if prop.name not in settled)
     return part.add(record, replace(source, properties=rest))

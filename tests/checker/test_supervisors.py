@@ -165,6 +165,33 @@ def test_a_bug_beyond_breadth_first_reach_is_found(spec, tmp_path, monkeypatch):
     assert check(job, replace(options, hunt=False)).result("small").word == "unknown"
 
 
+MONITORED = """spec monitored
+history h: register<0..2> = 0
+role Client {
+  var x: map<0..11, 0..9>
+  var done: bool
+  action count(i in 0..11) when x[i] < 9 { x[i] += 1 }
+  action finish when not done and sum(x[i] for i in 0..11) >= 60 { done := true; EVENTS }
+}
+guarantee read_your_writes(h)
+"""
+
+
+@pytest.mark.usefixtures("impatient")
+@pytest.mark.parametrize(
+    ("writes", "word"),
+    [((1, 2), "violated"), pytest.param((1, 2, 1), "unknown", marks=pytest.mark.slow)],
+)
+def test_hunts_use_monitors_and_confirm_their_alarms(spec, writes, word):
+    events = "".join(f"begin h.write({n}); end h.write; " for n in writes)
+    (job,) = load(spec(MONITORED.replace("EVENTS", events + "begin h.read; end h.read -> 1")))
+    report = check(job, replace(HUNTING, limits=Limits(300_000), minimise=False))
+    assert report.result("read_your_writes").word == word
+    hunts = [a.statistics.applied for a in report.attempts if a.reason == "random"]
+    assert hunts[0] == ("monitors",)
+    assert any("full histories" in note for note in report.notes) == (word == "unknown")
+
+
 @pytest.mark.usefixtures("impatient")
 def test_holding_with_fewer_faults_is_not_holding(spec, monkeypatch):
     def interrupt_after_hunts(self, attempt, now):
