@@ -11,11 +11,12 @@ from dsmc.backends.python.machine import Event
 from dsmc.base.frozen import Frozen, replace
 from dsmc.histories import words
 from dsmc.histories.model import PENDING, Name, Operation, Status
+from dsmc.histories.naming import Breach
 from dsmc.histories.transacting import Tx
 from dsmc.ir import types as t
 from dsmc.ir.history import History
 from dsmc.traces.events import DOES, OPERATION_KINDS, Entry, Story
-from dsmc.traces.model import Bar, Tag
+from dsmc.traces.model import CITED, CULPRIT, Bar, Tag
 
 #: A node, and its thread that asks.
 Client: TypeAlias = tuple[int, int]
@@ -61,6 +62,14 @@ class Recording:
                 one = replace(one, status=Status.FAIL, returned=self._time)
             self.operations[one.id] = one
             self.bars[one.id] = replace(self.bars[one.id], text=_describe(one), ended=number)
+
+    def emphasise(self, breach: Breach) -> list[int]:
+        """Mark the bars of the cited operations, and return their numbers, the culprit's last."""
+        cited = [number for number in breach.cited if isinstance(number, int)]
+        for number in cited:
+            emphasis = CULPRIT if number == cited[-1] else CITED
+            self.bars[number] = replace(self.bars[number], emphasis=emphasis)
+        return cited
 
     def list_tags(self, *, numbered: bool = False) -> Iterator[Tag]:
         """A label at each invocation and response, with the emphasis of its bar."""

@@ -29,7 +29,7 @@ from tests.traces.test_traces_renderers import (
 SENTENCES = {
     "backup/linearizable": "Stale read: Reader read 0 from cart after Writer's write of 1 had completed.",
     "backup/available": "Unavailability: Writer's put is never answered during the partition {",
-    "bank/serializable": "Lost update: Teller.1 and Teller.2 both read checking and then wrote it;",
+    "bank/serializable": "Lost update: Teller.1 and Teller.2 both read and wrote checking,",
     "broker/fifo_order": "FIFO violation: Consumer delivered 2 before 1, although Producer had sent 1",
     "broker/no_duplication": "Duplicate delivery: Consumer delivered 1 twice.",
     "broker/reliable": "Lost message: Consumer never delivers 2, which Producer sent.",
@@ -112,6 +112,29 @@ def test_a_wall_separates_the_sides_of_a_partition():
     assert left in map(set, next(step.cut for step in trace.steps if step.cut).groups)
     assert abs(find_ends(of_class(picture, "missed")[0])[1].real - wall) < 16
     assert "no response" in texts(picture)
+
+
+SPLIT = """spec split
+history r: register<0..1>
+role Reader[2] { process { loop { begin r.read; end r.read -> self.index } } }
+guarantee convergent(r)
+"""
+
+
+def test_reads_that_never_agree(tmp_path):
+    sentence = trace_of(tmp_path, SPLIT, "convergent").diagnosis.sentence
+    assert sentence.startswith("Divergence: after the last update")
+    assert "Reader.1 keeps reading 0" in sentence
+    assert "Reader.2 keeps reading 1" in sentence
+
+
+def test_control_characters_in_a_recorded_history_are_escaped(spec):
+    events = (
+        f'{{:process 0 :type :{kind} :f :read :value "ok\\u001b[0m"}}' for kind in ("invoke", "ok")
+    )
+    path = spec("\n".join(events), "control.edn")
+    result = CliRunner().invoke(main, ["history", "check", str(path), "-g", "linearizable"])
+    assert '"ok\\x1b[0m"' in result.output
 
 
 NOISY = """spec noisy

@@ -9,7 +9,16 @@ from dsmc.base.frozen import Frozen
 from dsmc.checker.fault_analysis.fewer import Group, copies, first_of
 from dsmc.checker.results import Result
 from dsmc.engine.outcome import Verdict
-from dsmc.ir.faults import BYZANTINE, CORRUPT, FAULTS, OMISSIONS, SLOW, STOPPING, THROWING
+from dsmc.ir.faults import (
+    BYZANTINE,
+    CORRUPT,
+    FAULTS,
+    INTERRUPTED,
+    OMISSIONS,
+    SLOW,
+    STOPPING,
+    THROWING,
+)
 from dsmc.ir.show import show
 from dsmc.traces.model import Need, Step, Trace
 from dsmc.traces.titles import throws
@@ -118,7 +127,9 @@ def _fault(trace: Trace, step: Step) -> str:
         return step.title
     events = trace.execution.steps[step.number - 1].events if trace.execution else ()
     stops = [event for event in events if event.kind in STOPPING]
-    if stops and step.fault in STOPPING:
+    if step.fault in STOPPING and any(
+        show(e.types[0], e.values[0]) != trace.lanes[step.lane].name for e in stops
+    ):
         # The node may be a synchronous receiver rather than the one that takes the step.
         return " and ".join(
             f"{e.kind} of {show(e.types[0], e.values[0])} in `{e.text}`" for e in stops
@@ -143,6 +154,9 @@ def _way(trace: Trace, number: int) -> str:
 
 def _moment(trace: Trace, step: Step) -> str:
     """When a node stops, by what it did before."""
+    during, cut, _ = step.title.partition(INTERRUPTED)
+    if cut:
+        return f"in `{during}`"
     for earlier in reversed(trace.steps[1 : step.number]):
         if earlier.lane == step.lane:
             return f"after `{earlier.title}`"

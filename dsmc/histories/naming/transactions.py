@@ -51,16 +51,14 @@ def _name_pair(missed: Reason, back: Reason) -> tuple[str, str] | None:
         case "rw", False:
             return "write skew", (
                 f"{reader} read {key} and wrote {other}, while {writer} read {other} and wrote"
-                f" {key}; neither saw the other's write"
+                f" {key}; each read missed the other's write"
             )
         case "rw", True:
-            return "lost update", (
-                f"{reader} and {writer} both read {key} and then wrote it; neither saw the other's"
-                " write"
-            )
+            both = f"{reader} and {writer} both read and wrote {key}"
+            return "lost update", f"{both}, and each read missed the other's write"
         case "ww", True:
             return "lost update", (
-                f"{reader} read {key}, then overwrote {writer}'s write to it without having seen it"
+                f"{reader}'s read of {key} missed {writer}'s write, which {reader} then overwrote"
             )
         case "wr", True:
             return "non-repeatable read", (

@@ -10,7 +10,7 @@ from dsmc.histories import words
 from dsmc.histories.model import Name, Status
 from dsmc.histories.naming import Breach
 from dsmc.traces.causality import find_future
-from dsmc.traces.model import CITED, CULPRIT, Diagnosis, Tag, Trace
+from dsmc.traces.model import CULPRIT, Diagnosis, Tag, Trace
 from dsmc.traces.operations import Recording
 
 #: The fact with which the explanation of `available` begins; see `frontend/lower/available.py`.
@@ -22,15 +22,11 @@ _UNANSWERED = re.compile(
 def diagnose_liveness(trace: Trace, recording: Recording) -> Trace:
     """The trace with the operation that is never answered, or the reads that never agree."""
     breach = _find_unanswered(trace, recording) or _find_divergence(trace, recording)
-    if breach is not None:
-        *cited, culprit = (n for n in breach.cited if isinstance(n, int))
-        for number in (*cited, culprit):
-            emphasis = CULPRIT if number == culprit else CITED
-            recording.bars[number] = replace(recording.bars[number], emphasis=emphasis)
+    cited = [] if breach is None else recording.emphasise(breach)
     trace = replace(trace, operations=tuple(recording.bars), tags=tuple(recording.list_tags()))
     if breach is None:
         return trace
-    bar = recording.bars[culprit]
+    bar = recording.bars[cited[-1]]
     future = [] if bar.lane is None else find_future(trace, (bar.begun, bar.lane))
     last = trace.length if bar.ended is None else bar.ended
     return replace(

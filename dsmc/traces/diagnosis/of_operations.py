@@ -16,7 +16,7 @@ from dsmc.histories.verdict import Violated
 from dsmc.ir.history import Observer
 from dsmc.traces.causality import find_between, find_future
 from dsmc.traces.events import Story
-from dsmc.traces.model import CITED, CULPRIT, Bar, Diagnosis, Message, Trace
+from dsmc.traces.model import Bar, Diagnosis, Message, Trace
 from dsmc.traces.operations import Recording
 
 
@@ -31,10 +31,7 @@ def diagnose_operations(trace: Trace, observer: Observer, story: Story) -> Trace
     if observer.history.definition is not None:  # it may share its name with a built-in object
         spec = replace(spec, name="")
     breach = name_anomaly(asked, recording.operations, spec, verdict)
-    *cited, culprit = (n for n in breach.cited if isinstance(n, int))
-    for number in (*cited, culprit):
-        emphasis = CULPRIT if number == culprit else CITED
-        recording.bars[number] = replace(recording.bars[number], emphasis=emphasis)
+    *cited, culprit = recording.emphasise(breach)
     read, details, missed = recording.bars[culprit], tuple[str, ...](), list[Message]()
     if not breach.is_specific:
         details = verdict.sentences

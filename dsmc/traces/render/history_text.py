@@ -7,6 +7,7 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from itertools import groupby
 from typing import Any, assert_never
 
+from dsmc.base.escaping import show_controls
 from dsmc.histories.findings import Finding, Weaker, refuted_next, strongest, undecided
 from dsmc.histories.guarantees import Known
 from dsmc.histories.isolation.levels import LEVELS
@@ -54,7 +55,7 @@ def _why(verdict: Verdict) -> list[str]:
 
 
 def _fit(text: str) -> list[str]:
-    return textwrap.wrap(text, _WIDE, initial_indent="  ", subsequent_indent="    ")
+    return textwrap.wrap(show_controls(text), _WIDE, initial_indent="  ", subsequent_indent="    ")
 
 
 def summary(findings: Collection[Finding], weaker: Weaker) -> str:
