@@ -63,13 +63,13 @@ def draw_texts(seed):
 
 def test_every_construct_and_fault_is_generated():
     """A new node of the syntax tree, keyword or row of `FAULTS` fails this until it is generated."""
-    text = expand_every_form()
-    program_of(load_text(text))
-    missing = list_constructs() - find_constructs(text)
+    job = load_text(expand_every_form())
+    program_of(job)
+    missing = list_constructs() - find_constructs(job)
     for text in (text for seed in range(100) for text in draw_texts(seed)):
-        if found := missing & find_constructs(text):
-            with suppress(Mistakes):
-                program_of(load_text(text))
+        with suppress(Mistakes):
+            if found := missing & find_constructs(job := load_text(text)):
+                program_of(job)
                 missing -= found
         if not missing:
             break
@@ -105,7 +105,7 @@ def test_a_failure_is_saved_with_its_command(tmp_path, monkeypatch, capsys):
 
     arguments = ["--seed", "0", "--specs", "1", "--processes", "1", "--shrink", "0"]
     with monkeypatch.context() as patch:
-        patch.setattr("tests.support.fuzz.compare.check", divide)
+        patch.setattr("tests.support.fuzz.compare.check_program", divide)
         assert command.main([*arguments, "--out", str(tmp_path)]) == 1
         again = (tmp_path / "0.dsm").read_text().splitlines()[1].removeprefix("# ")
         assert again in capsys.readouterr().out

@@ -284,7 +284,11 @@ def test_random_notifications_and_flagged_replies(batch):
     counts = Counter()
     for seed in range(BATCH * batch, BATCH * (batch + 1)):
         with suppress(TooLarge):
-            counts += compare(generate(seed, ["notifications"], SAFETY_MIXES).system)
+            counts += compare(
+                generate(
+                    seed, ["notifications", "refusals"], [("lasting",), *SAFETY_MIXES[::4]]
+                ).system
+            )
     assert counts["replayed"]
     assert batch or (counts["notifications"] and counts["rejections"])
 

@@ -15,12 +15,12 @@ from dsmc.ir.build import conj
 from dsmc.reduce.plan import NO_REDUCTIONS, at_once
 from tests.support.common import TooLarge, is_evening, system_of, words
 from tests.support.generator import generate, load_text
-from tests.support.generator.properties import SAFETY_MIXES
 from tests.support.rewritten import PROTOCOL, get_rewriting, observations, reduce_whole
 
 LATE = replace(NO_REDUCTIONS, late=True)
 SAFE = replace(NO_REDUCTIONS, safe_states=True)
 BATCH = 3
+MIXES = (("safety",), ("control",), ("safety", "rest"))
 
 
 def lengths(machine):
@@ -59,7 +59,8 @@ def compare(text, reductions):
 
 @pytest.mark.parametrize("batch", range(20_000 // BATCH if is_evening() else 1))
 @pytest.mark.parametrize(
-    ("shapes", "flag"), [(("calls", "pipeline"), "late"), (("leases", "threads"), "safe_states")]
+    ("shapes", "flag"),
+    [(("crashing calls", "faulty pipeline"), "late"), (("leases", "phases"), "safe_states")],
 )
 def test_random_protocols(shapes, flag, batch):
     """Each batch compares `BATCH` pruned protocols, some under the protocol reductions too."""
@@ -67,7 +68,7 @@ def test_random_protocols(shapes, flag, batch):
     for seed in range(1000 * batch, 1000 * (batch + 1)):
         reductions = replace(PROTOCOL if seed % 4 == 3 else NO_REDUCTIONS, **{flag: True})
         with suppress(TooLarge):
-            compared += bool(compare(generate(seed, shapes, SAFETY_MIXES).text, reductions))
+            compared += bool(compare(generate(seed, shapes, MIXES).text, reductions))
         if compared == BATCH:
             break
     assert compared == BATCH

@@ -19,7 +19,7 @@ from tests.support.fuzz import independent
 from tests.support.generator import load_text
 from tests.support.generator.properties import STATES
 
-_SECONDS = 30
+_SECONDS = 10
 _PROOF_SECONDS = 2
 _REFERENCE = Options(
     limits=Limits(states=4 * STATES),
@@ -33,29 +33,31 @@ _REFERENCE = Options(
 )
 
 
+#: The options of a reduced check, besides `no-SWITCH`.
+_OPTIONS = {
+    "solver": "start the reductions that need a solver at once, too",
+    "python": "use the reference engine",
+    "full": "also minimise traces, analyse faults and look for warnings",
+}
+
+
 @dataclass(frozen=True)
 class Way:
-    """`reduced`, `c`, `prove` or `oracle`. The other fields configure a reduced check."""
+    """`reduced` with some options, `c`, `prove` or `oracle`."""
 
     name: str
-    without: tuple[str, ...] = ()
-    engine: str = "auto"
-    minimise: bool = False
+    options: tuple[str, ...] = ()
 
     def __str__(self):
-        words = [self.name, *(f"no-{switch}" for switch in self.without)]
-        return ",".join(
-            words + ["python"] * (self.engine == "python") + ["minimise"] * self.minimise
-        )
+        return ",".join((self.name, *self.options))
 
     @staticmethod
     def parse(text):
-        name, *words = text.split(",")
-        without = tuple(word.removeprefix("no-") for word in words if word.startswith("no-"))
-        known = {"python", "minimise", *(f"no-{switch}" for switch in SWITCHES)}
-        if name not in ("reduced", "c", "prove", "oracle") or not known.issuperset(words):
+        name, *options = text.split(",")
+        known = {*_OPTIONS, *(f"no-{switch}" for switch in SWITCHES)}
+        if name not in ("reduced", "c", "prove", "oracle") or not known.issuperset(options):
             raise ValueError(text)
-        return Way(name, without, "python" if "python" in words else "auto", "minimise" in words)
+        return Way(name, tuple(options))
 
 
 class Disagreement(Exception):
@@ -70,14 +72,12 @@ class Comparison:
     """Raises `Mistakes` if the text is not a valid spec."""
 
     def __init__(self, text):
-        self._job = load_text(text)
+        self.job = load_text(text)
+        self._program = _run(program_of, self.job)
 
     @functools.cached_property
     def reference(self):
-        return self._check_unreduced(_REFERENCE)
-
-    def _check_unreduced(self, options):
-        return _run(lambda: check_program(self._job, program_of(self._job), options))
+        return _run(check_program, self.job, self._program, _REFERENCE)
 
     def compare(self, way):
         """Return the report of a way, if it has one. Raises `Disagreement`."""
@@ -87,31 +87,34 @@ class Comparison:
                 raise Disagreement("oracle", difference)
             return None
         if way.name == "prove":
-            proof = _run(prove, self._job, (), 2, _PROOF_SECONDS)
+            proof = _run(prove, self.job, (), 2, _PROOF_SECONDS)
             _compare_results(reference, proof.results, must_decide=False)
             return None
         if way.name == "c":
-            report = self._check_unreduced(replace(_REFERENCE, engine="c"))
+            report = _run(check_program, self.job, self._program, replace(_REFERENCE, engine="c"))
             counts = [(r.statistics.states, r.statistics.transitions) for r in (reference, report)]
             if reference.statistics.complete and counts[0] != counts[1]:
                 raise Disagreement(
                     "counts", f"states and transitions {counts[0]} became {counts[1]}"
                 )
+        elif "full" in way.options:
+            report = _run(check, self.job, _configure(way))
         else:
-            report = _run(check, self._job, _configure(way))
+            report = _run(check_program, self.job, self._program, _configure(way))
         is_cut_short = report.statistics.cause is Cause.TIME_LIMIT or reference.statistics.stopped
         _compare_results(reference, report.results, must_decide=not is_cut_short)
         return report
 
 
 def _configure(way):
+    allowed = Reductions(after=0).without(s for s in SWITCHES if f"no-{s}" in way.options)
     return replace(
         _REFERENCE,
-        limits=Limits(states=50 * STATES, seconds=_SECONDS),
-        reductions=at_once(Reductions().without(way.without)),
+        limits=Limits(states=30 * STATES, seconds=_SECONDS),
+        reductions=at_once(allowed) if "solver" in way.options else allowed,
         to_the_end=False,
-        engine=way.engine,
-        minimise=way.minimise,
+        engine="python" if "python" in way.options else "auto",
+        minimise="full" in way.options,
     )
 
 

@@ -5,9 +5,7 @@ from __future__ import annotations
 import re
 
 from dsmc.base.frozen import Node
-from dsmc.base.source import Source
 from dsmc.frontend.syntax import ast
-from dsmc.frontend.syntax.parser import parse
 from dsmc.frontend.typecheck.traffic import inside
 from dsmc.ir.faults import FAULTS
 from dsmc.ir.protocol import Detector, MessageDecl, NetworkKind
@@ -56,10 +54,10 @@ def list_constructs():
     return found | {"fair action", "strong fair action"}
 
 
-def find_constructs(text):
+def find_constructs(job):
     """Return the constructs in a spec."""
     found = set()
-    for node in inside(parse(Source("generated", text)).file):
+    for node in inside(job.files[-1].file):
         found.add(type(node).__name__)
         found |= {
             f"{r} {getattr(node, f)}" for r, (of, f) in _KEYWORDS.items() if isinstance(node, of)

@@ -16,9 +16,12 @@ from tests.support.fuzz import independent
 from tests.support.fuzz.compare import Comparison, Disagreement, Way
 from tests.support.fuzz.coverage import find_constructs, find_reductions
 from tests.support.generator import GenerationError, generate
+from tests.support.generator.shapes import SHAPES
 
 #: The solver's analyses take time quadratic in the actions, so only small systems get them.
-_SOLVER_SWITCHES, _SOLVER_ACTIONS = ("partial_order", "dead_steps"), 7
+_SOLVER_ACTIONS = 7
+#: With more states, symmetry reduction in Python takes longer than compiling C.
+_PYTHON_STATES = 100
 
 
 @dataclass(frozen=True)
@@ -68,14 +71,14 @@ def find_failure(text, way):
 def _compare_all(trial, spec):
     trial.count("shapes", [spec.shape])
     trial.count("rejected drafts", spec.rejected.elements())
-    trial.count("constructs", find_constructs(spec.text))
     way = Way("oracle")
     try:
         comparison = Comparison(spec.text)
+        trial.count("constructs", find_constructs(comparison.job))
         reference = comparison.reference
         trial.count("verdicts", (f"{type(r.prop).__name__} {r.word}" for r in reference.results))
         _compare_model(trial, spec, reference)
-        for way in _draw_ways(Random(f"ways {trial.seed}"), reference):
+        for way in _draw_ways(Random(f"ways {trial.seed}"), SHAPES[spec.shape], reference):
             report = comparison.compare(way)
             is_late = report and report.statistics.cause is Cause.TIME_LIMIT
             trial.count("comparisons", [way.name + " (out of time)" * bool(is_late)])
@@ -95,17 +98,19 @@ def _compare_model(trial, spec, reference):
             raise Disagreement("protocol semantics", f"it has {states} states")
 
 
-def _draw_ways(rng, reference):
-    """One reduction can mask another, so half of the checks go without some of them."""
-    system = reference.system
-    share = rng.choice((0, 0.3))
-    without = {switch for switch in SWITCHES if rng.random() < share}
-    is_small = len(system.actions) <= _SOLVER_ACTIONS
-    solver = rng.choices(("partial_order", "dead_steps", ""), (3, 1, 6))[0] if is_small else ""
-    without = without.union(_SOLVER_SWITCHES) - {solver}
+def _draw_ways(rng, shape, reference):
+    """One reduction can mask another, so some checks go without some of them."""
+    system, is_small = reference.system, len(reference.system.actions) <= _SOLVER_ACTIONS
+    share = rng.choice((0, 0, 0.3))
+    options = {f"no-{switch}" for switch in SWITCHES if rng.random() < share}
+    if is_small and rng.random() < max(shape.solver, 0.03):
+        options |= {"solver", "no-partial_order"} if rng.random() < 0.25 else {"solver"}
     needs_c = any(isinstance(prop, y.Temporal) for prop in system.properties)
-    engine = "auto" if needs_c or rng.random() < 0.4 else "python"
-    yield Way("reduced", tuple(sorted(without)), engine, minimise=rng.random() < 0.05)
+    if not needs_c and reference.statistics.states < _PYTHON_STATES and rng.random() < 0.6:
+        options.add("python")
+    if rng.random() < 0.1:
+        options.add("full")
+    yield Way("reduced", tuple(sorted(options)))
     if independent.applies(reference) and rng.random() < 0.5:
         yield Way("oracle")
     if rng.random() < 0.1:

@@ -7,6 +7,7 @@ explored, and gets `properties` that only a few of its states decide.
 
 from __future__ import annotations
 
+import functools
 from collections import Counter
 from contextlib import suppress
 from dataclasses import dataclass
@@ -23,6 +24,9 @@ from tests.support.generator.faults import add_fault
 from tests.support.generator.properties import MIXES, Properties, Sample, list_conditions
 from tests.support.generator.shapes import SHAPES
 from tests.support.protocols import Protocol
+
+#: How often a spec gets the faults and properties that its shape asks for.
+_BIAS = 0.85
 
 
 @dataclass(frozen=True)
@@ -47,11 +51,12 @@ class GenerationError(Exception):
         self.text = text
 
 
-def generate(seed, shapes=None, mixes=MIXES):
+def generate(seed, shapes=None, mixes=None):
     """Return the spec of a seed, in one of the named shapes or in any."""
     rng, rejected = Random(seed), Counter()
     names = shapes or list(SHAPES)
     shape = rng.choices(names, [SHAPES[name].weight for name in names])[0]
+    mixes = mixes or (SHAPES[shape].mixes if rng.random() < _BIAS else MIXES)
     while True:
         draft = draw_draft(rng, shape, shrink=rejected["too large"])
         try:
@@ -67,15 +72,18 @@ def generate(seed, shapes=None, mixes=MIXES):
 
 
 def draw_draft(rng, shape, shrink=0):
-    """Return a protocol without properties. It gets fewer additions with each step of `shrink`."""
+    """Return a protocol without properties. Each step of `shrink` means fewer additions."""
     written = SHAPES[shape].write(rng)
     if isinstance(written, Protocol):
         return Draft(rng, written.text(), model=written)
     draft = Draft(rng, written)
-    draft.relevant_faults += SHAPES[shape].faults
     draft.is_unbounded = SHAPES[shape].is_unbounded
     additions = [rng.choice(CONSTRUCTS) for _ in range(rng.choice((0, 1, 1, 2, 2, 3)) - shrink)]
-    for add in additions + [add_fault] * rng.choice((0, 1, 1, 1, 2)[: max(2, 5 - shrink)]):
+    if SHAPES[shape].faults and rng.random() < _BIAS:
+        additions.append(functools.partial(add_fault, name=rng.choice(SHAPES[shape].faults)))
+        shrink += 1
+    additions += [add_fault] * (rng.choice((0, 0, 1, 1, 1, 1, 2)) - shrink)
+    for add in additions:
         with suppress(Unavailable):
             add(draft)
     return draft
@@ -95,7 +103,7 @@ def _add_properties(draft, mixes):
     probes = "".join(f"reachable c{n} {{ {text} }}\n" for n, text in enumerate(conditions))
     system = compile_job(load_text(draft.text + probes))
     sample = Sample(system, conditions, is_unbounded=draft.is_unbounded)
-    if sample.size < 4:
+    if sample.size < 3:
         raise Unavailable
     is_enough = system.observers and draft.chance(0.6)
     lines = [] if is_enough else Properties(draft, sample).write(mixes)

@@ -42,17 +42,17 @@ def add_fault(draft, name=None):
     words, add = _NEEDS.get(name, (("",), None))
     if not any(word in draft.text for word in words):
         add(draft)
-    target, code = _choose_target(draft, form)
+    target, code = _choose_target(draft, name, form)
     clause = [name, target, f"over {draft.choose('01')}" * (name == "cascade")]
     is_unlimited = name in _UNLIMITED and draft.chance(0.2)
     clause += [f"at most {draft.choose('11112')}"] * (not is_unlimited)
     clause += [word for word in form.words if draft.chance(0.35)]
-    if name != "drift" and not is_unlimited and draft.chance(0.2 + draft.risk):
+    if name != "drift" and not is_unlimited and draft.chance(0.15 + draft.risk / 2):
         clause.append(f"when {code.expand('$bool')}")
     draft.declare(f"faults {{ {' '.join(filter(None, clause))} }}")
 
 
-def _choose_target(draft, form):
+def _choose_target(draft, name, form):
     """Return the argument of a fault, and the scope of its condition."""
     role = draft.choose(draft.roles)
     node = f"{role.name}.1"
@@ -64,7 +64,7 @@ def _choose_target(draft, form):
             if draft.chance(0.15):
                 return everyone, code
             target = node if draft.chance(0.1) else role.name
-            return target, Code(draft, role, readable=role.variables)
+            return target, code if name == "outage" else Code(draft, role, readable=role.variables)
         case Takes.MESSAGE if draft.chance(0.4):
             kind = draft.choose(draft.messages)
             return kind, Code(draft, draft.top, readable=outside | draft.messages[kind])

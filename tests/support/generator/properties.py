@@ -19,8 +19,9 @@ from tests.support.generator.code import Code
 from tests.support.generator.draft import Unavailable
 
 #: The most states of a generated spec. Of an unbounded one, only the first are sampled.
-STATES = 400
+STATES, _UNBOUNDED_STATES = 600, 100
 _CANDIDATES = 60
+_CONTROL = re.compile(r"\.(at\(|finished|now)")
 _TEMPORAL = (
     "eventually {name} {{ {0} }}",
     "always eventually {name} {{ {0} }}",
@@ -66,7 +67,7 @@ def list_conditions(draft):
             (draft.top, [f"{draft.choose(draft.messages)} in network", "network.len > 1"])
         )
     chosen = draft.rng.sample(groups, min(len(groups), draft.rng.randint(2, 4)))
-    chosen += [group for group in preferred if draft.chance(0.6)]
+    chosen += [group for group in preferred if draft.chance(0.75)]
     conditions = [_quantify(draft, owner, test) for owner, tests in chosen for test in tests]
     for owner, tests in chosen:
         other = draft.choose(test for its, some in chosen if its is owner for test in some)
@@ -114,9 +115,9 @@ class Sample:
         numbers = {state: n for n, state in enumerate(states)}
         self.steps, self.quiescent = [], 0
         for here, state in enumerate(states):
+            if is_unbounded and len(states) > _UNBOUNDED_STATES:
+                break
             if len(states) > STATES:
-                if is_unbounded:
-                    break
                 raise TooLarge
             successors = []
             work, _ = machine.expand(state, successors, [])
@@ -149,19 +150,19 @@ class Properties:
         draft = self._draft
         if not self._sample.literals:
             raise Unavailable
-        mix = ("safety", "rest", "temporal") if draft.is_unbounded else draft.choose(mixes)
+        mix = draft.choose(mixes)
         return [line for kind in mix for line in getattr(self, f"_write_{kind}")()]
 
-    def _draw_conjunction(self, size):
-        literals = self._sample.literals
+    def _draw_conjunction(self, size, literals=None):
+        literals = literals or self._sample.literals
         parts = self._draft.rng.sample(list(literals), min(size, len(literals)))
         return " and ".join(parts), [literals[part] for part in parts]
 
-    def _find_sharp(self, among):
+    def _find_sharp(self, among, literals=None):
         """Return a conjunction that few of some states satisfy, and one that all just miss."""
         rare, missed = [], []
         for _ in range(_CANDIDATES):
-            text, masks = self._draw_conjunction(self._draft.choose((1, 2, 2, 3, 3, 4)))
+            text, masks = self._draw_conjunction(self._draft.choose((1, 2, 2, 3, 3, 4)), literals)
             if states := reduce(and_, masks, among):
                 depth = (states & -states).bit_length()
                 rare.append((states.bit_count() * self._sample.size / depth, text))
@@ -172,15 +173,33 @@ class Properties:
                 missed.append((-len(subjects), text))
         return min(rare, default=(0, "true"))[1], min(missed, default=(0, "false"))[1]
 
-    def _write_safety(self):
+    def _write_safety(self, literals=None):
         draft = self._draft
         for _ in range(draft.choose((1, 1, 2))):
-            rare, missed = self._find_sharp(self._sample.all)
-            for text in draft.choose(((rare,), (missed,), (rare, missed), (rare, missed))):
+            rare, missed = self._find_sharp(self._sample.all, literals)
+            texts = draft.choose(((rare,), (missed,), (rare, missed), (rare, missed)))
+            for text in texts if missed != "false" else (rare,):
                 if draft.chance(0.3):
                     yield f"reachable {draft.name('p')} {{ {text} }}"
                 else:
                     yield f"invariant {draft.name('p')} {{ not ({text}) }}"
+
+    def _write_lasting(self):
+        """Violations that hardly any step undoes. They allow more reductions, unless some step does."""
+        sample = self._sample
+
+        def count_undoing(text):
+            mask = sample.literals[text]
+            return sum(mask >> a & ~mask >> b & 1 for a, b in sample.steps)
+
+        best = sorted(sample.literals, key=count_undoing)
+        size = max(1, sum(not count_undoing(text) for text in best)) + self._draft.chance(0.2)
+        return self._write_safety({text: sample.literals[text] for text in best[:size]})
+
+    def _write_control(self):
+        """Violations that need some control point or time."""
+        literals = self._sample.literals.items()
+        return self._write_safety({text: mask for text, mask in literals if _CONTROL.search(text)})
 
     def _write_rest(self):
         draft = self._draft

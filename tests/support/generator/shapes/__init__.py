@@ -5,37 +5,65 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import dataclass
 
-from tests.support.generator.shapes import calls, histories, memory, modelled, quorums, timing
-from tests.support.generator.shapes.notifications import write_notifications
+from tests.support.generator.properties import MIXES
+from tests.support.generator.shapes import (
+    calls,
+    histories,
+    memory,
+    modelled,
+    notifications,
+    quorums,
+    timing,
+)
 
 
 @dataclass(frozen=True)
 class Shape:
     """`write` takes a `Random`, and returns the text of a spec or a modelled `Protocol`.
 
-    Role sizes must be literals. `faults` are drawn more often for this shape.
+    Role sizes must be literals. The other fields bias the spec towards some reductions.
     """
 
     write: Callable
     weight: int
+    #: Most specs of this shape get one of these faults, and one of these mixes of properties.
     faults: tuple[str, ...] = ()
+    mixes: tuple[tuple[str, ...], ...] = MIXES
+    #: How often it is checked with the reductions that need a solver, which are slow.
+    solver: float = 0.0
     is_unbounded: bool = False
 
 
+_SAFETY = (("safety",),)
 SHAPES = {
-    "rounds": Shape(quorums.write_rounds, 8),
-    "voting": Shape(quorums.write_voting, 10),
-    "notifications": Shape(write_notifications, 8),
-    "calls": Shape(calls.write_calls, 10, ("crash", "crash", "restart", "partition", "lose")),
-    "pipeline": Shape(calls.write_pipeline, 16, ("lose", "lose", "crash", "restart", "partition")),
-    "gossip": Shape(calls.write_gossip, 3),
-    "lock": Shape(memory.write_lock, 8),
-    "stages": Shape(memory.write_stages, 8),
-    "threads": Shape(memory.write_threads, 10),
-    "leases": Shape(timing.write_leases, 4),
-    "heartbeats": Shape(timing.write_heartbeats, 3, ("delay", "drift", "pause")),
-    "retries": Shape(timing.write_retries, 4, ("lose",), is_unbounded=True),
-    "history": Shape(histories.write_history, 8),
-    "plain": Shape(modelled.draw_plain, 2),
-    "modelled voting": Shape(modelled.draw_voting, 2),
+    "rounds": Shape(quorums.write_rounds, 4),
+    "voting": Shape(quorums.write_voting, 8),
+    "refusals": Shape(notifications.write_refusals, 5),
+    "notifications": Shape(
+        notifications.write_notifications, 8, mixes=(("lasting",), ("safety",)), solver=0.1
+    ),
+    "calls": Shape(calls.write_calls, 4),
+    "crashing calls": Shape(calls.write_calls, 5, ("crash",), (("safety",), ("rest",))),
+    "pipeline": Shape(calls.write_pipeline, 7, solver=0.4),
+    "lossy pipeline": Shape(calls.write_pipeline, 6, ("lose",), _SAFETY),
+    "faulty pipeline": Shape(calls.write_pipeline, 5, ("crash", "restart", "partition")),
+    "budgeted pipeline": Shape(
+        calls.write_pipeline, 4, ("lose", "lose", "crash"), (("rest",),), 1.0
+    ),
+    "gossip": Shape(calls.write_gossip, 1),
+    "lock": Shape(
+        memory.write_lock, 6, mixes=(("temporal",), ("temporal",), ("safety",)), solver=0.2
+    ),
+    "stages": Shape(memory.write_stages, 8, solver=0.4),
+    "threads": Shape(memory.write_threads, 7, solver=0.2),
+    "latches": Shape(memory.write_latches, 5, mixes=(("lasting",),), solver=1.0),
+    "phases": Shape(memory.write_phases, 7, mixes=(("control",),)),
+    "leases": Shape(timing.write_leases, 2, mixes=(("control",),)),
+    "heartbeats": Shape(timing.write_heartbeats, 2, ("delay", "drift", "pause")),
+    "retries": Shape(
+        timing.write_retries, 3, mixes=(("safety", "rest", "temporal"),), is_unbounded=True
+    ),
+    "history": Shape(histories.write_history, 5),
+    "plain": Shape(modelled.draw_plain, 1),
+    "modelled voting": Shape(modelled.draw_voting, 1),
 }

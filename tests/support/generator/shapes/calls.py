@@ -10,15 +10,16 @@ def write_calls(rng):
         (
             ("pick s in Server; send Request to s", "from s"),
             ("broadcast Request to Server", ""),
-            ("for s in Server { send Request to s }", ""),
+            *[("for s in Server { send Request to s }", "")] * 2,
+            ("pick s in Server; send Request to s", "from s"),
         )
     )
     timeout = rng.choice(("", "", "timeout { skip }", "timeout { got := 2 }"))
     effects = rng.sample(
-        ("served := min(2, served + 1)", "touched := true"), rng.choice((0, 1, 1, 2))
+        ("served := min(2, served + 1)", "touched := true"), rng.choice((0, 0, 1, 1, 2))
     )
     effects.insert(rng.randint(0, len(effects)), reply)
-    servers, clients = rng.choice(((2, 1), (2, 1), (1, 1), (1, 2)))
+    servers, clients = rng.choice(((2, 1), (2, 1), (2, 1), (1, 1), (1, 2)))
     return f"""spec calls
 message Request
 message Answer{"(n: 0..2)" * field}

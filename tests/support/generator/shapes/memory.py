@@ -88,3 +88,35 @@ role P[{rng.choice("1222")}] {{
 process {{ {rng.choice((body, body, f"loop {{ {body} }}"))} }}
 }}
 """
+
+
+def write_latches(rng):
+    """Variables that cycle almost independently, and a step whose effect may last."""
+    lines = ["spec latches", "var a: 0..2 = 0", "var b: 0..2 = 0", "var latched: bool = false"]
+    for own, other in ("ab", "ba"):
+        guard = rng.choice(("true", "true", f"{own} < 2", f"{other} != 1"))
+        value = rng.choice(
+            (f"({own} + 1) mod 3", f"({own} + 1) mod 3", f"min(2, {own} + 1)", other)
+        )
+        lines.append(f"action turn_{own} when {guard} {{ {own} := {value} }}")
+    guard = rng.choice(("a == 2", "b == 1", "a == 1 and b == 2", "a > b"))
+    lines.append(f"action latch when {guard} {{ latched := true }}")
+    lines += ["action unlatch when b == 0 { latched := false }"] * (rng.random() < 0.2)
+    return "\n".join([*lines, ""])
+
+
+def write_phases(rng):
+    """Processes that pass through a critical phase, usually only once."""
+    enter = rng.choice(
+        ("skip", "turn := 1 - turn", "if turn == 1 { stop }", "for q in P { last := some(q) }")
+    )
+    leave = rng.choice(
+        ("turn := 0", "uses := min(2, uses + 1)", "uses += 1", "assert uses < 2; uses := 2")
+    )
+    body = f"{enter.replace('skip', 'uses := 1')}; inside: turn := 1; leaving: {leave}"
+    return f"""spec phases
+var turn: 0..1 = 0
+var uses: 0..2 = 0
+{"var last: option<P> = none" * ("last" in body)}
+role P[{rng.choice("122")}] {{ process {{ {rng.choice((body, body, body, f"loop {{ {body} }}"))} }} }}
+"""
