@@ -170,7 +170,8 @@ class Expansion:
                 if (rest := self._account(step, left[n], missing[n])) is not None:
                     yield 1, _Position(step.target, (*missing[:n], rest, *missing[n + 1 :]), begun)
                     break
-            if step.action.origin.kind.is_own and (not left or self._unblocks(step, missing[0])):
+            is_useful = self._unblocks(step, missing[0]) if left else not _only_sends(step)
+            if step.action.origin.kind.is_own and is_useful:
                 yield 3, _Position(step.target, missing, begun)
 
     def _account(self, step: TracedStep, reduced: TracedStep, missing: Events) -> Events | None:
@@ -190,6 +191,11 @@ class Expansion:
 
 def _events(step: TracedStep) -> Events:
     return tuple(event for event in step.events if event.kind in _MESSAGE_EVENTS)
+
+
+def _only_sends(step: TracedStep) -> bool:
+    """Such a step brings a run no closer to quiescence, and a retransmission can repeat it forever."""
+    return {event.kind for event in _events(step)} == {"send"}
 
 
 def _cost(step: TracedStep) -> int:

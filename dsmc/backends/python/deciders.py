@@ -132,4 +132,10 @@ class Deciders:
         if self._system.within == x.TRUE:
             return ["is_within = None"]
         test = self._steps.expressions().test(self._system.within)
-        return ["def is_within(s):", f"    {self._steps.unpack('s')}", f"    return bool({test})"]
+        head = ["def is_within(s):", f"    {self._steps.unpack('s')}", "    try:"]
+        return [
+            *head,
+            f"        return bool({test})",
+            "    except RangeError:",
+            "        return False",
+        ]

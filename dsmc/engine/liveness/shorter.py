@@ -52,6 +52,8 @@ def _closed(whole: Path, end: int, ways: Tree) -> Iterator[Lasso]:
 
 def _is_such(graph: Graph, formula: Normal, one: Lasso) -> bool:
     """Is it fair, and does it do what the formula says?"""
+    if any(state in graph.unexpanded for state in one.cycle.nodes):
+        return False  # the constraints that it would have to satisfy there are unknown
     if lacks(one.cycle, Stuttering(graph), ()):
         return False
     states = [*one.stem.nodes, *one.cycle.nodes[1:-1]]
