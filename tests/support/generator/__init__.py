@@ -78,11 +78,11 @@ def draw_draft(rng, shape, shrink=0):
         return Draft(rng, written.text(), model=written)
     draft = Draft(rng, written)
     draft.is_unbounded = SHAPES[shape].is_unbounded
-    additions = [rng.choice(CONSTRUCTS) for _ in range(rng.choice((0, 1, 1, 2, 2, 3)) - shrink)]
+    additions = [rng.choice(CONSTRUCTS) for _ in range(rng.choice((0, 0, 1, 1, 2, 3)) - shrink)]
     if SHAPES[shape].faults and rng.random() < _BIAS:
         additions.append(functools.partial(add_fault, name=rng.choice(SHAPES[shape].faults)))
         shrink += 1
-    additions += [add_fault] * (rng.choice((0, 0, 1, 1, 1, 1, 2)) - shrink)
+    additions += [add_fault] * (rng.choice((0, 0, 0, 1, 1, 1, 1, 2)) - shrink)
     for add in additions:
         with suppress(Unavailable):
             add(draft)

@@ -51,7 +51,7 @@ MIXES = (
 
 
 def list_conditions(draft):
-    """Return conditions on a few variables, so that reductions may hide the others."""
+    """Return conditions, each with a number for its subject. Reductions may hide the other variables."""
     groups, preferred = [], []
     for owner in (draft.top, *draft.roles):
         prefix = "p." * bool(owner.name)
@@ -68,18 +68,18 @@ def list_conditions(draft):
         )
     chosen = draft.rng.sample(groups, min(len(groups), draft.rng.randint(2, 4)))
     chosen += [group for group in preferred if draft.chance(0.75)]
-    conditions = [_quantify(draft, owner, test) for owner, tests in chosen for test in tests]
-    for owner, tests in chosen:
+    conditions = {}
+    for subject, (owner, tests) in enumerate(chosen):
+        conditions |= {_quantify(draft, owner, test): subject for test in tests}
         other = draft.choose(test for its, some in chosen if its is owner for test in some)
-        if owner.size > 1:
-            conditions.append(_quantify(draft, owner, f"{draft.choose(tests)} and {other}"))
+        if owner.size > 1 and other not in tests:
+            conditions[_quantify(draft, owner, f"{draft.choose(tests)} and {other}")] = subject
     if draft.risk and chosen and draft.chance(0.3):
         owner = draft.choose(chosen)[0]
         readable = {"p." * bool(owner.name) + name: of for name, of in owner.variables.items()}
-        conditions.append(
-            _quantify(draft, owner, Code(draft, owner, readable=readable).expand("$bool"))
-        )
-    return list(dict.fromkeys(conditions))
+        test = Code(draft, owner, readable=readable).expand("$bool")
+        conditions[_quantify(draft, owner, test)] = len(chosen)
+    return conditions
 
 
 def _list_tests(variable, text, owner):
@@ -130,13 +130,16 @@ class Sample:
         by_name = {prop.name: prop for prop in system.properties}
         facts = machine.facts([by_name[f"c{n}"].expr for n in range(len(conditions))])
         values = [facts(state) for state in states]
-        self.literals = {}
+        self.literals, self.subjects = {}, {}
         for number, condition in enumerate(conditions):
             true = sum(
                 1 << n for n, value in enumerate(values) if not value & may_be(number, False)
             )
             if 0 < true < self.all:
                 self.literals |= {condition: true, f"(not {condition})": self.all ^ true}
+                self.subjects |= dict.fromkeys(
+                    (condition, f"(not {condition})"), conditions[condition]
+                )
 
 
 class Properties:
@@ -154,8 +157,10 @@ class Properties:
         return [line for kind in mix for line in getattr(self, f"_write_{kind}")()]
 
     def _draw_conjunction(self, size, literals=None):
+        """Two literals on one subject would mostly contradict or imply each other."""
         literals = literals or self._sample.literals
-        parts = self._draft.rng.sample(list(literals), min(size, len(literals)))
+        shuffled = self._draft.rng.sample(list(literals), len(literals))
+        parts = list({self._sample.subjects[text]: text for text in shuffled}.values())[:size]
         return " and ".join(parts), [literals[part] for part in parts]
 
     def _find_sharp(self, among, literals=None):
@@ -167,18 +172,15 @@ class Properties:
                 depth = (states & -states).bit_length()
                 rare.append((states.bit_count() * self._sample.size / depth, text))
             elif all(reduce(and_, masks[:n] + masks[n + 1 :], among) for n in range(len(masks))):
-                subjects = {
-                    re.sub(r"\W|\d+\b|not|exists|forall", "", part) for part in text.split(" and ")
-                }
-                missed.append((-len(subjects), text))
-        return min(rare, default=(0, "true"))[1], min(missed, default=(0, "false"))[1]
+                missed.append((-len(masks), text))
+        one = self._draft.choose(literals or self._sample.literals)
+        return min(rare, default=(0, one))[1], min(missed, default=(0, f"{one} and not {one}"))[1]
 
     def _write_safety(self, literals=None):
         draft = self._draft
         for _ in range(draft.choose((1, 1, 2))):
             rare, missed = self._find_sharp(self._sample.all, literals)
-            texts = draft.choose(((rare,), (missed,), (rare, missed), (rare, missed)))
-            for text in texts if missed != "false" else (rare,):
+            for text in draft.choose(((rare,), (rare,), (missed,), (rare, missed), (rare, missed))):
                 if draft.chance(0.3):
                     yield f"reachable {draft.name('p')} {{ {text} }}"
                 else:
@@ -193,7 +195,7 @@ class Properties:
             return sum(mask >> a & ~mask >> b & 1 for a, b in sample.steps)
 
         best = sorted(sample.literals, key=count_undoing)
-        size = max(1, sum(not count_undoing(text) for text in best)) + self._draft.chance(0.2)
+        size = max(1, sum(not count_undoing(text) for text in best)) + self._draft.chance(0.1)
         return self._write_safety({text: sample.literals[text] for text in best[:size]})
 
     def _write_control(self):

@@ -38,9 +38,9 @@ _SAFETY = (("safety",),)
 SHAPES = {
     "rounds": Shape(quorums.write_rounds, 4),
     "voting": Shape(quorums.write_voting, 8),
-    "refusals": Shape(notifications.write_refusals, 5),
+    "refusals": Shape(notifications.write_refusals, 7, mixes=_SAFETY),
     "notifications": Shape(
-        notifications.write_notifications, 8, mixes=(("lasting",), ("safety",)), solver=0.1
+        notifications.write_notifications, 8, mixes=(("lasting",),) * 3 + _SAFETY
     ),
     "calls": Shape(calls.write_calls, 4),
     "crashing calls": Shape(calls.write_calls, 5, ("crash",), (("safety",), ("rest",))),

@@ -91,18 +91,22 @@ process {{ {rng.choice((body, body, f"loop {{ {body} }}"))} }}
 
 
 def write_latches(rng):
-    """Variables that cycle almost independently, and a step whose effect may last."""
-    lines = ["spec latches", "var a: 0..2 = 0", "var b: 0..2 = 0", "var latched: bool = false"]
-    for own, other in ("ab", "ba"):
-        guard = rng.choice(("true", "true", f"{own} < 2", f"{other} != 1"))
-        value = rng.choice(
-            (f"({own} + 1) mod 3", f"({own} + 1) mod 3", f"min(2, {own} + 1)", other)
-        )
-        lines.append(f"action turn_{own} when {guard} {{ {own} := {value} }}")
-    guard = rng.choice(("a == 2", "b == 1", "a == 1 and b == 2", "a > b"))
-    lines.append(f"action latch when {guard} {{ latched := true }}")
-    lines += ["action unlatch when b == 0 { latched := false }"] * (rng.random() < 0.2)
-    return "\n".join([*lines, ""])
+    """Nodes that cycle almost independently, and a step whose effect may last."""
+    guard = rng.choice(("true", "true", "place < 2", "not latched"))
+    value = rng.choice(
+        ("(place + 1) mod 3", "(place + 1) mod 3", "1 - place mod 2", "min(2, place + 1)")
+    )
+    return f"""spec latches
+var latched: bool = false
+role Wheel[{rng.choice("23")}] {{
+var place: 0..2 = 0
+action turn when {guard} {{ place := {value} }}
+action latch when place == {rng.choice("12")} {{ latched := true }}
+{"action unlatch when place == 0 { latched := false }" * (rng.random() < 0.15)}
+}}
+action idle(n in 0..1) when {rng.choice(("true", "latched", "not latched"))} {{ spare := n }}
+var spare: 0..1 = 0
+"""
 
 
 def write_phases(rng):

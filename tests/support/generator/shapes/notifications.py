@@ -4,7 +4,7 @@ Many handlers of the learner depend on order or repetition.
 """
 
 REPLIES = (
-    "reply Answer(seen, ok, 0)",
+    *["reply Answer(seen, ok, 0)"] * 2,
     "reply Answer(seen, ok, r)",
     "reply Answer(seen, not ok, r)",
     "if r == 1 { reply Answer(seen, ok, r) } else { reply Answer(2, false, 1) }",
@@ -13,14 +13,14 @@ REPLIES = (
 )
 SERVER_EXTRAS = ("", "", "", "action forget when seen == 2 { seen := 0 }")
 ANSWERED = (
-    "known := max(known, t); if ok { got := n }",
+    *["known := max(known, t); if ok { got := n }"] * 2,
     "known := t; if ok and t == round { got := 2 }",
     "known := max(known, t); if not ok { got := n }",
     "known := n; if ok { got := t }",
     "if ok { got := t } else { known := t }",
 )
 LEARNERS = (
-    *["{ noted += r }", "{ top := max(top, r) }"] * 2,
+    *["{ noted += r }", "{ top := max(top, r) }"] * 3,
     "{ if r <= top { return }\n top := r }",
     "{ for i in 1..r { noted += i } }",
     "{ top := r }",
