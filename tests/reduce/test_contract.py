@@ -5,6 +5,7 @@ The reduced systems are searched without the retry loop, so no fallback can make
 
 import functools
 import itertools
+import pickle
 from collections import Counter
 
 import pytest
@@ -147,6 +148,7 @@ def check_claims(name, switches):
     goal = Goal(names, names, allowed, lambda system: first_states(PythonMachine(system)))
     ordering = Ordering(names, allowed, False, lambda: None, None)
     parts = [ordering.less(part) for part in reduce_system(machine.system, goal)]
+    assert pickle.loads(pickle.dumps(parts)) == parts  # as for the workers of a cluster
     counts = Counter()
     for part in filter(lambda part: part.applied, parts):
         wanted = frozenset(n for n, prop in enumerate(properties) if prop.name in part.names)
