@@ -23,12 +23,14 @@ from multiprocessing.connection import Connection, wait
 from typing import Any, Protocol, TypeVar
 
 from dsmc.base.frozen import Frozen
+from dsmc.base.limits import poll
 
 T = TypeVar("T")
 R = TypeVar("R")
 
 #: Seconds that a worker has to stop its compiler and remove its temporary files.
 _GRACE = 2.0
+_POLL_SECONDS = 0.05
 
 
 class WorkerLost(Frozen):
@@ -139,7 +141,8 @@ class _ProcessExecutor:
                             worker.pipe.send((function, task))
                     if not busy:
                         return
-                    for pipe in wait(list(busy)):
+                    poll()
+                    for pipe in wait(list(busy), _POLL_SECONDS):
                         worker, index = busy.pop(pipe)
                         replies[index] = worker.receive()
                         self._idle.append(worker)
@@ -244,3 +247,5 @@ def _stop_with_parent() -> None:
     if parent := multiprocessing.parent_process():
         parent.join()
         os.kill(os.getpid(), signal.SIGTERM)
+        time.sleep(_GRACE)
+        os._exit(1)

@@ -5,6 +5,9 @@ It gives what `@dataclass(frozen=True)` gives (a constructor, equality, hashing,
 standard decorator needs about a millisecond: with some 150 node classes that is the difference
 between a check that answers in a fraction of a second and one that does not (see
 docs/adr/0002-frozen-nodes.md).
+
+Making, hashing and comparing a record are polling points (see `limits`), so a pass over trees, types or
+events rarely needs one of its own.
 """
 
 from __future__ import annotations
@@ -13,6 +16,7 @@ import operator
 from collections.abc import Callable
 from typing import Any, Self, TypeVar, dataclass_transform
 
+from dsmc.base.limits import due, poll
 from dsmc.base.source import NOWHERE, Span
 
 T = TypeVar("T")
@@ -46,6 +50,8 @@ class Frozen:
         cls._key = _getter(cls._fields)
 
     def __init__(self, *args: Any, **named: Any) -> None:
+        if due:
+            poll()
         fields = self._fields
         if named or len(args) != len(fields):
             args = self._all(args, named)
@@ -77,9 +83,13 @@ class Frozen:
             return True
         if self.__class__ is not other.__class__:
             return NotImplemented
+        if due:
+            poll()
         return bool(self._key(self) == self._key(other))
 
     def __hash__(self) -> int:
+        if due:
+            poll()
         try:
             return self._hash  # type: ignore[no-any-return, attr-defined]
         except AttributeError:

@@ -1,9 +1,9 @@
-"""Time limits, memory limits, Ctrl-C and SIGTERM for every phase of a check.
+"""Time limits, memory limits, Ctrl-C and SIGTERM, by polled cancellation.
 
-`enforce` starts a watchdog thread that raises `LimitReached` in the calling thread, wherever that
-thread is. `LimitReached` is a `KeyboardInterrupt`, so a phase needs no checks of its own, and one
-`except` clause keeps its partial result in all four cases. An exception cannot unwind native code:
-such calls run inside `Interrupts`, which holds the exception back and cancels the call.
+Inside `enforce`, long-running code calls `poll`, which raises `LimitReached` or `KeyboardInterrupt`.
+The first is a subclass of the second, so one `except` clause keeps a partial result in all four cases.
+A timer thread only marks when the next poll should look at the clock. Native calls run inside
+`Interrupts`, which cancels them. Work that does neither is killed by `cli.supervisor`.
 """
 
 from __future__ import annotations
@@ -11,39 +11,46 @@ from __future__ import annotations
 import math
 import os
 import signal
-import sys
 import threading
 import time
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager, suppress
-from types import FrameType
-from typing import Any, Literal, Self
+from typing import Literal, Self
 
 from dsmc.base.resources import most_bytes, resident_bytes
 
-_SIGNALS = (signal.SIGINT, signal.SIGTERM)
-#: Seconds between two polls of the watchdog.
-_POLL = 0.05
-#: A search stops by itself at its limit, between two states. The watchdog leaves it this share of
-#: the limit to do so, and at least these seconds or bytes.
+SIGNALS = (signal.SIGINT, signal.SIGTERM)
+#: Seconds between two looks at the limits.
+_TICK = 0.05
+#: A search stops by itself at its limit, between two states. `poll` leaves it this share of the
+#: limit to do so, and at least these seconds or bytes.
 _SLACK, _SLACK_SECONDS, _SLACK_BYTES = 0.05, 0.75, 24 << 20
-#: Seconds until a thread that caught `LimitReached` and keeps working is interrupted again.
+#: Seconds until `poll` raises again for a time limit that was caught.
 _REPEAT = 0.5
+#: Signals within these seconds count as one. A terminal and the supervisor both deliver Ctrl-C.
+_ECHO = 0.5
 #: Seconds that a native call has to return by itself before it is cancelled.
 _CANCEL_AFTER = 0.25
 #: The default memory limit is looked up after these seconds, so small checks never import psutil.
 _DEFAULT_MEMORY_AFTER = 0.5
 #: `overtime` extends a time limit by this share, and at least by these seconds.
 _OVERTIME_SHARE, _OVERTIME = 0.08, 20.0
-#: The seconds of `overtime` for work that grows with the state space.
+#: The seconds of `overtime` for work that grows with the state space, or that no verdict needs.
 SHORT_OVERTIME = 1.5
+
+#: The threads whose next `poll` has something to do. Generated code tests it to save the call.
+due: set[_Canceller] = set()
+#: Receives the deadline and its time limit, and the memory ceiling and its limit, whenever the
+#: main thread shows that it can still be stopped.
+Heartbeat = Callable[[float, float, float, float], None]
 
 
 class LimitReached(KeyboardInterrupt):
     """A limit of `enforce` was exceeded. `limit` is in seconds or bytes."""
 
-    resource: Literal["time", "memory"]
-    limit: float
+    def __init__(self, resource: Literal["time", "memory"] = "time", limit: float = 0) -> None:
+        super().__init__(resource, limit)
+        self.resource, self.limit = resource, limit
 
     def __str__(self) -> str:
         if self.resource == "time":
@@ -51,40 +58,49 @@ class LimitReached(KeyboardInterrupt):
         return f"the limit of {self.limit / (1 << 20):.0f} MiB of memory"
 
 
+def poll() -> None:
+    """Raise if this thread should stop. Cheap enough for inner loops."""
+    if due and (canceller := _local.canceller) in due:
+        canceller.check()
+
+
 @contextmanager
 def enforce(
     seconds: float | None = None, memory: int | None = None, spent: float = 0.0
 ) -> Iterator[None]:
-    """Raise `LimitReached` in the block soon after it exceeds a limit, and again if it continues.
+    """Make `poll` raise in the block soon after it exceeds a limit, and again if it continues.
 
     `memory` is the resident size of the whole process, by default most of the available memory.
     `spent` seconds of the time limit are already used. Blocks may be nested, and used in any thread.
     """
-    watchdog, scope = _local.watchdog, _Scope(seconds, memory, spent)
-    outer = watchdog.scopes
+    canceller, scope = _local.canceller, _Scope(seconds, memory, spent)
+    outer = canceller.scopes
     with ExitStack() as stack:
         if not outer:
-            stack.enter_context(watchdog.run())
+            stack.enter_context(canceller.run())
         try:
-            watchdog.scopes = (*outer, scope)
+            canceller.scopes = (*outer, scope)
+            canceller.beat()
             yield
         finally:
-            with watchdog.lock:
-                watchdog.scopes = outer
+            canceller.scopes = outer
+            canceller.beat()
 
 
 @contextmanager
 def overtime(seconds: float = _OVERTIME) -> Iterator[None]:
     """Extend the time limit for work without which a result would be lost, such as its trace."""
-    watchdog = _local.watchdog
-    before = watchdog.extension
+    canceller = _local.canceller
+    before = canceller.extension
     try:
-        watchdog.extension = seconds
+        canceller.extension = seconds
+        canceller.beat()
         yield
     finally:
         if seconds > before:  # the caller needs a moment to pass the result on
-            watchdog.quiet_until = time.monotonic() + _REPEAT
-        watchdog.extension = before
+            canceller.quiet_until = time.monotonic() + _REPEAT
+        canceller.extension = before
+        canceller.beat()
 
 
 @contextmanager
@@ -94,66 +110,47 @@ def no_overtime() -> Iterator[None]:
         yield
 
 
-def last_limit() -> LimitReached:
-    """Return the exception last raised by this thread's watchdog, for when a library replaced it."""
-    return _local.watchdog.raised()
+def make_interrupter() -> Callable[[KeyboardInterrupt], None]:
+    """Return a function with which any thread makes the next `poll` of this one raise."""
+    return _local.canceller.request
 
 
-def make_interrupter() -> Callable[[type[KeyboardInterrupt]], None]:
-    """Return a function with which any thread raises an exception in this one, inside `enforce`."""
-    return _local.watchdog.requests.append
+def report_to(heartbeat: Heartbeat) -> None:
+    """Let a supervising process, which forwards its signals, watch this thread from now on."""
+    _local.canceller.heartbeat = heartbeat
+    for number in _list_signals():
+        signal.signal(number, _handle_signal)
 
 
 class Interrupts:
     """A section that must not be left halfway. Interrupts are `pending` in it and raised at its end.
 
-    While one stays pending, the watchdog thread keeps calling `cancel` to make native code return.
+    While one stays pending, the timer thread keeps calling `cancel` to make native code return.
     """
 
-    def __init__(self, cancel: Callable[[], object] = lambda: None) -> None:
+    def __init__(self, cancel: Callable[[], object] | None = None) -> None:
         self.cancel = cancel
-        self._error: type[KeyboardInterrupt] | None = None
-        self._since = 0.0
-        self._handlers: dict[int, Any] = {}
 
     @property
     def pending(self) -> bool:
-        """Whether an interrupt is waiting for the end of the section."""
-        return self._error is not None
-
-    def _hold(self, error: type[KeyboardInterrupt]) -> None:
-        if self._error is None:
-            self._since = time.monotonic()
-        if self._error is not KeyboardInterrupt:  # a signal takes precedence over a limit
-            self._error = error
+        """Whether an interrupt is waiting for the end of the section. Any thread may ask."""
+        return self._canceller.error is not None
 
     def __enter__(self) -> Self:
-        watchdog = _local.watchdog
-        try:
-            with watchdog.lock:
-                if watchdog.scopes and watchdog.section is None:
-                    watchdog.was_signalled()  # discard signals that were already handled
-                    watchdog.section = self
-            for number in _interrupting_signals():
-                self._handlers[number] = signal.signal(
-                    number, lambda *_: self._hold(KeyboardInterrupt)
-                )
-        except KeyboardInterrupt:
-            self.__exit__()
-            raise
+        self._canceller = canceller = _local.canceller
+        self._outer, self._signals = canceller.section, ExitStack()
+        if not canceller.scopes:
+            self._signals.enter_context(_defer_signals())
+        with canceller.lock:
+            canceller.was_signalled()  # discard signals that were already handled
+            canceller.section = self._outer or self
         return self
 
     def __exit__(self, *_: object) -> None:
-        watchdog = _local.watchdog
-        with watchdog.lock:
-            if watchdog.section is self:
-                watchdog.section = None
-        while self._handlers:
-            signal.signal(*self._handlers.popitem())
-        error, self._error = self._error, None
-        if error is not None:
-            watchdog.quiet_until = time.monotonic() + _REPEAT
-            raise error
+        with self._canceller.lock:
+            self._canceller.section = self._outer
+        self._signals.close()
+        poll()
 
 
 class _Scope:
@@ -161,145 +158,156 @@ class _Scope:
 
     def __init__(self, seconds: float | None, memory: int | None, spent: float) -> None:
         self._began = time.monotonic() - spent
-        self._seconds = math.inf if seconds is None else seconds
-        self._memory = memory or (None if seconds is None else most_bytes())
+        self.seconds = math.inf if seconds is None else seconds
+        self.memory: float = memory or (math.inf if seconds is None else most_bytes())
         #: Freed memory often stays resident, so only growth beyond this size counts.
-        self._baseline = resident_bytes() if self._memory else 0
+        self.baseline = resident_bytes() if self.memory < math.inf else 0
 
-    def find_excess(self, extension: float) -> type[LimitReached] | None:
-        """Return the exception for an exceeded limit. Only a class can be sent to another thread."""
-        elapsed = time.monotonic() - self._began
+    def find_deadline(self, extension: float) -> float:
         share = _OVERTIME_SHARE if extension else _SLACK
-        if elapsed > self._seconds + max(share * self._seconds, _SLACK_SECONDS, extension):
-            return _make_exception("time", self._seconds)
-        if self._memory is None:
-            if elapsed < _DEFAULT_MEMORY_AFTER:
+        return self._began + self.seconds + max(share * self.seconds, _SLACK_SECONDS, extension)
+
+    def find_ceiling(self) -> float:
+        return max(self.memory, self.baseline) + max(_SLACK * self.memory, _SLACK_BYTES)
+
+    def find_excess(self, extension: float) -> LimitReached | None:
+        now = time.monotonic()
+        if now > self.find_deadline(extension):
+            return LimitReached("time", self.seconds)
+        if self.memory == math.inf:
+            if now < self._began + _DEFAULT_MEMORY_AFTER:
                 return None
-            self._memory = most_bytes()
-        used = resident_bytes()
-        if used > max(self._memory, self._baseline) + max(_SLACK * self._memory, _SLACK_BYTES):
-            return _make_exception("memory", self._memory)
-        return None
-
-    def reset_baseline(self) -> None:
-        """Leave room to report the partial result."""
-        self._baseline = resident_bytes()
+            self.memory = most_bytes()
+        is_full = resident_bytes() > self.find_ceiling()
+        return LimitReached("memory", self.memory) if is_full else None
 
 
-def _make_exception(resource: str, limit: float) -> type[LimitReached]:
-    return type(LimitReached.__name__, (LimitReached,), {"resource": resource, "limit": limit})
-
-
-class _Watchdog:
-    """Watches the thread that created it. `lock` orders an interrupt against that thread's entering
-    a section or leaving a scope.
-    """
+class _Canceller:
+    """The limits and the pending interrupt of one thread. `lock` guards `section`."""
 
     def __init__(self) -> None:
-        self._target = threading.get_ident()
         self.lock = threading.Lock()
         self.scopes: tuple[_Scope, ...] = ()
         self.section: Interrupts | None = None
-        self.extension = 0.0
-        self.quiet_until = 0.0
-        self.raised = LimitReached
-        self.requests: list[type[KeyboardInterrupt]] = []
+        self.error: KeyboardInterrupt | None = None
+        self.extension = self.quiet_until = self._requested = 0.0
+        self.signalled = -math.inf
         self.was_signalled: Callable[[], bool] = lambda: False
-        self._outer_depth = 0
+        self.heartbeat: Heartbeat | None = None
+
+    def request(self, error: KeyboardInterrupt) -> None:
+        if self.error is None:
+            self._requested = time.monotonic()
+        if self.error is None or isinstance(self.error, LimitReached):  # signals take precedence
+            self.error = error
+        due.add(self)
+
+    def check(self) -> None:
+        """The slow path of `poll`."""
+        if self.section is not None:
+            return
+        due.discard(self)
+        self._request_excess()
+        self.beat()
+        error, self.error = self.error, None
+        if error is None:
+            return
+        self.quiet_until = time.monotonic() + _REPEAT
+        if isinstance(error, LimitReached):
+            for scope in self.scopes:  # leave room to report the partial result
+                scope.baseline = resident_bytes()
+        raise error
+
+    def _request_excess(self) -> None:
+        for scope in self.scopes:
+            error = scope.find_excess(self.extension)
+            if error and (error.resource == "memory" or time.monotonic() >= self.quiet_until):
+                self.request(error)
+                return
+
+    def beat(self) -> None:
+        if self.heartbeat is not None:
+            scopes, none = self.scopes, (math.inf, math.inf)
+            times = ((scope.find_deadline(self.extension), scope.seconds) for scope in scopes)
+            sizes = ((scope.find_ceiling(), scope.memory) for scope in scopes)
+            self.heartbeat(*min(times, default=none), *min(sizes, default=none))
 
     @contextmanager
     def run(self) -> Iterator[None]:
-        """Poll in a background thread for the duration of the block."""
+        """Run the timer thread during the block. An interrupt that no poll took is raised after it."""
         done = threading.Event()
         self.quiet_until = 0.0
-        self._outer_depth = _count_fragile_frames(sys._getframe())
-        with _observe_signals() as self.was_signalled:
-            thread = threading.Thread(target=self._poll, args=(done,), name="watchdog", daemon=True)
-            try:
-                thread.start()
-            except RuntimeError as error:  # no room for its stack
-                raise MemoryError from error
-            try:
-                yield
-            finally:
-                done.set()
-                thread.join()
+        thread = threading.Thread(target=self._tick, args=(done,), name="timer", daemon=True)
+        try:
+            with _defer_signals(), _observe_signals() as self.was_signalled:
+                try:
+                    thread.start()
+                except RuntimeError as error:  # no room for its stack
+                    raise MemoryError from error
+                try:
+                    yield
+                finally:
+                    done.set()
+                    thread.join()
+        finally:
+            self.was_signalled = lambda: False
+            self.check()
 
-    def _poll(self, done: threading.Event) -> None:
-        while not done.wait(_POLL):
-            with suppress(MemoryError, OSError, ImportError):  # the target reports lack of memory
-                self._check_scopes()
-            with self.lock:
+    def _tick(self, done: threading.Event) -> None:
+        while not done.wait(_TICK):
+            due.add(self)
+            with self.lock, suppress(MemoryError, OSError, ImportError):
                 if self.section is not None:
-                    self._check_section(self.section)
+                    self._watch_section(self.section.cancel)
 
-    def _check_section(self, section: Interrupts) -> None:
+    def _watch_section(self, cancel: Callable[[], object] | None) -> None:
         """Called with the lock held. A reference that outlived it could free a solver in this thread."""
-        if self.was_signalled():  # Python runs no signal handler during a native call
-            section._hold(KeyboardInterrupt)
-        if section.pending and time.monotonic() > section._since + _CANCEL_AFTER:
-            section.cancel()
-
-    def _check_scopes(self) -> None:
-        for scope in self.scopes:
-            if self.requests and self._interrupt(scope, self.requests[0]):
-                del self.requests[0]
-                return
-            error = scope.find_excess(self.extension)
-            if error is not None and self._interrupt(scope, error):
-                for each in self.scopes:
-                    each.reset_baseline()
-                return
-
-    def _interrupt(self, scope: _Scope, error: type[KeyboardInterrupt]) -> bool:
-        """Raise the error in the target thread. Return False if that must wait for the next poll."""
-        import ctypes
-
-        with self.lock:
-            if scope not in self.scopes:
-                return False
-            if issubclass(error, LimitReached):
-                if error.resource == "time" and time.monotonic() < self.quiet_until:
-                    return False
-                self.raised = error
-            if self.section is not None:
-                self.section._hold(error)
-            elif self._is_interruptible():
-                ctypes.pythonapi.PyThreadState_SetAsyncExc(
-                    ctypes.c_ulong(self._target), ctypes.py_object(error)
-                )
-            else:
-                return False
-            self.quiet_until = time.monotonic() + _REPEAT
-            return True
-
-    def _is_interruptible(self) -> bool:
-        frame = sys._current_frames()[self._target]
-        cleans_up = frame.f_globals.get("__name__") in (__name__, "contextlib")
-        return not cleans_up and _count_fragile_frames(frame) <= self._outer_depth
+        # Python runs no signal handler during a native call.
+        if self.was_signalled() and time.monotonic() > self.signalled + _ECHO:
+            self.request(KeyboardInterrupt())
+        self._request_excess()
+        if self.error is None or cancel is None:
+            self.beat()
+        elif time.monotonic() > self._requested + _CANCEL_AFTER:
+            cancel()
 
 
-def _count_fragile_frames(frame: FrameType | None) -> int:
-    """Count finalizers, which would swallow an exception, and imports, which it would break."""
-    count = 0
-    while frame is not None:
-        count += frame.f_code.co_name in ("__del__", "_find_and_load")
-        count += frame.f_globals.get("__name__") in ("weakref", "_weakrefset")
-        frame = frame.f_back
-    return count
+def _handle_signal(*_: object) -> None:
+    """Leave the signal to the next poll. Raise at once if there is none, or if the last is unanswered."""
+    canceller, now = _local.canceller, time.monotonic()
+    if now < canceller.signalled + _ECHO:
+        return
+    canceller.signalled = now
+    if canceller.section is None and (canceller.error or not canceller.scopes):
+        canceller.error = None
+        raise KeyboardInterrupt
+    canceller.request(KeyboardInterrupt())
 
 
-def _interrupting_signals() -> list[int]:
-    """Return the signals that raise `KeyboardInterrupt` in this thread."""
+def _list_signals(handler: object = signal.default_int_handler) -> list[int]:
+    """Return the signals that call this handler in this thread."""
     if threading.current_thread() is not threading.main_thread():
         return []
-    return [n for n in _SIGNALS if signal.getsignal(n) is signal.default_int_handler]
+    return [number for number in SIGNALS if signal.getsignal(number) is handler]
+
+
+@contextmanager
+def _defer_signals() -> Iterator[None]:
+    numbers = _list_signals()
+    try:
+        for number in numbers:
+            _local.canceller.signalled = -math.inf
+            signal.signal(number, _handle_signal)
+        yield
+    finally:
+        for number in numbers:
+            signal.signal(number, signal.default_int_handler)
 
 
 @contextmanager
 def _observe_signals() -> Iterator[Callable[[], bool]]:
     """Yield a function that tells any thread whether a signal has arrived since its last call."""
-    numbers = _interrupting_signals()
+    numbers = _list_signals(_handle_signal)
     if not numbers or os.name != "posix":
         yield lambda: False
         return
@@ -318,7 +326,7 @@ def _observe_signals() -> Iterator[Callable[[], bool]]:
 
 class _Local(threading.local):
     def __init__(self) -> None:
-        self.watchdog = _Watchdog()
+        self.canceller = _Canceller()
 
 
 _local = _Local()

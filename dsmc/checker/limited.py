@@ -6,12 +6,14 @@ import functools
 import inspect
 import time
 from collections.abc import Callable
+from contextlib import AbstractContextManager
 from typing import ParamSpec
 
+from dsmc.base.frozen import replace
 from dsmc.base.limits import enforce
 from dsmc.checker.options import Options, Report
 from dsmc.checker.results import Result, Surprise
-from dsmc.engine.outcome import Statistics, Verdict
+from dsmc.engine.outcome import Limits, Statistics, Verdict
 from dsmc.engine.stop import Cause, cause_of, stop_of
 from dsmc.frontend.project import Job
 from dsmc.frontend.syntax import ast
@@ -24,6 +26,12 @@ P = ParamSpec("P")
 _PROPERTIES = (ast.Formula, ast.Law, ast.LeadsTo, ast.Witness, ast.WitnessAction, ast.Scenario)
 
 
+def enforce_limits(limits: Limits) -> AbstractContextManager[None]:
+    """Enforce the time that is left of these limits, and their memory."""
+    total = None if limits.seconds is None else limits.all_seconds
+    return enforce(total, limits.memory, limits.all_seconds - (limits.seconds or 0))
+
+
 def limited(check: Callable[P, Report]) -> Callable[P, Report]:
     """Decorate a function of `job`, `options` and optionally `program` so that a limit, Ctrl-C or
     lack of memory in any phase gives a report and not an exception.
@@ -34,14 +42,16 @@ def limited(check: Callable[P, Report]) -> Callable[P, Report]:
     def run(*args: P.args, **kwargs: P.kwargs) -> Report:
         given = signature.bind(*args, **kwargs).arguments
         job, options = given["job"], given.get("options") or Options()
-        began = time.perf_counter()
+        began, report = time.perf_counter(), None
         try:
-            limits = options.limits
-            total = None if limits.seconds is None else limits.all_seconds
-            with enforce(total, limits.memory, limits.all_seconds - (limits.seconds or 0)):
-                return check(*args, **kwargs)
+            with enforce_limits(options.limits):
+                report = check(*args, **kwargs)
         except (KeyboardInterrupt, MemoryError) as error:
             stop = stop_of(error)
+        else:
+            return report
+        if report is not None:  # Ctrl-C came after the last poll
+            return replace(report, interrupted=True)
         return report_unknown(job, options, stop, given.get("program"), time.perf_counter() - began)
 
     return run

@@ -7,9 +7,10 @@ from contextlib import suppress
 
 from dsmc.base.diagnostics import Diagnostic, Mistakes
 from dsmc.base.frozen import replace
-from dsmc.base.limits import enforce, overtime
+from dsmc.base.limits import SHORT_OVERTIME, overtime
 from dsmc.checker.cache.store import Cache
 from dsmc.checker.configuration import evaluate_configuration, read_configuration
+from dsmc.checker.limited import enforce_limits
 from dsmc.checker.options import Options, Report
 from dsmc.checker.results import Result
 from dsmc.engine.stop import Cause, stop_of
@@ -27,7 +28,7 @@ def find_warnings(
 
     `variants` are the systems that it checked with faults that the job does not declare.
     """
-    with overtime():
+    with overtime(SHORT_OVERTIME):
         return _sort(_generate(job, tuple(results), variants=variants))
 
 
@@ -62,14 +63,12 @@ def _sort(found: Iterable[Diagnostic]) -> tuple[Diagnostic, ...]:
 def add_basis(report: Report, options: Options, cache: Cache | None) -> Report:
     """Record the configuration, and add the model's warnings to those of the check."""
     configuration, found = read_configuration(report.job), list(report.warnings)
-    limits = options.limits
-    total = None if limits.seconds is None else limits.all_seconds
     try:
         if not report.interrupted:
-            with enforce(total, limits.memory, limits.all_seconds - (limits.seconds or 0)):
+            with enforce_limits(options.limits):
                 if configuration.constants:
                     configuration = evaluate_configuration(report.job)
-                with overtime():  # `extend` keeps the warnings that precede a limit
+                with overtime(SHORT_OVERTIME):  # `extend` keeps the warnings that precede a limit
                     found.extend(_generate(report.job, report.results, options, cache))
     except (KeyboardInterrupt, MemoryError) as error:
         stop = stop_of(error)

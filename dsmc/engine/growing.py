@@ -6,6 +6,8 @@ from collections.abc import Callable
 from contextlib import suppress
 from typing import Any
 
+from dsmc.base.limits import poll
+
 #: So many are made between two looks.
 LOOK = 4096
 
@@ -25,6 +27,7 @@ class Growing(list[Any]):
         """One more."""
         super().append(made)
         if len(self) % LOOK == 0:
+            poll()
             self._look(self)
 
 

@@ -10,6 +10,7 @@ from collections.abc import Callable, Hashable, Mapping
 from typing import Any, TypeAlias
 
 from dsmc.base.frozen import Frozen, replace
+from dsmc.base.limits import poll
 from dsmc.base.resources import resident_bytes
 from dsmc.engine.growing import EnoughError, Growing
 from dsmc.engine.ignored import Ignored
@@ -204,6 +205,7 @@ class _Search:
         )  # fmt: skip
         violated: list[int] = []
         for state in batch:
+            poll()
             successors: list[Any] = Growing(self._look_at_made)
             counts = expand(state, successors, violated)
             self._transitions += len(successors)
@@ -224,6 +226,7 @@ class _Search:
         new = []
         for state in states:
             if state not in self.parents:
+                poll()
                 form = canonical(state)
                 if form not in self.forms:
                     self.forms.add(form)

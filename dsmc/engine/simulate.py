@@ -14,6 +14,7 @@ from itertools import accumulate
 from typing import Any, NamedTuple, Protocol, TypeAlias
 
 from dsmc.base.frozen import Frozen
+from dsmc.base.limits import poll
 from dsmc.engine.growing import EnoughError, Growing
 from dsmc.engine.lookout import Lookout
 from dsmc.engine.machine import Machine, State
@@ -237,6 +238,7 @@ class _Runs:
         path = _Path(first)
         self._enter(first)
         for step in range(self._plan.depth):
+            poll()
             if not self._may_go_on(path.states[-1]):
                 return
             choices = self._machine.choices(path.states[-1], Growing(self._look))

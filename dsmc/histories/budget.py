@@ -6,7 +6,7 @@ import time
 from collections.abc import Callable
 from typing import TypeVar
 
-from dsmc.base.limits import LimitReached, enforce
+from dsmc.base.limits import LimitReached, enforce, poll
 from dsmc.histories.verdict import Undecided
 
 T = TypeVar("T")
@@ -28,6 +28,7 @@ class Budget:
 
     def spend(self, kept: int = 0) -> None:
         """Go on, if there is time and room."""
+        poll()
         if self._end is not None and time.monotonic() > self._end:
             raise Exhausted(f"the limit of {self._seconds:g} seconds was reached")
         if kept > MAX_KEPT:

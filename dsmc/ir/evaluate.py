@@ -10,6 +10,7 @@ from collections.abc import Callable, Iterator, Mapping
 from itertools import islice
 from typing import Protocol, assert_never
 
+from dsmc.base.limits import poll
 from dsmc.ir import types as t
 from dsmc.ir.expr import (
     Apply,
@@ -172,6 +173,7 @@ def field(value: Value, case: int, index: int) -> Value:
 
 
 def _call(function: str, args: list[Value], world: World) -> Value:
+    poll()
     definition = world.functions[function]
     if world.depth >= MAX_DEPTH:
         raise RangeError(f"calls nested deeper than {MAX_DEPTH}")
@@ -218,6 +220,7 @@ def _bindings(
         return
     first, *rest = binders
     for value in members(first.domain.type, _value(first.domain, world, names)):
+        poll()
         inner = {**names, first.name: value}
         if _value(first.where, world, inner):
             yield from _bindings(tuple(rest), world, inner)

@@ -13,6 +13,7 @@ from collections.abc import Callable, Iterator, Mapping
 from typing import TypeAlias, assert_never
 
 from dsmc.base.frozen import Node, replace
+from dsmc.base.limits import poll
 from dsmc.ir import types as t
 from dsmc.ir.names import own
 from dsmc.ir.ops import Op
@@ -168,6 +169,7 @@ FALSE = Lit(False, t.BOOL)
 
 def children(e: Expr) -> tuple[Expr, ...]:
     """The expressions directly inside one."""
+    poll()
     match e:
         case Lit() | Local() | Global():
             return ()

@@ -8,19 +8,15 @@ from ctypes import ArgumentError
 
 from z3 import Z3Exception
 
-from dsmc.base.limits import LimitReached, last_limit
-
 
 @contextmanager
 def heeded() -> Iterator[None]:
-    """Let Ctrl-C, limits and lack of memory leave the block as their usual exceptions."""
+    """Let a second Ctrl-C and lack of memory leave the block as their usual exceptions."""
     try:
         yield
     except (ArgumentError, Z3Exception) as error:
         if KeyboardInterrupt.__name__ in str(error):
             raise KeyboardInterrupt from error
-        if LimitReached.__name__ in str(error):
-            raise last_limit() from error
         if "out of memory" in str(error):
             raise MemoryError from error
         raise

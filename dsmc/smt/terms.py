@@ -13,6 +13,7 @@ from typing import Any, TypeAlias, TypeVar
 from weakref import WeakValueDictionary
 
 from dsmc.base.frozen import Frozen
+from dsmc.base.limits import poll
 
 T = TypeVar("T", bound="Node")
 
@@ -133,6 +134,7 @@ def made(
     """The term of a kind with such parts; `key` is what tells it from others, if these do not. In keys,
     terms are their ages: or the table would keep them for ever.
     """
+    poll()
     whole = (kind, tuple(map(_told, parts)) if key is None else key)
     found: T | None = _table.get(whole)
     if found is None:

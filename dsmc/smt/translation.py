@@ -11,7 +11,7 @@ from typing import Any, assert_never
 
 import z3
 
-from dsmc.base.limits import Interrupts
+from dsmc.base.limits import Interrupts, poll
 from dsmc.smt import terms as t
 from dsmc.smt.scalar import Scalar, is_truth, known
 
@@ -27,6 +27,7 @@ def term(scalar: Scalar) -> Any:
         return _constant(int(scalar), is_truth(scalar))
     if scalar.formula is None:
         for one in t.inside((scalar,), lambda part: part.formula is not None):
+            poll()
             one.formula = _made(one)
     return scalar.formula
 

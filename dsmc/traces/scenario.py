@@ -11,6 +11,7 @@ from typing import Any, NamedTuple
 
 from dsmc.backends.python.machine import PythonMachine, TracedStep
 from dsmc.base.frozen import Frozen
+from dsmc.base.limits import poll
 from dsmc.engine.machine import State
 from dsmc.ir import system as y
 from dsmc.ir.evaluate import World, evaluate
@@ -155,6 +156,7 @@ class _Play:
         while level:
             reached: list[_Position] = []
             for position in level:
+                poll()
                 successors: list[State] = []
                 violated: list[int] = []
                 if self._may_go_on():

@@ -1,4 +1,4 @@
-"""The watchdog, and the resources that it measures."""
+"""Polled cancellation, and the resources that it measures."""
 
 import signal
 import threading
@@ -9,7 +9,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from dsmc.base import limits, resources
-from dsmc.base.limits import Interrupts, LimitReached, enforce, overtime
+from dsmc.base.limits import Interrupts, LimitReached, enforce, overtime, poll
 
 
 @pytest.fixture(autouse=True)
@@ -21,6 +21,7 @@ def no_slack(monkeypatch):
 def work(seconds=30.0):
     for _ in range(int(seconds * 100)):
         time.sleep(0.01)
+        poll()
 
 
 def overrun():
@@ -33,7 +34,7 @@ def test_time_limit_interrupts_any_thread():
     assert overrun() == ("time", 0.01)
     with ThreadPoolExecutor(1) as pool:
         assert pool.submit(overrun).result() == ("time", 0.01)
-    assert "watchdog" not in [thread.name for thread in threading.enumerate()]
+    assert "timer" not in [thread.name for thread in threading.enumerate()]
 
 
 def test_inner_limit_ends_with_its_block():
@@ -49,11 +50,11 @@ def test_work_after_a_caught_limit_is_interrupted_again():
                 work()
 
 
-def test_a_weak_reference_callback_is_not_interrupted():
+def test_code_that_does_not_poll_is_not_interrupted():
     finished = []
 
     def collect():
-        weakref.finalize(set(), lambda: finished.append(work(0.2)))
+        weakref.finalize(set(), lambda: finished.append(time.sleep(0.2)))
         work()
 
     with pytest.raises(LimitReached), enforce(0.01):
@@ -89,7 +90,7 @@ def test_section_is_cancelled_and_raises_at_its_end():
     assert seen == [True]
 
 
-def test_the_watchdog_keeps_no_reference_to_a_finished_section():
+def test_the_timer_keeps_no_reference_to_a_finished_section():
     freed_by = []
 
     class Solver:
@@ -105,17 +106,42 @@ def test_the_watchdog_keeps_no_reference_to_a_finished_section():
         assert freed_by == [threading.get_ident()]
 
 
-def test_handled_signal_does_not_cancel_a_later_section():
+@pytest.fixture
+def press():
     before = signal.signal(signal.SIGINT, signal.default_int_handler)
-    try:
-        with enforce():
-            with pytest.raises(KeyboardInterrupt):
-                signal.raise_signal(signal.SIGINT)
-            with Interrupts() as section:
-                work(0.2)
-                assert not section.pending
-    finally:
-        signal.signal(signal.SIGINT, before)
+    yield lambda: signal.raise_signal(signal.SIGINT)
+    assert signal.signal(signal.SIGINT, before) is signal.default_int_handler
+
+
+def test_handled_signal_does_not_cancel_a_later_section(press):
+    with enforce():
+        press()
+        with pytest.raises(KeyboardInterrupt):
+            poll()
+        with Interrupts() as section:
+            work(0.2)
+            assert not section.pending
+
+
+def test_ctrl_c_in_a_finalizer_is_not_swallowed(press):
+    with enforce():
+        weakref.finalize(set(), press)
+        with pytest.raises(KeyboardInterrupt):
+            poll()
+
+
+def test_ctrl_c_after_the_last_poll_is_raised_at_the_end(press):
+    with pytest.raises(KeyboardInterrupt), enforce():
+        press()
+
+
+def test_second_ctrl_c_needs_no_poll(press, monkeypatch):
+    with enforce():
+        press()
+        press()  # the same one, from the supervisor
+        monkeypatch.setattr(limits, "_ECHO", 0)
+        with pytest.raises(KeyboardInterrupt):
+            press()
 
 
 CGROUP_V2 = {

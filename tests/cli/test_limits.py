@@ -61,7 +61,7 @@ def expire_in(monkeypatch):
 
         def find_excess(_, extension):
             expired = calls and time.process_time() >= calls[0] + cpu_seconds
-            return limits._make_exception("time", 1) if expired and not extension else None
+            return limits.LimitReached("time", 1) if expired and not extension else None
 
         monkeypatch.setattr(owner, name, record)
         monkeypatch.setattr(limits._Scope, "find_excess", find_excess)
@@ -72,6 +72,7 @@ def expire_in(monkeypatch):
 def wait_for_interrupt(*_):
     for _ in range(3000):
         time.sleep(0.01)
+        limits.poll()
     pytest.fail("not interrupted")
 
 

@@ -10,6 +10,7 @@ import time
 import pytest
 from click.testing import CliRunner
 
+from dsmc.base.limits import poll
 from dsmc.base.source import Source
 from dsmc.cli import main
 from dsmc.histories.formats import edn
@@ -187,6 +188,7 @@ def test_limits_give_unknown(phase, resource, monkeypatch):
     def exhaust(*_, **__):
         while resource == "seconds":
             time.sleep(0.01)
+            poll()
         raise MemoryError
 
     monkeypatch.setattr(Recorded, phase, exhaust)

@@ -22,9 +22,9 @@ if TYPE_CHECKING:
 
 
 def items(emit: Expressions, domain: x.Expr, *, distinct: bool = False) -> str:
-    """What a domain goes through, as a Python iterable of registers."""
+    """What a domain goes through, as a Python iterable of registers. Every loop starts with a poll."""
     with emit.unnamed():
-        text = _items(emit, domain)
+        text = f"(due and poll() or {_items(emit, domain)})"
     repeats = distinct and not isinstance(domain.type, t.Set)
     return f"dict.fromkeys({text})" if repeats else text
 

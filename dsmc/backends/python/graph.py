@@ -10,7 +10,7 @@ from typing import Any
 
 from dsmc.backends.owed import Labelled, owed_by
 from dsmc.backends.python.machine import Owed, PythonMachine
-from dsmc.base.limits import LimitReached
+from dsmc.base.limits import LimitReached, poll
 from dsmc.engine.growing import EnoughError, Growing
 from dsmc.engine.liveness.graph import NOBODY, Graph
 from dsmc.engine.machine import State
@@ -79,6 +79,7 @@ class _Building:
         """Expand one state after the other."""
         with suppress(EnoughError):  # a limit was met within a state
             for number, state in enumerate(self._states):  # it grows while it is gone through
+                poll()
                 if number % _BATCH == 0 and self._is_limited():
                     return
                 self._expand(number, state, skip=only is not None and state not in only)

@@ -56,6 +56,7 @@ def _compiled(system: System, law: Law, *, loops: bool) -> dict[str, Any]:
         params = ", ".join(e.local(name) for name, _ in function.parameters)
         lines += [
             f"def {e.function(function.name)}({params}):",
+            "    if due: poll()",
             f"    return {e.value(function.body)}",
         ]
     names = "".join(f"{e.local(p.name)}, " for p in law.params)

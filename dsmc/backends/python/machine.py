@@ -27,6 +27,7 @@ from dsmc.backends.python.generate import (
 from dsmc.backends.python.layout import Layout
 from dsmc.base.diagnostics import Diagnostic, Mistakes
 from dsmc.base.frozen import Frozen
+from dsmc.base.limits import poll
 from dsmc.base.source import NOWHERE
 from dsmc.engine.machine import Partial, State
 from dsmc.engine.simulate import Choice
@@ -175,6 +176,7 @@ class PythonMachine:
 
     def steps_from(self, state: State, by: Sequence[Action] | None = None) -> list[TracedStep]:
         """All steps from a state (by some of the actions), in the order of the successors."""
+        poll()
         found: list[tuple[Any, ...]] = []
         chosen = range(len(self.system.actions)) if by is None else map(self._number, by)
         for number in chosen:

@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator
 from typing import Any, NoReturn
 
+from dsmc.base.limits import due, poll
 from dsmc.ir.evaluate import MAX_DEPTH
 from dsmc.ir.ops import RangeError
 
@@ -24,6 +25,8 @@ def nested(function: Callable[..., Any]) -> Callable[..., Any]:
 
     def called(*args: Any) -> Any:
         nonlocal depth
+        if due:
+            poll()
         if depth >= MAX_DEPTH:
             raise RangeError(f"calls nested deeper than {MAX_DEPTH}")
         depth += 1
@@ -104,6 +107,7 @@ def subsets(bits: int) -> Iterator[int]:
     """The subsets of a set, in type order."""
     subset = 0
     while True:
+        poll()
         yield subset
         if subset == bits:
             return

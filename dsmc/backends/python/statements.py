@@ -122,6 +122,7 @@ class Statements(Assignments):
         self._computing(statement.condition)
 
         def go() -> None:
+            self.line("if due: poll()")
             self.line(f"{rounds} += 1")
             self.inside(
                 f"if {rounds} > {MAX_ROUNDS}:", lambda: self.line(f"diverges({MAX_ROUNDS})")
@@ -176,8 +177,16 @@ class Statements(Assignments):
             return then
         state = self.state()
         name = self.name("go")
-        self.inside(f"def {name}({', '.join(state)}):", lambda: self._fresh_state(then, own=True))
+        self._define(name, state, then)
         return lambda: self.line(f"{name}({', '.join(self.state())})")
+
+    def _define(self, name: str, parameters: tuple[str, ...], body: Then) -> None:
+        """Write a local function. It polls, because its calls can multiply."""
+        self.line(f"def {name}({', '.join(parameters)}):")
+        self.line("    if due: poll()")
+        self._indent += 1
+        self._fresh_state(body, own=True)
+        self._indent -= 1
 
     def _way(self, body: Then) -> None:
         """One way on from a choice: it starts from the state before the choice."""
@@ -259,9 +268,7 @@ class Statements(Assignments):
         if isinstance(statement, s.For):
             self._reading(statement.domain)
             self.line(f"{name}_all = tuple({self.e.items(statement.domain)})")
-        self.inside(
-            f"def {name}({', '.join((turn, *state))}):", lambda: self._fresh_state(each, own=True)
-        )
+        self._define(name, (turn, *state), each)
         self.line(f"{name}({', '.join(('0', *self.state()))})")
 
     def _ended(self, then: Then) -> None:

@@ -15,6 +15,7 @@ from enum import Enum
 from typing import Any
 
 from dsmc.base.frozen import Frozen
+from dsmc.base.limits import poll
 
 #: Fields that a search does not look at.
 _QUOTED = frozenset({"doc", "shown", "file"})
@@ -28,6 +29,7 @@ def key_of(*values: Any) -> str:
 def _text(value: Any) -> str:
     match value:
         case Frozen():
+            poll()
             fields = (_text(getattr(value, f)) for f in value._fields if f not in _QUOTED)
             return f"{type(value).__name__}({','.join(fields)})"
         case Enum():

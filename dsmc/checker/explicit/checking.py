@@ -75,7 +75,8 @@ def _check_variant(check: Check, variant: Variant) -> Checked:
         system = variant.system or lower(variant.program)
         target = subject(check.job, replace(system, tries_all=not options.narrow))
         memory = Memory(check.cache, target, options) if check.cache else None
-    if memory and (found := memory.recalled()):
+        found = memory.recalled() if memory else None
+    if found:
         try:
             return _replay(check, target, found, cached=True)
         except ReplayError:  # the entry is damaged: search instead

@@ -7,7 +7,7 @@ import threading
 import time
 from collections.abc import Callable
 from contextlib import suppress
-from functools import partial, partialmethod
+from functools import partial
 from queue import Empty, SimpleQueue
 from typing import Any, TypeAlias
 
@@ -19,10 +19,11 @@ from dsmc.backends.renumbering import Renumbering
 from dsmc.base.cluster import Cluster, connect, fetch
 from dsmc.base.executor import Interpreter, pack_reply, unpack_reply
 from dsmc.base.frozen import replace
-from dsmc.base.limits import Interrupts, enforce, make_interrupter, no_overtime, overtime
+from dsmc.base.limits import Interrupts, make_interrupter, no_overtime, overtime
 from dsmc.base.resources import resident_bytes
 from dsmc.checker.explicit.attempt import Attempt, Query
 from dsmc.checker.explicit.merge import nothing_explored
+from dsmc.checker.limited import enforce_limits
 from dsmc.engine.outcome import Explored, Run
 from dsmc.engine.search import Progress, Watcher
 from dsmc.engine.stop import Cause, Stop, Stopped, stop_of
@@ -151,19 +152,16 @@ class Searcher:
         return self._last
 
     def stop(self, stop: Stop) -> None:
-        """End the search early. Only a class can be raised in another thread."""
-        self._interrupt(
-            type("Stopped", (Stopped,), {"__init__": partialmethod(Stopped.__init__, stop)})
-        )
+        """End the search early."""
+        self._interrupt(Stopped(stop))
 
 
 def _search_task(
     search: Search, system: System, query: Query, attempt: Attempt, watch: Watcher
 ) -> tuple[Explored, Renumbering]:
-    machine, limits = PythonMachine(system), query.limits
+    machine = PythonMachine(system)
     try:
-        total = None if limits.seconds is None else limits.all_seconds
-        with enforce(total, limits.memory, limits.all_seconds - (limits.seconds or 0)):
+        with enforce_limits(query.limits):
             found = search(machine, query, attempt, watch)
     except (KeyboardInterrupt, MemoryError) as error:
         found = nothing_explored(stop_of(error))

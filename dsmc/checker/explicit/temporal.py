@@ -11,6 +11,7 @@ from dsmc.backends.owed import Labelled
 from dsmc.backends.python.graph import build
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import Frozen, replace
+from dsmc.base.limits import poll
 from dsmc.engine.liveness.asked import conditions_of, temporal
 from dsmc.engine.liveness.decide import Decider, LimitError
 from dsmc.engine.liveness.formula import broken
@@ -125,6 +126,7 @@ def _clock(limits: Limits) -> Callable[[], None]:
     began = time.perf_counter()
 
     def look() -> None:
+        poll()
         if limits.seconds is not None and time.perf_counter() - began >= limits.seconds:
             raise LimitError(time_limit(limits.all_seconds))
         if is_full(limits):

@@ -7,7 +7,7 @@ from collections.abc import Collection
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.diagnostics import Mistakes
 from dsmc.base.frozen import replace
-from dsmc.base.limits import last_limit
+from dsmc.base.limits import LimitReached
 from dsmc.checker.explicit.checking import Check, decide
 from dsmc.checker.explicit.covering import search_assertions
 from dsmc.checker.explicit.runner import Runner
@@ -15,7 +15,7 @@ from dsmc.checker.explicit.variants import Variant
 from dsmc.checker.options import Options
 from dsmc.checker.results import Result
 from dsmc.engine.outcome import Limits, Statistics
-from dsmc.engine.stop import Cause
+from dsmc.engine.stop import Cause, Stop
 from dsmc.frontend.pitfalls.liveness import checks_liveness
 from dsmc.frontend.project import Job
 from dsmc.ir.protocol import Program
@@ -82,7 +82,7 @@ def _pass_on_interrupt(check: Check, statistics: Statistics) -> None:
     """A search absorbs Ctrl-C and the limits of the enclosing check, which must end the caller too."""
     if check.runner.interrupted:
         raise KeyboardInterrupt
-    if statistics.cause is Cause.TIME_LIMIT:
-        raise last_limit()
+    if isinstance(stop := statistics.stopped, Stop) and stop.cause is Cause.TIME_LIMIT:
+        raise LimitReached("time", stop.limit)
     if statistics.cause is Cause.MEMORY_LIMIT:
         raise MemoryError

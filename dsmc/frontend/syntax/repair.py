@@ -13,6 +13,7 @@ import unicodedata
 from lark import Lark, Token, Tree
 
 from dsmc.base.diagnostics import Diagnostic, Problems
+from dsmc.base.limits import poll
 from dsmc.base.source import Source, Span
 from dsmc.frontend.syntax.elsewhere import meant
 from dsmc.frontend.syntax.recognize import Recognizer
@@ -80,6 +81,7 @@ def _tree(lark: Lark, tokens: list[Token]) -> Tree[Token]:
     """The parse tree of tokens that can be parsed."""
     parser = lark.parse_interactive("")
     for token in tokens:
+        poll()
         parser.feed_token(token)
     last = tokens[-1] if tokens else Token("NAME", "", 0, 1, 1, 1, 1, 0)
     tree: Tree[Token] = parser.feed_eof(last)  # type: ignore[no-untyped-call]

@@ -14,6 +14,7 @@ from collections.abc import Callable, Hashable
 from fractions import Fraction
 from typing import Any, Final
 
+from dsmc.base.limits import poll
 from dsmc.base.source import Source
 from dsmc.histories import words
 from dsmc.histories.formats.mistakes import refuse
@@ -98,6 +99,7 @@ class _Reader:
     def read(self) -> tuple[Hashable, ...]:
         text, at, match = self._source.text, 0, _TOKEN.match
         while found := match(text, at):
+            poll()
             kind = found.lastgroup
             if kind == "atom":
                 self._items.append(self._atom(found[0], at))

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dsmc.backends.narrow import staged
+from dsmc.base.limits import poll
 from dsmc.ir.system import System
 from dsmc.ir.width import choices
 
@@ -43,5 +44,6 @@ class Budget:
         self._check()
 
     def _check(self) -> None:
+        poll()
         if min(self._steps, self._followed, self._looked) < 0:
             raise Spent

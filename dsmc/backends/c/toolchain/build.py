@@ -11,7 +11,6 @@ import atexit
 import ctypes
 import functools
 import hashlib
-import math
 import os
 import platform
 import shlex
@@ -24,7 +23,7 @@ from pathlib import Path
 from dsmc.backends.c import RUNTIME
 from dsmc.backends.c.toolchain import objects
 from dsmc.backends.c.toolchain.tinycc import CompileError
-from dsmc.base.limits import Interrupts
+from dsmc.base.limits import Interrupts, poll
 
 #: The parts of the search that are C files.
 PARTS = (
@@ -149,7 +148,10 @@ class Compiling:
 
     def library(self) -> ctypes.CDLL:
         """The library, once it is made. Raises `CompileError`."""
-        self._process.wait(math.inf)  # with a timeout it polls, so a limit can interrupt it
+        while not self.is_done():
+            poll()
+            with suppress(subprocess.TimeoutExpired):
+                self._process.wait(0.05)
         if self._library is None:
             self._library = self._made()
         return self._library

@@ -7,6 +7,8 @@ import time
 from collections.abc import Callable
 from typing import Generic, TypeVar
 
+from dsmc.base.limits import poll
+
 T = TypeVar("T")
 
 
@@ -36,7 +38,7 @@ class Pausable(Generic[T]):
         self._allowed = seconds
         self._resumed.release()
         while not (self._result.done() or self._paused.acquire(timeout=0.1)):
-            pass  # a limit cannot interrupt a blocking wait
+            poll()
         return self._result.result() if self._result.done() else None
 
     def cancel(self) -> None:
