@@ -141,8 +141,10 @@ class _Slice:
             if is_durable and is_own and lane in self._readers.get(v.name, ()):
                 assert v.owner is not None
                 assert isinstance(v.type, t.Map)
-                value = self._trace.states[step.number - 1][v.name][lane - v.owner.first]
-                yield Change(v.name.partition(".")[2], "", shown(v.type.value, value), lane)
+                states = self._trace.states[step.number - 1 : step.number + 1]
+                values = [state[v.name][lane - v.owner.first] for state in states]
+                if values[0] == values[-1]:  # otherwise it is among the step's changes
+                    yield Change(v.name.partition(".")[2], "", shown(v.type.value, values[0]), lane)
 
 
 def _find_value_sources(variables: set[str], flows: Sequence[Flow]) -> set[str]:

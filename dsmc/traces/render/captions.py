@@ -32,7 +32,9 @@ def describe_folded(trace: Trace) -> list[str]:
     """A note that lists the folded steps, if there are any."""
     folded = find_folded(trace)
     steps = f"step{'s' * (len(folded) > 1)} {', '.join(map(str, folded))}"
-    return [f"not drawn (local control flow only): {steps}"] if folded else []
+    has_changes = any(trace.steps[number].incidental for number in folded)
+    why = "no bearing on the property" if has_changes else "local control flow only"
+    return [f"not drawn ({why}): {steps}"] if folded else []
 
 
 def describe_step(trace: Trace, step: Step) -> Iterator[Caption]:
@@ -98,7 +100,7 @@ def describe_traffic(trace: Trace, step: Step) -> Iterator[Caption]:
         is_plain = not any(fate for _, fate in ends) and not step.fault
         if ending or not (is_plain or words.is_in_title(step, text)):
             if len({fate for _, fate in ends}) == 1:
-                text += ends[0][1]
+                text += ends[0][1].replace("(", "(all " if len(ends) > 1 else "(")
             else:
                 text = words.sending(trace, step, sender, label, list(map("".join, ends)))
             yield Caption(text, Style(_DETAIL), ending)
