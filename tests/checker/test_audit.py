@@ -174,7 +174,9 @@ def test_a_proved_law_is_audited(spec, monkeypatch):
         law right(a in 0..99999, b in 0..99999 where b > a) { b - a > 0 }
     """)
     )
-    assert words(check(job)) == {"wrong": "violated", "right": "holds"}
+    report = check(job)
+    assert words(report) == {"wrong": "violated", "right": "holds"}
+    assert "D825" in report.result("wrong").note
 
 
 def test_random_values_cover_their_type():

@@ -9,8 +9,8 @@ from dsmc.ir.system import System
 #: more for each action, too.
 _LEAST = 4_000
 _PER_ACTION = 400
-#: A step of the audit costs about as much as ten transitions of the C engine.
-_TRANSITIONS_PER_STEP = 200
+#: A step of the audit costs as much as 10 to 20 transitions of the C engine, which may have several threads.
+_TRANSITIONS_PER_STEP = 1_000
 
 
 def scale_effort(system: System, transitions: int = 0) -> int:

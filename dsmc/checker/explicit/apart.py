@@ -7,6 +7,7 @@ from collections.abc import Callable
 
 from dsmc.backends.python.laws import Cases
 from dsmc.backends.python.machine import PythonMachine
+from dsmc.base.frozen import replace
 from dsmc.base.limits import no_overtime
 from dsmc.checker.results import Findings, Tried
 from dsmc.engine.outcome import Verdict
@@ -25,6 +26,7 @@ SCENARIO_STATES = 1_000_000
 FEW = 100_000
 #: So many seconds it has to answer.
 LAW_SECONDS = 10.0
+_WRONG_PROOF = "warning[D825]: the proof by Z3 failed its audit"
 
 
 class Apart:
@@ -92,9 +94,13 @@ class Apart:
             values = refuted(self._machine.system, law, seconds)
         except (GaveUp, Unsupported):
             return None
+        is_proved = values is None
         if values is None and (values := audit_law(self._machine.system, law)) is None:
             return Tried(Verdict.HOLDS, "proved")
-        return None if cases.is_true(values) else _refuted(law, values)
+        if cases.is_true(values):
+            return None
+        tried = _refuted(law, values)
+        return replace(tried, note=f"{tried.note}; {_WRONG_PROOF}") if is_proved else tried
 
     def _enacted(self, scenario: y.Scenario) -> Enacted:
         return enact(
