@@ -5,6 +5,9 @@ from random import Random
 
 import pytest
 
+from bench.planted.faults import FAULTS as PLANTED
+from bench.planted.faults import Edit
+from bench.planted.planting import StaleFault, edit_source, plant
 from dsmc.base.diagnostics import Mistakes
 from dsmc.checker.api import program_of
 from dsmc.ir.faults import FAULTS
@@ -13,7 +16,7 @@ from tests.support.fuzz import __main__ as command
 from tests.support.fuzz.compare import Way
 from tests.support.fuzz.coverage import find_constructs, list_constructs
 from tests.support.fuzz.shrink import shrink
-from tests.support.fuzz.trial import run_trial
+from tests.support.fuzz.trial import find_failure, run_trial
 from tests.support.generator import forms, generate, load_text
 from tests.support.generator.code import Code
 from tests.support.generator.constructs import CONSTRUCTS
@@ -116,3 +119,30 @@ def test_an_unknown_way_is_rejected():
     assert str(Way.parse("reduced,no-slices,python")) == "reduced,no-slices,python"
     with pytest.raises(ValueError, match="no-such"):
         Way.parse("reduced,no-such")
+
+
+@pytest.mark.parametrize("name", PLANTED)
+def test_planted_faults_match_the_source(name):
+    """After changing such a line, update `bench/planted/faults.py`."""
+    for edit in PLANTED[name]:
+        assert edit_source(edit.module, [edit])
+
+
+def test_a_planted_fault_is_caught_and_removed():
+    text = """spec hidden
+    var shown: bool = false
+    var unseen: 0..1 = 0
+    action count { unseen += 1 }
+    invariant never { not shown }
+    """
+    with plant(PLANTED["slices: removed code cannot fail"]):
+        assert find_failure(text, Way("reduced")).kind in (
+            "hidden range error",
+            "failed audit of slices",
+        )
+    assert find_failure(text, Way("reduced")) is None
+
+
+def test_a_stale_fault_is_an_error():
+    with pytest.raises(StaleFault, match="0 occurrences"):
+        edit_source("reduce.slice", [Edit("reduce.slice", "no such text", "")])

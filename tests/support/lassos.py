@@ -50,36 +50,45 @@ class Slow:
 
     @property
     def obligations(self) -> set[Owed]:
-        return {owed for _, _, owed in self.edges if owed is not None}
+        return set().union(*self.possible, (owed for _, _, owed in self.edges if owed is not None))
 
     @property
     def weak(self) -> set[Owed]:
         return self.obligations - self.strong
 
 
-def slow(system: y.System, limit: int = 4_000, *, fair: bool = True) -> Slow:
-    """Everything that is reachable, as the oracle sees it."""
+def slow(
+    system: y.System,
+    limit: int = 4_000,
+    *,
+    fair: bool = True,
+    follow: Callable[[State, State], State | None] = lambda _, target: target,
+) -> Slow:
+    """Everything that is reachable, as the oracle sees it.
+
+    `follow` may redirect a step, or omit it (None). An omitted step still counts as enabled.
+    """
     oracle = Oracle(system)
     states = list(oracle.initial())
     numbers = {state: n for n, state in enumerate(states)}
     found = Slow(list(range(len(states))), states, set(), set(), oracle)
     for number, state in enumerate(states):
+        found.possible.append(set())
         for action in system.actions:
             for owed, target in _steps(oracle, action, state):
-                if target not in numbers:
-                    numbers[target] = len(states)
-                    states.append(target)
-                if target != state:
-                    whose = owed if fair else None
-                    found.edges.add((number, numbers[target], whose))
-                    if action.fairness is y.Fairness.STRONG and whose is not None:
+                if target == state:
+                    continue
+                whose = owed if fair else None
+                if whose is not None:
+                    found.possible[number].add(whose)
+                    if action.fairness is y.Fairness.STRONG:
                         found.strong.add(whose)
+                if (target := follow(state, target)) is not None:
+                    if numbers.setdefault(target, len(states)) == len(states):
+                        states.append(target)
+                    found.edges.add((number, numbers[target], whose))
         if len(states) > limit:
             raise TooLarge
-    found.possible = [set() for _ in states]
-    for source, _, whose in found.edges:
-        if whose is not None:
-            found.possible[source].add(whose)
     return found
 
 

@@ -6,7 +6,6 @@ from __future__ import annotations
 
 import argparse
 import functools
-import gc
 import os
 import secrets
 import sys
@@ -20,11 +19,10 @@ from pathlib import Path
 from dsmc.base.diagnostics import Mistakes
 from dsmc.base.diagnostics.render import render_all
 from dsmc.base.executor import WorkerLost, open_executor
-from dsmc.frontend.compile import raise_interpreter_limits
 from tests.support.fuzz.compare import Comparison, Disagreement, Way
 from tests.support.fuzz.coverage import REDUCTIONS, list_constructs
 from tests.support.fuzz.shrink import shrink
-from tests.support.fuzz.trial import find_failure, run_trial
+from tests.support.fuzz.trial import find_failure, prepare_process, run_trial
 
 COMMAND = "python -m tests.support.fuzz"
 _DEFAULT_SECONDS = 300
@@ -132,7 +130,5 @@ def _fails_alike(failure, text):
 
 
 if __name__ == "__main__":
-    os.environ |= {"DSMC_CACHE": "", "DSMC_STRICT_REDUCTIONS": "1"}
-    gc.set_threshold(100_000)
-    raise_interpreter_limits()
+    prepare_process()
     sys.exit(main())

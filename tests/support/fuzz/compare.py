@@ -11,6 +11,7 @@ from dsmc.analyses.prove import prove
 from dsmc.base.diagnostics import Mistakes
 from dsmc.base.frozen import replace
 from dsmc.checker.api import Options, check, check_program, program_of
+from dsmc.engine.doubts import ReductionError
 from dsmc.engine.outcome import Limits, Verdict
 from dsmc.engine.stop import Cause
 from dsmc.ir import system as y
@@ -123,6 +124,9 @@ def _run(function, *arguments):
         return function(*arguments)
     except Mistakes:
         raise
+    except ReductionError as error:
+        kind = f"{error.doubt.kind.name.lower().replace('_', ' ')} of {', '.join(error.doubt.suspects)}"
+        raise Disagreement(kind, error.doubt.detail) from error
     except Exception as error:
         frame = traceback.extract_tb(error.__traceback__)[-1]
         place = f"{type(error).__name__} in {Path(frame.filename).name}, {frame.name}"

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import gc
+import os
 import time
 from collections import Counter
 from dataclasses import dataclass, field
@@ -9,6 +11,7 @@ from random import Random
 
 from dsmc.base.diagnostics import Mistakes
 from dsmc.engine.stop import Cause
+from dsmc.frontend.compile import raise_interpreter_limits
 from dsmc.ir import system as y
 from dsmc.reduce.plan import SWITCHES
 from tests.support import protocols
@@ -43,6 +46,13 @@ class Trial:
 
     def count(self, heading, entries):
         self.counts.update((heading, entry) for entry in entries)
+
+
+def prepare_process():
+    """Make defects of reductions raise, and use no cache. Workers inherit these settings."""
+    os.environ.update(DSMC_CACHE="", DSMC_STRICT_REDUCTIONS="1")
+    gc.set_threshold(100_000)
+    raise_interpreter_limits()
 
 
 def run_trial(seed):
@@ -111,7 +121,7 @@ def _draw_ways(rng, shape, reference):
     if rng.random() < 0.1:
         options.add("full")
     yield Way("reduced", tuple(sorted(options)))
-    if independent.applies(reference) and rng.random() < 0.5:
+    if independent.applies(reference) and (shape.is_unbounded or rng.random() < 0.5):
         yield Way("oracle")
     if rng.random() < 0.1:
         yield Way("c")

@@ -18,7 +18,7 @@ from dsmc.base.diagnostics import Mistakes
 from dsmc.checker.api import compile_job
 from dsmc.frontend.project import load_draft
 from tests.support.common import TooLarge
-from tests.support.generator.constructs import CONSTRUCTS
+from tests.support.generator.constructs import CONSTRUCTS, add_hazard
 from tests.support.generator.draft import Draft, Unavailable
 from tests.support.generator.faults import add_fault
 from tests.support.generator.properties import MIXES, Properties, Sample, list_conditions
@@ -79,6 +79,7 @@ def draw_draft(rng, shape, shrink=0):
     draft = Draft(rng, written)
     draft.is_unbounded = SHAPES[shape].is_unbounded
     additions = [rng.choice(CONSTRUCTS) for _ in range(rng.choice((0, 0, 1, 1, 2, 3)) - shrink)]
+    additions += [add_hazard] * bool(draft.risk and rng.random() < 0.5)
     if SHAPES[shape].faults and rng.random() < _BIAS:
         additions.append(functools.partial(add_fault, name=rng.choice(SHAPES[shape].faults)))
         shrink += 1

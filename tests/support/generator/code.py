@@ -75,6 +75,17 @@ class Code:
         values = [self._value_of(of) for of in self._draft.messages[kind].values()]
         return f"{kind}({', '.join(values)})" if values else kind
 
+    def write_hazard(self):
+        """A condition that is true, unless some variable or name has one value: then it is undefined."""
+        draft = self._draft
+        scope = self._readable or {**draft.top.variables, **self._owner.variables, **self._names}
+        name, text = draft.choose(
+            one for one in scope.items() if re.fullmatch(r"bool|\d\.\.\d", one[1])
+        )
+        if text == "bool":
+            return f"2 div (if {name} then 0 else 1) >= 0"
+        return f"2 div ({name} - {draft.rng.randint(int(text[0]), int(text[-1]))}) != 3"
+
     @property
     def _has_self(self):
         return self._owner.name and self._readable is None

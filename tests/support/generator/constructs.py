@@ -43,8 +43,11 @@ def _write_pattern(draft, kind):
 @construct(8)
 def add_statement(draft):
     site = draft.choose(draft.sites)
+    _insert_statement(draft, site, Code(draft, site.owner, site.names).expand("$step"))
+
+
+def _insert_statement(draft, site, statement):
     block = draft.choose(part for part in inside(site.node) if isinstance(part, ast.Block))
-    statement = Code(draft, site.owner, site.names).expand("$step")
     if block.items and draft.chance(0.6):
         draft.insert(draft.choose(block.items).span.end, f"; {statement}")
     else:
@@ -107,6 +110,21 @@ def add_buffered(draft):
     statements = code.expand(f"{write}; {sync}", **{of: name})
     draft.insert(site.node.body.span.start + 1, f" {statements};")
     draft.relevant_faults += ["restart", "outage"]
+
+
+def add_hazard(draft):
+    """An expression that fails for one value, in a place where its result makes no difference."""
+    site = draft.choose(draft.sites)
+    place = draft.choose(("guard", "guard", "let", "handler", "handler"))
+    if place == "handler" and site.owner.handles:
+        pattern, names = _write_pattern(draft, draft.choose(site.owner.handles))
+        test = Code(draft, site.owner, names).write_hazard()
+        draft.add(site.owner, f"on {pattern} {{ let {draft.name('x')} = {test} }}")
+    elif place == "guard" and not isinstance(site.node, ast.Process):
+        add_condition(draft, [site], Code(draft, site.owner, site.names).write_hazard())
+    else:
+        test = Code(draft, site.owner, site.names).write_hazard()
+        _insert_statement(draft, site, f"let {draft.name('x')} = {test}")
 
 
 # ---------------------------------------------------------------- steps

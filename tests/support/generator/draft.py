@@ -48,7 +48,7 @@ class Draft:
         #: The same protocol for the independent semantics, if the shape has one.
         self.model = model
         #: How often an expression or statement is one that can fail.
-        self.risk = rng.choice((0, 0, 0.25, 0.5))
+        self.risk = rng.choice((0, 0, 0, 0.2, 0.4))
         #: How many more variables may be declared. Each multiplies the states.
         self.spare_variables = 2
         #: The variables declared so far. Properties prefer them.

@@ -47,8 +47,11 @@ def add_fault(draft, name=None):
     is_unlimited = name in _UNLIMITED and draft.chance(0.2)
     clause += [f"at most {draft.choose('11112')}"] * (not is_unlimited)
     clause += [word for word in form.words if draft.chance(0.35)]
-    if name != "drift" and not is_unlimited and draft.chance(0.15 + draft.risk / 2):
-        clause.append(f"when {code.expand('$bool')}")
+    if name != "drift" and not is_unlimited:
+        if draft.risk and draft.chance(0.4):
+            clause.append(f"when {code.write_hazard()}")
+        elif draft.chance(0.15):
+            clause.append(f"when {code.expand('$bool')}")
     draft.declare(f"faults {{ {' '.join(filter(None, clause))} }}")
 
 

@@ -113,19 +113,20 @@ class Sample:
         machine = PythonMachine(system)
         states = machine.initial()[0]
         numbers = {state: n for n, state in enumerate(states)}
-        self.steps, self.quiescent = [], 0
+        self.steps, self.quiescent, failed = [], 0, []
         for here, state in enumerate(states):
             if is_unbounded and len(states) > _UNBOUNDED_STATES:
                 break
             if len(states) > STATES:
                 raise TooLarge
             successors = []
-            work, _ = machine.expand(state, successors, [])
+            work, _ = machine.expand(state, successors, failed)
             self.quiescent |= (set(successors[:work]) <= {state}) << here
             for successor in dict.fromkeys(successors):
                 if numbers.setdefault(successor, len(states)) == len(states):
                     states.append(successor)
                 self.steps.append((here, numbers[successor]))
+        self.has_error = machine.error in failed
         self.size, self.all = len(states), (1 << len(states)) - 1
         by_name = {prop.name: prop for prop in system.properties}
         facts = machine.facts([by_name[f"c{n}"].expr for n in range(len(conditions))])
@@ -154,6 +155,8 @@ class Properties:
         if not self._sample.literals:
             raise Unavailable
         mix = draft.choose(mixes)
+        if self._sample.has_error and draft.chance(0.7):
+            mix = (*mix, "true")
         return [line for kind in mix for line in getattr(self, f"_write_{kind}")()]
 
     def _draw_conjunction(self, size, literals=None):
@@ -185,6 +188,10 @@ class Properties:
                     yield f"reachable {draft.name('p')} {{ {text} }}"
                 else:
                     yield f"invariant {draft.name('p')} {{ not ({text}) }}"
+
+    def _write_true(self):
+        """An invariant that holds keeps the search going, so it must find every range error."""
+        yield f"invariant {self._draft.name('p')} {{ not ({self._find_sharp(self._sample.all)[1]}) }}"
 
     def _write_lasting(self):
         """Violations that hardly any step undoes. They allow more reductions, unless some step does."""

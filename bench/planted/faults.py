@@ -1,0 +1,119 @@
+"""The planted faults. Each is one or more replacements in the source of a function of dsmc."""
+
+from __future__ import annotations
+
+from typing import NamedTuple
+
+
+class Edit(NamedTuple):
+    """`old` must occur exactly once in the module, whose name is relative to `dsmc`."""
+
+    module: str
+    old: str
+    new: str
+
+
+#: Faults that an earlier release had.
+HISTORICAL = {
+    "a widened `none` is lost in SMT sets": (
+        Edit(
+            "smt.operators",
+            " and key in v.places(type):\n        return [(v.places(type)[key], True)]",
+            ":\n        return [(v.places(type)[key], True)] if key in v.places(type) else []",
+        ),
+    ),
+    "a merged send is no step": (
+        Edit("frontend.lower.merged_sends", "if not system.enough:", "if True:"),
+    ),
+    "local steps cross `explore while`": (
+        Edit(
+            "reduce.protocol.local",
+            "if tail and s.assigned(action.body) & self._network.reads(within):",
+            "if False:",
+        ),
+        Edit("traces.expand", "within = self._source.is_within", "within = None"),
+        Edit("traces.validate", "machine.is_within is None or", "True or"),
+    ),
+    "a later conjunct protects a dead value": (
+        Edit("reduce.dead", "enumerate(parts) if part.can_fail]", "enumerate(parts) if False]"),
+    ),
+    "a quorum drops a `let` that can fail": (
+        Edit(
+            "reduce.protocol.quorums",
+            ".are_impossible_in(lets, known)",
+            ".are_impossible_in((), known)",
+        ),
+    ),
+    "fault conditions on FIFO networks cannot fail": (
+        Edit("reduce.por.queues", "y.NoError) and self._can_fail(number)", "y.NoError) and False"),
+    ),
+    "the proof of `no deadlock` ignores range errors": (
+        Edit("reduce.passes", "if is_conditional else", "if False else"),
+    ),
+    "postponed crashes read a renamed local": (
+        Edit("reduce.passes", "return replace(record, within=renamed.within)", "return record"),
+    ),
+    "replay ignores a variable that is sometimes dead": (
+        Edit("traces.expand", "[v for v in shown if v.name in forgotten]", "[]"),
+    ),
+    "a quorum that updates its guard fires once": (
+        Edit("reduce.protocol.transitions", "not _has_large_updates(network)", "True"),
+    ),
+    "a synchronous receipt is explained as one in flight": (
+        Edit(
+            "traces.untaken", 'if mark.kind in ("send", "receive"))', 'if mark.kind == "receive")'
+        ),
+    ),
+}
+
+#: A side condition removed from each of the other reductions.
+SIDE_CONDITIONS = {
+    "symmetry: the order of a loop": (
+        Edit("reduce.symmetry.detect", "if found is not None:", "if False:"),
+    ),
+    "slices: removed code cannot fail": (
+        Edit(
+            "reduce.slice",
+            "not may_fail and all(total(e, self._functions) for e in s.exprs_of(st))",
+            "not may_fail",
+        ),
+    ),
+    "loss as delay: no property notices": (
+        Edit(
+            "reduce.late",
+            " or any(isinstance(prop, NOTICE) for prop in system.properties)",
+            "",
+        ),
+    ),
+    "safe states: the condition is stable": (
+        Edit("reduce.safe_states", "blocks(self._network.writers(*predicates))", "blocks([])"),
+    ),
+    "dead messages: the condition survives crashes": (
+        Edit(
+            "reduce.protocol.dead",
+            "if step not in ignored)",
+            "if step not in ignored and not step.crashes)",
+        ),
+    ),
+    "rejections: the counter never decreases": (
+        Edit("reduce.protocol.rejections", " and _never_decreases(network, prover, counter)", ""),
+    ),
+    "notifications: no violation is undone": (
+        Edit(
+            "reduce.protocol.notifications",
+            "if not step.writes & network.reads(*of_property(prop)):",
+            "if True:",
+        ),
+    ),
+    "dead steps: no step falsifies the condition": (
+        Edit(
+            "reduce.por.questions",
+            " and not self._relations.changes(condition, False, live))\n\n    def dependent",
+            ")\n\n    def dependent",
+        ),
+    ),
+    "monitors: a node delivers a message once": (
+        Edit("reduce.monitors.broadcast", '"once": has(delivered, message),', '"once": x.FALSE,'),
+    ),
+}
+FAULTS = HISTORICAL | SIDE_CONDITIONS

@@ -1,0 +1,74 @@
+"""Applies edits to the running process, by swapping the code of the functions that they change."""
+
+from __future__ import annotations
+
+import functools
+import gc
+import importlib
+from collections import defaultdict
+from contextlib import contextmanager
+from pathlib import Path
+from types import CodeType, FunctionType
+
+
+class StaleFault(Exception):
+    """The source that a fault edits has changed."""
+
+
+@contextmanager
+def plant(edits):
+    """Run a block with the edits applied. Raises `StaleFault`."""
+    by_module = defaultdict(list)
+    for edit in edits:
+        by_module[edit.module].append(edit)
+    swaps = [
+        swap for module, some in by_module.items() for swap in _list_swaps(module, tuple(some))
+    ]
+    originals = [(function, function.__code__) for function, _ in swaps]
+    try:
+        for function, code in swaps:
+            function.__code__ = code
+        yield
+    finally:
+        for function, code in originals:
+            function.__code__ = code
+
+
+def edit_source(module, edits):
+    """Return the path of a module, its text, and the edited text. Raises `StaleFault`."""
+    path = importlib.import_module(f"dsmc.{module}").__file__
+    source = edited = Path(path).read_text(encoding="utf-8")
+    for edit in edits:
+        if (count := edited.count(edit.old)) != 1:
+            raise StaleFault(f"{path} has {count} occurrences of {edit.old!r}")
+        edited = edited.replace(edit.old, edit.new)
+    return path, source, edited
+
+
+@functools.cache
+def _list_swaps(module, edits):
+    path, *texts = edit_source(module, edits)
+    before, after = (_index(compile(text, path, "exec")) for text in texts)
+    functions = [f for f in _find_functions(path) if f.__code__.co_qualname in after]
+    swaps = [(f, after[f.__code__.co_qualname]) for f in functions]
+    changed = [(f, code) for f, code in swaps if code != before[code.co_qualname]]
+    if not changed:
+        raise StaleFault(f"the edits of {path} change no function")
+    return changed
+
+
+def _index(code):
+    """The code of the functions and methods in a module or class, by qualified name."""
+    found = {}
+    for inner in code.co_consts:
+        if isinstance(inner, CodeType) and "<" not in inner.co_qualname:
+            found |= {inner.co_qualname: inner, **_index(inner)}
+    return found
+
+
+def _find_functions(path):
+    """Decorators hide functions from their module, but not from the garbage collector."""
+    gc.unfreeze()  # frozen objects are not searched
+    return [
+        f for f in gc.get_objects() if type(f) is FunctionType and f.__code__.co_filename == path
+    ]
