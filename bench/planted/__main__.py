@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import sys
-from itertools import chain
 
 from bench.peers.asked import page_parser
 from bench.peers.machine import heading
@@ -22,21 +21,33 @@ def find_catches(names, seeds):
     """Yield each fault that is caught, with the number of specs that it took and the kind of failure."""
     uncaught = list(names)
     for count, seed in enumerate(seeds, 1):
-        with plant(chain.from_iterable(FAULTS[name] for name in uncaught)):
+        with plant(_list_edits(uncaught)):
             failure = run_trial(seed).failure
         if failure is None:
             continue
         if real := find_failure(failure.text, failure.way):
             print(f"seed {seed} fails without a planted fault: {real.message}", flush=True)
             continue
-        for name in list(uncaught):
-            with plant(FAULTS[name]):
-                alone = find_failure(failure.text, failure.way)
-            if alone:
-                uncaught.remove(name)
-                yield name, count, alone.kind
+        for name, kind in list(_isolate(failure, uncaught)):
+            uncaught.remove(name)
+            yield name, count, kind
         if not uncaught:
             return
+
+
+def _isolate(failure, names):
+    """Bisect for the faults that make a spec fail alone."""
+    with plant(_list_edits(names)):
+        again = find_failure(failure.text, failure.way)
+    if again and len(names) == 1:
+        yield names[0], again.kind
+    elif again:
+        yield from _isolate(failure, names[::2])
+        yield from _isolate(failure, names[1::2])
+
+
+def _list_edits(names):
+    return [edit for name in names for edit in FAULTS[name]]
 
 
 def main():

@@ -8,7 +8,7 @@ from dsmc.engine.outcome import Verdict
 from dsmc.ir import expr as x
 from dsmc.ir import system as y
 from dsmc.ir import types as t
-from tests.support import lassos, oracle
+from tests.support import automorphisms, lassos, oracle
 from tests.support.common import TooLarge
 
 #: The oracles are slow. The second limit is on strong fairness constraints, whose subsets are tried.
@@ -27,7 +27,7 @@ def list_differences(report):
         return []
     if any(attempt.variant for attempt in report.attempts):
         return list(_compare_unbounded(report))
-    return [*_compare_safety(report), *_compare_liveness(report)]
+    return [*_compare_safety(report), *_compare_liveness(report), *_compare_symmetry(report)]
 
 
 def _compare_safety(report):
@@ -51,6 +51,16 @@ def _compare_liveness(report):
     for result in results if len(graph.strong) <= _STRONG else ():
         if lassos.violated(graph, result.prop) != (result.verdict is Verdict.VIOLATED):
             yield f"{result.name} is not {result.word}"
+
+
+def _compare_symmetry(report):
+    """A wrong symmetry rarely changes a verdict, because the search keeps real states."""
+    try:
+        automorphisms.assert_symmetric(report.system, 4 * STATES)
+    except TooLarge:
+        pass
+    except AssertionError:
+        yield "a permutation that symmetry reduction would use is no automorphism"
 
 
 def _compare_unbounded(report):

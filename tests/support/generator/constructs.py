@@ -69,13 +69,22 @@ def add_condition(draft, sites=None, template="$bool", **known):
         )
 
 
-@construct(6)
+@construct(9)
 def add_variable(draft):
     """A variable of any type, which one step changes and another tests."""
     site, of = draft.choose(draft.sites), draft.choose(forms.TYPES)
     name = Code(draft, site.owner).declare_changing(of)
     tests = [form for form in forms.EXPRESSIONS["bool"] if re.search(rf"@{of}\b", form)]
     add_condition(draft, [site], draft.choose([*tests, f"@{of} == ${of}"]), **{of: name})
+
+
+@construct(4)
+def break_symmetry(draft):
+    """Code that depends on the order or names of a role's nodes, or that only seems to."""
+    site = draft.choose(site for site in draft.sites if site.owner.size > 1)
+    code, name = Code(draft, site.owner, site.names), site.owner.name
+    template = draft.choose(forms.ORDER_DEPENDENT).replace("$first", f"{name}.1")
+    _insert_statement(draft, site, code.expand(template))
 
 
 @construct(1)

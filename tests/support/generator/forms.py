@@ -160,7 +160,7 @@ UPDATES = {
     **{name: (f"@{name} := ${name}",) for name in TYPES},
     "bool": ("@bool := not @bool", "@bool := true", "@bool := $bool"),
     "set": ("@set += $int", "@set -= $int", "@set := $set"),
-    "options": ("@options += @option", "@narrow := $narrow; @options += @narrow"),
+    "options": ("@narrow := none; @options += @narrow", "@narrow := $narrow; @options += @narrow"),
     "seq": ("if @seq.len < 2 { @seq += $int }", "if @seq != [] { @seq.remove(0) }", "@seq := $seq"),
     "log": ("@log += $bit",),
     "bag": ("if @bag.len < 2 { @bag += $int }", "if 1 in @bag { @bag -= 1 }"),
@@ -170,7 +170,7 @@ UPDATES = {
     "symbol": ("if true { pick X in Token; @symbol := some(X) }",),
     "peer": ("@peer := $peer", "if true { pick X in $role; @peer := some(X) }"),
     "peers": ("@peers += self", "for X in others { @peers += X }", "@peers := $role"),
-    "seen": ("@peer := $peer; @seen += @peer",),
+    "seen": ("@peer := $peer; @seen += @peer", "@peer := none; @seen += @peer"),
     "stamp": ("if @stamp < 2 { @stamp.tick() }",),
 }
 
@@ -198,6 +198,17 @@ STATEMENTS = (
     *["if not @bool { @bool := true; broadcast $message to $receiver }"] * 2,
     "if @int == 0 { @int := 1; pick X in $receiver; send $message to X }",
     "if not @bool { @bool := true; for X in $receiver { send $message to X } }",
+)
+
+#: Statements for a role with several nodes. `$first` is its first node.
+ORDER_DEPENDENT = (
+    "atomic { for X in $role { @peer := some(X) } }",
+    "atomic { for X in $role { if X == self { @int := 1 } else { @int := 2 } } }",
+    "atomic { for X in $role { if @peers == {} { @peers += X } } }",
+    "atomic { for X in others { @peers += X } }",
+    "@peer := some(choose X in $role: true)",
+    "@int := min(2, self.index)",
+    "if self == $first { $step }",
 )
 
 PARTIAL_STATEMENTS = (

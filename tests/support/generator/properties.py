@@ -20,7 +20,7 @@ from tests.support.generator.draft import Unavailable
 
 #: The most states of a generated spec. Of an unbounded one, only the first are sampled.
 STATES, _UNBOUNDED_STATES = 600, 100
-_CANDIDATES = 60
+_CANDIDATES = 100
 _CONTROL = re.compile(r"\.(at\(|finished|now)")
 _TEMPORAL = (
     "eventually {name} {{ {0} }}",
@@ -113,20 +113,20 @@ class Sample:
         machine = PythonMachine(system)
         states = machine.initial()[0]
         numbers = {state: n for n, state in enumerate(states)}
-        self.steps, self.quiescent, failed = [], 0, []
+        self.steps, self.quiescent, self.failing = [], 0, 0
         for here, state in enumerate(states):
             if is_unbounded and len(states) > _UNBOUNDED_STATES:
                 break
             if len(states) > STATES:
                 raise TooLarge
-            successors = []
+            successors, failed = [], []
             work, _ = machine.expand(state, successors, failed)
+            self.failing |= (machine.error in failed) << here
             self.quiescent |= (set(successors[:work]) <= {state}) << here
             for successor in dict.fromkeys(successors):
                 if numbers.setdefault(successor, len(states)) == len(states):
                     states.append(successor)
                 self.steps.append((here, numbers[successor]))
-        self.has_error = machine.error in failed
         self.size, self.all = len(states), (1 << len(states)) - 1
         by_name = {prop.name: prop for prop in system.properties}
         facts = machine.facts([by_name[f"c{n}"].expr for n in range(len(conditions))])
@@ -155,9 +155,10 @@ class Properties:
         if not self._sample.literals:
             raise Unavailable
         mix = draft.choose(mixes)
-        if self._sample.has_error and draft.chance(0.7):
-            mix = (*mix, "true")
-        return [line for kind in mix for line in getattr(self, f"_write_{kind}")()]
+        if self._sample.failing and draft.chance(0.75):
+            mix = (*mix, "true", "constraint") if draft.chance(0.4) else (*mix, "true")
+        lines = (line for kind in mix for line in getattr(self, f"_write_{kind}")())
+        return list(dict.fromkeys(lines))
 
     def _draw_conjunction(self, size, literals=None):
         """Two literals on one subject would mostly contradict or imply each other."""
@@ -167,27 +168,30 @@ class Properties:
         return " and ".join(parts), [literals[part] for part in parts]
 
     def _find_sharp(self, among, literals=None):
-        """Return a conjunction that few of some states satisfy, and one that all just miss."""
-        rare, missed = [], []
+        """Return conjunctions that few of some states satisfy, rarest first, and one that all just miss."""
+        rare, missed = {}, []
         for _ in range(_CANDIDATES):
             text, masks = self._draw_conjunction(self._draft.choose((1, 2, 2, 3, 3, 4)), literals)
             if states := reduce(and_, masks, among):
-                depth = (states & -states).bit_length()
-                rare.append((states.bit_count() * self._sample.size / depth, text))
+                rare.setdefault(states, text)
             elif all(reduce(and_, masks[:n] + masks[n + 1 :], among) for n in range(len(masks))):
-                missed.append((-len(masks), text))
+                missed.append(text)
         one = self._draft.choose(literals or self._sample.literals)
-        return min(rare, default=(0, one))[1], min(missed, default=(0, f"{one} and not {one}"))[1]
+        # The lowest bit is the first state in breadth-first order.
+        best = sorted(rare, key=lambda states: states.bit_count() / (states & -states).bit_length())
+        return [rare[states] for states in best] or [one], max(
+            missed, key=len, default=f"{one} and not {one}"
+        )
 
-    def _write_safety(self, literals=None):
+    def _write_safety(self, literals=None, witnesses=(0, 1, 2, 4, 4)):
         draft = self._draft
-        for _ in range(draft.choose((1, 1, 2))):
-            rare, missed = self._find_sharp(self._sample.all, literals)
-            for text in draft.choose(((rare,), (rare,), (missed,), (rare, missed), (rare, missed))):
-                if draft.chance(0.3):
-                    yield f"reachable {draft.name('p')} {{ {text} }}"
-                else:
-                    yield f"invariant {draft.name('p')} {{ not ({text}) }}"
+        rare, missed = self._find_sharp(self._sample.all, literals)
+        texts = rare[: draft.choose(witnesses)]
+        for text in texts + [missed] * (not texts or draft.chance(0.5)):
+            if draft.chance(0.3):
+                yield f"reachable {draft.name('p')} {{ {text} }}"
+            else:
+                yield f"invariant {draft.name('p')} {{ not ({text}) }}"
 
     def _write_true(self):
         """An invariant that holds keeps the search going, so it must find every range error."""
@@ -203,16 +207,19 @@ class Properties:
 
         best = sorted(sample.literals, key=count_undoing)
         size = max(1, sum(not count_undoing(text) for text in best)) + self._draft.chance(0.1)
-        return self._write_safety({text: sample.literals[text] for text in best[:size]})
+        return self._write_safety({text: sample.literals[text] for text in best[:size]}, (1, 2))
 
     def _write_control(self):
         """Violations that need some control point or time."""
         literals = self._sample.literals.items()
-        return self._write_safety({text: mask for text, mask in literals if _CONTROL.search(text)})
+        return self._write_safety(
+            {text: mask for text, mask in literals if _CONTROL.search(text)}, (1, 1, 2)
+        )
 
     def _write_rest(self):
         draft = self._draft
-        text = draft.choose(self._find_sharp(self._sample.quiescent))
+        rare, missed = self._find_sharp(self._sample.quiescent)
+        text = draft.choose((rare[0], rare[0], missed))
         if draft.chance(0.3):
             yield f"no deadlock\nfinal {{ not ({text}) }}"
         else:
@@ -246,7 +253,14 @@ class Properties:
             yield form.format(goal, draft.choose(literals), name=draft.name("p"))
 
     def _write_constraint(self):
-        yield f"explore while not ({self._draw_conjunction(self._draft.choose((1, 2, 2)))[0]})"
+        """If it can, the constraint excludes all range errors and as little else as possible."""
+        draft, literals = self._draft, self._sample.literals
+        failing = self._sample.failing
+        guards = [text for text, mask in literals.items() if not mask & 1 and not failing & ~mask]
+        if failing and guards:
+            yield f"explore while not {min(guards, key=lambda text: literals[text].bit_count())}"
+        elif not failing:
+            yield f"explore while not ({self._draw_conjunction(draft.choose((1, 2, 2)))[0]})"
 
     def _write_other(self):
         draft = self._draft

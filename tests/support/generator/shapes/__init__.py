@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import dataclass
+from functools import partial
 
 from tests.support.generator.properties import MIXES
 from tests.support.generator.shapes import (
@@ -35,35 +36,38 @@ class Shape:
 
 
 _SAFETY = (("safety",),)
+_IN_QUEUES = ("lose", "duplicate", "reorder", "omit send")
 SHAPES = {
-    "rounds": Shape(quorums.write_rounds, 4),
+    "rounds": Shape(quorums.write_rounds, 3),
     "voting": Shape(quorums.write_voting, 8),
-    "refusals": Shape(notifications.write_refusals, 7, mixes=_SAFETY),
+    "refusals": Shape(notifications.write_refusals, 7, ("restart", "duplicate", "lose"), _SAFETY),
     "notifications": Shape(
         notifications.write_notifications, 8, mixes=(("lasting",),) * 3 + _SAFETY
     ),
-    "calls": Shape(calls.write_calls, 4),
+    "calls": Shape(calls.write_calls, 3),
     "crashing calls": Shape(calls.write_calls, 5, ("crash",), (("safety",), ("rest",))),
-    "pipeline": Shape(calls.write_pipeline, 7, solver=0.4),
-    "lossy pipeline": Shape(calls.write_pipeline, 6, ("lose",), _SAFETY),
-    "faulty pipeline": Shape(calls.write_pipeline, 5, ("crash", "restart", "partition")),
+    "pipeline": Shape(calls.write_pipeline, 4, solver=0.4),
+    "lossy pipeline": Shape(calls.write_pipeline, 5, ("lose",), (*_SAFETY * 2, ("rest",))),
+    "faulty pipeline": Shape(calls.write_pipeline, 6, ("crash", "restart", "restart", "partition")),
     "budgeted pipeline": Shape(
         calls.write_pipeline, 4, ("lose", "lose", "crash"), (("rest",),), 1.0
     ),
+    "queues": Shape(partial(calls.write_pipeline, fifo=1), 5, _IN_QUEUES, _SAFETY, 1.0),
+    "rendezvous": Shape(calls.write_rendezvous, 3, mixes=(("temporal",), ("safety", "rest"))),
     "gossip": Shape(calls.write_gossip, 1),
     "lock": Shape(
-        memory.write_lock, 6, mixes=(("temporal",), ("temporal",), ("safety",)), solver=0.2
+        memory.write_lock, 5, mixes=(("temporal",), ("temporal",), ("safety",)), solver=0.2
     ),
     "stages": Shape(memory.write_stages, 8, solver=0.4),
     "threads": Shape(memory.write_threads, 7, solver=0.2),
-    "latches": Shape(memory.write_latches, 5, mixes=(("lasting",),), solver=1.0),
+    "latches": Shape(memory.write_latches, 4, mixes=(("lasting",),), solver=1.0),
     "phases": Shape(memory.write_phases, 7, mixes=(("control",),)),
     "leases": Shape(timing.write_leases, 2, mixes=(("control",),)),
     "heartbeats": Shape(timing.write_heartbeats, 2, ("delay", "drift", "pause")),
     "retries": Shape(
         timing.write_retries, 3, mixes=(("safety", "rest", "temporal"),), is_unbounded=True
     ),
-    "history": Shape(histories.write_history, 5),
+    "history": Shape(histories.write_history, 6),
     "plain": Shape(modelled.draw_plain, 1),
     "modelled voting": Shape(modelled.draw_voting, 1),
 }

@@ -35,7 +35,7 @@ process {{ {call}; receive {{ {pattern} {sender} {{ {answer} }} {timeout} }} }}
 """
 
 
-def write_pipeline(rng):
+def write_pipeline(rng, fifo=0.3):
     """A few messages between two or three nodes. Few steps keep the solver's analyses cheap."""
     sends = [
         f"send {rng.choice(('Put(0)', 'Put(1)', 'Put(1)', 'Flush'))} to Store.1" for _ in range(2)
@@ -51,7 +51,7 @@ def write_pipeline(rng):
     )
     flush = rng.choice(("closed := true", "value := 0", "closed := value == 1"))
     return f"""spec pipeline
-{"network fifo" * (rng.random() < 0.4)}
+{"network fifo" * (rng.random() < fifo)}
 message Put(v: 0..1)
 message Flush
 role Source[{rng.choice("112")}] {{
@@ -64,6 +64,25 @@ role Store {{
 on Put(v) {put}
 on Flush {{ {flush} }}
 {rng.choice(("", "", "action close { closed := true }", "fair action toggle { closed := not closed }"))}
+}}
+"""
+
+
+def write_rendezvous(rng):
+    """Synchronous calls with asynchronous answers, either of which may be refused."""
+    call = rng.choice(("broadcast Ring to Phone", "pick p in Phone; send Ring to p"))
+    return f"""spec rendezvous
+message Ring synchronous
+message Answer
+role Caller {{
+var calls: 0..2 = 0
+var answered: bool = false
+{rng.choice(("timeout", "action"))} call when calls < {rng.choice("12")} {{ calls += 1; {call} }}
+on Answer {rng.choice(("", "when not answered", "when calls == 2"))} {{ answered := true }}
+}}
+role Phone[{rng.choice("122")}] {{
+var rang: bool = false
+on Ring {rng.choice(("", "", "when not rang"))} {{ rang := true; reply Answer }}
 }}
 """
 

@@ -93,7 +93,7 @@ def write_rounds(rng):
 def write_voting(rng):
     """Two or three voters, some of which vote twice, and a learner with one or two quorums."""
     voters, is_process = rng.choice([2, 2, 2, 3]), rng.random() < 0.3
-    counted = rng.random() < (0.1 if is_process else 0.6)
+    counted = rng.random() < (0.1 if is_process else 0.7)
     notes = rng.random() < 0.4
     votes = [
         f"send Ack({rng.choice('112')}, {rng.choice('0vv')}) to C.1"

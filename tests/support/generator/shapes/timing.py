@@ -51,7 +51,7 @@ on Beat {{ patience := {rng.choice("12")}; {rng.choice(("skip", "alarmed := fals
 def write_retries(rng):
     """A client that retransmits forever, so the channel is unbounded."""
     send = "send Ping to Server.1"
-    retry = rng.choice((send, send, f"either {{ {send} }} or {{ state := 2 }}"))
+    retry = rng.choice((send, f"either {{ {send} }} or {{ state := 2 }}"))
     serve = rng.choice(("served := min(2, served + 1)", "served := 1; reply Pong"))
     return f"""spec retries
 {"network fifo" * (rng.random() < 0.15)}
