@@ -88,6 +88,7 @@ bench: $(DEV)
 	$(BIN)/python -m bench.histories
 	$(BIN)/python -m bench.ladder
 	$(BIN)/python -m bench.audit
+	$(BIN)/python -m bench.planted
 
 bench-all: $(DEV)
 	$(BIN)/python -m bench.peers --all --runs 2
