@@ -2,7 +2,7 @@
 
 Every fair run of a system maps to a fair run of its reduced system with the same truth values, up to
 stuttering. So what holds in the reduced system holds in the original, while its lassos need confirming.
-docs/liveness-reductions.md has the argument for each reduction.
+docs/design/liveness-reductions.md has the argument for each reduction.
 """
 
 from __future__ import annotations

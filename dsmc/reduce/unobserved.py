@@ -1,7 +1,7 @@
 """Omits or postpones the partitions, crashes and restarts that nothing can tell from delay.
 
-On an asynchronous network, a node that is down or cut off looks like a slow one. docs/fault-reductions.md
-has the conditions and the arguments.
+On an asynchronous network, a node that is down or cut off looks like a slow one.
+docs/design/fault-reductions.md has the conditions and the arguments.
 """
 
 from __future__ import annotations

@@ -154,7 +154,7 @@ def test_table(text: str, said: str, spec: Write) -> None:
     assert [row.availability for row in table.rows] == [False, True]
 
 
-PAGE = (ROOT / "docs/cap.md").read_text(encoding="utf-8")
+PAGE = (ROOT / "docs/analyses.md").read_text(encoding="utf-8")
 DESIGNS = re.findall(r"^\| `(cap_\w+)` \| `(\w+)` \| (\w+) \| (\w+) \| (\w+)", PAGE, re.MULTILINE)
 
 

@@ -11,7 +11,7 @@ from dsmc.cli import main
 from tests.support.common import ROOT
 from tests.support.manual import find_blocks
 
-(PINNED,) = find_blocks("tolerate", "dsm")
+(PINNED,) = find_blocks("analyses", "dsm")
 BARE = PINNED.partition("model ")[0]
 
 
@@ -21,7 +21,7 @@ def run(*arguments):
 
 def test_the_manual_shows_the_output(monkeypatch):
     monkeypatch.chdir(ROOT)
-    command, _, output = find_blocks("tolerate", "console")[0].partition("\n")
+    command, _, output = find_blocks("analyses", "console")[0].partition("\n")
     assert run(*shlex.split(command)[2:]).stdout.strip() == output.strip()
 
 

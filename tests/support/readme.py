@@ -16,7 +16,7 @@ TUTORIAL = ROOT / "docs/tutorial.md"
 PICTURE = ROOT / "docs/forgetful_commit.svg"
 SPEC = ROOT / "specs/forgetful_commit.dsm"
 #: Pages whose `console` blocks run from the repository root.
-GUIDES = [ROOT / f"docs/{name}.md" for name in ("cap", "lineage", "proofs", "solve")]
+GUIDES = [ROOT / f"docs/{name}.md" for name in ("analyses", "lineage", "proofs")]
 
 _SPEC = re.compile(r"^```dsm\n(?:.*\n)*?```$", re.MULTILINE)
 _RUN = re.compile(r"^```console\n\$ dsmc (.*)\n((?:.*\n)*?)```$", re.MULTILINE)

@@ -1,4 +1,4 @@
-"""What a verdict at one budget implies for other budgets. docs/tolerate.md gives the argument."""
+"""What a verdict at one budget implies for other budgets. docs/analyses.md gives the argument."""
 
 from __future__ import annotations
 

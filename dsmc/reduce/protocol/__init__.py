@@ -1,1 +1,1 @@
-"""Reductions that know messages, quorums and processes. See docs/protocol-reductions.md."""
+"""Reductions that know messages, quorums and processes. See docs/design/protocol-reductions.md."""

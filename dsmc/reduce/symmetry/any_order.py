@@ -1,7 +1,7 @@
 """Restores symmetry where only the order of an iteration distinguishes nodes or symbols.
 
 The rewritten system has every step of the original, or a range error in its place. What holds in it
-therefore holds in the original, while its counterexamples need a replay. See docs/reductions.md.
+therefore holds in the original, while its counterexamples need a replay. See docs/design/reductions.md.
 """
 
 from __future__ import annotations

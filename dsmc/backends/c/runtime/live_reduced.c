@@ -1,4 +1,4 @@
-/* Fairness in the graph of a reduced system. docs/liveness-reductions.md has the arguments. */
+/* Fairness in the graph of a reduced system. docs/design/liveness-reductions.md has the arguments. */
 #include "live.h"
 #include "values.h"
 
