@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 
 from dsmc.base.aliases import MOVED, AliasImporter
 
-__version__ = "0.1.0"
+__version__ = "0.3.0.dev0"
 
 sys.meta_path.insert(0, AliasImporter())
 
