@@ -28,7 +28,7 @@ help:
 	@echo "make test-many       run every test, with many random examples (hours)"
 	@echo "make bench           run the benchmarks and update bench/RESULTS.md (up to an hour)"
 	@echo "make bench-all       run the benchmarks at every size (hours)"
-	@echo "make bench-cluster   check the distributed search against its targets, on a private Ray"
+	@echo "make bench-cluster   measure the distributed search, on a private Ray"
 	@echo "make bench-lineage   count the runs needed by lineage-driven fault injection"
 	@echo "make bench-postgres  run the Hermitage isolation tests on PostgreSQL, if installed"
 	@echo "make wheel           build the package into dist/"

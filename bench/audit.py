@@ -19,7 +19,7 @@ from bench.peers.page import digits, put, render_section, table
 
 _COLUMNS = ("Model", "Audit", "Check (s)", "Audit (s)", "Share")
 _NOTES = """Each check is a whole process with default options, one thread and no cache. Both times are wall
-times of the same run. The goal is a share of at most 10%, and no audit where no reduction was used."""
+times of the same run."""
 
 
 def measure(case: Case, folder: Path) -> list[str]:
@@ -44,7 +44,7 @@ def measure(case: Case, folder: Path) -> list[str]:
 
 @click.command()
 @click.option(
-    "--only", default="^target", metavar="REGEX", help="The rows of the ladder to measure."
+    "--only", default="^protocol", metavar="REGEX", help="The rows of the ladder to measure."
 )
 @click.option("--output", type=Path, default=Path(__file__).parent / "RESULTS.md")
 def main(only: str, output: Path) -> None:

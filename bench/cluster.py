@@ -1,7 +1,7 @@
-"""Checks the distributed search against its targets, on Ray nodes that share this machine.
+"""Measures the distributed search, on Ray nodes that share this machine.
 
 `python -m bench.cluster [ROW...]`. `throughput` and `tasks` need two idle cores; the other rows
-compare counts. Exits with 1 if a target is missed.
+compare counts. Exits with 1 if a check fails.
 """
 
 from __future__ import annotations
@@ -227,13 +227,13 @@ ROWS = {
 @click.command(help=__doc__)
 @click.argument("rows", nargs=-1, type=click.Choice(list(ROWS)))
 def main(rows: tuple[str, ...]) -> None:
-    missed = False
+    failed = False
     for row in rows or ROWS:
         print(f"== {row}: {ROWS[row].__doc__}")
-        met = list(ROWS[row]())
-        print(f"{sum(met)} of {len(met)} met", flush=True)
-        missed |= not all(met)
-    sys.exit(int(missed))
+        passed = list(ROWS[row]())
+        print(f"{sum(passed)} of {len(passed)} checks passed", flush=True)
+        failed |= not all(passed)
+    sys.exit(int(failed))
 
 
 if __name__ == "__main__":

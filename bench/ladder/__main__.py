@@ -1,4 +1,4 @@
-"""Measure the ladder. Fail on a wrong verdict, or if a required target is not decided."""
+"""Measure the ladder. Fail on a wrong verdict, or if a required protocol is not decided."""
 
 from __future__ import annotations
 
@@ -44,7 +44,7 @@ class Ladder:
             if (
                 best <= 5
                 or not default.outcome.is_decided
-                or not case.name.startswith(("target", "design"))
+                or not case.name.startswith(("protocol", "design"))
             ):
                 continue
             runs.append([default])
@@ -122,8 +122,8 @@ def _parse_arguments() -> argparse.Namespace:
     parser = page_parser(
         "bench.ladder",
         "Measure role-level protocols at realistic sizes.",
-        "Row names begin with target, design, study, beyond, spin or throughput, "
-        "as in --only 'target (raft|paxos)'.",
+        "Row names begin with protocol, design, study, larger, spin or throughput, "
+        "as in --only 'protocol (raft|paxos)'.",
     )
     add = parser.add_argument
     add("--budget", type=float, metavar="SECONDS", help="use this budget instead of timing SPIN")

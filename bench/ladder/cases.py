@@ -1,16 +1,18 @@
-"""The instances that the ladder measures, and their goals."""
+"""The instances that the ladder measures."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
+from tempfile import TemporaryDirectory
 
 from bench.peers.spin import Promela
 from bench.peers.workloads import ROOT
 from dsmc import load
+from dsmc.checker.configuration import read_configuration
 
-#: The protocols that are shipped as examples: the spec, and the constants of the target.
+#: The protocols that are shipped as examples: the spec, and the constants of the instance to measure.
 _SHIPPED = {
     "abd": ("quorum_register", "const N = 5"),
     "causal_broadcast": ("causal_peers", "const N = 4"),
@@ -24,8 +26,8 @@ SPECS = {name: ROOT / "specs" / f"{stem}.dsm" for name, (stem, _) in _SHIPPED.it
 SPECS |= {path.stem: path for path in Path(__file__).parent.glob("specs/*.dsm")}
 DESIGNS = Path(__file__).parent / "designs"
 SHIPPED = Path(__file__).parents[2] / "specs"
-#: These targets must be decided in one budget. Their goal is a quarter of it, and this many states.
-REQUIRED = {"raft": 100_000, "paxos": 250_000, "abd": 500_000, "pbft": 50_000}
+#: The benchmark fails unless these protocols are decided within one budget.
+REQUIRED = ("raft", "paxos", "abd", "pbft")
 
 _SPIN_SIZES = {
     "raft": [{"TERMS": t, "ENTRIES": e} for t, e in ((2, 1), (2, 2), (3, 1))],
@@ -43,7 +45,7 @@ class Case:
     model: str = "variant"
     body: str = ""
     removed: str = ""
-    state_goal: int | None = None
+    required: bool = False
     promela: Promela | None = None
 
     def write(self, folder: Path) -> Path:
@@ -55,16 +57,24 @@ class Case:
         path.write_text(text, encoding="utf-8")
         return path
 
+    def describe_size(self) -> str:
+        """Return the constants that are given as numbers, and the faults."""
+        with TemporaryDirectory(prefix="bench-") as folder:
+            (job,) = (job for job in load(self.write(Path(folder))) if job.name == self.model)
+        found = read_configuration(job)
+        numbers = ", ".join(f"{name}={value}" for name, value in found.constants if value.isdigit())
+        return "; ".join([numbers, *found.faults])
 
-_BEYOND = (
-    Case("beyond pbft N=7", SPECS["pbft"], body="const N = 7; const F = 2; expect all hold"),
+
+_LARGER = (
+    Case("larger pbft", SPECS["pbft"], body="const N = 7; const F = 2; expect all hold"),
     Case(
-        "beyond abd N=5 CLIENTS=3",
+        "larger abd",
         SPECS["abd"],
         body="const N = 5; const CLIENTS = 3; expect all hold",
     ),
     Case(
-        "beyond raft figure 8",
+        "larger raft figure 8",
         SPECS["raft"],
         body="const TERMS = 4; expect same_order violated",
         removed="log[n - 1] == term and ",
@@ -72,12 +82,12 @@ _BEYOND = (
 )
 
 
-def _make_case(group: str, protocol: str, model: str, state_goal: int | None = None) -> Case:
+def _make_case(group: str, protocol: str, model: str, *, required: bool = False) -> Case:
     body = ""
     if protocol in _SHIPPED:
         constants = f"{_SHIPPED[protocol][1]}; " if model == "target" else ""
         body = f"{constants}expect all hold"
-    return Case(f"{group} {protocol}", SPECS[protocol], model, body, state_goal=state_goal)
+    return Case(f"{group} {protocol}", SPECS[protocol], model, body, required=required)
 
 
 _FAILOVERS = "const ELECTIONS = 3; const RECORDS = 3"
@@ -94,6 +104,15 @@ _STUDIES = (
     ("etcd_read_index", "broken", "const WAITS = false; expect linearizable violated"),
     ("etcd_read_index", "fixed", "expect all hold"),
 )
+#: Models of the designs that have the same instance as one of the studies.
+_REPEATED = {
+    "restart_forgets",
+    "delayed_restart",
+    "kip101_fast_failover",
+    "kip279_mends",
+    "stale_read",
+    "fixed",
+}
 
 
 def list_verdict_cases(*, quick: bool) -> Iterator[Case]:
@@ -102,13 +121,14 @@ def list_verdict_cases(*, quick: bool) -> Iterator[Case]:
         if quick:
             yield _make_case("small", protocol, "small")
         else:
-            yield _make_case("target", protocol, "target", REQUIRED.get(protocol))
+            yield _make_case("protocol", protocol, "target", required=protocol in REQUIRED)
     if not quick:
         for spec in sorted(DESIGNS.glob("*.dsm")):
-            yield from (Case(f"design {spec.stem} {j.name}", spec, j.name) for j in load(spec))
+            names = (job.name for job in load(spec) if job.name not in _REPEATED)
+            yield from (Case(f"design {spec.stem} {name}", spec, name) for name in names)
         for stem, name, body in _STUDIES:
             yield Case(f"study {stem} {name}", SHIPPED / f"{stem}.dsm", body=body)
-        yield from _BEYOND
+        yield from _LARGER
 
 
 def list_spin_cases(*, quick: bool) -> Iterator[Case]:

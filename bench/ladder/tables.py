@@ -12,7 +12,8 @@ from dsmc.engine.outcome import Statistics
 _VERDICT_NOTES = """\
 * Each row is one `dsmc check` of a spec, with default options and the budget as its
   limits. Only the compiled runtime is cached. Time is wall time from text to verdict; *states* counts the
-  largest search, other than the unreduced first attempt that every large check abandons at 50,000 states.
+  largest search, other than the unreduced first attempt that every large check abandons.
+* *size* gives the model's numeric constants and its faults.
 * The result compares the verdicts with the model's `expect` lines.
 * *figure 8* is Raft with four terms, where a leader also commits entries of earlier terms by counting
   replicas."""
@@ -21,7 +22,7 @@ _SPIN_NOTES = """\
 * Times are from text to verdict, without faults. dsmc uses its default options, including all cores. SPIN
   uses one core, partial-order reduction and `gcc -O2 -DSAFETY`. Bold marks the largest size that SPIN
   finished within one budget.
-* The goal is 100×. At these sizes dsmc's time is almost all fixed cost: imports, the unreduced first
+* At these sizes dsmc's time is almost all fixed cost: imports, the unreduced first
   attempt and the solver analysis.
 * The models are `bench/peers/promela/*_channels.pml`: one process per node, one atomic step per handler,
   and sorted channels as unordered networks. For ABD, SPIN checks an assertion on tags that implies
@@ -29,35 +30,34 @@ _SPIN_NOTES = """\
 * The Raft and Paxos models have the state spaces of the unreduced dsmc specs. The ABD model has its own."""
 
 _FLAG_NOTES = """\
-* The rows are the targets and designs that take over five seconds with default options. Times are in
+* The rows are the protocols and designs that take over five seconds with default options. Times are in
   seconds. A run with flags has the best time so far as its limit; `—` means no verdict within it.
-* *ratio* is the default time divided by the best time; the goal is at most 1.3."""
+* *ratio* is the default time divided by the best time."""
 
 _THROUGHPUT_NOTES = """\
-* Each `target` model is searched on one thread without reductions, up to a state limit or half a budget.
-  Compilation is excluded. The baseline is the hand-packed `bench/peers/paxos.dsm`; the goal is a third of
-  its rate.
+* Each `protocol` model is searched on one thread without reductions, up to a state limit or half a budget.
+  Compilation is excluded. The baseline is the hand-packed `bench/peers/paxos.dsm`.
 * Role-level states are wider, so lookups in the state store dominate. Without reductions,
   `causal_broadcast`, `sessions` and `transactions` also call their observers in Python; default checks
   use monitors in C."""
 
 
 def find_failures(result: Result, budget: float) -> Iterator[str]:
-    """Yield the reasons why a result fails the benchmark. Missing an optional goal is not one."""
+    """Yield the reasons why a result fails the benchmark."""
     if result.outcome in (Outcome.WRONG, Outcome.FAILED):
         yield f"{result.case.name}: {result.outcome}"
-    elif result.case.state_goal and not (result.outcome.is_decided and result.seconds <= budget):
+    elif result.case.required and not (result.outcome.is_decided and result.seconds <= budget):
         yield f"{result.case.name}: not decided within one budget"
 
 
 def render_verdicts(heading: Sequence[str], results: Sequence[Result], budget: float) -> str:
     """Render the checks with default options."""
-    columns = ["model", "result", "goal", "states", "seconds", "budgets", "peak MiB"]
+    columns = ["model", "size", "result", "states", "seconds", "budgets", "peak MiB"]
     rows = [
         [
             r.case.name,
+            r.case.describe_size(),
             r.outcome,
-            _describe_goal(r, budget),
             _format_count(r.states),
             digits(r.seconds),
             f"{r.seconds / budget:.2f}",
@@ -66,14 +66,6 @@ def render_verdicts(heading: Sequence[str], results: Sequence[Result], budget: f
         for r in results
     ]
     return render_section("Role-level protocols", heading, table(columns, rows, 3), _VERDICT_NOTES)
-
-
-def _describe_goal(result: Result, budget: float) -> str:
-    met, goal = result.outcome.is_decided, "one budget"  # --max-time enforces the budget
-    if states := result.case.state_goal:
-        met = met and result.seconds <= budget / 4 and (result.states or 0) <= states
-        goal = f"0.25 budgets, {states:,} states"
-    return f"{goal}: {'met' if met else '**missed**'}"
 
 
 def render_flags(heading: Sequence[str], runs: Sequence[Sequence[Result]]) -> str:

@@ -22,7 +22,8 @@ def heading(jar: Path | None) -> Iterator[str]:
     yield f"`python {shlex.join(sys.orig_argv[1:])}`"
     yield f"{datetime.now(UTC):%Y-%m-%d}"
     yield f"{_processor()}, {os.cpu_count()} cores, {_memory():.0f} GiB of memory"
-    yield f"dsmc {dsmc.__version__}; Python {platform.python_version()}"
+    yield f"dsmc {dsmc.__version__}"
+    yield f"Python {platform.python_version()}"
     yield from filter(None, map(_version, ("gcc --version", "spin -V", "rumur --version")))
     if jar and shutil.which("java"):
         yield _tlc(jar)

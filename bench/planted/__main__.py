@@ -14,7 +14,7 @@ from tests.support.fuzz.trial import find_failure, prepare_process, run_trial
 _NOTES = """The faults are in `bench/planted/faults.py`: eleven that an earlier release had, and nine side
 conditions removed from other reductions. No hand-written test takes part. To save time, each spec is first
 checked with all faults that are still uncaught. A fault is caught only if the spec then fails with that fault
-alone, and passes without it. *Specs* counts those up to the first catch. The goal is 17 of 20."""
+alone, and passes without it. *Specs* counts those up to the first catch."""
 
 
 def find_catches(names, seeds):

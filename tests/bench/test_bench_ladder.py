@@ -15,7 +15,7 @@ from dsmc.reduce.plan import NO_REDUCTIONS
 
 CASES = {c.name: c for c in (*list_verdict_cases(quick=False), *list_spin_cases(quick=False))}
 SMALL = {case.name.split()[1]: case for case in list_spin_cases(quick=True)}
-RAFT = Result(CASES["target raft"], Outcome.EXPECTED, 10, 1_000, 0)
+RAFT = Result(CASES["protocol raft"], Outcome.EXPECTED, 10, 1_000, 0)
 needs_spin = pytest.mark.skipif(
     not (shutil.which("spin") and shutil.which("gcc")), reason="needs SPIN"
 )
@@ -54,21 +54,21 @@ def test_outcome(unknown, verdict, outcome):
 
 
 @pytest.mark.parametrize(
-    ("change", "missed", "fails"),
+    ("change", "fails"),
     [
-        ({}, False, False),
-        ({"seconds": 16}, True, False),
-        ({"states": 100_001}, True, False),
-        ({"seconds": 61}, True, True),
-        ({"outcome": Outcome.UNKNOWN}, True, True),
-        ({"outcome": Outcome.UNKNOWN, "case": CASES["target cap"]}, True, False),
-        ({"outcome": Outcome.WRONG, "case": CASES["target cap"]}, True, True),
+        ({}, False),
+        ({"seconds": 61}, True),
+        ({"outcome": Outcome.UNKNOWN}, True),
+        ({"outcome": Outcome.UNKNOWN, "case": CASES["protocol cap"]}, False),
+        ({"outcome": Outcome.WRONG, "case": CASES["protocol cap"]}, True),
     ],
 )
-def test_goals_and_failures(change, missed, fails):
-    result = replace(RAFT, **change)
-    assert ("**missed**" in render_verdicts([], [result], 60)) == missed
-    assert any(find_failures(result, 60)) == fails
+def test_failures(change, fails):
+    assert any(find_failures(replace(RAFT, **change), 60)) == fails
+
+
+def test_a_row_gives_the_size_of_its_instance():
+    assert "| SERVERS=3, TERMS=3, ENTRIES=2 |" in render_verdicts([], [RAFT], 60)
 
 
 def test_largest_size_that_spin_finishes_is_bold():

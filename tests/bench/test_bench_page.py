@@ -9,7 +9,7 @@ import pytest
 
 from bench.peers.asked import is_wanted, parser
 from bench.peers.measuring import filled
-from bench.peers.page import digits, put, table
+from bench.peers.page import SHARED, digits, put, table
 from bench.peers.tools import Measured, Verdict
 from bench.peers.workloads import Tier
 
@@ -26,6 +26,13 @@ def test_a_page_that_is_not_new_stays_as_it_is(tmp_path: Path) -> None:
     page.write_text("# One\n\nmeasured\n")
     put(page, "# One\n\nmeasured\n")
     assert page.read_text() == "# One\n\nmeasured\n"
+
+
+def test_a_section_names_only_the_hardware_that_differs(tmp_path: Path) -> None:
+    page = tmp_path / "page.md"
+    page.write_text(f"{SHARED}\n\n* 2 cores\n* gcc 12\n")
+    put(page, "# One\n\n* 8 cores\n* gcc 12\n")
+    assert page.read_text() == f"{SHARED}\n\n* 2 cores\n* gcc 12\n\n# One\n\n* 8 cores\n"
 
 
 def test_table() -> None:
