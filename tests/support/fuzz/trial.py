@@ -22,7 +22,7 @@ from tests.support.generator import GenerationError, generate
 from tests.support.generator.shapes import SHAPES
 
 #: The solver's analyses take time quadratic in the actions, so only small systems get them.
-_SOLVER_ACTIONS = 7
+_SOLVER_ACTIONS = 8
 #: With more states, symmetry reduction in Python takes longer than compiling C.
 _PYTHON_STATES = 100
 
@@ -114,7 +114,9 @@ def _draw_ways(rng, shape, reference):
     share = rng.choice((0, 0, 0.3))
     options = {f"no-{switch}" for switch in SWITCHES if rng.random() < share}
     if is_small and rng.random() < max(shape.solver, 0.03):
-        options |= {"solver", "no-partial_order"} if rng.random() < 0.25 else {"solver"}
+        # Partial-order reduction supersedes dead steps, and yields to dead messages in queues.
+        rival = rng.choice(("partial_order", "dead_messages", "dead_messages"))
+        options |= {"solver", f"no-{rival}"} if rng.random() < 0.75 else {"solver"}
     needs_c = any(isinstance(prop, y.Temporal) for prop in system.properties)
     if not needs_c and reference.statistics.states < _PYTHON_STATES and rng.random() < 0.6:
         options.add("python")
