@@ -13,14 +13,15 @@ from dsmc.base.frozen import replace
 from dsmc.checker.api import Options, check, check_program, program_of
 from dsmc.engine.doubts import ReductionError
 from dsmc.engine.outcome import Limits, Verdict
-from dsmc.engine.stop import Cause
+from dsmc.engine.stop import Cause, cause_of
 from dsmc.ir import system as y
 from dsmc.reduce.plan import NO_REDUCTIONS, SWITCHES, Reductions, at_once
 from tests.support.fuzz import independent
 from tests.support.generator import load_text
 from tests.support.generator.properties import STATES
 
-_SECONDS = 10
+#: The solver's analysis gets half of its limit, and is then abandoned.
+_SECONDS, _SOLVER_SECONDS = 60, 10
 _PROOF_SECONDS = 2
 _REFERENCE = Options(
     limits=Limits(states=4 * STATES),
@@ -102,16 +103,23 @@ class Comparison:
             report = _run(check, self.job, _configure(way))
         else:
             report = _run(check_program, self.job, self._program, _configure(way))
-        is_cut_short = report.statistics.cause is Cause.TIME_LIMIT or reference.statistics.stopped
+        is_cut_short = is_out_of_time(report) or reference.statistics.stopped
         _compare_results(reference, report.results, must_decide=not is_cut_short)
         return report
+
+
+def is_out_of_time(report):
+    stops = (report.statistics.stopped, *(result.note for result in report.results))
+    return Cause.TIME_LIMIT in map(cause_of, stops)
 
 
 def _configure(way):
     allowed = Reductions(after=0).without(s for s in SWITCHES if f"no-{s}" in way.options)
     return replace(
         _REFERENCE,
-        limits=Limits(states=30 * STATES, seconds=_SECONDS),
+        limits=Limits(
+            states=30 * STATES, seconds=_SOLVER_SECONDS if "solver" in way.options else _SECONDS
+        ),
         reductions=at_once(allowed) if "solver" in way.options else allowed,
         to_the_end=False,
         engine="python" if "python" in way.options else "auto",

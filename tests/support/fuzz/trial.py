@@ -10,13 +10,12 @@ from dataclasses import dataclass, field
 from random import Random
 
 from dsmc.base.diagnostics import Mistakes
-from dsmc.engine.stop import Cause
 from dsmc.frontend.compile import raise_interpreter_limits
 from dsmc.ir import system as y
 from dsmc.reduce.plan import SWITCHES
 from tests.support import protocols
 from tests.support.fuzz import independent
-from tests.support.fuzz.compare import Comparison, Disagreement, Way
+from tests.support.fuzz.compare import Comparison, Disagreement, Way, is_out_of_time
 from tests.support.fuzz.coverage import find_constructs, find_reductions
 from tests.support.generator import GenerationError, generate
 from tests.support.generator.shapes import SHAPES
@@ -90,7 +89,7 @@ def _compare_all(trial, spec):
         _compare_model(trial, spec, reference)
         for way in _draw_ways(Random(f"ways {trial.seed}"), SHAPES[spec.shape], reference):
             report = comparison.compare(way)
-            is_late = report and report.statistics.cause is Cause.TIME_LIMIT
+            is_late = report and is_out_of_time(report)
             trial.count("comparisons", [way.name + " (out of time)" * bool(is_late)])
             trial.count("reductions", find_reductions(report) if way.name == "reduced" else ())
     except Disagreement as error:
