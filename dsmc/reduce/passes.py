@@ -15,6 +15,7 @@ from dsmc.ir import expr as x
 from dsmc.ir import system as y
 from dsmc.ir import types as t
 from dsmc.ir.access import variables_in
+from dsmc.ir.faults import BYZANTINE
 from dsmc.ir.labels import label_variable
 from dsmc.ir.names import PC
 from dsmc.ir.temporal import has_next
@@ -38,13 +39,16 @@ from dsmc.reduce.late import without_losses
 from dsmc.reduce.nonblocking import prove_no_deadlock
 from dsmc.reduce.protocol.result import NEED_IDLE_STEPS, Rewriting
 from dsmc.reduce.slice import Slice, slice_with_fairness, sliced, slices
+from dsmc.reduce.symmetry.choices import PRESERVED
 from dsmc.reduce.symmetry.detect import relax_order, restore_symmetry, symmetry
 from dsmc.reduce.symmetry.local_names import make_locals_optional
 from dsmc.reduce.symmetry.permute import Symmetric, Values
 
 _SPURIOUS, _GROWTH = DoubtKind.SPURIOUS_RUN, DoubtKind.GROWTH
 _PROTOCOL = ("dead_messages", "quorums", "local_steps")
-_ORDER_MATTERS = "symmetry was restricted, because the order of a loop or quantifier may matter"
+_ORDER_MATTERS = (
+    "symmetry was restricted, because the order of a loop, quantifier or `choose` may matter"
+)
 #: What a failing step would still have done depends on the order of names and steps.
 KEEP_ORDER = Fallback(DoubtKind.RANGE_ERROR, 1, Disable(("symmetry", "partial_order")))
 #: Hidden steps can close a cycle. Symmetry adds no runs, so it is the last to go.
@@ -193,6 +197,28 @@ def _omit_unobserved_faults(part: Reduced, goal: Goal) -> Reduced:
     )
 
 
+def _turn_byzantine_at_start(part: Reduced, goal: Goal) -> Reduced:
+    source = part.system
+    if not any(action.origin.fault == BYZANTINE for action in source.actions):
+        return part
+    from dsmc.reduce.byzantine import turn_at_start
+
+    early = turn_at_start(source, goal.select(source), keep_lengths=goal.allowed.keep_lengths)
+    if not early.roles:
+        return part
+    required = goal.list_required(source)
+    record = Applied(
+        ("early_byzantine",),
+        source,
+        ByEvents(),
+        proves=required,
+        exact=required,
+        shortest=frozenset() if early.uses_whole_budget else required,
+        phrases=(f"Byzantine nodes of {', '.join(early.roles)} chosen at the start",),
+    )
+    return part.add(record, early.system)
+
+
 def _restore_symmetry(part: Reduced, _: Goal) -> Reduced:
     system, every = restore_symmetry(part.system), part.names
     if system is part.system:
@@ -203,18 +229,22 @@ def _restore_symmetry(part: Reduced, _: Goal) -> Reduced:
     return _rename_locals(part).add(record, system)
 
 
-def _ignore_iteration_order(part: Reduced, _: Goal) -> Reduced:
-    system = relax_order(part.system)
+def _ignore_iteration_order(part: Reduced, goal: Goal) -> Reduced:
+    choices = all(isinstance(prop, PRESERVED) for prop in goal.select(part.system))
+    system = relax_order(part.system, choices=choices)
     if system is None:
         return part
+    proves = list_names(
+        p for p in part.system.properties if not choices or isinstance(p, PRESERVED)
+    )
     doubts = (_SPURIOUS, DoubtKind.HIDDEN_STATES, _GROWTH)
     record = Applied(
         ("any_order",),
         part.system,
         ByEvents(),
-        proves=part.names,
+        proves=proves,
         exact=frozenset(),
-        shortest=part.names,
+        shortest=proves,
         fallbacks=tuple(Fallback(on, 0, Disable(("any_order",)), _ORDER_MATTERS) for on in doubts),
     )
     return _rename_locals(part).add(record, system)
@@ -411,6 +441,7 @@ PASSES = (
     Pass(_slice, ("slices",), liveness=True),
     Pass(_treat_loss_as_delay, ("late",)),
     Pass(_omit_unobserved_faults, ("unobserved_faults",)),
+    Pass(_turn_byzantine_at_start, ("early_byzantine",)),
     Pass(_restore_symmetry, ("symmetry",), liveness=True),
     Pass(_ignore_iteration_order, ("any_order",), liveness=True),
     Pass(_find_temporal_symmetry, ("symmetry",), safety=False, liveness=True),

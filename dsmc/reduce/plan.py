@@ -53,6 +53,7 @@ class Reductions(Frozen):
     any_order: bool = True
     unobserved_faults: bool = True
     nonblocking: bool = True
+    early_byzantine: bool = True
 
     @property
     def any(self) -> bool:
@@ -130,6 +131,7 @@ SWITCHES = {
         "loss as delay", "Explore loss, partitions and crashes even where they look like delay."
     ),
     "unobserved_faults": Switch("unobserved faults", needs="late", encoding=Encoding.PARTIAL),
+    "early_byzantine": Switch("Byzantine from the start", needs="late", encoding=Encoding.PARTIAL),
     "safe_states": Switch(
         "safe states",
         "Expand states from which no violation is possible.",

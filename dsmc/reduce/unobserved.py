@@ -206,7 +206,7 @@ class _Crash:
                 shared |= network.reads(*(e for e in early if not total(e, network.functions)))
             runs = is_up in tests or self._is_recovery(step)
             is_ours = runs and step.action.origin.role == self.role.name
-            block = _without_drops(step.block)
+            block = without_drops(step.block)
             targets = (st.place.value for st in s.walk(block) if isinstance(st, s.Assign))
             places = (place for e in (*evaluated(block), *targets) for place in reads(e))
             shared |= {p.variable for p in places if not (is_ours and p.keys[:1] == (self._node,))}
@@ -249,8 +249,9 @@ class _Crash:
         return read(self._network.system.variable(*self._budgets))
 
 
-def _without_drops(block: s.Block) -> s.Block:
-    return tuple(s.map_parts(without_drop(st), lambda e: e, _without_drops) for st in block)
+def without_drops(block: s.Block) -> s.Block:
+    """The block without the tests whether the receiver of a message has stopped for good."""
+    return tuple(s.map_parts(without_drop(st), lambda e: e, without_drops) for st in block)
 
 
 def _only_writes(statement: s.Statement, variables: set[str]) -> bool:

@@ -8,7 +8,7 @@ from dsmc import Options, check, load
 from dsmc.cli.text_report import report_text
 from dsmc.engine.outcome import Limits
 from dsmc.reduce.plan import NO_REDUCTIONS, Reductions
-from dsmc.reduce.symmetry.detect import explain_asymmetry, relax_order
+from dsmc.reduce.symmetry.detect import explain_asymmetry, relax_order, symmetry
 from tests.support.automorphisms import assert_symmetric
 from tests.support.common import is_evening, system_of, words
 
@@ -54,6 +54,10 @@ KEPT = {
         fun any(of: partial_map<S, bool>): bool = exists k in of: of[k]
         action put(k in S, v in bool) when not any(m) { m[k] := v }
         invariant i { count(k for k in m if m[k]) <= 1 }""",
+    "choose": """symbols S[3]; var load: map<S, 0..2>
+        fun idlest(): S = choose k in S: forall o in S: load[k] <= load[o]
+        action add when exists k in S: load[k] < 2 { let k = idlest(); load[k] += 1 }
+        invariant i { forall k, o in S: load[k] <= load[o] + 1 }""",
     "crash": SENDS.format("on start") + "quiescent q { forall p, r in S: p.got == r.got }",
     "process": SENDS.format("process") + "eventually e { forall p in S: p.got or not C.1.up }",
     "lasso": SENDS.format("process") + "eventually e { forall p, r in S: p.got and r.got }",
@@ -75,6 +79,9 @@ ORDERED = {
         role T[2] { process { for k in S { atomic { await k not in held; held += k } }; held := {} } }""",
     "prefix": SENDS.format("on start") + "quiescent q { forall p in S: p.got implies S.1.got }",
     "liveness": SENDS.format("process") + "l: (exists p in S: p.got) leads to S.1.got",
+    "choose": """symbols S[3]; var seen: set<S>
+        action a { seen += choose k in S: true }
+        invariant i { seen.len <= 1 }""",
     "guard": FIRST + "action a when exists k in S: m[k]? { done := true }\nquiescent q { done }",
     "invariant": FIRST + "invariant i { exists k in S: m[k]? }",
     "goal": FIRST + "reachable r { exists k in S: m[k]? }",
@@ -84,9 +91,22 @@ ORDERED = {
 @pytest.mark.parametrize("name", ORDERED)
 def test_a_spec_that_relies_on_the_order_still_holds(spec, name):
     report = compare(spec(ORDERED[name]))
-    assert relax_order(report.system) is not None
+    assert relax_order(report.system, choices=True) is not None
     assert set(words(report).values()) <= {"holds", "reachable"}
     assert name != "lock order" or "symmetry was restricted" in report_text(report)
+
+
+def test_choose_keeps_its_order_where_more_steps_could_hide_a_violation(spec):
+    text = """symbols S[2]; var seen: set<S>
+        action a { seen += choose k in S: true }
+        quiescent q { seen == S }"""
+    assert words(compare(spec(text))) == {"q": "violated"}
+
+
+def test_indexing_fixes_only_the_nodes_that_it_can_denote():
+    system = system_of("""var turn: 0..1
+        role P[4] { var led: bool; action a when self == P[turn] { led := true; turn := 1 } }""")
+    assert [of.name for of in symmetry(system).group] == ["P.3 to P.4"]
 
 
 def test_the_report_lists_reductions_by_search(spec):

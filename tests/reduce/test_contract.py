@@ -109,6 +109,18 @@ quiescent uniform { forall p, q in Peer: p.got == q.got }
 invariant any { forall p in Peer: p.got or not p.got }""",
         "any_order",
     ),
+    "witnesses": (
+        """message Claim(v: bool)
+role Witness[2] {
+  var spoke: bool
+  action speak when not spoke { spoke := true; send Claim(true) to Judge.1 }
+}
+role Judge { var verdict: option<bool>; on Claim(v) { verdict := some(v) } }
+faults { byzantine Witness at most 1 }
+invariant just { Judge.1.verdict != some(false) }
+invariant informed { Judge.1.verdict != none implies exists w in Witness: w.spoke or not w.up }""",
+        "early_byzantine",
+    ),
     "sessions": (
         """history h: register<0..2> = 0
 role Client[2] {

@@ -28,6 +28,7 @@ from dsmc.ir.show import show
 from dsmc.ir.total import NO_FACTS, Facts, facts_of, total
 from dsmc.reduce.first import never_given
 from dsmc.reduce.symmetry.any_order import allow_any_order
+from dsmc.reduce.symmetry.choices import PRESERVED, pick_choices
 from dsmc.reduce.symmetry.commute import clash
 from dsmc.reduce.symmetry.local_names import is_optional_local, make_locals_optional
 from dsmc.reduce.symmetry.observed import find_events, find_observed
@@ -74,21 +75,28 @@ def restore_symmetry(system: y.System) -> y.System:
     return optional if gains else system
 
 
-def relax_order(system: y.System) -> y.System | None:
-    """The over-approximation that ignores the order of iterations, if it has more symmetry."""
+def relax_order(system: y.System, *, choices: bool = False) -> y.System | None:
+    """The over-approximation that ignores the order of iterations, if it has more symmetry.
+
+    With `choices` it also ignores the order of `choose`, and preserves only `choices.PRESERVED`.
+    """
     before = symmetry(system)
     if not before.reasons:
         return None
-    gained = set(_relaxed_symmetry(system).group).difference(before.group)
+    gained = set(_relaxed_symmetry(system, choices).group).difference(before.group)
     types = {of.type if isinstance(of, Pinned) else of for of in gained}
-    return allow_any_order(make_locals_optional(system), types) if types else None
+    return _relax(make_locals_optional(system), types, choices) if types else None
 
 
-def _relaxed_symmetry(system: y.System) -> Symmetry:
+def _relax(system: y.System, types: set[Named], choices: bool) -> y.System:
+    return allow_any_order(pick_choices(system, types) if choices else system, types)
+
+
+def _relaxed_symmetry(system: y.System, choices: bool) -> Symmetry:
     system = make_locals_optional(system)
     found = symmetry(system)
     blamed = {reason.type for reason in found.reasons}
-    return symmetry(allow_any_order(system, blamed)) if blamed else found
+    return symmetry(_relax(system, blamed, choices)) if blamed else found
 
 
 def explain_asymmetry(system: y.System) -> tuple[Reason, ...]:
@@ -98,7 +106,8 @@ def explain_asymmetry(system: y.System) -> tuple[Reason, ...]:
 
         monitored = add_monitors(system, range(len(system.properties)))
         system = monitored.system if monitored else system
-    found = _relaxed_symmetry(system)
+    choices = all(isinstance(prop, (*PRESERVED, *y.APART)) for prop in system.properties)
+    found = _relaxed_symmetry(system, choices)
     rest = {of.type: f", so only {of.name} are permuted" for of in found.pinned}
     return tuple(replace(r, text=r.text + rest.get(r.type, "")) for r in found.reasons)
 
@@ -228,6 +237,10 @@ class _Asked:
                         self._blame(
                             {names}, f"`{_show_named(of, value, names)}` is named", e.span, e
                         )
+            case x.Apply(Op.NODE_AT, (_, index), t.Role() as role):
+                last = x.Lit(min(_find_highest(index), role.size - 1), role)
+                self._blame({role}, "its values are converted to or from indices", e.span, last)
+                self._children(e, facts)
             case x.Apply(Op.INDEX | Op.NODE_AT):
                 self._blame(
                     names_in(e.args[0].type), "its values are converted to or from indices", e.span
@@ -306,6 +319,13 @@ class _Asked:
         known = facts | facts_of(first.where, True)
         where = total(first.where, self._functions, facts)
         return where and total(inner, self._functions, known)
+
+
+def _find_highest(index: x.Expr) -> int:
+    """An upper bound on an index. A conversion may have widened its type."""
+    assert isinstance(index.type, t.Int)
+    inner = [_find_highest(x.children(index)[0])] if isinstance(index, x.Convert) else []
+    return max(0, min([index.type.high, *inner]))
 
 
 def _show_named(of: t.Type, value: t.Value, names: Named) -> str:

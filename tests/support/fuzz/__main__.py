@@ -23,6 +23,7 @@ from tests.support.fuzz.compare import Comparison, Disagreement, Way
 from tests.support.fuzz.coverage import REDUCTIONS, list_constructs
 from tests.support.fuzz.shrink import shrink
 from tests.support.fuzz.trial import find_failure, prepare_process, run_trial
+from tests.support.generator.shapes import SHAPES
 
 COMMAND = "python -m tests.support.fuzz"
 _DEFAULT_SECONDS = 300
@@ -37,6 +38,7 @@ def parse_arguments(arguments):
         "--seed", type=int, default=secrets.randbelow(10**9), help="of the first spec"
     )
     parser.add_argument("--specs", type=int, help="stop after this many specs")
+    parser.add_argument("--shape", action="append", choices=SHAPES, help="generate only these")
     parser.add_argument("--processes", type=int, default=os.cpu_count())
     parser.add_argument("--shrink", type=float, default=60, help="seconds for each kind of failure")
     parser.add_argument(
@@ -59,9 +61,10 @@ def main(arguments=None):
     budget = options.seconds or (_DEFAULT_SECONDS if options.specs is None else float("inf"))
     began, trials, lost = time.monotonic(), [], 0
     seeds = takewhile(lambda _: time.monotonic() - began < budget, count(options.seed))
+    run = functools.partial(run_trial, shapes=options.shape)
     print(f"seeds from {options.seed}", flush=True)
     with suppress(KeyboardInterrupt), open_executor(options.processes) as executor:
-        results = executor.map(run_trial, islice(seeds, options.specs))
+        results = executor.map(run, islice(seeds, options.specs))
         for seed, trial in enumerate(results, options.seed):
             if isinstance(trial, WorkerLost):
                 lost += 1

@@ -54,10 +54,10 @@ def prepare_process():
     raise_interpreter_limits()
 
 
-def run_trial(seed):
+def run_trial(seed, shapes=None):
     trial, began = Trial(seed), time.process_time()
     try:
-        _compare_all(trial, generate(seed))
+        _compare_all(trial, generate(seed, shapes))
     except GenerationError as error:
         trial.failure = find_failure(error.text, Way("c")) or Failure(
             error.text, Way("c"), "generator", repr(error.__cause__)

@@ -9,6 +9,7 @@ from functools import partial
 from tests.support.generator.properties import MIXES
 from tests.support.generator.shapes import (
     calls,
+    elections,
     histories,
     memory,
     modelled,
@@ -62,6 +63,8 @@ SHAPES = {
     "threads": Shape(memory.write_threads, 7, solver=0.2),
     "latches": Shape(memory.write_latches, 4, mixes=(("lasting",),), solver=1.0),
     "phases": Shape(memory.write_phases, 7, mixes=(("control",),)),
+    "choices": Shape(elections.write_choices, 3, mixes=_SAFETY),
+    "witnesses": Shape(elections.write_witnesses, 3, mixes=_SAFETY),
     "leases": Shape(timing.write_leases, 2, mixes=(("control",),)),
     "heartbeats": Shape(timing.write_heartbeats, 2, ("delay", "drift", "pause")),
     "retries": Shape(
