@@ -28,6 +28,7 @@ pytest.register_assert_rewrite(
 collect_ignore = ["data"]  # stored files include models that are meant to fail
 
 os.environ["DSMC_STRICT_REDUCTIONS"] = "1"  # no fallback may hide a defect, in any process
+os.environ["DSMC_PROGRESS"] = "0"  # output must not depend on the load
 os.environ["DSMC_CACHE"] = ""  # collection and module fixtures must not use the user's cache either
 gc.set_threshold(100_000)  # most allocations are acyclic trees and states
 

@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+import io
 import os
 import stat
 from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path
+
+from dsmc.base.limits import poll
 
 _CREATE = os.O_WRONLY | os.O_CREAT | os.O_EXCL | getattr(os, "O_BINARY", 0)
 
@@ -40,6 +43,17 @@ def write_file(path: Path, text: str | bytes) -> None:
     finally:
         with suppress(OSError):
             temporary.unlink()
+
+
+def format_json(data: object) -> str:
+    """Return indented JSON and a newline. `json.dumps` needs far more memory, and never polls."""
+    import json
+
+    text = io.StringIO()
+    for chunk in json.JSONEncoder(indent=1, ensure_ascii=False).iterencode(data):
+        poll()
+        text.write(chunk)
+    return text.getvalue() + "\n"
 
 
 def rewrite_file(path: Path, data: bytes) -> None:

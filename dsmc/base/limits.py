@@ -110,6 +110,19 @@ def no_overtime() -> Iterator[None]:
         yield
 
 
+@contextmanager
+def waiting_for_input() -> Iterator[None]:
+    """Suspend the limits, and let Ctrl-C end a blocking read at once."""
+    canceller = _local.canceller
+    scopes = canceller.scopes
+    try:
+        canceller.scopes = ()
+        canceller.beat()
+        yield
+    finally:
+        canceller.scopes = scopes
+
+
 def make_interrupter() -> Callable[[KeyboardInterrupt], None]:
     """Return a function with which any thread makes the next `poll` of this one raise."""
     return _local.canceller.request
@@ -209,14 +222,16 @@ class _Canceller:
         due.discard(self)
         self._request_excess()
         self.beat()
-        error, self.error = self.error, None
-        if error is None:
+        if self.error is None:
             return
         self.quiet_until = time.monotonic() + _REPEAT
-        if isinstance(error, LimitReached):
+        if isinstance(self.error, LimitReached):
             for scope in self.scopes:  # leave room to report the partial result
                 scope.baseline = resident_bytes()
-        raise error
+        try:
+            raise self.error
+        finally:  # not through a local, whose cycle would keep the abandoned work in memory
+            self.error = None
 
     def _request_excess(self) -> None:
         for scope in self.scopes:

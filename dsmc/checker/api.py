@@ -11,6 +11,7 @@ from contextlib import ExitStack, suppress
 from dsmc.base.diagnostics import Diagnostic, Mistakes
 from dsmc.base.frozen import replace
 from dsmc.base.limits import LimitReached, enforce, no_overtime, overtime
+from dsmc.base.phases import phase
 from dsmc.checker.cache.proofs import KeptProofs
 from dsmc.checker.cache.store import Cache
 from dsmc.checker.coverage.count import coverage
@@ -22,6 +23,7 @@ from dsmc.checker.expectations import (
     vacuous,
     with_unknown,
 )
+from dsmc.checker.explicit.announcing import Listener
 from dsmc.checker.explicit.checking import Check, decide
 from dsmc.checker.explicit.covering import find_uncovered, find_unused_handlers
 from dsmc.checker.explicit.runner import Runner
@@ -65,8 +67,12 @@ def check(
     options: Options = Options(),  # noqa: B008
     watch: Watcher | None = None,
     cache: Cache | None = None,
+    announce: Listener | None = None,
 ) -> Report:
-    """Check a job with the engine and strategy that the options or the model name. Raises `Mistakes`."""
+    """Check a job with the engine and strategy that the options or the model name. Raises `Mistakes`.
+
+    `announce` receives results as they become final, some of them more than once.
+    """
     options = apply_settings(job, options)
     with ExitStack() as stack:
         if options.cluster:
@@ -74,7 +80,7 @@ def check(
 
             stack.enter_context(connect(options.cluster, options.workers))
         seconds_left = TimeLeft(options.limits.seconds)
-        report = _dispatch(job, options, watch, cache)
+        report = _dispatch(job, options, watch, cache, announce)
         if list_pins(job):
             from dsmc.checker.tolerance.pins import add_pins
 
@@ -100,19 +106,33 @@ def warnings(job: Job) -> tuple[Diagnostic, ...]:
 
 
 @limited
-def _dispatch(job: Job, options: Options, watch: Watcher | None, cache: Cache | None) -> Report:
+def _dispatch(
+    job: Job,
+    options: Options,
+    watch: Watcher | None,
+    cache: Cache | None,
+    announce: Listener | None,
+) -> Report:
+    listener = announce or (lambda _: None)
     if options.engine == "z3":
         from dsmc.checker import bounded
 
-        return bounded.check(job, options)
+        with phase("bounded model checking"):
+            return bounded.check(job, options, listener)
     if options.strategy == "lineage":
         from dsmc.checker.lineage import checking as lineage
 
-        return lineage.check(job, options)
+        with phase("lineage-driven search"):
+            return lineage.check(job, options, listener)
     runner = Runner(options.limits, watch, cache and KeptProofs(cache.answers))
-    context = Check(job, options, runner, cache)
+    context = Check(job, options, runner, cache, announce=announce)
     program, system = _compile(job, options.properties)
     report = _decide(context, program, system, analyses_faults=True)
+    try:
+        for result in () if runner.interrupted else report.results:
+            listener(result)
+    except (KeyboardInterrupt, MemoryError) as error:
+        runner.notice(stop_of(error))
     if not runner.interrupted:
         report = _add_coverage(context, program, report)
     return replace(_add_log(report, runner), interrupted=runner.interrupted)
@@ -134,6 +154,7 @@ def _add_log(report: Report, runner: Runner) -> Report:
     )
 
 
+@phase("compiling the spec")
 def _compile(job: Job, properties: tuple[str, ...]) -> tuple[Program, System]:
     """Errors in the spec and in the model's expectations are reported together."""
     try:
@@ -154,6 +175,7 @@ def _decide(check: Check, program: Program, system: System, *, analyses_faults: 
     )
 
 
+@phase("coverage")
 @overtime()
 def _add_coverage(check: Check, program: Program, report: Report) -> Report:
     options, runner = check.options, check.runner

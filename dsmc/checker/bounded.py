@@ -2,10 +2,14 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
+from contextlib import suppress
+
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
 from dsmc.base.limits import overtime
 from dsmc.checker.expectations import refuse_unknown, surprises_in
+from dsmc.checker.explicit.announcing import Listener
 from dsmc.checker.explicit.variants import believed
 from dsmc.checker.explicit.verdicts import shown
 from dsmc.checker.options import Options, Report
@@ -34,7 +38,7 @@ _MOST_CHOICES = 10_000
 _CUT_OFF = "a range error cut off some runs"
 
 
-def check(job: Job, options: Options) -> Report:
+def check(job: Job, options: Options, announce: Listener = lambda _: None) -> Report:
     """Look for runs of up to `options.depth` steps. Nothing *holds*: what no run shows is unknown.
 
     Raises `Mistakes`.
@@ -43,11 +47,18 @@ def check(job: Job, options: Options) -> Report:
     refuse_unknown(job, system, options.properties)
     clock = Clock(options.limits.seconds)
     search = Bounded(system, asked(system), Solver(clock))
-    stopped = deepened(search, options.depth)
+    machine, known = PythonMachine(system), dict[int, Result]()
+
+    def announce_new() -> None:
+        for number in sorted(search.found.keys() - known.keys()):
+            with suppress(ReplayError):  # a range error that is found later may explain it
+                known[number] = told(job, machine, number, search, minimise=options.minimise)
+                announce(known[number])
+
+    stopped = deepened(search, options.depth, announce_new)
     refuse_no_start(search.started or search.depth < 0, dict.fromkeys(search.found, Run(())))
-    machine = PythonMachine(system)
     results = tuple(
-        _result(job, machine, number, search, stopped, options)
+        known.get(number) or _result(job, machine, number, search, stopped, options)
         for number in range(len(system.properties))
     )
     levels = search.depth + 1
@@ -71,11 +82,12 @@ def refusal(system: System, prop: Property) -> str:
     return asking.refusal(prop) or (HISTORIES if system.observers else "")
 
 
-def deepened(search: Bounded, depth: int) -> str:
+def deepened(search: Bounded, depth: int, after_level: Callable[[], None] = lambda: None) -> str:
     """Look at runs of up to so many steps, as long as something is open; why it ended before."""
     try:
         while search.depth < depth and search.open_:
             search.go_on()
+            after_level()
     except Unsupported as error:
         return f"the SMT encoding does not support {error.what}"
     except GaveUp as error:

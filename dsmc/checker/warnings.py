@@ -8,6 +8,7 @@ from contextlib import suppress
 from dsmc.base.diagnostics import Diagnostic, Mistakes
 from dsmc.base.frozen import replace
 from dsmc.base.limits import SHORT_OVERTIME, overtime
+from dsmc.base.phases import phase
 from dsmc.checker.cache.store import Cache
 from dsmc.checker.configuration import evaluate_configuration, read_configuration
 from dsmc.checker.limited import enforce_limits
@@ -60,6 +61,7 @@ def _sort(found: Iterable[Diagnostic]) -> tuple[Diagnostic, ...]:
     return tuple(sorted(first.values(), key=lambda one: one.order))
 
 
+@phase("looking for warnings")
 def add_basis(report: Report, options: Options, cache: Cache | None) -> Report:
     """Record the configuration, and add the model's warnings to those of the check."""
     configuration, found = read_configuration(report.job), list(report.warnings)

@@ -30,8 +30,10 @@ from dsmc.cli.selfchecking import selfcheck
 from dsmc.cli.showing import explain, graph, lower
 from dsmc.cli.simulating import simulate
 from dsmc.cli.solving import solve
+from dsmc.cli.supervisor import supervise
 from dsmc.cli.testing import test
 from dsmc.cli.tolerating import tolerate
+from dsmc.cli.writing import INCOMPLETE
 
 
 def _version(context: click.Context, _: click.Parameter, wanted: bool) -> None:
@@ -69,7 +71,12 @@ class _Commands(click.Group):
     def invoke(self, ctx: click.Context) -> object:
         """Run the chosen command."""
         with _exit_on_closed_pipe():
-            return super().invoke(ctx)
+            try:
+                return super().invoke(ctx)
+            except SystemExit as end:
+                if end.code == OK and ctx.meta.get(INCOMPLETE):
+                    sys.exit(LIMIT)
+                raise
 
 
 @click.group(cls=_Commands, context_settings={"help_option_names": ["-h", "--help"]})
@@ -96,6 +103,14 @@ for _command in (
     main.add_command(_command)
 
 
+#: The commands with limits run in a worker process, except the explorer, which is a server.
+_SUPERVISED = {
+    name
+    for name, command in main.commands.items()
+    if command is history or any(option.name == "max_time" for option in command.params)
+} - {explore.name}
+
+
 def entry() -> None:
     """Run the program. An unforeseen exception is reported as a bug in dsmc, without a traceback."""
     signal.signal(
@@ -103,8 +118,11 @@ def entry() -> None:
     )  # report partial results, as for Ctrl-C
     gc.set_threshold(500_000)  # trees have no cycles, and collection took a tenth of a small check
     atexit.register(gc.freeze)  # or the interpreter would scan everything once more as it exits
+    _open_closed_streams()
     tolerate_encoding()
     try:
+        if sys.argv[1:] and sys.argv[1] in _SUPERVISED:
+            supervise()
         with _exit_on_closed_pipe():
             code = _exit_code()
             sys.stdout.flush()
@@ -121,6 +139,15 @@ def entry() -> None:
 
         click.echo(report_bug(error), err=True)
         sys.exit(BUG)
+
+
+def _open_closed_streams() -> None:
+    """Treat a closed standard stream as the null device. A file would otherwise get its descriptor."""
+    for name, mode in (("stdin", "r"), ("stdout", "w"), ("stderr", "w")):
+        if getattr(sys, name) is None:
+            stream = open(os.devnull, mode, encoding="utf-8")  # noqa: PTH123, SIM115 - stays open
+            setattr(sys, name, stream)
+            setattr(sys, f"__{name}__", stream)
 
 
 def _exit_code() -> int:

@@ -40,7 +40,7 @@ def cap(jobs: Sequence[Any], options: Any, out: Path | None, as_json: bool) -> N
 
 def _table(job: Any, options: Any) -> Any:
     from dsmc.analyses.cap import cap as asked
-    from dsmc.cli.text_report import progress
+    from dsmc.cli.progress import progress
 
     with progress(job.name or job.path.stem) as watch:
         return asked(job, options, watch)

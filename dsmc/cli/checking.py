@@ -211,10 +211,14 @@ def check(
 
 def _text(explained: bool) -> Callable[[Any], str]:
     """What is printed of a report."""
+    from dsmc.cli.progress import get_shown_traces
     from dsmc.cli.text_report import coverage_text, reductions_text, report_text
 
-    texts = (report_text, coverage_text, *([reductions_text] if explained else []))
-    return lambda report: "".join(text(report) for text in texts)
+    return lambda report: (
+        report_text(report, printed=get_shown_traces())
+        + coverage_text(report)
+        + (reductions_text(report) if explained else "")
+    )
 
 
 def _refuse_clashes(

@@ -38,7 +38,7 @@ def classify(jobs: Sequence[Any], options: Any, traces: bool, as_json: bool) -> 
 
 def _classified(job: Any, options: Any) -> Any:
     from dsmc.analyses.classify import classify as asked
-    from dsmc.cli.text_report import progress
+    from dsmc.cli.progress import progress
 
     with progress(job.name or job.path.stem) as watch:
         return asked(job, options, watch)

@@ -25,6 +25,7 @@ from dsmc.cli.options import (
     worst,
 )
 from dsmc.cli.pictures import HISTORY_TRACE_FORMAT, Pictures, write_cycle
+from dsmc.cli.supervisor import keep
 from dsmc.cli.viewing import Page, page_options
 
 _SECONDS = 60.0
@@ -206,6 +207,7 @@ class _Report:
             every.append(one)
             self.codes.add(_code(name, one))
             self.data["guarantees"].append(history_text.as_data(one))
+            keep(entries={str(self._file): self.data}, codes={code: code for code in self.codes})
             self._tell(history_text.line(one) if name == "all" else history_text.one(one))
             with overtime():
                 self.pictures.drawn(partial(self._draw, one, recorded, name))

@@ -16,7 +16,7 @@ from dsmc.checker.coverage.count import Passed
 from dsmc.checker.coverage.vacuity import Vacuity
 from dsmc.checker.expectations import list_unmentioned
 from dsmc.checker.options import Explosion
-from dsmc.checker.results import LogEntry
+from dsmc.checker.results import LogEntry, Result
 from dsmc.cli.basis import diagnostic_data, get_basis
 from dsmc.engine.outcome import Engine
 from dsmc.frontend.project import Job
@@ -167,15 +167,21 @@ def _results(report: Report | Simulation | Proof) -> dict[str, Any]:
             {"expected": one.expected, "found": one.found, "unknown": one.unknown}
             for one in report.surprises
         ],
-        "properties": [
-            {
-                "name": r.name, "verdict": r.own.replace(" ", "_") or r.verdict.value,
-                "word": r.word, "steps": r.steps, "note": r.note, "vacuity": _vacuity(r.vacuity),
-                "trace": trace_data(r.trace) if r.trace is not None else None,
-            }
-            for r in report.results
-        ],
-    }  # fmt: skip
+        "properties": list(map(result_as_data, report.results)),
+    }
+
+
+def result_as_data(r: Result, *, with_trace: bool = True) -> dict[str, Any]:
+    """Return the entry of one property."""
+    return {
+        "name": r.name,
+        "verdict": r.own.replace(" ", "_") or r.verdict.value,
+        "word": r.word,
+        "steps": r.steps,
+        "note": r.note,
+        "vacuity": _vacuity(r.vacuity),
+        "trace": trace_data(r.trace) if r.trace is not None and with_trace else None,
+    }
 
 
 def _vacuity(vacuity: Vacuity | None) -> dict[str, Any] | None:

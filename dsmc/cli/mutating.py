@@ -63,7 +63,7 @@ def mutate(jobs: Sequence[Any], options: Any, as_json: bool) -> None:
 def _mutated(jobs: Sequence[Any], options: Any) -> Any:
     from dsmc.analyses.mutation.run import Fate, mutate
     from dsmc.base.frozen import replace
-    from dsmc.cli.text_report import progress
+    from dsmc.cli.progress import progress
 
     with progress("mutants") as watch:
 

@@ -17,6 +17,7 @@ import click
 
 from dsmc.base.limits import enforce
 from dsmc.cli.encoding import use_utf8
+from dsmc.cli.supervisor import keep
 from dsmc.cli.viewing import Page
 from dsmc.engine.stop import Cause, stop_of
 from dsmc.reduce.plan import FLAGS, SWITCHES, Reductions, at_once
@@ -104,6 +105,7 @@ def _parse_size(_: click.Context, __: click.Parameter, value: str | None) -> int
 def _prepare_json(_: click.Context, __: click.Parameter, wanted: bool) -> bool:
     if wanted:
         use_utf8()
+        keep(is_json=True)
     return wanted
 
 

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
+from dsmc.cli.writing import within_memory
 from dsmc.traces.formats import FORMATS
 
 if TYPE_CHECKING:
@@ -127,20 +128,23 @@ def write_traces(
     folders = (folder / name for name in _number(report.job.name or report.system.name))
     base = next(one for one in folders if all(is_free(one, trace.name) for trace in traces))
     base.mkdir(parents=True, exist_ok=True)
-    names, cycles = [], []
+    names, cycles, made = [], [], set()
     for trace in traces:  # `safe` and `Safe` collide on a case-insensitive file system
         name = next(one for one in _number(trace.name) if is_free(base, one))
         for extension in extensions:
             path = base / f"{name}.{extension}"
-            if extension in _IMAGES:
-                _write_image(path, RENDERERS["dot"](trace))
+            render = (RENDERERS | OPTIONAL)["dot" if extension in _IMAGES else extension]
+            if (text := within_memory(path, partial(render, trace))) is None:
+                path.unlink(missing_ok=True)  # it would show an earlier trace
             else:
-                write_file(path, (RENDERERS | OPTIONAL)[extension](trace))
+                (_write_image if extension in _IMAGES else write_file)(path, text)
+                made.add(extension)
         written.add(base / f"{name}.{extensions[0]}")
         names.append(name)
         if trace.anomaly is not None:
             cycles.append(write_cycle(base / name, trace.name, trace.anomaly, extensions))
-    return " ".join(filter(None, [f"{base / _brace(names)}.{_brace(extensions)}", *cycles]))
+    files = f"{base / _brace(names)}.{_brace([e for e in extensions if e in made])}" if made else ""
+    return " ".join(filter(None, [files, *cycles]))
 
 
 def _remove_stale(out: Path, settled: Settled, written: set[Path]) -> str:

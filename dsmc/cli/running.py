@@ -6,10 +6,12 @@ import contextlib
 from collections.abc import Callable, Iterable, Sequence
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Protocol, TypeAlias
+from typing import TYPE_CHECKING, Any, Protocol, TypeAlias, TypeVar
 
 import click
 
+from dsmc.base.files import format_json
+from dsmc.base.frozen import replace
 from dsmc.base.limits import LimitReached
 from dsmc.cli.options import (
     LIMIT,
@@ -24,10 +26,13 @@ from dsmc.cli.options import (
     worst,
 )
 from dsmc.cli.pictures import Pictures
+from dsmc.cli.supervisor import forget_verdicts, keep
+from dsmc.cli.writing import within_memory
 
 if TYPE_CHECKING:
     from dsmc.cli.basis import Basis
 
+T = TypeVar("T")
 FindBasis: TypeAlias = Callable[[Any], "Basis"]
 
 
@@ -49,6 +54,14 @@ class Reporter(Protocol):
 
 def _itself(report: Any) -> tuple[Any]:
     return (report,)
+
+
+def _render(render: Callable[[Any], T], report: Any) -> T:
+    """Render a report, without its traces if they need too much memory."""
+    rendered = within_memory("the report's traces", partial(render, report))
+    if rendered is None and hasattr(report, "results"):
+        report = replace(report, results=tuple(replace(r, trace=None) for r in report.results))
+    return render(report) if rendered is None else rendered
 
 
 def _update_traces(pictures: Pictures, reports: Iterable[Any]) -> list[str]:
@@ -84,7 +97,8 @@ class AsText:
         """Print the report. That of a check states its own basis."""
         from dsmc.checker.options import Report
 
-        click.echo(self._text(report), nl=False)
+        click.echo(_render(self._text, report), nl=False)
+        forget_verdicts()
         for line in () if isinstance(report, Report) else basis.render_lines():
             click.echo(f"  {line}")
         click.echo(self._appendix(report), nl=False)
@@ -116,25 +130,29 @@ class AsJson:
 
     def add(self, report: Any, basis: Basis) -> None:
         """Keep it for the end."""
+        data = _render(self._as_data, report)
+        self._append(data | basis.as_data() | data)  # its own keys keep their place and value
         _update_traces(self._pictures, self._drawn(report))
-        data = self._as_data(report)
-        self._data.append(data | basis.as_data() | data)  # its own keys keep their place and value
+
+    def _append(self, entry: Any) -> None:
+        keep(entries={len(self._data): entry})
+        forget_verdicts()
+        self._data.append(entry)
 
     def mistaken(self, file: Path, mistakes: Any) -> None:
         """Keep it for the end."""
         from dsmc.cli.json_report import mistakes_as_data
 
-        self._data.append(mistakes_as_data(file, mistakes))
+        self._append(mistakes_as_data(file, mistakes))
 
     def stopped(self, file: Path, error: KeyboardInterrupt | MemoryError) -> None:
         """Add an entry in place of the report."""
-        self._data.append(stop_as_data(file, error))
+        self._append(stop_as_data(file, error))
 
     def end(self) -> None:
         """Print the list."""
-        import json
-
-        click.echo(json.dumps(self._data, indent=1, ensure_ascii=False))
+        click.echo(format_json(self._data), nl=False)
+        keep(is_json=False)
         self._pictures.end()
 
 
@@ -150,6 +168,7 @@ class _Asked:
         """The answer; None if the file has errors or a limit was reached."""
         from dsmc.base.diagnostics import Mistakes
 
+        keep(file=str(file), codes={code: code for code in self.codes})
         try:
             with enforce_limits():
                 return question()
@@ -175,6 +194,7 @@ class _Asked:
         if answer is None:
             return
         found, basis = answer
+        keep(codes={code(found): code(found)})
         self._reporter.add(found, basis)
         for warning in self._new(basis.warnings):
             click.echo(render(warning), err=True)
@@ -227,9 +247,10 @@ def run(
 ) -> int:  # fmt: skip
     """Check every job of the files; the exit code."""
     from dsmc.cli.basis import get_basis
+    from dsmc.cli.progress import check_and_announce
 
     asked = _Asked(reporter)
-    check = partial(check_with_progress, options=options, cache=cache)
+    check = partial(check_and_announce, options=options, cache=cache)
     try:
         for file in files:
             for job in asked.of(file, partial(chosen, file, model, overrides)) or ():
@@ -250,9 +271,9 @@ def code_of(report: Any) -> int:
 
 
 def check_with_progress(job: Any, options: Any, cache: Any) -> Any:
-    """Check a job, showing the progress of its search on a terminal."""
+    """Check a job, showing the progress of its search."""
     from dsmc.checker.api import check as check_job
-    from dsmc.cli.text_report import progress
+    from dsmc.cli.progress import progress
 
     with progress(job.name or str(job.path)) as watch:
         return check_job(job, options, watch, cache)

@@ -47,7 +47,7 @@ def _find_basis(found: Any) -> Any:
 
 def _compared(job: Any, limits: Any) -> Any:
     from dsmc.analyses.selfcheck import selfcheck as asked
-    from dsmc.cli.text_report import progress
+    from dsmc.cli.progress import progress
 
     with progress(job.name or job.path.stem) as watch:
         return asked(job, limits, watch)

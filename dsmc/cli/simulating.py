@@ -120,7 +120,7 @@ def _take_next(results: Iterator[Any]) -> Any:
 
 def _simulated(job: Any, *, plan: Any, options: Any) -> Any:
     from dsmc.analyses.simulation import simulate as simulate_job
-    from dsmc.cli.text_report import progress
+    from dsmc.cli.progress import progress
 
     with progress(job.name or str(job.path)) as watch:
         return simulate_job(

@@ -103,7 +103,7 @@ def solve(
 
 def _solved(job: Any, *, names: Sequence[str], ranges: Any, options: Any, cache: Any) -> Any:
     from dsmc.analyses.solve.run import solve as asked
-    from dsmc.cli.text_report import progress
+    from dsmc.cli.progress import progress
 
     with progress(job.name or job.path.stem) as watch:
         return asked(job, names, ranges, options, watch, cache)

@@ -1,18 +1,15 @@
-"""What people see: reports as text, a line of progress, tables. Colour only on a terminal."""
+"""What people see: reports as text, and tables. Colour only on a terminal."""
 
 from __future__ import annotations
 
-import sys
 import textwrap
-import time
-from collections.abc import Iterator, Sequence
-from contextlib import contextmanager
+from collections.abc import Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING
 
 import click
 
+from dsmc.base.aliases import forward
 from dsmc.base.frozen import replace
-from dsmc.base.resources import resident_bytes
 from dsmc.base.source import COMMAND_LINE, Span
 from dsmc.checker.api import Report, within
 from dsmc.checker.coverage.annotate import Row, never_received, pages
@@ -21,7 +18,6 @@ from dsmc.checker.results import LogEntry, Result
 from dsmc.cli.basis import get_basis
 from dsmc.engine.liveness.graph import many
 from dsmc.engine.outcome import Engine, Verdict
-from dsmc.engine.search import Progress, Watcher
 from dsmc.ir import types as t
 from dsmc.ir.names import shown
 from dsmc.ir.system import Action, NoError, System
@@ -30,12 +26,12 @@ from dsmc.traces.render.text import render
 from dsmc.traces.why import said
 
 if TYPE_CHECKING:
-    from rich.status import Status
-
     from dsmc.analyses.prove import Proof
     from dsmc.analyses.simulation import Simulation
     from dsmc.checker.tolerance.results import Tolerance
     from dsmc.engine.simulate import Simulated
+    from dsmc.frontend.project import Job
+    from dsmc.traces.model import Trace
 
 _COLOURS = {Verdict.HOLDS: "green", Verdict.VIOLATED: "red", Verdict.UNKNOWN: "yellow"}
 _NO_PROPERTIES = "the spec has no properties; add one, such as `invariant NAME { … }`"
@@ -43,13 +39,15 @@ _NO_PROPERTIES = "the spec has no properties; add one, such as `invariant NAME {
 _NOTICEABLE = 5.0
 #: A longer list of reductions gets several lines.
 _WIDTH = 110
-#: Progress is shown at most so often.
-_INTERVAL = 0.2
+
+__getattr__ = forward(__name__, "dsmc.cli.progress", "progress")
 
 
-def report_text(report: Report, *, traces: bool = True) -> str:
+def report_text(
+    report: Report, *, traces: bool = True, printed: Mapping[str, Trace] | None = None
+) -> str:
     """A report: the traces of what went wrong, a line for each property, what was covered."""
-    told = _traces(report) if traces else []
+    told = _traces(report, printed) if traces else ()
     return "\n".join([*told, _summary(report)]) + _explosion(report)
 
 
@@ -78,12 +76,30 @@ def _explosion(report: Report) -> str:
     return "\n" + "\n".join(blocks) + "\n"
 
 
-def _traces(report: Report | Simulation | Proof) -> list[str]:
-    """How what is violated is violated."""
-    return [
-        render(r.trace) for r in report.results
-        if r.trace is not None and r.verdict is Verdict.VIOLATED and not is_ruled_out(report.job, r)
-    ]  # fmt: skip
+def is_counterexample(job: Job, result: Result) -> bool:
+    """Whether the result has a trace that a report prints."""
+    is_violated = result.trace is not None and result.verdict is Verdict.VIOLATED
+    return is_violated and not is_ruled_out(job, result)
+
+
+def _traces(
+    report: Report | Simulation | Proof, printed: Mapping[str, Trace] | None = None
+) -> Iterator[str]:
+    """Yield the counterexamples. Of those already `printed`, only the required faults are new."""
+    for result in report.results:
+        if (trace := result.trace) is None or not is_counterexample(report.job, result):
+            continue
+        early = (printed or {}).get(trace.name)
+        if early is None:
+            yield render(trace)
+        elif _measure(trace) < _measure(early):
+            yield f"A smaller counterexample to {trace.name} was found.\n{render(trace)}"
+        elif trace.needs:
+            yield "".join([f"{trace.name}:\n", *(f"  {need.text}\n" for need in trace.needs)])
+
+
+def _measure(trace: Trace) -> tuple[int, int]:
+    return trace.length, sum(bool(step.fault) for step in trace.steps)
 
 
 def simulation_text(simulation: Simulation) -> str:
@@ -341,50 +357,3 @@ def table(rows: list[tuple[str, ...]], head: tuple[str, ...]) -> str:
             cells.append(gap + cell if number else cell + gap)
         lines.append("  ".join(cells).rstrip())
     return "\n".join(lines) + "\n"
-
-
-# ---------------------------------------------------------------- progress
-
-
-@contextmanager
-def progress(name: str) -> Iterator[Watcher | None]:
-    """A line that says how far a search is; nothing where there is no terminal to show it on."""
-    if not sys.stderr.isatty():
-        yield None
-        return
-    line = _Line(name)
-    try:
-        yield line.tell
-    finally:
-        line.stop()
-
-
-class _Line:
-    def __init__(self, name: str) -> None:
-        self._name = name
-        self._last = time.perf_counter()
-        self._status: Status | None = None
-
-    def tell(self, now: Progress) -> None:
-        """Show how far the search is, if the last time is long enough ago."""
-        if time.perf_counter() - self._last < _INTERVAL:
-            return
-        self._last = time.perf_counter()
-        rate = now.states / now.seconds if now.seconds else 0
-        text = (
-            f"{self._name}: {now.states:,} states ({rate:,.0f}/s), depth {now.depth},"
-            f" frontier {now.frontier:,}, {resident_bytes() >> 20:,} MiB"
-        )
-        text = text if now.states else self._name
-        text += f"; {now.note}" if now.note else ""
-        if self._status is None:
-            from rich.console import Console
-
-            self._status = Console(stderr=True).status(text)
-            self._status.start()
-        self._status.update(text)
-
-    def stop(self) -> None:
-        """Take the line away."""
-        if self._status is not None:
-            self._status.stop()

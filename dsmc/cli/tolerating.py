@@ -122,7 +122,7 @@ def _analyse(options: Options, is_overridden: bool, job: Job) -> Tolerance:
     from dsmc.checker.tolerance.lattice import add_default_faults
     from dsmc.checker.tolerance.pins import compare_pins
     from dsmc.checker.tolerance.search import find_tolerance
-    from dsmc.cli.text_report import progress
+    from dsmc.cli.progress import progress
 
     options = apply_settings(job, options)
     is_default = not (is_overridden or list_fault_clauses(job))

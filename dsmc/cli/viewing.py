@@ -4,12 +4,14 @@ from __future__ import annotations
 
 import os
 from collections.abc import Callable
+from functools import partial
 from itertools import count
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import click
 
+from dsmc.cli.writing import within_memory
 from dsmc.engine.stop import stop_of
 
 if TYPE_CHECKING:
@@ -103,7 +105,9 @@ class Page:
         path = self._path or Path(tempfile.mkdtemp(prefix="dsmc-")) / "report.html"
         path.parent.mkdir(parents=True, exist_ok=True)
         title = self.sections[0].title if len(self.sections) == 1 else "Results"
-        write_file(path, render_page(title, self.sections))
+        if (text := within_memory(path, partial(render_page, title, self.sections))) is None:
+            return
+        write_file(path, text)
         click.echo(f"page: {path}", err=True)
         if self._opens:
             open_browser(path.resolve().as_uri())
@@ -136,9 +140,9 @@ class WithPage:
         if self._page.wanted:
             from dsmc.cli.viewer import sections
 
-            self._page.sections.append(
-                sections.add_basis(getattr(sections, self._builder)(report), basis)
-            )
+            build = partial(getattr(sections, self._builder), report)
+            if section := within_memory("a section of the page", build):
+                self._page.sections.append(sections.add_basis(section, basis))
 
     def mistaken(self, file: Path, mistakes: Any) -> None:
         """Add the errors of a file."""
@@ -156,7 +160,7 @@ class WithPage:
         self._page.write()
         if self._folder is not None:
             for report in self._to_save:
-                _save_scenarios(report, self._folder)
+                within_memory("the scenarios", partial(_save_scenarios, report, self._folder))
 
 
 def _save_scenarios(report: Report, folder: Path) -> None:

@@ -173,9 +173,9 @@ def child(folder: Path, *args: str, step: int = 0) -> subprocess.Popen[str]:
 def report(process: subprocess.Popen[str]) -> Any:
     """What does not depend on when it ran; None if it was killed."""
     output, _ = process.communicate(timeout=60)
-    if process.returncode < 0:
-        return None
     (data,) = json.loads(output)
+    if data.get("code") == "D751":
+        return None
     for part in ("seconds", "engine", "preparation"):
         data["statistics"][part] = None
     data["notes"] = data["attempts"] = None

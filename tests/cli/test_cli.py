@@ -148,6 +148,7 @@ def test_a_surprise_outweighs_a_limit(models: Path) -> None:
     assert run("check", models, "grows.dsm").exit_code == 1
 
 
+@pytest.mark.usefixtures("capsys")  # `entry` forks if its output is not captured
 def test_a_bug_of_ours(counter: Path, monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     """4, a sentence, and a file with the details: no traceback for people."""
 

@@ -8,6 +8,8 @@ import time
 from collections.abc import Callable
 from pathlib import Path
 
+import psutil
+
 
 def heed_interrupts() -> None:
     """Before a process begins: where tests run in the background, their children would ignore Ctrl-C."""
@@ -23,15 +25,20 @@ def lives(process: int | str) -> bool:
     return state != "Z"
 
 
+def find_worker(process: int) -> int:
+    """Return the worker of a supervising process, or the process itself until it has one."""
+    return next((child.pid for child in psutil.Process(process).children()), process)
+
+
 def worked(process: int) -> float:
     """How many seconds of a processor it has used: on a busy machine these take their time."""
-    fields = Path(f"/proc/{process}/stat").read_text().rpartition(")")[2].split()
+    fields = Path(f"/proc/{find_worker(process)}/stat").read_text().rpartition(")")[2].split()
     return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
 
 
 def holds(process: int) -> int:
     """How many megabytes of memory it has."""
-    pages = int(Path(f"/proc/{process}/statm").read_text().split()[1])
+    pages = int(Path(f"/proc/{find_worker(process)}/statm").read_text().split()[1])
     return pages * os.sysconf("SC_PAGE_SIZE") >> 20
 
 

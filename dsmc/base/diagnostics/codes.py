@@ -581,6 +581,28 @@ CODES: dict[str, Page] = {
         "different dsmc versions in the cluster",
         "Workers exchange states in an internal format, so every node needs the same dsmc source code.",
     ),
+    "D750": Page(
+        "crash in native code",
+        "The C engine, the solver or another library crashed. This is a bug; please report it with"
+        " the spec. The verdicts that were printed are valid. `--engine python` may avoid the crash.",
+    ),
+    "D751": Page(
+        "killed by the system",
+        "The process that does the work was killed, usually because the machine or container ran"
+        " out of memory. The verdicts that were printed are valid. With `--max-memory` below the"
+        " free memory, dsmc stops by itself and reports more.",
+    ),
+    "D752": Page(
+        "work did not stop",
+        "A limit or Ctrl-C found dsmc in work that cannot be cancelled, so that work was killed"
+        " after a few seconds. The verdicts that were printed are valid.",
+    ),
+    "D753": Page(
+        "not enough memory for an output",
+        "`--max-memory` also applies to reports, trace files, pages and scenarios. The named output"
+        " was left out; the verdicts are unaffected. Raise the limit, or choose fewer formats with"
+        " `--trace-format`.",
+    ),
     # ------------------------------------------------------------ warnings
     "D801": Page(
         "message is never received",

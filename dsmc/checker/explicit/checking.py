@@ -7,7 +7,9 @@ from pathlib import Path
 
 from dsmc.base.frozen import Frozen, replace
 from dsmc.base.limits import no_overtime, overtime
+from dsmc.base.phases import phase
 from dsmc.checker.cache.store import Cache
+from dsmc.checker.explicit.announcing import Announcer, Listener
 from dsmc.checker.explicit.apart import Apart
 from dsmc.checker.explicit.attempt import Query, follow
 from dsmc.checker.explicit.hunts import count_most_faults
@@ -41,6 +43,7 @@ class Check(Frozen):
     cache: Cache | None = None
     #: Whether the check only adds detail to a verdict that is already known.
     optional: bool = False
+    announce: Listener | None = None
 
 
 @overtime()
@@ -83,15 +86,19 @@ def _check_variant(check: Check, variant: Variant) -> Checked:
             pass
     with overtime() if has_results else no_overtime():
         previous = memory.still_violated() if memory and (runner.watch or options.first) else {}
+    announcer = check.announce and Announcer(target, options, check.announce, runner.notice)
     found = _search(check, target, variant, previous)
-    Apart(target.machine, options.limits.states, runner.seconds_left).look(found)
+    if announcer:
+        announcer.finish(found.explored)
+    with phase("laws and scenarios"):
+        Apart(target.machine, options.limits.states, runner.seconds_left).look(found)
     runner.notice(*(one.note for one in found.tried.values()))
     cut_short = ""
     if options.minimise and not runner.interrupted and violations(found, target.system):
         program = variant.program if variant.analyses_faults else None
         ask = functools.partial(decide_with_fewer_faults, check)
         try:
-            with no_overtime():
+            with phase("minimising counterexamples"), no_overtime():
                 found = settled(found, target.machine, program, ask)
         except (KeyboardInterrupt, MemoryError) as error:
             runner.notice(stop_of(error))
@@ -106,7 +113,7 @@ def _check_variant(check: Check, variant: Variant) -> Checked:
 
 
 def _adapt(check: Check, variant: Variant) -> Check:
-    """Expectations and checkpoints apply to the original program only."""
+    """Expectations, announcements and checkpoints apply to the original program only."""
     if not variant.label:
         return check
     limits = check.options.limits
@@ -114,7 +121,7 @@ def _adapt(check: Check, variant: Variant) -> Check:
         limits, states=min(filter(None, (limits.states, variant.states)), default=None)
     )
     options = replace(check.options, limits=limits, checkpoint="", resume=False, hunt=False)
-    return replace(check, job=replace(check.job, expectations=()), options=options)
+    return replace(check, job=replace(check.job, expectations=()), options=options, announce=None)
 
 
 def _search(check: Check, target: Subject, variant: Variant, previous: dict[int, Run]) -> Findings:
@@ -167,6 +174,7 @@ def _make_query(target: Subject, options: Options) -> Query:
     )
 
 
+@phase("replaying counterexamples")
 def _replay(
     check: Check, target: Subject, found: Findings, *, cached: bool = False, note: str = ""
 ) -> Checked:

@@ -72,12 +72,13 @@ class Verdicts:
 
     def _with_needs(self, number: int, prop: Property) -> Result | None:
         """The result, its trace with the faults that it needs."""
-        result = self._result(prop, number)
+        result = self.find_result(prop, number)
         if result is None or result.trace is None or number not in self._found.settled.needs:
             return result
         return replace(result, trace=replace(result.trace, needs=self._found.settled.needs[number]))
 
-    def _result(self, prop: Property, number: int) -> Result | None:
+    def find_result(self, prop: Property, number: int) -> Result | None:
+        """Return the result of a property, without its required faults, if it is reported."""
         explored = self._found.explored
         match prop:
             case y.Law() | y.Scenario():

@@ -8,6 +8,7 @@ from dsmc.base.frozen import replace
 from dsmc.base.limits import LimitReached, no_overtime, overtime
 from dsmc.base.source import NOWHERE
 from dsmc.checker.expectations import refuse_unknown, unexpected
+from dsmc.checker.explicit.announcing import Listener
 from dsmc.checker.explicit.checking import Check, decide_with_fewer_faults
 from dsmc.checker.explicit.runner import Runner
 from dsmc.checker.explicit.variants import MOST_ALIKE, believed
@@ -39,7 +40,7 @@ NONE = "no counterexample"
 _NOT_JUDGED = "lineage-driven search cannot decide it"
 
 
-def check(job: Job, options: Options) -> Report:
+def check(job: Job, options: Options, announce: Listener = lambda _: None) -> Report:
     """Look for faults that break a property in the synchronous model. Nothing *holds*.
 
     Raises `Mistakes`.
@@ -50,7 +51,7 @@ def check(job: Job, options: Options) -> Report:
     machine = PythonMachine(system)
     initial, violated = machine.initial()
     refuse_no_start(len(initial), {number: Run(()) for number in violated})
-    return _Checking(job, options, machine).report()
+    return _Checking(job, options, machine).report(announce)
 
 
 # ---------------------------------------------------------------- what is refused
@@ -105,9 +106,9 @@ class _Checking:
         self._runner = Runner(options.limits)
         self._stopped = ""
 
-    def report(self) -> Report:
+    def report(self, announce: Listener) -> Report:
         results = tuple(
-            self._result(number) for number, prop in enumerate(self._system.properties)
+            self._result(number, announce) for number, prop in enumerate(self._system.properties)
             if not isinstance(prop, y.NoError)
         )  # fmt: skip
         seconds = self._clock.gone
@@ -121,19 +122,21 @@ class _Checking:
             interrupted=statistics.cause is Cause.INTERRUPTED, attempts=tuple(self._runner.log),
         )  # fmt: skip
 
-    def _result(self, number: int) -> Result:
+    def _result(self, number: int, announce: Listener) -> Result:
         prop = self._system.properties[number]
         if not is_judged(prop):
             return Result(prop, Verdict.UNKNOWN, note=_NOT_JUDGED)
         if self._stopped:
             return Result(prop, Verdict.UNKNOWN, note=self._stopped)
+        result = None
         try:
-            return self._looked(number)
+            result = self._looked(number)
+            announce(result)
         except GaveUp as error:
             self._stopped = error.why
         except (KeyboardInterrupt, MemoryError) as error:
             self._stopped = stop_of(error)
-        return Result(prop, Verdict.UNKNOWN, note=self._stopped)
+        return result or Result(prop, Verdict.UNKNOWN, note=self._stopped)
 
     def _looked(self, number: int) -> Result:
         """What is found from all initial states."""

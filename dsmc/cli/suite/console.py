@@ -18,6 +18,7 @@ from dsmc.base.escaping import escape_workflow_commands
 from dsmc.cli.json_report import FORMAT, mistakes_as_data
 from dsmc.cli.pictures import Pictures
 from dsmc.cli.suite.cases import Case, Skipped, Status
+from dsmc.cli.supervisor import keep
 from dsmc.cli.text_report import table
 
 
@@ -32,6 +33,9 @@ class Console:
 
     def add(self, case: Case) -> None:
         """Print what is wrong with a finished case, and update its trace files."""
+        keep(lines={case.name: f"{case.name}: {case.status.value}"})
+        for data in _list_data([case]) if self._as_json else ():
+            keep(entries={case.name: data})
         if case.stopped:
             self._echo(f"{case.name}: unknown: {case.findings[0].message}", err=True)
         if case.text and not case.passed and not case.updates:
@@ -67,6 +71,7 @@ class Console:
             )
             for line in (f"{case.title}: {line}" for case in cases for line in case.vacuous):
                 self._echo(click.style(line, fg="yellow"))
+        keep(is_json=False, lines=None)
         uncovered = (f"{case.file.as_posix()}::{line}" for case in cases for line in case.uncovered)
         for line in (*uncovered, *(f"skipped: {one}" for one in skipped)):
             self._echo(click.style(line, fg="yellow"), err=not has_table)

@@ -22,6 +22,7 @@ from dsmc.cli.suite.junit import render_junit
 from dsmc.cli.suite.markdown import render_markdown
 from dsmc.cli.suite.sarif import render_sarif
 from dsmc.cli.suite.update import apply_updates
+from dsmc.cli.supervisor import keep
 from dsmc.cli.viewing import Page
 from dsmc.frontend.project import Job
 
@@ -115,6 +116,7 @@ def _run_cases(
                     make_stopped_case(item, case.reason) if isinstance(case, WorkerLost) else case
                 )
             cases.append(item)
+            keep(codes={item.status.name: _EXIT_CODES[item.status]})
             show(item)
             if item.interrupted:
                 break

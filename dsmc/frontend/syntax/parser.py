@@ -13,6 +13,7 @@ from lark.lexer import Lexer, LexerThread
 
 from dsmc.base.diagnostics import Diagnostic, Problems
 from dsmc.base.frozen import Frozen, Node, replace
+from dsmc.base.limits import poll
 from dsmc.base.source import Source, Span
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.braces import mended
@@ -73,8 +74,10 @@ def _count_unexplained(parsed: Parsed) -> int:
 def tokenize(source: Source) -> list[Token]:
     """All tokens of a text, with comments, newlines and spaces."""
     lexing = LexerThread.from_text(_lexer(), source.text)
-    tokens = list(lexing.lex(None))  # type: ignore[no-untyped-call]
-    for token in tokens:
+    tokens = []
+    for token in lexing.lex(None):  # type: ignore[no-untyped-call]
+        poll()
+        tokens.append(token)
         if token.type == "OTHER" and token.isspace():  # such as a pasted no-break space
             token.type = "SPACE"
     return parted(tokens)

@@ -8,6 +8,7 @@ import zlib
 from codecs import BOM_UTF16_BE, BOM_UTF16_LE
 from pathlib import Path
 
+from dsmc.base.limits import waiting_for_input
 from dsmc.base.source import Source
 from dsmc.histories.formats.mistakes import UNREADABLE, refuse_all
 
@@ -38,7 +39,8 @@ def locate(path: Path) -> Path:
 def load(path: Path) -> bytes:
     """Read a file once, so that pipes work. Decompresses gzip and converts UTF-16 to UTF-8."""
     try:
-        content = sys.stdin.buffer.read() if path == STDIN else path.read_bytes()
+        with waiting_for_input():
+            content = sys.stdin.buffer.read() if path == STDIN else path.read_bytes()
         if content.startswith(_GZIP):
             content = gzip.decompress(content)
         if content.startswith((BOM_UTF16_LE, BOM_UTF16_BE)):

@@ -146,7 +146,7 @@ def _check(solver: Any, budget: Budget, *assumed: Any) -> Any:
 
     budget.spend()
     solver.set("timeout", max(1, int(min(budget.left, 10**6) * 1000)))
-    z3.Z3_enable_concurrent_dec_ref(solver.ctx.ref())  # the watchdog thread may collect garbage
+    z3.Z3_enable_concurrent_dec_ref(solver.ctx.ref())  # the timer thread may collect garbage
     with Interrupts(solver.interrupt):
         answer = solver.check(*assumed)
     if answer == z3.unknown:

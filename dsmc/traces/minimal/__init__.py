@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from typing import TypeAlias
+from weakref import WeakKeyDictionary
 
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import Frozen
@@ -36,12 +37,23 @@ class Minimal(Frozen):
     spent: bool = False
 
 
+#: A run that was minimised for its announcement is not minimised again for the report.
+_known: WeakKeyDictionary[PythonMachine, dict[tuple[int, Run], Minimal]] = WeakKeyDictionary()
+
+
 def minimal(machine: PythonMachine, number: int, run: Run) -> Minimal:
     """A run that decides the property as this one does, and is none larger. The same one, if no pass
     finds a smaller one. Raises `ReplayError` if this is no run.
     """
     if not run.states or not run.length:
         return Minimal(run)
+    known = _known.setdefault(machine, {})
+    if (number, run) not in known:
+        known[number, run] = _minimise(machine, number, run)
+    return known[number, run]
+
+
+def _minimise(machine: PythonMachine, number: int, run: Run) -> Minimal:
     prop = machine.system.properties[number]
     budget = Budget(machine.system)
     attempts = Attempts(machine, prop, goal_of(machine, number, run, budget), budget)

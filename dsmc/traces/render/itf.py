@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import keyword
 import re
 from collections.abc import Sequence
@@ -10,6 +9,7 @@ from functools import partial
 from itertools import count
 from typing import Any
 
+from dsmc.base.files import format_json
 from dsmc.ir import types as t
 from dsmc.ir.evaluate import sort_key
 from dsmc.ir.names import legible, shown
@@ -46,7 +46,7 @@ def render(trace: Trace, *, for_python: bool = False) -> str:
         "states": states,
         **({} if trace.loop is None else {"loop": trace.loop}),
     }
-    return json.dumps(data, indent=1, ensure_ascii=False) + "\n"
+    return format_json(data)
 
 
 def _describe_step(trace: Trace, number: int) -> dict[str, Any]:

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-import json
 from typing import Any
 
+from dsmc.base.files import format_json
 from dsmc.base.frozen import Frozen
 from dsmc.ir.names import legible
 from dsmc.ir.show import show
@@ -18,7 +18,7 @@ _OPTIONAL = ("said", "forger")
 
 def render(trace: Trace) -> str:
     """The JSON text, ended by a newline."""
-    return json.dumps(as_data(trace), indent=1, ensure_ascii=False) + "\n"
+    return format_json(as_data(trace))
 
 
 def as_data(trace: Trace) -> dict[str, Any]:

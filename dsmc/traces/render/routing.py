@@ -6,6 +6,7 @@ import math
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import pairwise, product
 
+from dsmc.base.limits import poll
 from dsmc.traces.render.shapes import TIP, Curve, Point, Style, Text, connect, move
 
 Cell = tuple[int, int]
@@ -172,5 +173,6 @@ def _locate(point: Point) -> Cell:
 
 
 def _cover(x: float, y: float, width: float, height: float) -> Iterable[Cell]:
+    poll()
     (left, top), (right, bottom) = _locate((x, y)), _locate((x + width, y + height))
     return product(range(left, right + 1), range(top, bottom + 1))

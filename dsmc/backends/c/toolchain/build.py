@@ -23,6 +23,7 @@ from pathlib import Path
 from dsmc.backends.c import RUNTIME
 from dsmc.backends.c.toolchain import objects
 from dsmc.backends.c.toolchain.tinycc import CompileError
+from dsmc.base.lifeline import kill_on_close
 from dsmc.base.limits import Interrupts, poll
 
 #: The parts of the search that are C files.
@@ -131,16 +132,27 @@ class Compiling:
 
     def _begun(self, text: str, flags: tuple[str, ...]) -> subprocess.Popen[bytes]:
         source = self._folder / "text.c"
+        reader, writer = os.pipe()
+        self._lifeline = os.fdopen(writer, "wb")
         try:
             source.write_text(text, encoding="utf-8")
-            return subprocess.Popen(  # noqa: S603 - the user's own compiler
+            process = subprocess.Popen(  # noqa: S603 - the user's own compiler
                 [*compiler(), *flags, *_OBJECT, "-o", str(self._object), str(source)],
                 stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL,
-                start_new_session=True, env={**os.environ, "TMPDIR": str(self._folder)},
+                pass_fds=(reader,), start_new_session=True,
+                env={**os.environ, "TMPDIR": str(self._folder)},
             )  # fmt: skip
+            kill_on_close(reader, -process.pid)
         except OSError:
-            shutil.rmtree(self._folder, ignore_errors=True)
+            self._clean_up()
             raise
+        finally:
+            os.close(reader)
+        return process
+
+    def _clean_up(self) -> None:
+        self._lifeline.close()
+        shutil.rmtree(self._folder, ignore_errors=True)
 
     def is_done(self) -> bool:
         """Has the compiler ended?"""
@@ -170,7 +182,7 @@ class Compiling:
         else:
             return library
         finally:
-            shutil.rmtree(self._folder, ignore_errors=True)
+            self._clean_up()
 
     def close(self) -> None:
         """Keep what is done; end what is not."""
@@ -181,7 +193,7 @@ class Compiling:
             if not self.is_done():
                 os.killpg(self._process.pid, signal.SIGKILL)  # and whatever the compiler began
         self._process.wait()
-        shutil.rmtree(self._folder, ignore_errors=True)
+        self._clean_up()
 
 
 # ---------------------------------------------------------------- those of this process

@@ -1,0 +1,32 @@
+"""Keeps the writing of reports, traces and pages within the command's memory limit."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import TypeVar
+
+import click
+
+from dsmc.base.limits import LimitReached, enforce
+from dsmc.engine.stop import stop_of
+
+T = TypeVar("T")
+#: Context key: some output was left out, so the command must not exit with 0.
+INCOMPLETE = "dsmc.incomplete_output"
+
+
+def within_memory(what: object, make: Callable[[], T]) -> T | None:
+    """Return the result of `make`, or None after a message that `what` needs too much memory."""
+    context = click.get_current_context(silent=True)
+    if context is None:
+        return make()
+    try:
+        with enforce(memory=context.params.get("max_memory")):
+            return make()
+    except (LimitReached, MemoryError) as error:
+        if isinstance(error, LimitReached) and error.resource == "time":
+            raise
+        stop = stop_of(error)
+    context.meta[INCOMPLETE] = True
+    click.echo(f"error[D753]: {what} could not be written within memory ({stop})", err=True)
+    return None
