@@ -14,13 +14,16 @@ from dsmc.smt.solving import Clock, Solver
 from dsmc.smt.steps import is_in
 from dsmc.smt.values import Fresh
 
+#: The work that the solver may spend on a law.
+_WORK = 10
+
 
 @heeded()
 def refuted(system: y.System, law: y.Law, seconds: float | None) -> dict[str, Value] | None:
     """Values of which a law is false, or has no value; None if there are none. Raises `Unsupported`,
     `GaveUp`.
     """
-    fresh, solver = Fresh(), Solver(Clock(seconds))
+    fresh, solver = Fresh(), Solver(Clock(seconds), _WORK)
     names = {p.name: fresh.value(p.type, p.name) for p in law.params}
     at, world = Encoder(system.functions), World({}, {}, names)
     there, unknown = at.value(make_premise(law), world), at.taken()

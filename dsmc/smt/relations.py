@@ -17,11 +17,13 @@ from collections.abc import Callable, Hashable, Iterable, Sequence
 
 import z3
 
+from dsmc.base.work import RESOURCE_UNITS, add_work
 from dsmc.ir import expr as x
 from dsmc.smt import scalar as sc
 from dsmc.smt.effects import Effect, Effects, Instance, TooManyQuestionsError
 from dsmc.smt.replacing import Mentions, joined
 from dsmc.smt.scalar import Scalar, Truth
+from dsmc.smt.solving import count_resources
 from dsmc.smt.terms import Name
 from dsmc.smt.translation import term
 
@@ -89,7 +91,9 @@ class Relations:
         self._facts = len(self.effects.facts)
         self._solver.push()
         self._solver.add(term(whole))
+        before = count_resources(self._solver)
         found = self._solver.check()
+        add_work((count_resources(self._solver) - before) / RESOURCE_UNITS)
         self._solver.pop()
         return bool(found != z3.unsat)
 

@@ -8,12 +8,14 @@ from typing import NoReturn
 
 import z3
 
+from dsmc.base.work import RESOURCE_UNITS
 from dsmc.smt.models import Model
 from dsmc.smt.scalar import Truth
 from dsmc.smt.translation import check, term
 
-#: What is only nice to have is looked for so many seconds.
+#: The work for finding a model that is easier to read.
 _SOON = 2
+_RESOURCES = "rlimit count"
 #: Milliseconds: no limit at all.
 _NO_END = 4_294_967_295
 
@@ -54,10 +56,14 @@ class Clock:
 
 
 class Solver:
-    """Facts, and questions whether something else can be true as well."""
+    """Facts, and questions whether something else can be true as well.
 
-    def __init__(self, clock: Clock) -> None:
+    Each question may take this much `work`, or with 0 any amount.
+    """
+
+    def __init__(self, clock: Clock, work: float = 0) -> None:
         self.clock = clock
+        self._work = work
         self._solver = z3.Solver()
         self._questions = 0
 
@@ -80,7 +86,7 @@ class Solver:
         self._questions += 1
         question = z3.Bool(f"question.{self._questions}")
         self._solver.add(z3.Implies(question, term(wanted)))
-        is_possible = self._possible(self.clock, question, *map(term, assumed))
+        is_possible = self._possible(self._work, question, *map(term, assumed))
         found = self._solver.model() if is_possible else None
         self._solver.add(z3.Not(question))
         return found
@@ -90,19 +96,29 @@ class Solver:
         self._solver.push()
         self._solver.add(term(wanted), term(little))
         try:
-            is_possible = self._possible(Clock(_SOON), *map(term, assumed))
+            is_possible = self._possible(_SOON, *map(term, assumed))
             return self._solver.model() if is_possible else None
         except GaveUp:
             return None
         finally:
             self._solver.pop()
 
-    def _possible(self, clock: Clock, *assumed: z3.BoolRef) -> bool:
-        self._solver.set("timeout", clock.milliseconds)
+    def _possible(self, work: float, *assumed: z3.BoolRef) -> bool:
+        units = int(work * RESOURCE_UNITS)
+        self._solver.set(timeout=self.clock.milliseconds, rlimit=units)
+        before = count_resources(self._solver) if units else 0
         answer = check(self._solver, assumed)
         if answer == z3.unknown:
-            give_up(self._solver, clock)
+            if units and count_resources(self._solver) - before >= units:
+                raise GaveUp("the solver's resource limit")  # Z3 may call that a cancellation
+            give_up(self._solver, self.clock)
         return bool(answer == z3.sat)
+
+
+def count_resources(solver: z3.Solver) -> int:
+    """Return the resource units that Z3 has used in the solver's context."""
+    statistics = solver.statistics()
+    return int(statistics.get_key_value(_RESOURCES)) if _RESOURCES in statistics.keys() else 0  # noqa: SIM118 - not a dict
 
 
 def give_up(solver: z3.Solver, clock: Clock) -> NoReturn:

@@ -14,6 +14,7 @@ from weakref import WeakValueDictionary
 
 from dsmc.base.frozen import Frozen
 from dsmc.base.limits import poll
+from dsmc.base.work import add_work
 
 T = TypeVar("T", bound="Node")
 
@@ -118,6 +119,8 @@ class Applied(Node):
 
 Term: TypeAlias = Name | Not | And | Choice | Equal | AtMost | Sum | Product | Quotient | Applied
 
+#: The work of building one term, including that of its caller.
+_TERM_WORK = 3e-5
 _ages = itertools.count()
 _table: WeakValueDictionary[tuple[type[Any], Hashable], Any] = WeakValueDictionary()
 
@@ -135,6 +138,7 @@ def made(
     terms are their ages: or the table would keep them for ever.
     """
     poll()
+    add_work(_TERM_WORK)
     whole = (kind, tuple(map(_told, parts)) if key is None else key)
     found: T | None = _table.get(whole)
     if found is None:

@@ -15,7 +15,6 @@ from click.testing import CliRunner
 
 import dsmc.checker.explicit.apart
 from dsmc.base.files import home
-from dsmc.base.frozen import replace
 from dsmc.checker.api import Options, Report, check, load
 from dsmc.checker.cache import key
 from dsmc.checker.cache.store import Store, cache
@@ -430,9 +429,8 @@ quiescent done { a + b + c == 27 }
 def test_no_solver_is_asked_again(
     spec: Callable[[str], Path], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Whatever the limits are; nor is anything searched until it would be worth while to ask."""
-    reductions = Reductions(after=0, slices=False)
-    at_once, patient = (replace(reductions, patience=n) for n in (0, 500))
+    """Whatever the limits are."""
+    at_once = Reductions(after=0, slices=False, patience=0)
     (job,) = load(spec(STEPS))
 
     def found(reductions: Reductions, states: int) -> Report:
@@ -441,7 +439,7 @@ def test_no_solver_is_asked_again(
 
     first = found(at_once, 2_000)
     monkeypatch.setattr(Questions, "live", None)
-    again = found(patient, 3_000)
+    again = found(at_once, 3_000)
     for report in (first, again):
         assert not report.cached
         assert "partial order" in report.statistics.reductions

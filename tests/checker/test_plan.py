@@ -95,14 +95,13 @@ def test_decided_properties_stay_decided_and_are_not_searched_again():
     assert (found.statistics.complete_depth, found.statistics.cause) == (9, Cause.TIME_LIMIT)
 
 
-def test_the_solver_is_asked_last_unless_its_answers_are_cached():
+def test_the_solver_is_asked_last():
     def solver_requests(query):
         supervisors = follow_log(query, TOO_LARGE, STATIC).supervisors
         return [s.request for s in supervisors if isinstance(s, OrderFinder)]
 
     solve = Preparation(Reason.SOLVER_REDUCTIONS, QUERY.wanted, Reductions(), STATIC.parts)
     assert solver_requests(QUERY) == [solve]
-    assert follow_log(QUERY, TOO_LARGE, replace(STATIC, is_solved=True)) == solve
     small = replace(QUERY, limits=Limits(60_000))
     assert solver_requests(small) == []
 

@@ -8,6 +8,7 @@ import pytest
 from dsmc import Limits, Options, Reductions, check, load
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
+from dsmc.base.work import add_work
 from dsmc.checker.cache.store import cache
 from dsmc.checker.explicit import supervisors
 from dsmc.checker.explicit.attempt import (
@@ -41,7 +42,7 @@ def supervise(supervisor, result, seconds, decided=frozenset(), growth=1.0):
     """The requests during an invented search, and when it was abandoned."""
     requests = []
     for second in range(1, seconds + 1):
-        now = Snapshot(second * 10**6, growth, second, sum(r.seconds for r in requests), decided)
+        now = Snapshot(second * 10**6, growth, second, sum(r.work for r in requests), decided)
         if follow(supervisor.advise(ATTEMPT, now), lambda r: requests.append(r) or result):
             return requests, second
     return requests, None
@@ -55,13 +56,13 @@ def finder():
 def test_fruitless_work_costs_at_most_30_percent(seconds):
     instalments, _ = supervise(finder(), Prepared((), stopped="paused"), seconds)
     hunts, _ = supervise(BugHunter(QUERY), NOTHING, seconds)
-    assert instalments[-1].seconds + sum(hunt.seconds for hunt in hunts) <= 0.3 * seconds
+    assert instalments[-1].work + sum(hunt.work for hunt in hunts) <= 0.3 * seconds
 
 
 @pytest.mark.parametrize(("seconds", "least", "most"), [(6, 0, 0), (8, 1, 2.4), (60, 40, 60)])
 def test_fast_growth_earns_hunts_only_as_it_persists(seconds, least, most):
     hunts, _ = supervise(BugHunter(QUERY), NOTHING, seconds, growth=2.0)
-    assert least <= sum(hunt.seconds for hunt in hunts) <= most
+    assert least <= sum(hunt.work for hunt in hunts) <= most
 
 
 def test_a_search_is_abandoned_only_for_an_order_that_pays():
@@ -103,11 +104,12 @@ def test_a_paused_computation_resumes_or_ends():
     def compute(tick):
         for step in range(3):
             steps.append(step)
+            add_work(1)
             tick()
         return "done"
 
     job = Pausable(compute)
-    assert (job.run(0), job.run(0)) == (None, None)
+    assert (job.run(1), job.run(1), job.run(2)) == (None, None, None)
     time.sleep(0.01)
     assert steps == [0, 1]
     assert job.run(math.inf) == "done"
@@ -143,8 +145,8 @@ HUNTING = Options(
 def impatient(monkeypatch):
     for name, value in {
         "HUNT_SHARE": 1000,
-        "HUNT_SECONDS": 0.01,
-        "SHORTEN_SECONDS": 0,
+        "HUNT_WORK": 0.01,
+        "SHORTEN_WORK": 0,
     }.items():
         monkeypatch.setattr(supervisors, name, value)
 

@@ -29,9 +29,9 @@ from dsmc.base.diagnostics import Mistakes
 from dsmc.base.executor import WorkerLost, open_executor
 from dsmc.base.frozen import replace
 from dsmc.checker.api import Options, check, compile_job, load
-from dsmc.checker.explicit.attempt import Attempt, Reason, Snapshot
+from dsmc.checker.explicit.attempt import Attempt, Reason
 from dsmc.checker.explicit.placement import Obstacle, find_obstacle
-from dsmc.checker.explicit.supervisors import Deadline, SlowProperties
+from dsmc.checker.explicit.supervisors import Deadline
 from dsmc.cli import main
 from dsmc.engine.outcome import Engine, Limits, SearchConfig
 from dsmc.engine.simulate import Plan
@@ -205,14 +205,6 @@ def test_a_search_of_a_few_seconds_stays_local():
     assert find_obstacle(replace(attempt, supervisors=(Deadline(3),))) == Obstacle(
         "the search is short", on_worker=False
     )
-
-
-@pytest.mark.parametrize(("where", "skipped"), [("", {0}), ("local", set())])
-def test_a_slow_cluster_does_not_prevent_shortening(where, skipped):
-    attempt = Attempt(Reason.INITIAL, frozenset({0}), SearchConfig(cluster=where))
-    slow = SlowProperties()
-    assert not list(slow.advise(attempt, Snapshot(100, 1.0, 60.0)))
-    assert slow.found == skipped
 
 
 def test_a_check_stays_connected(spec, monkeypatch):

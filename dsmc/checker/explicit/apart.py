@@ -24,8 +24,6 @@ from dsmc.traces.scenario import Enacted, enact
 SCENARIO_STATES = 1_000_000
 #: So many values of a law are tried sooner than a solver answers.
 FEW = 100_000
-#: So many seconds it has to answer.
-LAW_SECONDS = 10.0
 _WRONG_PROOF = "warning[D825]: the proof by Z3 failed its audit"
 
 
@@ -90,8 +88,7 @@ class Apart:
 
         try:
             left = self._seconds_left()
-            seconds = LAW_SECONDS if left is None else min(LAW_SECONDS, left / 2)
-            values = refuted(self._machine.system, law, seconds)
+            values = refuted(self._machine.system, law, left and left / 2)
         except (GaveUp, Unsupported):
             return None
         is_proved = values is None

@@ -82,8 +82,8 @@ class Preparation(Frozen):
     reductions: Reductions
     parts: tuple[Reduced, ...] = ()
     false_alarms: tuple[str, ...] = ()
-    #: Pause the solver once it has used this much time in all. The same request resumes it.
-    seconds: float | None = None
+    #: Pause the solver once it has done this much work in all. The same request resumes it.
+    work: float | None = None
 
 
 class Prepared(Frozen):
@@ -91,8 +91,6 @@ class Prepared(Frozen):
 
     parts: tuple[Reduced, ...]
     notes: tuple[str, ...] = ()
-    #: The solver's answers about these parts are in the cache.
-    is_solved: bool = False
     stopped: str = ""
     #: The defect that ended the preparation, if any.
     doubts: tuple[Doubt, ...] = ()
@@ -139,22 +137,22 @@ class Attempt(Frozen):
 
 
 class Hunt(Frozen):
-    """An incomplete search for traces, for some seconds. `part` is what the paused search explores."""
+    """An incomplete search for traces, of some `work`. `part` is what the paused search explores."""
 
     reason: Reason
     properties: frozenset[int]
-    seconds: float
+    work: float
     seed: int = 0
     part: Reduced | None = None
 
 
 class Snapshot(Frozen):
-    """How far a running search is. The times add up all searches, and all hunts, of its query."""
+    """How far a running search is. `work` adds up all searches of its query, `hunted` all hunts."""
 
     states: int
     #: The size of the current level, relative to the one before.
     growth: float
-    seconds: float
+    work: float
     hunted: float = 0.0
     decided: frozenset[int] = frozenset()
 

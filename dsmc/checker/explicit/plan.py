@@ -28,7 +28,7 @@ from dsmc.checker.explicit.attempt import (
 from dsmc.checker.explicit.auditing import audit_round
 from dsmc.checker.explicit.retry import Round, retry
 from dsmc.checker.explicit.supervisors import (
-    SHORTEN_SECONDS,
+    SHORTEN_WORK,
     BugHunter,
     Deadline,
     OrderFinder,
@@ -148,7 +148,7 @@ def _check_safety(query: Query) -> Plan:
         exact,
         wanted=long - query.shortest - slow.found,
         reductions=reductions.without(("partial_order", "dead_steps")),
-        supervisors=(Deadline(SHORTEN_SECONDS),),
+        supervisors=(Deadline(SHORTEN_WORK),),
     )
     return (yield from _shorten(quick, found))
 
@@ -225,7 +225,7 @@ class _Escalation:
         if not uses_solver or _stops_by(patience, self._query.limits.states):
             return (yield from self._stage(reason, static.parts, Budget()))
         reason, solved = Reason.SOLVER_REDUCTIONS, None
-        if patience and not static.is_solved:
+        if patience:
             finder = OrderFinder(
                 Preparation(reason, self._open, reductions, static.parts), patience
             )

@@ -14,6 +14,7 @@ from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.diagnostics import Diagnostic
 from dsmc.base.frozen import replace
 from dsmc.base.limits import no_overtime, overtime
+from dsmc.base.work import add_work
 from dsmc.checker.explicit.attempt import (
     Attempt,
     Auditing,
@@ -27,6 +28,7 @@ from dsmc.checker.explicit.attempt import (
     follow,
 )
 from dsmc.checker.explicit.auditing import run_audit
+from dsmc.checker.explicit.costs import TICK_WORK, estimate_cost
 from dsmc.checker.explicit.hunts import restrict_faults, run_randomly
 from dsmc.checker.explicit.incidents import warn
 from dsmc.checker.explicit.merge import nothing_explored
@@ -39,6 +41,7 @@ from dsmc.checker.explicit.supervisors import Deadline
 from dsmc.checker.explicit.temporal import lives, lives_in_c
 from dsmc.checker.results import LogEntry
 from dsmc.engine.doubts import Doubt, DoubtKind, ReductionError
+from dsmc.engine.milestones import list_milestones
 from dsmc.engine.outcome import Engine, Explored, Limits, Lives, Statistics
 from dsmc.engine.search import Progress, Watcher
 from dsmc.engine.stop import Abandoned, Cause, Stop, cause_of, stop_of
@@ -113,7 +116,7 @@ class _Execution:
         #: which it was checked exhaustively.
         self._safe_steps: dict[int, int] = {}
         self._safe_faults: dict[int, str] = {}
-        #: The CPU seconds of all searches and of all hunts, and the wall time of all pauses.
+        #: The work of all searches and of all hunts, and the wall time of all pauses.
         self._searched = self._hunted = self._paused = 0.0
         self.searched_until = time.perf_counter()
 
@@ -209,34 +212,37 @@ class _Execution:
 
     def _supervise(self, attempt: Attempt) -> Watcher:
         """Return the watcher of a search: it reports progress and consults the supervisors."""
-        # This thread only waits while a cluster searches.
-        clock = time.perf_counter if attempt.config.cluster else time.thread_time
-        resumed, growth, level = clock(), 1.0, Progress(0, 0, 0, 0, 0.0)
+        growth, level = 1.0, Progress(0, 0, 0, 0, 0.0)
+        before, cost = self._searched, estimate_cost(attempt, self._machine.system)
         has_levels = not attempt.config.depth_first
         needed = attempt.properties - self._query.limits.aside
 
+        def abandons_at(now: Progress) -> bool:
+            nonlocal growth, level
+            if not attempt.supervisors or needed <= now.decided:
+                return False
+            if has_levels and not now.frontier:
+                return False  # it is about to end
+            if has_levels and now.depth > level.depth:
+                growth = (now.frontier / (level.frontier or 1)) ** (1 / (now.depth - level.depth))
+                level = now
+            self._searched = before + cost * now.transitions
+            snapshot = Snapshot(now.states, growth, self._searched, self._hunted, now.decided)
+            return any(
+                follow(one.advise(attempt, snapshot), self.run) for one in attempt.supervisors
+            )
+
         def watch(now: Progress) -> None:
-            nonlocal resumed, growth, level
             if self._runner.watch is not None:
                 self._runner.watch(
                     replace(now, note="; ".join(filter(None, (self._note, now.note))))
                 )
-            if needed <= now.decided or (has_levels and not now.frontier):
-                return  # it is about to end
-            if has_levels and now.depth > level.depth:
-                growth = (now.frontier / (level.frontier or 1)) ** (1 / (now.depth - level.depth))
-                level = now
-            elapsed = clock() - resumed
-            # `now.seconds` leaves out the start of the workers, which says nothing about the size.
-            self._searched += min(elapsed, now.seconds) if attempt.config.cluster else elapsed
-            snapshot = Snapshot(now.states, growth, self._searched, self._hunted, now.decided)
             began = time.perf_counter()
-            advice = (
-                follow(one.advise(attempt, snapshot), self.run) for one in attempt.supervisors
+            # A cluster's reports are polled, so some milestones would be missed.
+            abandons = any(
+                map(abandons_at, (now,) if attempt.config.cluster else list_milestones(now))
             )
-            abandons = any(advice)
             self._paused += time.perf_counter() - began
-            resumed = clock()
             self._check_interrupted()
             if abandons:
                 raise Abandoned
@@ -259,6 +265,9 @@ class _Execution:
         states = min(filter(None, (budget.states, limits.states)), default=limits.states)
         kept = budget.reserve * (limits.seconds or 0)
         limits = replace(limits, states=states, kept=kept)
+        if budget.states and (attempt.liveness or attempt.supervisors):
+            # With threads, the states and milestones within the budget would vary.
+            attempt = replace(attempt, config=replace(attempt.config, threads=1))
         if attempt.part is not None:
             found = search_reduced(
                 self._machine, attempt, attempt.part, limits, watch, fair=query.fair
@@ -314,14 +323,13 @@ class _Execution:
 
     def _hunt(self, hunt: Hunt) -> Explored:
         """Run a hunt. Its traces are minimised at once: the paused search may use all remaining time."""
-        began = time.thread_time()
         query = replace(
             self._query,
             wanted=hunt.properties,
             temporal=frozenset(),
             hunt=False,
             audit=False,
-            supervisors=(Deadline(hunt.seconds),),
+            supervisors=(Deadline(hunt.work),),
         )
         if hunt.reason in (Reason.NO_FAULTS, Reason.FEWER_FAULTS):
             found = self._search_with_fewer_faults(query, hunt)
@@ -348,7 +356,7 @@ class _Execution:
                     )
                 except KeyboardInterrupt as error:
                     self._runner.notice(stop_of(error))
-        self._hunted += time.thread_time() - began
+        self._hunted += hunt.work
         return replace(found, decided=runs)
 
     def _search_with_fewer_faults(self, query: Query, hunt: Hunt) -> Explored:
@@ -368,8 +376,8 @@ class _Execution:
     @no_overtime()
     def _prepare(self, request: Preparation) -> Prepared:
         if request.reason is Reason.SOLVER_REDUCTIONS:
-            solver = self._solver_for(replace(request, seconds=request.seconds and math.inf))
-            return solver.run(request.seconds or math.inf) or Prepared((), stopped="paused")
+            solver = self._solver_for(replace(request, work=request.work and math.inf))
+            return solver.run(request.work or math.inf) or Prepared((), stopped="paused")
         if request.reason is Reason.WITHOUT_SCHEDULES and (ordering := self._ordering):
             parts = tuple(ordering.less(part, under_schedules=False) for part in request.parts)
             return Prepared(parts, tuple(ordering.notes))
@@ -388,8 +396,7 @@ class _Execution:
             from dsmc.backends.c.codegen.generate import knows_whole_runs
 
             return Prepared(tuple(p for p in parts if p.applied and knows_whole_runs(p.system)))
-        ordering = self._make_ordering(request, lambda: None)
-        return Prepared(parts, is_solved=all(ordering.is_known(part.system) for part in parts))
+        return Prepared(parts)
 
     def _get_names(self, numbers: frozenset[int]) -> frozenset[str]:
         return frozenset(self._query.names[number] for number in numbers)
@@ -409,11 +416,14 @@ class _Execution:
         check_time = half_of(self._runner.seconds_left)
 
         def tick() -> None:
+            add_work(TICK_WORK)
             check_cancelled()
             check_time()
 
         ordering = self._ordering = self._make_ordering(request, tick)
-        return Prepared(tuple(map(ordering.less, request.parts)), tuple(ordering.notes))
+        parts = tuple(map(ordering.less, request.parts))
+        check_cancelled()  # answers from the cache count without a tick
+        return Prepared(parts, tuple(ordering.notes))
 
     def _make_ordering(self, request: Preparation, tick: Callable[[], None]) -> Ordering:
         query = self._query
@@ -423,7 +433,7 @@ class _Execution:
             query.config.depth_first or query.config.fingerprints or query.config.cluster
         )
         # Dead steps alone are no reason to restart a running search.
-        allowed = request.reductions.without(("dead_steps",) if request.seconds else ())
+        allowed = request.reductions.without(("dead_steps",) if request.work else ())
         return Ordering(names, allowed, keeps_levels, tick, self._runner.proofs)
 
 

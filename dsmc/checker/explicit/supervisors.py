@@ -4,8 +4,9 @@ Between two time slices of a search the runner consults its supervisors. A super
 of its own, which run while the search is paused, and then says whether to abandon the search. Like the
 plan, supervisors are pure.
 
-Extra work gets a share of the time that the search is expected to take, so that it delays a search
-that finishes by about a quarter at most. All times are CPU seconds of one thread.
+Extra work gets a share of the work that the search is expected to take, so that it delays a search
+that finishes by about a quarter at most. Work is counted, never timed (see `base.work` and `costs`),
+so the advice is the same under any load.
 """
 
 from __future__ import annotations
@@ -29,45 +30,45 @@ from dsmc.engine.stop import Cause
 from dsmc.reduce.interface import Expand
 
 #: If each level is this much larger than the one before, the search is expected to take this many
-#: times as long as it has so far. Level sizes usually follow a bell curve.
+#: times as much work as it has so far. Level sizes usually follow a bell curve.
 _FORECASTS = ((1.5, 8), (1.2, 4), (1.0, 2))
 _FAST_GROWTH = _FORECASTS[0][0]
 #: With fast growth the solver starts after this many states. The threshold is lower with symmetry,
 #: because canonicalising a state costs several times as much as finding it.
 GROWING_STATES, GROWING_SYMMETRIC_STATES = 500_000, 50_000
 #: The solver's first allowance, which is enough for most systems, and its share after that.
-SOLVER_SECONDS, SOLVER_SHARE = 1.5, 0.12
+SOLVER_WORK, SOLVER_SHARE = 1.5, 0.12
 #: The share of bug hunts.
 HUNT_SHARE = 0.12
-#: For hunts, the factor of the forecast may rise by one for each such period of search.
-_TRUST_SECONDS = 3.0
-#: The length of the first hunt, and the factor from each to the next.
-HUNT_SECONDS, _HUNT_GROWTH = 1.5, 1.2
+#: For hunts, the factor of the forecast may rise by one each time the search has done this much work.
+_TRUST_WORK = 3.0
+#: The work of the first hunt, and the factor from each to the next.
+HUNT_WORK, _HUNT_GROWTH = 1.5, 1.2
 #: How long the search for a shorter trace goes on once every property has a trace.
-SHORTEN_SECONDS = 3.0
+SHORTEN_WORK = 3.0
 
 
 def _forecast(now: Snapshot) -> float:
-    return now.seconds * next((times for growth, times in _FORECASTS if now.growth > growth), 1)
+    return now.work * next((times for growth, times in _FORECASTS if now.growth > growth), 1)
 
 
 class Deadline:
-    """Abandons searches some seconds after it first sees one."""
+    """Abandons searches some work after it first sees one."""
 
-    def __init__(self, seconds: float) -> None:
-        self._seconds = seconds
+    def __init__(self, work: float) -> None:
+        self._work = work
         self._began: float | None = None
 
     def advise(self, attempt: Attempt, now: Snapshot) -> Advice:
         """See `Supervisor`."""
         yield from ()
-        self._began = now.seconds if self._began is None else self._began
-        return now.seconds - self._began >= self._seconds
+        self._began = now.work if self._began is None else self._began
+        return now.work - self._began >= self._work
 
 
 class SlowProperties:
-    """Records the properties that were still undecided after `SHORTEN_SECONDS`. A search with fewer
-    reductions cannot be expected to shorten their traces in that time.
+    """Records the properties that were still undecided after `SHORTEN_WORK`. A search with fewer
+    reductions cannot be expected to shorten their traces with that much work.
     """
 
     def __init__(self) -> None:
@@ -76,8 +77,7 @@ class SlowProperties:
     def advise(self, attempt: Attempt, now: Snapshot) -> Advice:
         """See `Supervisor`."""
         yield from ()
-        # On a cluster the time includes round trips, which the local search will not have.
-        if now.seconds > SHORTEN_SECONDS and not attempt.config.cluster:
+        if now.work > SHORTEN_WORK:
             self.found |= attempt.properties - now.decided
         return False
 
@@ -108,14 +108,14 @@ class OrderFinder:
         expected = _forecast(now)
         records = attempt.part.applied if attempt.part else ()
         if any(isinstance(r.lift, Expand) for r in records):  # little is left to prune
-            expected = min(expected, 2 * now.seconds)
-        allowance = max(SOLVER_SHARE * expected, SOLVER_SECONDS * (now.growth >= 1))
-        if self.solved or not is_large or allowance < max(SOLVER_SECONDS, 1.5 * self._allowed):
+            expected = min(expected, 2 * now.work)
+        allowance = max(SOLVER_SHARE * expected, SOLVER_WORK * (now.growth >= 1))
+        if self.solved or not is_large or allowance < max(SOLVER_WORK, 1.5 * self._allowed):
             return False
         if not self._allowed:
             self.request = replace(self.request, properties=self.request.properties - now.decided)
         self._allowed = allowance
-        prepared: Prepared = yield replace(self.request, seconds=allowance)
+        prepared: Prepared = yield replace(self.request, work=allowance)
         self.solved = None if prepared.stopped else prepared
         return self.pays
 
@@ -132,7 +132,7 @@ class BugHunter:
         self._turns = itertools.cycle((Reason.RANDOM, Reason.DEPTH_FIRST, Reason.RANDOM, *faults))
         self._exhausted: set[Reason] = set()
         self._count = 0
-        self._shortening = Deadline(SHORTEN_SECONDS)
+        self._shortening = Deadline(SHORTEN_WORK)
         self.found: dict[int, Run] = {}
         self.doubts: tuple[Doubt, ...] = ()
 
@@ -141,13 +141,13 @@ class BugHunter:
         limits = self._query.limits
         undecided = attempt.properties - limits.aside - now.decided
         targets = undecided.difference(self.found, self._query.shortest)
-        seconds = HUNT_SECONDS * _HUNT_GROWTH**self._count
+        work = HUNT_WORK * _HUNT_GROWTH**self._count
         # Levels can grow fast until shortly before the end, so a young search's forecast counts less.
-        expected = min(_forecast(now), now.seconds * max(1, now.seconds / _TRUST_SECONDS))
-        is_due = now.hunted + seconds <= HUNT_SHARE * expected
+        expected = min(_forecast(now), now.work * max(1, now.work / _TRUST_WORK))
+        is_due = now.hunted + work <= HUNT_SHARE * expected
         if targets and is_due:
             reason = next(turn for turn in self._turns if turn not in self._exhausted)
-            result: Explored = yield Hunt(reason, targets, seconds, self._count, attempt.part)
+            result: Explored = yield Hunt(reason, targets, work, self._count, attempt.part)
             self._count += 1
             self.found |= {n: run for n, run in result.decided.items() if n in targets}
             if any(d.kind is DoubtKind.ALARM or d.kind.is_defect for d in result.doubts):

@@ -22,8 +22,6 @@ from dsmc.engine.search import FIRST_FOUND, GROWS, Progress, Watcher, states_lim
 from dsmc.engine.stop import Stopped, stop_of
 from dsmc.reduce.symmetry.permute import Symmetric
 
-#: The least time for finding out whether a channel is unbounded. Each step of a path is a round trip.
-_GROWTH_SECONDS = 5.0
 #: Progress lists up to this many workers, and otherwise the smallest and the largest.
 _LISTED = 8
 
@@ -65,7 +63,7 @@ class _Search:
         self._space, self._limits, self._watch = space, limits, watch
         self._asked = self._began = asked
         self._deadline = math.inf if limits.seconds is None else asked + limits.seconds
-        self._growth = Growth(machine, space, _GROWTH_SECONDS)
+        self._growth = Growth(machine, space)
         self.pump: Pump | None = None
 
     @property
@@ -89,7 +87,7 @@ class _Search:
         self._began = time.perf_counter()
         while space.stats()[4]:
             if space.loaded():
-                self.pump = self._growth.look(self._seconds, self._deadline - time.perf_counter())
+                self.pump = self._growth.look(self._deadline - time.perf_counter())
             if self.pump is not None:
                 return GROWS
             if not self._limits.enough.isdisjoint(space.decided()):

@@ -87,7 +87,8 @@ static int dive_on(search *s)
 			return LOADED;
 		if (any)
 			return DECIDED;
-		if ((steps % UNIT == 0 || s->found >= s->most_states) && must_stop(s))
+		int is_due = s->found >= s->most_states || s->transitions >= s->milestone;
+		if ((steps % UNIT == 0 || is_due) && must_stop(s))
 			return why(s);
 	}
 	return FINISHED;

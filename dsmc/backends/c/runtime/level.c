@@ -6,7 +6,8 @@ int must_stop(search *s)
 {
 	if (LOAD(&s->stop) || LOAD(&s->no_memory) || LOAD(&s->ended))
 		return 1;
-	if (LOAD(&s->found) >= s->most_states || seconds_now() > s->deadline)
+	if (LOAD(&s->found) >= s->most_states || LOAD(&s->transitions) >= s->milestone
+	    || seconds_now() > s->deadline)
 		STORE(&s->stop, 1);
 	return (int)LOAD(&s->stop);
 }
@@ -75,7 +76,7 @@ static void expand_units(worker *w)
 			break;
 		u64 before = w->c.count;
 		expand_unit(w, at, count);
-		w->transitions += w->c.count - before;
+		(void)ADD(&s->transitions, w->c.count - before);
 		tell_found(w);
 	}
 }
@@ -144,9 +145,8 @@ void gather(search *s)
 	for (u32 i = 0; i < s->threads; i++) {
 		worker *w = &s->workers[i];
 		collect(w);
-		s->transitions += w->transitions;
 		s->unreduced += w->unreduced;
-		w->transitions = w->unreduced = 0;
+		w->unreduced = 0;
 	}
 }
 

@@ -31,6 +31,8 @@ int dsmc_run(search *s, double seconds)
 		s->loaded.count = 0;
 		if (grows_fast(s))
 			return TOO_MANY;
+		if (s->transitions >= s->milestone)
+			return why(s);
 		if (!frontier(s)) {
 			int event = find_ignored(s);
 			if (event != PAUSED || s->ended || seconds_now() > s->deadline)
@@ -110,6 +112,7 @@ search *dsmc_open(const model *m, u32 threads, const u64 *wanted, u64 most_state
 	s->m = m;
 	s->most_states = most_states;
 	s->growing = growing;
+	s->milestone = ~0ull;
 	s->alone = m->packed <= 1 && !m->boxes;
 	s->hashed = hashed && !s->alone;
 	u32 words = m->properties / 64 + 1, spare = BATCH * threads;
@@ -144,6 +147,12 @@ void dsmc_observers(search *s, asked ask)
 void dsmc_ask(search *s, over is_over)
 {
 	s->is_over = is_over;
+}
+
+/* Pause once there are so many transitions. */
+void dsmc_milestone(search *s, u64 transitions)
+{
+	s->milestone = transitions;
 }
 
 /* Make generated code leave at its next CANCEL_POINT, or withdraw that. Any thread may call this. */

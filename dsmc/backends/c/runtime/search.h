@@ -86,7 +86,7 @@ typedef struct worker {
 	char **chunk;            /* rooms for boxes */
 	u32 chunks, chunk_at;
 	u64 fresh[SUBS], fresh_nodes[SUBS]; /* put into each table since the last pause */
-	u64 found, told, transitions, unreduced; /* … states; of these the search knows so many; … */
+	u64 found, told, unreduced; /* … states; of these the search knows so many; … */
 	u32 puts;                /* are successors put into the set before there are all of a state? */
 	place back;              /* where to go back to when a state cannot be expanded to its end */
 	u32 crowded, others;     /* is a table too full? how many put into them? */
@@ -139,6 +139,7 @@ struct search {
 	u64 *wanted;             /* bits: the properties that are looked for */
 	u32 *level, *kind;       /* of each property: at which level (from 1; 0: the start), and how */
 	u64 most_states, load_limit;
+	u64 milestone;           /* pause after so many transitions, before their level is closed */
 	u64 growing;             /* so many states are enough, if the levels still grow fast */
 	u64 grows;               /* at which level it was found that messages grow for ever; 0: not yet */
 	asked ask;               /* what observers of histories answer, if there are any */

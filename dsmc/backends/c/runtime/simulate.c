@@ -243,6 +243,11 @@ static int take_step(walk *w)
 	return 1;
 }
 
+void dsmc_walk_milestone(walk *w, u64 steps)
+{
+	w->milestone = steps;
+}
+
 /* Take runs until all were taken, or for so long. */
 int dsmc_walk_run(walk *w, double seconds)
 {
@@ -259,7 +264,7 @@ int dsmc_walk_run(walk *w, double seconds)
 			w->running = 0;
 			w->runs++;
 		}
-		if (n % LOOK == 0 && seconds_now() > deadline)
+		if ((w->milestone && w->steps >= w->milestone) || (n % LOOK == 0 && seconds_now() > deadline))
 			return PAUSED;
 	}
 	return NO_MEMORY;

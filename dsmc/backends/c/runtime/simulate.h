@@ -50,6 +50,7 @@ struct walk {
 	u32 pct, swarm, actions, actors;
 	u64 salt; /* determines the weights of the swarm scheduler in this run */
 	u64 runs, steps, longest, *taken, *enabled;
+	u64 milestone;             /* pause after so many steps; 0: never */
 	u64 random, step, running; /* this run */
 	u64 change[CHANGES];
 	i64 *priority;

@@ -39,6 +39,7 @@ _SIGNATURES: dict[str, tuple[Any, tuple[Any, ...]]] = {
     "dsmc_observers": (None, (_POINTER, ASKED)),
     "dsmc_ask": (None, (_POINTER, OVER)),
     "dsmc_cancel": (None, (_POINTER, _U32)),
+    "dsmc_milestone": (None, (_POINTER, _U64)),
     "dsmc_adopt": (ctypes.c_int, (_POINTER, _U32)),
     "dsmc_swap": (None, (_POINTER, _POINTER)),
     "dsmc_begin": (ctypes.c_int, (_POINTER,)),
@@ -221,6 +222,10 @@ class Driver:
     def run(self, seconds: float) -> int:
         """A slice."""
         return self._search_on("dsmc_run", seconds)
+
+    def pause_at(self, transitions: int) -> None:
+        """End a slice once there are this many transitions, before their level is closed."""
+        self.call("dsmc_milestone", self._s, transitions)
 
     def first_dive(self) -> None:
         """Go on depth first, after the initial states."""

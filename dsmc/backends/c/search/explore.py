@@ -21,6 +21,7 @@ from dsmc.base.frozen import replace
 from dsmc.base.limits import Interrupts, overtime
 from dsmc.base.resources import cores
 from dsmc.base.source import NOWHERE
+from dsmc.engine.milestones import SliceProgress, find_next_milestone
 from dsmc.engine.outcome import Engine, Explored, Limits, Pump, SearchConfig, Statistics, Whole
 from dsmc.engine.search import (
     FIRST_FOUND,
@@ -85,9 +86,12 @@ def explore(
         search.close()
 
 
-def _threads(manner: SearchConfig, machine: PythonMachine) -> int:
-    """Observers of histories answer in Python, one at a time: to wait for them takes longer than to ask."""
-    alone = manner.depth_first or (machine.system.observers and not manner.threads)
+def _threads(manner: SearchConfig, machine: PythonMachine, *, is_symmetric: bool) -> int:
+    """Observers answer in Python, one at a time, so threads would only wait for them. A stubborn set
+    depends on which state of an orbit is found first, so threads would make the search unrepeatable.
+    """
+    would_race = is_symmetric and machine.order is not None
+    alone = manner.depth_first or would_race or (machine.system.observers and not manner.threads)
     return 1 if alone else manner.threads or cores()
 
 
@@ -122,7 +126,7 @@ class _Search:
         self._limits = limits
         self._to_the_end = to_the_end
         self._watch = watch
-        self._threads = _threads(manner, machine)
+        self._threads = _threads(manner, machine, is_symmetric=bool(symmetric))
         self._depth_first = manner.depth_first
         self._symmetric = symmetric
         layout = Layout(machine.system)
@@ -143,8 +147,9 @@ class _Search:
         self._cooler = Cooler()
         self._stopped = ""
         self._finished = self._aborted = False
-        self._growth = Growth(machine, self._driver, least=_LONG)
+        self._growth = Growth(machine, self._driver)
         self._pump: Pump | None = None
+        self._milestones: list[Progress] = []
         self._began = time.perf_counter()
 
     def close(self) -> None:
@@ -209,8 +214,9 @@ class _Search:
             left = self._seconds_left()
             length = _SLICE if self._seconds > _LONG else _FIRST_SLICE
             run = self._driver.dive if self._depth_first else self._driver.run
+            self._driver.pause_at(self._next_milestone)
             event = run(min(length, left))
-            self._tell()
+            self._tell(self._pass_milestones())
             self._order()
             self._driver.take_what_came()
             if self._keeper is not None:
@@ -264,7 +270,7 @@ class _Search:
     def _look_for_pump(self) -> None:
         """See `Growth`."""
         look = self._growth.look_back if self._depth_first else self._growth.look
-        self._pump = look(self._seconds, self._seconds_left())
+        self._pump = look(self._seconds_left())
         if self._pump is not None:
             self._stopped = GROWS
 
@@ -278,11 +284,35 @@ class _Search:
         limit = self._limits.seconds
         return float("inf") if limit is None else self._asked + limit - time.perf_counter()
 
-    def _tell(self) -> None:
+    # ------------------------------------------------------------ progress
+
+    @property
+    def _next_milestone(self) -> int:
+        return find_next_milestone(self._milestones[-1].transitions if self._milestones else 0)
+
+    def _pass_milestones(self) -> tuple[Progress, ...]:
+        """Record the milestones that the last slice passed, and return them.
+
+        Threads overshoot a milestone, but never its level. So the states at a milestone are
+        extrapolated from the counts at the start of that level.
+        """
+        before = len(self._milestones)
+        states, transitions, _, levels, frontier = self._driver.stats()
+        while (milestone := self._next_milestone) <= transitions:
+            if not self._depth_first:
+                level = self._driver.mark()
+                states = level.states * milestone // max(level.transitions, level.states, 1)
+                states = min(states, level.states + milestone - level.transitions)
+            decided = frozenset(self._driver.decided())
+            self._milestones.append(Progress(states, milestone, levels, frontier, 0.0, "", decided))
+        return tuple(self._milestones[before:])
+
+    def _tell(self, milestones: tuple[Progress, ...]) -> None:
         if self._watch is not None:
             states, transitions, _, levels, frontier = self._driver.stats()
             decided = frozenset(self._driver.decided())
-            self._watch(Progress(states, transitions, levels, frontier, self._seconds, "", decided))
+            counts = (states, transitions, levels, frontier, self._seconds)
+            self._watch(SliceProgress(*counts, "", decided, milestones))
 
     # ------------------------------------------------------------ the result
 

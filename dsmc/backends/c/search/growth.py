@@ -12,14 +12,17 @@ from dsmc.engine.machine import State
 from dsmc.engine.outcome import Pump, Run
 from dsmc.engine.pumps import Pumps
 
+#: The costs of looking for growth, in transitions: the least allowance, and one state of a run.
+_LEAST, _STATE = 4_000_000, 1_000
+
 
 class Growth:
-    """It is looked for no longer, all in all, than the search itself has taken, or the `least` seconds."""
+    """Looks for growth with about as much work in all as the search itself has taken."""
 
-    def __init__(self, machine: PythonMachine, driver: StateSpace, least: float) -> None:
-        self._machine, self._driver, self._least = machine, driver, least
+    def __init__(self, machine: PythonMachine, driver: StateSpace) -> None:
+        self._machine, self._driver = machine, driver
         self._pumps = Pumps(machine)
-        self._looked = 0.0  # seconds
+        self._spent = 0  # transitions
 
     def begin(self) -> None:
         """Be shown the states that hold many messages."""
@@ -29,39 +32,36 @@ class Growth:
         """The same, as far as it was when the search was kept."""
         self._pumps = Pumps(self._machine, mark.load_limit, mark.grows)
 
-    def look(self, seconds: float, left: float) -> Pump | None:
-        """A run by which they grow, if it was in vain to go on; of the `seconds` of the search, so many are
-        `left`.
-        """
-        states, _, _, level, _ = self._driver.stats()
+    def look(self, seconds_left: float) -> Pump | None:
+        """Return a run that makes the messages grow, once it is useless to search on."""
+        states, transitions, _, level, _ = self._driver.stats()
         suspects = {self._driver.state(key): key for key in self._driver.loaded()}
-        began = time.perf_counter()
-        end = began + self._patience(seconds, left)
+        end = time.perf_counter() + seconds_left
 
         def path_to(state: State) -> list[State]:
-            if time.perf_counter() >= end:  # to be found later, if at all: the search goes on
-                return []
+            if self._count_allowance() <= 0 or time.perf_counter() >= end:
+                return []  # the search goes on, and may find it later
+            self._spent += transitions + level * _STATE  # every level is expanded again
             try:
                 return self._driver.path(0, level, KEY, suspects[state])
             except LostError:
                 return []
 
         pump = self._pumps.among(list(suspects), path_to, level, states)
-        self._looked += time.perf_counter() - began
         self._driver.load_limit(self._pumps.limit, self._pumps.since)
         return pump
 
-    def look_back(self, seconds: float, left: float) -> Pump | None:
-        """The same of a search that goes depth first: at the end of its run, as far back as there is time."""
-        keys, began = self._driver.loaded(), time.perf_counter()
-        last = self._last_of(keys, began + self._patience(seconds, left))
+    def look_back(self, seconds_left: float) -> Pump | None:
+        """The same for a depth-first search, in as much of the end of its run as the allowance covers."""
+        keys, end = self._driver.loaded(), time.perf_counter() + seconds_left
+        last = self._last_of(keys[max(0, len(keys) - self._count_allowance() // _STATE) :], end)
         pump = self._pumps.at_end_of(last)
-        self._looked += time.perf_counter() - began
+        self._spent += len(last) * _STATE
         self._driver.load_limit(self._pumps.limit)
         if pump is None:
             return None
         first = keys[: -len(last)]
-        before = self._last_of(first, began + left)
+        before = self._last_of(first, end)
         if len(before) < len(first):  # the time is over
             return None
         return Pump(Run((*before, *pump.run.states)), len(before) + pump.start)
@@ -75,6 +75,5 @@ class Growth:
             found.append(self._driver.state(key))
         return found[::-1]
 
-    def _patience(self, seconds: float, left: float) -> float:
-        """How long it may be looked for now."""
-        return min(left, max(self._least, seconds - self._looked) - self._looked)
+    def _count_allowance(self) -> int:
+        return max(_LEAST, self._driver.stats()[1]) - self._spent

@@ -24,6 +24,7 @@ from dsmc.base.limits import Interrupts, overtime
 from dsmc.engine.growing import EnoughError, Growing
 from dsmc.engine.lookout import Lookout
 from dsmc.engine.machine import State
+from dsmc.engine.milestones import SliceProgress, find_next_milestone
 from dsmc.engine.outcome import Engine, Run
 from dsmc.engine.search import Progress, Watcher
 from dsmc.engine.simulate import SCHEDULERS, Bounds, Plan, Simulated
@@ -44,6 +45,7 @@ _POINTER = ctypes.c_void_p
 _SIGNATURES: dict[str, tuple[Any, tuple[Any, ...]]] = {
     "dsmc_walk_open": (_POINTER, (_POINTER, _POINTER, _POINTER, ASKED, OVER)),
     "dsmc_walk_adopt": (None, (_POINTER, _POINTER)),
+    "dsmc_walk_milestone": (None, (_POINTER, _U64)),
     "dsmc_walk_run": (ctypes.c_int, (_POINTER, ctypes.c_double)),
     "dsmc_walk_stats": (None, (_POINTER,) * 4),
     "dsmc_walk_way": (_U64, (_POINTER, _U32, _POINTER)),
@@ -145,8 +147,9 @@ class _Walk:
 
     # ------------------------------------------------------------ running
 
-    def run(self, seconds: float) -> int:
-        """A slice."""
+    def run(self, seconds: float, milestone: int) -> int:
+        """Run a time slice, which also ends once there are `milestone` steps in all."""
+        self._call("dsmc_walk_milestone", self._w, milestone)
         with self._interrupts:
             event = int(self._call("dsmc_walk_run", self._w, seconds))
         self._ask.check()
@@ -223,6 +226,7 @@ class _Runs:
         self._lookout = Lookout(machine, wanted)
         self._initial: list[State] = []
         self._walk: _Walk | None = None
+        self._milestone = find_next_milestone(0)
         self.stopped = ""
 
     def all(self) -> None:
@@ -232,7 +236,8 @@ class _Runs:
         event = _PAUSED
         while event == _PAUSED and not self._is_over():
             is_long = self._bounds.seconds > _PATIENCE
-            event = self._walk.run(min(_SLICE if is_long else _FIRST_SLICE, self._bounds.left))
+            length = _SLICE if is_long else _FIRST_SLICE
+            event = self._walk.run(min(length, self._bounds.left), self._milestone)
             self._tell()
             if is_long:
                 self._walk.order()
@@ -259,9 +264,14 @@ class _Runs:
             raise EnoughError
 
     def _tell(self) -> None:
-        if self._watch is not None and self._walk is not None:
-            (_, steps, states, *_), _, _ = self._walk.stats()
-            self._watch(Progress(states, steps, self._plan.depth, 0, self._bounds.seconds))
+        assert self._walk is not None
+        (_, steps, states, *_), _, _ = self._walk.stats()
+        counts = (states, steps, self._plan.depth, 0, self._bounds.seconds)
+        passed = steps >= self._milestone
+        if passed:
+            self._milestone = find_next_milestone(steps)
+        if self._watch is not None:
+            self._watch(SliceProgress(*counts, milestones=(Progress(*counts),) * passed))
 
     # ------------------------------------------------------------ the result
 

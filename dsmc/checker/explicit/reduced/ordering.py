@@ -54,12 +54,6 @@ class Ordering:
         self.notes: list[str] = []
         self._proofs = proofs
 
-    def is_known(self, system: System) -> bool:
-        """Does nobody have to ask a solver?"""
-        if self._proofs is None:
-            return False
-        return self._proofs.get(system, self._wanted(system)) is not None
-
     def less(self, part: Reduced, *, under_schedules: bool = True) -> Reduced:
         """What is searched in the place of a part: in the order that is best, perhaps `under_schedules` of
         faults; or else without what never happens.

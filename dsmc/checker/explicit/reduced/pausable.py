@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 import threading
-import time
 from collections.abc import Callable
 from typing import Generic, TypeVar
 
 from dsmc.base.limits import poll
+from dsmc.base.work import measure_work
 
 T = TypeVar("T")
 
@@ -33,9 +33,9 @@ class Pausable(Generic[T]):
         self._result = self._thread.submit(start)
         self._result.add_done_callback(lambda _: self._paused.release())
 
-    def run(self, seconds: float) -> T | None:
-        """Return the result, or None once the computation has used this much CPU time in total."""
-        self._allowed = seconds
+    def run(self, work: float) -> T | None:
+        """Return the result, or None once the computation has done this much work in total."""
+        self._allowed = work
         self._resumed.release()
         while not (self._result.done() or self._paused.acquire(timeout=0.1)):
             poll()
@@ -48,7 +48,7 @@ class Pausable(Generic[T]):
         self._thread.shutdown()
 
     def _tick(self) -> None:
-        if time.thread_time() >= self._allowed and not self._is_cancelled:
+        while measure_work() >= self._allowed and not self._is_cancelled:
             self._paused.release()
             self._resumed.acquire()
         if self._is_cancelled:

@@ -20,6 +20,7 @@ from dsmc.checker.explicit.reduced.growth import find_filling_run
 from dsmc.checker.explicit.temporal import LIMITS, decide_reduced
 from dsmc.engine.doubts import Doubt, DoubtKind, blame
 from dsmc.engine.liveness.asked import temporal
+from dsmc.engine.milestones import SliceProgress
 from dsmc.engine.outcome import NOT_TOLD, Explored, Limits, Lives, Pump, Verdict, Whole
 from dsmc.engine.search import FIRST_FOUND, Progress, Watcher
 from dsmc.engine.stop import Cause, cause_of
@@ -129,7 +130,7 @@ class _Search:
         )
 
         def report(now: Progress) -> None:
-            watch(replace(now, decided=frozenset(self._numbers[n] for n in now.decided)))
+            watch(self._renumber(now))
 
         if attempt.reason is Reason.RANDOM:
             found = run_randomly(self._machine, replace(attempt, properties=wanted), limits, report)
@@ -145,6 +146,11 @@ class _Search:
                 whole=whole,
             )
         return replace(found, decided={self._numbers[n]: run for n, run in found.decided.items()})
+
+    def _renumber(self, now: Progress) -> Progress:
+        if isinstance(now, SliceProgress):
+            now = replace(now, milestones=tuple(map(self._renumber, now.milestones)))
+        return replace(now, decided=frozenset(self._numbers[n] for n in now.decided))
 
     @overtime()
     def _lift_runs(self, found: Explored, untold: frozenset[int]) -> Explored:

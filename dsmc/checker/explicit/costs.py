@@ -1,0 +1,34 @@
+"""Converts counts into work (see `base.work`). The weights are typical seconds, measured on the ladder."""
+
+from __future__ import annotations
+
+from dsmc.checker.explicit.attempt import Attempt, Reason
+from dsmc.ir.system import System
+
+#: One step of encoding a system for the solver.
+TICK_WORK = 1e-4
+#: One transition in Python. In C: for each word of a state, each collection and each observer.
+_PYTHON, _WORD, _COLLECTION, _OBSERVER = 5e-6, 2e-8, 6e-8, 2e-6
+#: The factors for canonicalising a state and for selecting a stubborn set.
+_SYMMETRY, _PARTIAL_ORDER = 2.5, 2
+#: A step of a random run computes about this many transitions. With observers it costs several times
+#: that, because their answers are seldom cached.
+_RANDOM_STEP, _RANDOM_OBSERVED = 8, 4
+
+
+def estimate_cost(attempt: Attempt, original: System) -> float:
+    """Return the work of one transition of an attempt."""
+    if attempt.config.engine == "python":
+        return _PYTHON
+    from dsmc.backends.c.codegen.layout import Layout
+
+    part = attempt.part
+    system = part.system if part else original
+    layout = Layout(system)
+    cost = _WORD * layout.packed_words + _COLLECTION * len(layout.boxed)
+    cost += _OBSERVER * len(system.observers)
+    if attempt.reason is Reason.RANDOM:
+        return cost * _RANDOM_STEP * (_RANDOM_OBSERVED if system.observers else 1)
+    if part and part.hints.symmetric:
+        cost *= _SYMMETRY
+    return cost * (_PARTIAL_ORDER if part and part.hints.led else 1)

@@ -1,0 +1,29 @@
+"""Progress reports that do not depend on the clock.
+
+The C engine runs in time slices, so its progress after a slice depends on the machine's load. It also
+pauses at fixed numbers of transitions, the milestones. What it reports there is the same in every run
+and for any number of threads, and the search plan acts on nothing else.
+"""
+
+from __future__ import annotations
+
+from dsmc.engine.search import Progress
+
+#: The distance between milestones: at least this many transitions, and this fraction of all so far.
+_LEAST, _FRACTION = 1 << 12, 16
+
+
+class SliceProgress(Progress):
+    """Progress after a time slice, with the milestones that the slice passed."""
+
+    milestones: tuple[Progress, ...] = ()
+
+
+def find_next_milestone(transitions: int) -> int:
+    """Return the milestone after the one at `transitions`, or after 0 the first."""
+    return transitions + max(_LEAST, transitions // _FRACTION)
+
+
+def list_milestones(now: Progress) -> tuple[Progress, ...]:
+    """Return the repeatable part of a report. The Python engine reports after fixed batches."""
+    return now.milestones if isinstance(now, SliceProgress) else (now,)

@@ -1,0 +1,95 @@
+"""The search plan is the same at any speed of the machine."""
+
+import time
+
+import pytest
+
+from dsmc import Options, Reductions, check, load
+from dsmc.backends.c.search import explore, simulate
+from dsmc.backends.python.machine import PythonMachine
+from dsmc.base.frozen import replace
+from dsmc.checker.cache.store import cache
+from dsmc.checker.explicit import supervisors
+from dsmc.engine.outcome import Limits, SearchConfig
+from dsmc.smt import laws
+from dsmc.smt.solving import GaveUp
+from tests.support.common import system_of
+
+DEEP = """var x: map<0..11, 0..9>
+action count(i in 0..11) when x[i] < 9 { x[i] += 1 }
+invariant small { sum(x[i] * (i + 1) for i in 0..11) != 400 }
+"""
+INDEPENDENT = """var x: map<0..7, 0..4>
+action count(i in 0..7) when x[i] < 4 { x[i] += 1 }
+quiescent done { x[0] + x[7] < 8 }
+"""
+
+
+def scale_clock(patch, factor):
+    """Make every clock run faster. The C runtime's time slices shrink to match."""
+    for name in ("perf_counter", "monotonic", "thread_time", "process_time"):
+        real = getattr(time, name)
+        patch.setattr(time, name, lambda real=real: factor * real())
+    for module in (explore, simulate):
+        for name in ("_SLICE", "_FIRST_SLICE"):
+            patch.setattr(module, name, getattr(module, name) / factor)
+
+
+def summarise(report):
+    attempts = [(a.reason, a.statistics and a.statistics.transitions) for a in report.attempts]
+    return attempts, [(r.word, r.trace.steps) for r in report.results]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("text", "partial_order", "reason"),
+    [(DEEP, False, "random"), (INDEPENDENT, True, "solver_reductions")],
+    ids=["hunts", "solver"],
+)
+def test_a_scaled_clock_changes_nothing(spec, monkeypatch, tmp_path, text, partial_order, reason):
+    monkeypatch.setenv("DSMC_CACHE", str(tmp_path / "cache"))
+    budgets = {"HUNT_SHARE": 2, "HUNT_WORK": 0.01, "SHORTEN_WORK": 0.005}
+    for name, value in (budgets | {"SOLVER_WORK": 0.002, "SOLVER_SHARE": 1}).items():
+        monkeypatch.setattr(supervisors, name, value)
+    (job,) = load(spec(text))
+    reductions = Reductions(partial_order=partial_order, after=100, patience=1000)
+    options = Options(
+        threads=1,
+        compiler="tcc",
+        engine="c",
+        reductions=reductions,
+        hunt=not partial_order,
+        minimise=False,
+    )
+    found = []
+    for factor in (1, 30, 0.03):  # the solver's answers are cached after the first check
+        with monkeypatch.context() as patch:
+            scale_clock(patch, factor)
+            unreached = Limits(10**8 + len(found))
+            found.append(summarise(check(job, replace(options, limits=unreached), cache=cache())))
+    assert found[0] == found[1] == found[2]
+    assert reason in [reason for reason, _ in found[0][0]]
+
+
+@pytest.mark.slow
+def test_milestones_do_not_depend_on_threads(monkeypatch):
+    machine = PythonMachine(system_of(INDEPENDENT))
+
+    def list_milestones(threads):
+        reports, config = [], SearchConfig(threads, compiler="cc")
+        explore.explore(machine, frozenset(), manner=config, to_the_end=True, watch=reports.append)
+        return [milestone for report in reports for milestone in report.milestones]
+
+    alone = list_milestones(1)
+    scale_clock(monkeypatch, 300)
+    assert list_milestones(3) == alone
+    assert len(alone) > 40
+
+
+def test_a_law_has_a_resource_limit(monkeypatch):
+    system = system_of(
+        "law cubes(a in 1..999, b in 1..999, c in 1..999) { a*a*a + b*b*b != c*c*c }"
+    )
+    monkeypatch.setattr(laws, "_WORK", 0.001)
+    with pytest.raises(GaveUp, match="resource limit"):
+        laws.refuted(system, next(p for p in system.properties if p.name == "cubes"), None)
