@@ -21,6 +21,7 @@ from dsmc.checker.cache.store import Store, cache
 from dsmc.checker.explicit.runner import Runner
 from dsmc.cli import main
 from dsmc.cli.text_report import report_text
+from dsmc.engine.doubts import ReductionError
 from dsmc.engine.outcome import Limits
 from dsmc.reduce.plan import Reductions
 from dsmc.reduce.por.questions import Questions
@@ -444,7 +445,7 @@ def test_no_solver_is_asked_again(
         assert not report.cached
         assert "partial order" in report.statistics.reductions
     assert again.statistics.states == first.statistics.states < 500
-    with pytest.raises(TypeError):
+    with pytest.raises(ReductionError, match="TypeError"):
         check(job, Options(reductions=at_once))
 
 

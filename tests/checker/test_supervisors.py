@@ -144,7 +144,7 @@ HUNTING = Options(
 @pytest.fixture
 def impatient(monkeypatch):
     for name, value in {
-        "HUNT_SHARE": 1000,
+        "HUNT_SHARE": 2,
         "HUNT_WORK": 0.01,
         "SHORTEN_WORK": 0,
     }.items():
