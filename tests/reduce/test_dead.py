@@ -94,7 +94,7 @@ class _Pairs:
 FOUND = {
     ("two_phase", "five"): (8832, 2080, {"tm_prepared (by tm_state)"}),
     ("forgetful_commit", "no_faults"): (51, 35, {"network.Vote (by Coordinator.decided)"}),
-    ("two_phase_commit", "fenced_no_faults"): (1443, 715, {"network.Vote (by Coordinator.decision)"}),
+    ("two_phase_commit", "fenced_no_faults"): (1456, 728, {"network.Vote (by Coordinator.decision)"}),
     ("saga", "in_memory_no_restart"): (276, 198, {"Orchestrator.notes (by Orchestrator.pc)"}),
     ("tcommit", "three"): (34, 34, set()),
 }  # fmt: skip
