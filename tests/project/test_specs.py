@@ -65,6 +65,27 @@ def test_a_plain_check_of_a_guide_spec_passes_without_warnings(path) -> None:
     assert not report.unused_handlers
 
 
+#: Specs that state a property which is false by design.
+REFUTED = {"ewd840": "termination", "hybrid_clock_converse": "converse"}
+
+
+@pytest.mark.sampled
+@pytest.mark.parametrize("path", sorted(ROOT.glob("specs/*.dsm")), ids=lambda p: p.stem)
+def test_a_plain_check_of_a_corrected_design_passes_without_warnings(path) -> None:
+    (job,) = load(path)
+    report = check(job)
+    assert len(report.unmet_expectations) == (path.stem in REFUTED)
+    violated = [result.name for result in report.results if result.verdict is Verdict.VIOLATED]
+    assert violated == ([REFUTED[path.stem]] if path.stem in REFUTED else [])
+    assert not report.warnings
+
+
+def test_the_quiescent_part_of_a_guarantee_can_be_selected() -> None:
+    name = "all_or_compensated_at_rest"
+    (job,) = load(ROOT / "specs/guide/order_saga.dsm", Overrides(("RETRY_COMPENSATIONS=false",)))
+    assert check(job, Options(properties=(name,))).result(name).verdict is Verdict.VIOLATED
+
+
 @pytest.mark.parametrize(("size", "kind"), [(1, "AP"), (2, "CP")])
 def test_quorum_sizes_decide_between_consistency_and_availability(size, kind) -> None:
     (job,) = load(ROOT / "specs/guide/quorum_reads.dsm", Overrides((f"R={size}", f"W={size}")))
