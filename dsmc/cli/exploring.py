@@ -51,7 +51,7 @@ def explore(
     """Run a spec step by step in the browser.
 
     Choose steps and faults, branch from a counterexample, evaluate expressions, and see why a guard
-    is false. The page reloads when the spec is saved. Needs `pip install 'dsmc[explore]'`.
+    is false. The page reloads when the spec is saved. Needs the `explore` extra.
     """
     from dsmc.base.diagnostics import Mistakes
     from dsmc.cli.viewer.workspace import Workspace
@@ -60,7 +60,9 @@ def explore(
     try:
         from dsmc.cli.viewer.server import serve
     except ModuleNotFoundError as error:
-        message = f"the explorer needs {error.name}; run pip install 'dsmc[explore]'"
+        message = (
+            f"the explorer needs {error.name}; run pip install '.[explore]' in a checkout of dsmc"
+        )
         raise click.UsageError(message) from None
     overrides = Overrides(define, faults)
 
