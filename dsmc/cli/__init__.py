@@ -8,7 +8,7 @@ import os
 import signal
 import sys
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 
 import click
 
@@ -113,32 +113,40 @@ _SUPERVISED = {
 
 def entry() -> None:
     """Run the program. An unforeseen exception is reported as a bug in dsmc, without a traceback."""
-    signal.signal(
-        signal.SIGTERM, signal.default_int_handler
-    )  # report partial results, as for Ctrl-C
+    signal.signal(signal.SIGTERM, signal.default_int_handler)  # the same as Ctrl-C
     gc.set_threshold(500_000)  # trees have no cycles, and collection took a tenth of a small check
     atexit.register(gc.freeze)  # or the interpreter would scan everything once more as it exits
     _open_closed_streams()
     tolerate_encoding()
+    code = BUG
     try:
-        if sys.argv[1:] and sys.argv[1] in _SUPERVISED:
-            supervise()
-        with _exit_on_closed_pipe():
-            code = _exit_code()
-            sys.stdout.flush()
-        sys.exit(code)
+        if sys.argv[1:] and sys.argv[1] in _SUPERVISED and supervise():
+            # It runs last. Freeing the modules would copy the pages shared with the supervisor.
+            atexit.register(lambda: _exit_at_once(code))
+        code = _exit_code()
+        sys.stdout.flush()
+    except BrokenPipeError:
+        _discard_output()
+        code = CLOSED_PIPE
     except (KeyboardInterrupt, MemoryError) as error:
         click.echo(describe_stop(error), err=True)
-        sys.exit(LIMIT)
+        code = LIMIT
     except OSError as error:
         _discard_output()
         click.echo(describe_os_error(error), err=True)
-        sys.exit(MISTAKE)
+        code = MISTAKE
     except Exception as error:  # noqa: BLE001 - the last line of defence
         from dsmc.cli.json_report import report_bug
 
         click.echo(report_bug(error), err=True)
-        sys.exit(BUG)
+        code = BUG
+    sys.exit(code)
+
+
+def _exit_at_once(code: int) -> None:
+    with suppress(OSError, ValueError):
+        sys.stdout.flush()
+    os._exit(code)
 
 
 def _open_closed_streams() -> None:

@@ -52,11 +52,11 @@ def forget_verdicts() -> None:
     keep(head=None, verdicts=None, traces=None, is_surprising=False)
 
 
-def supervise() -> None:
-    """Fork, and return in the worker only. Where forking is impossible or unsafe, just return."""
+def supervise() -> bool:
+    """Fork, and return True in the worker only. Return False if forking is impossible or unsafe."""
     global _pipe  # noqa: PLW0603 - one per process
     if not hasattr(os, "fork") or threading.active_count() > 1 or sys.stdout is not sys.__stdout__:
-        return
+        return False
     from mmap import mmap
 
     beat, (reader, writer), (lifeline, held) = mmap(-1, _BEAT.size), os.pipe(), os.pipe()
@@ -80,6 +80,7 @@ def supervise() -> None:
                 threading.Thread(target=_die_with, args=(lifeline,), daemon=True).start()
     finally:
         signal.pthread_sigmask(signal.SIG_SETMASK, mask)
+    return _pipe is not None
 
 
 def _die_with(lifeline: int) -> None:
