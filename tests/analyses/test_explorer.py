@@ -46,6 +46,18 @@ def test_the_false_conjunct_is_named(explore):
     assert "`n == 2` is false" in wait["conjuncts"][0]["why"][0]
 
 
+def test_a_synchronous_send_is_not_taken_for_the_steps_receipt(explore):
+    text = """message Vote
+        message Done synchronous
+        role Voter { action vote { send Vote to Leader.1 }; on Done { skip } }
+        role Leader { on 1 of Vote { send Done to Voter.1 }; on crash { send Done to Voter.1 } }
+        faults { crash Leader at most 1 }"""
+    session = explore(text)
+    titles = [step["title"] for step in session.list_choices(walk(session, "crash"))["disabled"]]
+    assert "crash" in titles
+    assert not any("Done" in title for title in titles)
+
+
 def test_a_process_is_listed_only_where_it_waits(explore):
     session = explore(WORKER)
     assert session.list_choices(["0"])["disabled"] == []

@@ -252,3 +252,12 @@ def test_no_fault_is_needed(spec: Write) -> None:
         "does not need: crash of A before its first step and crash of B before its first step; low is"
         " also violated without any fault, in 4 steps"
     ]
+
+
+def test_an_omission_that_fails_counts_as_one(checked):
+    text = """message Ping(n: option<0..1>)
+        role Peer { var load: option<0..1>; start { send Ping(none) to self }; on Ping(_) { skip } }"""
+    (result,) = checked(text, "omit receive Peer when load? > 0").results
+    assert [need.text.partition("; ")[2] for need in result.trace.needs] == [
+        "no_range_error holds without receive omissions"
+    ]

@@ -49,6 +49,31 @@ def test_a_failing_return_reaches_the_catch(checked, style, faults):
     assert (found["charged_and_failed"] == "reachable") == ("lose" in faults)
 
 
+@pytest.mark.parametrize("style", ["on start", "process"])
+@pytest.mark.parametrize(
+    ("block", "verdict"),
+    [
+        ("if not paid { paid := charge() }", "reachable"),
+        ("for i in 0..0 { let ok = charge(); paid := ok }", "reachable"),
+        ("atomic { paid := charge() }", "reachable"),
+        ("atomic { let ok = charge(); keep(ok); skip; paid := ok }", "unreachable"),
+    ],
+)
+def test_a_call_in_a_labelled_block_can_lose_its_result(checked, style, block, verdict):
+    text = CALLS.format(style=style, remote="return true", body=f"call: {block}")
+    text += "reachable unnoticed { charges > 0 and Client.1.failed and not Client.1.paid }"
+    assert words(checked(text, "lose reply of call at most 1"))["unnoticed"] == verdict
+
+
+@pytest.mark.parametrize("fault", ["fail call", "lose reply of call"])
+def test_nothing_throws_in_the_initial_state(checked, fault):
+    text = CALLS.format(style="start", remote="call: return true", body="paid := remote()")
+    text = text.replace("  start", "  action again { let ok = remote() }\n  start")
+    report = checked(text + "invariant clean { not Client.1.failed }", fault)
+    assert words(report)["clean"] == "holds"
+    assert "D806" in [warning.code for warning in report.warnings]
+
+
 def test_the_reply_of_the_outer_call_can_be_lost(checked):
     text = CALLS.format(style="process", remote="return true", body="call: keep(charge())")
     assert words(checked(text, "lose reply of call"))["paid_and_failed"] == "reachable"
@@ -101,6 +126,30 @@ quiescent at_rest {{ Store.1.stored }}
 def test_a_step_that_waits_for_a_slow_receiver_is_not_fair(checked, client, node, verdict):
     found = words(checked(WRITES.format(client=client), f"slow Store.{node}"))
     assert (found["written"], found["at_rest"]) == (verdict, verdict)
+
+
+@pytest.mark.parametrize("fault", ["fail call at most 1", "crash Proxy at most 1"])
+def test_a_slow_receiver_forces_no_other_fault(checked, fault):
+    client = """var sent: bool = false
+        on start { try { call: send Relay to Proxy.1 } catch { skip }; sent := true }"""
+    text = WRITES.format(client=client).replace("Store.1.stored", "Client.1.sent")
+    results = checked(text, f"slow Store.1; {fault}").results
+    assert [[step.fault for step in r.trace.steps[1:]] for r in results] == [["slow"], ["slow"]]
+
+
+@pytest.mark.parametrize("fault", ["slow", "omit send", "omit receive"])
+def test_a_fault_condition_does_not_read_erased_variables(checked, fault):
+    text = """message Ping
+        role Server {
+          var load: option<0..1> = none
+          var got: bool = false
+          start { load := some(1); send Ping to self }
+          on restart { load := some(1) }
+          on Ping { got := true }
+        }
+        quiescent arrives { Server.1.got }"""
+    faults = f"restart Server at most 1 between steps; {fault} Server when load? > 0"
+    assert words(checked(text, faults)) == {"arrives": "violated"}
 
 
 def test_a_slow_receiver_can_still_receive(checked):

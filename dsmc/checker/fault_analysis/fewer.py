@@ -54,7 +54,7 @@ def groups(faults: Faults, trace: Trace) -> tuple[Group, ...]:
 def lessened(faults: Faults, group: Group) -> Iterable[tuple[int, Faults]]:
     """The faults with fewer of a group, and how many: one fewer, if one line declares several; and none."""
     fewer = group.times - 1
-    if fewer and len(group.lines) == 1 and not group.lines[0].shared:
+    if fewer > 0 and len(group.lines) == 1 and not group.lines[0].shared:
         yield fewer, tuple(replace(f, limit=fewer) if f in group.lines else f for f in faults)
     yield 0, tuple(fault for fault in faults if fault not in group.lines)
 

@@ -20,7 +20,7 @@ from dsmc.ir.protocol import Fault, NetworkKind, Program
 _IMMEDIATE = ("crash", "restart", "outage", "byzantine", PAUSE, SLOW)
 _REASONS = {
     Takes.MESSAGE: "no message that it could affect is ever in flight",
-    Takes.LABEL: "the labelled statement never runs",
+    Takes.LABEL: "no step runs the labelled statement",
     Takes.CODE: "the code can run only where its guard is true",
 }
 

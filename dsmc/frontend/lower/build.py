@@ -10,11 +10,11 @@ from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.access import looked_at, reads_state  # noqa: F401 (its home in earlier releases)
-from dsmc.ir.build import apply, assign, conj, internal, lit, read
+from dsmc.ir.build import apply, assign, conj, internal, lit, me, read, up_of
 from dsmc.ir.names import BUDGET, FROM, SELF, TO, own
 from dsmc.ir.ops import Op
 from dsmc.ir.protocol import Fault, Program, Step
-from dsmc.ir.system import Action, Param, Variable
+from dsmc.ir.system import LOST, Action, Param, Variable
 from dsmc.ir.total import total
 
 
@@ -71,6 +71,17 @@ def restrict(step: Step, condition: x.Expr, program: Program) -> Step:
         return step
     node, *others = step.params  # parameters are chosen before the guard is evaluated
     return replace(step, params=(replace(node, where=conj(condition, node.where)), *others))
+
+
+def build_condition(fault: Fault, program: Program) -> x.Expr:
+    """The `when` of a node fault. If it reads what a crash erases, it is false while the node is down."""
+    assert fault.role is not None
+    up = up_of(fault.role)
+    reads = set(looked_at((fault.when,), {f.name: f for f in program.functions}))
+    erased = {v.name for v in program.variables if v.owner == fault.role and v.storage in LOST}
+    if up in program.variables and reads & erased:
+        return conj(read(up, me(fault.role)), fault.when)
+    return fault.when
 
 
 def node_type(program: Program) -> t.NodeId:

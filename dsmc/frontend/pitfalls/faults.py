@@ -17,7 +17,7 @@ from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.build import conj
-from dsmc.ir.faults import BYZANTINE, CASCADE, SEPARATING, SLOW, STOPPING
+from dsmc.ir.faults import BYZANTINE, CASCADE, SEPARATING, SLOW, STOPPING, THROWING
 from dsmc.ir.history import RECOVERED, History
 from dsmc.ir.names import ON_START
 from dsmc.ir.protocol import Fault, NetworkKind, Program, RoleAction, RoleCode
@@ -37,17 +37,19 @@ def check_start(program: Program, code: RoleCode, written: Program) -> Iterator[
     sends = [st for st in s.walk(start) if isinstance(st, s.Send | s.Broadcast)]
     likely = [st for st in sends if any(_escapes(program, f, st, start) for f in program.faults)]
     stops = any(f.role == code.role and f.name in (*STOPPING, SLOW) for f in program.faults)
-    if likely or (sends and stops and checks_progress(program)):
+    labels = {fault.label for fault in program.faults if fault.name in THROWING}
+    spared = [st for st in s.walk(start) if isinstance(st, s.Labelled) and st.label in labels]
+    if spared or likely or (sends and stops and checks_progress(program)):
         warning = Diagnostic(
             "D806",
             "no fault can interrupt `start`",
-            (likely or sends)[0].span,
-            "always sent in full, as part of the initial state",
+            (spared or likely or sends)[0].span,
+            f"{'never throws' if spared else 'always sent in full'}, as part of the initial state",
             "write `on start { … }` to make it a step that faults can affect",
         )
         codes = tuple(_defer_start(c) if c.role == code.role else c for c in written.codes)
         safe_form = replace(written, codes=codes)
-        yield Suspect(warning, safe_form=safe_form, needs_fault=True, likely=bool(likely))
+        yield Suspect(warning, safe_form=safe_form, needs_fault=True, likely=bool(spared or likely))
 
 
 def _defer_start(code: RoleCode) -> RoleCode:

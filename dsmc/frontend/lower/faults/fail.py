@@ -1,6 +1,7 @@
 """`fail charge`: the labelled statement throws. `lose reply of charge`: it throws after it ran.
 
-Needs: labels still in the code. Leaves: a choice with a `Throw` behind each such label.
+Needs: labels still in the code. Leaves: a choice with a `Throw` behind each such label, except in the code
+that builds the initial state.
 
 In a process, a lost reply is one step with the statement's effect. If the effect takes several steps
 that others could observe or disturb, the fault is a step of its own, and they follow one by one.
@@ -8,13 +9,13 @@ that others could observe or disturb, the fault is a step of its own, and they f
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 
 from dsmc.base.diagnostics import Diagnostic, Mistakes, Note
 from dsmc.base.frozen import replace
 from dsmc.base.source import Span
 from dsmc.frontend.lower.build import Budget, names_of
-from dsmc.frontend.lower.procs import map_all, redirect_returns
+from dsmc.frontend.lower.procs import map_all, procs, redirect_returns
 from dsmc.ir import stmt as s
 from dsmc.ir.access import looked_at
 from dsmc.ir.build import conj
@@ -30,9 +31,16 @@ def fail(program: Program) -> Program:
     budgets = [(f, Budget(f, taken)) for f in program.faults if f.name in THROWING]
     if not budgets:
         return program
+    faultless = procs(program)  # initialisation may call the same procedures as steps do
     program = map_all(program, _Throws(program, budgets).rewrite)
+    pairs = zip(program.codes, faultless.codes, strict=True)
     counters = (v for _, budget in budgets for v in budget.variables)
-    return replace(program, variables=(*program.variables, *counters))
+    return replace(
+        program,
+        variables=(*program.variables, *counters),
+        starts=faultless.starts,
+        codes=tuple(replace(code, start=other.start) for code, other in pairs),
+    )
 
 
 class _Throws:
@@ -53,23 +61,34 @@ class _Throws:
         if not isinstance(mapped, s.Labelled):
             return mapped
 
-        def add(faults: list[tuple[Fault, Budget]], body: s.Block, effect: s.Block = ()) -> s.Block:
-            for fault, budget in faults:
-                thrown = self._throw(fault, budget, effect or body, written)
-                body = (s.Choose((body, thrown)).at(mapped.span),)
-            return body
-
-        body, faults = mapped.body, [one for one in self._budgets if one[0].label == mapped.label]
-        if any(isinstance(st, s.CallProc) and st.result for st in body[:-1]):
-            # A lost reply throws straight after the call, so that nothing uses the result.
-            lost = [one for one in faults if one[0].name == LOSE_REPLY]
+        faults = [one for one in self._budgets if one[0].label == mapped.label]
+        lost = [one for one in faults if one[0].name == LOSE_REPLY]
+        uses_result = any(map(_has_result, mapped.body[:-1]))
+        if uses_result:
             faults = [one for one in faults if one[0].name != LOSE_REPLY]
-            parts = (
-                add(lost, (st,), (replace(st, result=""),)) if isinstance(st, s.CallProc) else (st,)
-                for st in body
-            )
-            body = tuple(st for part in parts for st in part)
-        return replace(mapped, body=add(faults, body))
+        body, effect = self._lose_results(mapped.body, lost, lambda _: uses_result), mapped.body
+        for fault, budget in faults:
+            thrown = self._throw(fault, budget, effect, written)
+            body, effect = ((s.Choose((b, thrown)).at(mapped.span),) for b in (body, effect))
+        return replace(mapped, body=body)
+
+    def _lose_results(
+        self, block: s.Block, lost: list[tuple[Fault, Budget]], is_hit: Callable[[s.CallProc], bool]
+    ) -> s.Block:
+        """Let calls throw before their results are used. Several atomic statements are one effect."""
+        made: list[s.Statement] = []
+        for st in block:
+            new = st
+            if isinstance(st, s.CallProc):
+                for fault, budget in lost if is_hit(st) else ():
+                    thrown = self._throw(fault, budget, (replace(st, result=""),), st)
+                    new = s.Choose(((new,), thrown)).at(st.span)
+            elif not isinstance(st, s.Atomic) or all(map(_has_result, st.body[:-1])):
+                new = s.map_parts(
+                    st, lambda e: e, lambda b: self._lose_results(b, lost, _has_result)
+                )
+            made.append(new)
+        return tuple(made)
 
     def _throw(self, fault: Fault, budget: Budget, body: s.Block, labelled: s.Statement) -> s.Block:
         """The branch in which `body` throws."""
@@ -113,6 +132,10 @@ class _Throws:
             is_result = isinstance(statement, s.SetLocal) and statement.name == RESULT
             total += inner + (isinstance(statement, _EFFECTS) or (bool(reads) and not is_result))
         return total
+
+
+def _has_result(statement: s.Statement) -> bool:
+    return isinstance(statement, s.CallProc) and bool(statement.result)
 
 
 def _without_result(body: s.Block) -> s.Block:

@@ -6,7 +6,7 @@ such a node may send, or get.
 
 from __future__ import annotations
 
-from dsmc.frontend.lower.build import Budget, names_of, unique
+from dsmc.frontend.lower.build import Budget, build_condition, names_of, unique
 from dsmc.frontend.lower.faults.channel import Message, striking
 from dsmc.frontend.lower.network.wire import can_be
 from dsmc.ir import expr as x
@@ -44,7 +44,7 @@ def _one(program: Program, fault: Fault) -> Program:
         omits, begins = read(who, one), (assign(who, x.TRUE, one), *budget.spend)
         may = disj(omits, budget.left) if budget.spend else x.TRUE
         more = (s.If(omits, (), begins),) if budget.spend else ()
-        may = conj(may, x.substitute(fault.when, {SELF: one}))
+        may = conj(may, x.substitute(build_condition(fault, program), {SELF: one}))
         return conj(is_node_of(node, role), may), (message.marked("lose"), message.without(), *more)
 
     variables = (who, *budget.variables) if budget.spend else ()

@@ -12,14 +12,14 @@ from __future__ import annotations
 from typing import TypeVar
 
 from dsmc.base.frozen import replace
-from dsmc.frontend.lower.build import Budget, all_nodes, names_of, unique
+from dsmc.frontend.lower.build import Budget, all_nodes, build_condition, names_of, unique
 from dsmc.frontend.lower.procs import append_to_exits
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.build import assign, conj, internal, me, of_role, read
 from dsmc.ir.faults import SLOW
-from dsmc.ir.names import SELF, own
+from dsmc.ir.names import BUDGET, SELF, own
 from dsmc.ir.protocol import Fault, NetworkKind, Program, Step
 from dsmc.ir.system import Action, Fairness, Kind, Origin, Storage, Variable
 
@@ -70,13 +70,26 @@ def slow_receivers(program: Program) -> Program:
         if _WAITED.name not in s.assigned(action.body):
             actions.append(action)
         elif action.origin.kind.is_work:
-            actions.append(end(action, s.Require(x.negation(waited))))
-            actions.append(_make_unfair(end(action, s.Require(waited), reset), taken))
+            marked = replace(action, body=_mark_faults(action.body))
+            actions.append(end(marked, s.Require(x.negation(waited))))
+            actions.append(_make_unfair(end(marked, s.Require(waited), reset), taken))
         else:
             actions.append(end(action, reset))
     if not any(_WAITED.name in s.assigned(b) for b in (program.init, *(a.body for a in actions))):
         return program
     return replace(program, actions=tuple(actions), variables=(_WAITED, *program.variables))
+
+
+def _mark_faults(block: s.Block) -> s.Block:
+    """Treat a branch that spends a fault budget as waiting, or fairness would force that fault on a
+    step whose receiver is slow. It runs finitely often, so no fair run depends on it.
+    """
+    marked: list[s.Statement] = []
+    for statement in block:
+        marked.append(s.map_parts(statement, lambda e: e, _mark_faults))
+        if isinstance(statement, s.Assign) and statement.place.base.name.startswith(BUDGET):
+            marked.append(assign(_WAITED, x.TRUE))
+    return tuple(marked)
 
 
 def add_flag_faults(program: Program, flag: Variable, faults: list[Fault], title: str) -> Program:
@@ -88,7 +101,7 @@ def add_flag_faults(program: Program, flag: Variable, faults: list[Fault], title
         budget = Budget(fault, names_of(variables))
         variables += budget.variables
         name = unique(f"{role.name}.{own(title.replace(' ', '_'))}", names_of(steps))
-        guard = conj(budget.left, x.negation(read(flag, me(role))), fault.when)
+        guard = conj(budget.left, x.negation(read(flag, me(role))), build_condition(fault, program))
         body = (assign(flag, x.TRUE, me(role)), *budget.spend)
         origin = Origin(Kind.FAULT, title, SELF, role.name, fault.name).at(fault.span)
         steps.append(Step(name, nodes, None, guard, body, Fairness.NONE, origin).at(fault.span))
