@@ -9,6 +9,7 @@ from dsmc.checker.coverage.vacuity import Vacuity
 from dsmc.engine.outcome import Explored, Lives, Run, Statistics, Verdict
 from dsmc.ir import system as y
 from dsmc.ir.system import Property
+from dsmc.reduce.declined import Declined
 from dsmc.traces.model import Need, Trace
 from dsmc.traces.scenario import Enacted
 from dsmc.traces.validate import Artefact
@@ -124,6 +125,8 @@ class LogEntry(Frozen):
     seconds: float
     statistics: Statistics | None = None
     prepared: str = ""
+    #: Why a preparation did not use more reductions.
+    declined: tuple[Declined, ...] = ()
 
     @property
     def outcome(self) -> str:

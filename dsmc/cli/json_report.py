@@ -89,6 +89,10 @@ def _attempt(entry: LogEntry) -> dict[str, Any]:
         "transitions": s and s.transitions,
         "stop": s and s.cause and s.cause.name.lower(),
         "applied": s and list(s.applied),
+        "declined": [
+            {"reduction": d.switch, "why": d.reason, "file": d.file, "line": d.line}
+            for d in entry.declined
+        ],
     }
 
 

@@ -166,7 +166,7 @@ NO_NARROWING = click.option(
 EXPLAIN_REDUCTIONS = click.option(
     "--explain-reductions",
     is_flag=True,
-    help="List the search attempts, and explain where symmetry reduction does not apply.",
+    help="List the search attempts, and explain why reductions were declined.",
 )
 _REDUCTIONS = (
     ("--always-reduce", "Apply reductions even to small state spaces."),

@@ -21,6 +21,8 @@ from dsmc.engine.outcome import Engine, Verdict
 from dsmc.ir import types as t
 from dsmc.ir.names import shown
 from dsmc.ir.system import Action, NoError, System
+from dsmc.reduce.declined import Declined
+from dsmc.reduce.plan import SWITCHES
 from dsmc.reduce.symmetry.detect import explain_asymmetry
 from dsmc.traces.render.text import render
 from dsmc.traces.why import said
@@ -259,14 +261,24 @@ def _row(row: Row) -> str:
 
 
 def reductions_text(report: Report) -> str:
-    """Why types are not symmetric, and every attempt with its cost."""
-    reasons = explain_asymmetry(report.system)
-    lines = [f"{r.type.name} is not symmetric: {r.text}{_at(r.span)}" for r in reasons]
+    """Why reductions were declined, and every attempt with its cost."""
+    declined = dict.fromkeys(one for entry in report.attempts for one in entry.declined)
+    lines = [f"{r.sentence}{_at(r.span)}" for r in explain_asymmetry(report.system)]
+    lines += [_describe_declined(one) for one in declined if one.switch == "symmetry"]
     lines = list(dict.fromkeys(lines)) or ["nothing in the spec breaks symmetry"]
+    lines += [
+        f"declined {SWITCHES[one.switch].title}: {_describe_declined(one)}"
+        for one in declined
+        if one.switch != "symmetry"
+    ]
     if report.attempts:
         head = ("attempt", "engine", "states", "seconds", "outcome")
         lines += ["", *table(list(map(_attempt, report.attempts)), head).splitlines()]
     return "".join(f"  {line}".rstrip() + "\n" for line in lines)
+
+
+def _describe_declined(one: Declined) -> str:
+    return f"{one.reason} ({one.file}:{one.line})" if one.file else one.reason
 
 
 def _attempt(entry: LogEntry) -> tuple[str, ...]:

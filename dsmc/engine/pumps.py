@@ -65,9 +65,15 @@ class Pumps:
         load = self._machine.load
         assert load is not None
         for state in sorted(full, key=lambda s: (-load(s), s))[:_SUSPECTS]:
-            path = tuple(path_to(state))
-            for end in range(len(path), max(len(path) - _ONCE, 1), -1):
-                for start in range(end - 2, -1, -1):
-                    if self._machine.pumps(path[start:end]):
-                        return Pump(Run(path[:end]), start)
+            if pump := find_pump(self._machine, tuple(path_to(state))):
+                return pump
         return None
+
+
+def find_pump(machine: Machine, path: tuple[State, ...]) -> Pump | None:
+    """Return steps near the end of a path that can repeat forever and add messages each time."""
+    for end in range(len(path), max(len(path) - _ONCE, 1), -1):
+        for start in range(end - 2, -1, -1):
+            if machine.pumps(path[start:end]):
+                return Pump(Run(path[:end]), start)
+    return None

@@ -151,6 +151,8 @@ class Ledger:
             return self._make_read(key, value, live[-1])
         if value == self._initial and not gone:
             return self._make_read(key, None)
+        if len(gone) > 1:  # choosing one now would make the state depend on the clients' names
+            return self._make_read(key, value, frozenset(gone))
         return self._make_read(key, value, gone[0] if gone else Name(value))
 
     # ------------------------------------------------------------ as a recorded history
@@ -186,14 +188,15 @@ class Ledger:
     def _told_of(self, memory: Past, access: Read | Write | Examined) -> Access:
         """An access; of a predicate it is told which versions satisfy it, whoever wrote them."""
         if not isinstance(access, Examined):
-            return access
-        key, wanted = access.read.key, access.wanted
+            return _resolve(access) if isinstance(access, Read) else access
+        read, wanted = _resolve(access.read), access.wanted
+        key = read.key
         writes = [a for tx in memory.transactions for a in tx.accesses if isinstance(a, Write)]
         matching = {(key, a.write) for a in writes if a.key == key and a.value in wanted}
         if self._initial in wanted:
             matching.add((key, None))
-        version = ((key, access.read.write),)
-        value = self._initial if access.read.write is None else access.read.value
+        version = ((key, read.write),)
+        value = self._initial if read.write is None else read.value
         if value in wanted:
             return ReadWhere(None, version, frozenset(matching))
         return ReadWhere(None, (), frozenset(matching), version)
@@ -237,6 +240,12 @@ class Transacting:
     def unfinished(self, memory: Memory) -> Sequence[str]:
         """See `Observer`."""
         return ()
+
+
+def _resolve(read: Read) -> Read:
+    """A read of several equal writes that are no versions is attributed to the first by name."""
+    writes = read.write
+    return replace(read, write=min(writes, key=repr)) if isinstance(writes, frozenset) else read
 
 
 def _present(memory: Past, what: Happening) -> Tx:

@@ -175,15 +175,19 @@ class _Turn:
             if not all(total(field, network.functions) for field in message.fields):
                 yield "a field of a message may be undefined", span
 
-    def _expand_calls(self, e: x.Expr) -> x.Expr:
-        e = x.map_children(self._expand_calls, e)
+    def _expand_calls(self, e: x.Expr, active: tuple[str, ...] = ()) -> x.Expr:
+        """An expression that reads the same places without calls. Recursion reads whole variables."""
+        e = x.map_children(lambda child: self._expand_calls(child, active), e)
         if not isinstance(e, x.Call):
             return e
         function = self._network.functions[e.function]
-        names = (name for name, _ in function.parameters)
-        body = self._expand_calls(function.body)
-        parts = (x.substitute(body, dict(zip(names, e.args, strict=True))), *e.args)
-        return x.Make(t.Tuple(tuple(part.type for part in parts)), parts)
+        if e.function in active:
+            parts = [read(self._network.system.variable(v)) for v in self._network.reads(e)]
+        else:
+            values = dict(zip((name for name, _ in function.parameters), e.args, strict=True))
+            parts = [x.substitute(self._expand_calls(function.body, (*active, e.function)), values)]
+        parts += e.args
+        return x.Make(t.Tuple(tuple(part.type for part in parts)), tuple(parts))
 
     def _only_gains(self, step: Step) -> bool:
         """Does the step stay possible, with the same effect, if another node has turned?"""

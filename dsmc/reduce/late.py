@@ -22,6 +22,7 @@ from dsmc.ir.access import head_of, of_property, variables_in
 from dsmc.ir.names import BUDGET
 from dsmc.ir.ops import Op
 from dsmc.ir.total import Functions, total
+from dsmc.reduce.declined import decline
 from dsmc.reduce.fault_schedules.budgets import is_only_spent
 from dsmc.reduce.slice import taking
 
@@ -33,10 +34,17 @@ def without_losses(system: y.System) -> y.System:
     """The system without steps that lose a message, where nobody notices."""
     losses = [action for action in system.actions if action.origin.fault == "lose"]
     consuming = pair_deliveries(system).values()
-    if not (losses or consuming) or any(isinstance(prop, NOTICE) for prop in system.properties):
+    if not (losses or consuming):
         return system
+    for prop in system.properties:
+        if isinstance(prop, NOTICE):
+            decline("late", f"`{prop.name}` can tell a lost message from a slow one", prop.span)
+            return system
     unnoticed = _Unnoticed(system)
     left_out = {*filter(unnoticed.is_loss, losses), *filter(unnoticed.is_consumption, consuming)}
+    for loss in (loss for loss in losses if loss not in left_out):
+        reason = "the messages are in queues or inspected, or the condition may be undefined"
+        decline("late", reason, loss.origin.span)
     kept = tuple(action for action in system.actions if action not in left_out)
     return replace(system, actions=kept) if left_out else system
 

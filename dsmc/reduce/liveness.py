@@ -18,7 +18,7 @@ from dsmc.ir import system as y
 from dsmc.ir import temporal as f
 from dsmc.ir.names import BUDGET
 from dsmc.reduce.protocol.result import Rewriting
-from dsmc.reduce.symmetry.detect import symmetry
+from dsmc.reduce.symmetry.detect import find_group, symmetry
 from dsmc.reduce.symmetry.permute import (
     Permutation,
     Symmetric,
@@ -35,7 +35,7 @@ def find_temporal_symmetry(system: y.System) -> tuple[y.System, tuple[Symmetric,
     system = _drop_symmetric_conjuncts(system)
     # The negation makes an undefined condition differ from a false one.
     conditions = (y.Invariant("", x.negation(c)) for c in conditions_of(system))
-    return system, symmetry(replace(system, properties=(*system.properties, *conditions))).group
+    return system, find_group(replace(system, properties=(*system.properties, *conditions)))
 
 
 def _drop_symmetric_conjuncts(system: y.System) -> y.System:

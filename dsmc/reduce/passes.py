@@ -40,7 +40,7 @@ from dsmc.reduce.nonblocking import prove_no_deadlock
 from dsmc.reduce.protocol.result import NEED_IDLE_STEPS, Rewriting
 from dsmc.reduce.slice import Slice, slice_with_fairness, sliced, slices
 from dsmc.reduce.symmetry.choices import PRESERVED
-from dsmc.reduce.symmetry.detect import relax_order, restore_symmetry, symmetry
+from dsmc.reduce.symmetry.detect import find_group, relax_order, restore_symmetry
 from dsmc.reduce.symmetry.local_names import make_locals_optional
 from dsmc.reduce.symmetry.permute import Symmetric, Values
 
@@ -390,7 +390,7 @@ def _discard_dead_messages_fairly(part: Reduced, _: Goal) -> Reduced:
 def _find_symmetry(part: Reduced, _: Goal) -> Reduced:
     # The protocol reductions treat all nodes alike, in loops that the detection would reject.
     sources = (record.source for record in part.applied if isinstance(record.lift, Expand))
-    return _permute(part, part.system, symmetry(next(sources, part.system)).group)
+    return _permute(part, part.system, find_group(next(sources, part.system)))
 
 
 def _find_temporal_symmetry(part: Reduced, _: Goal) -> Reduced:

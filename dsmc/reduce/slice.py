@@ -18,6 +18,7 @@ from dsmc.ir import system as y
 from dsmc.ir.access import head_of, of_property, variables_in
 from dsmc.ir.ops import Op
 from dsmc.ir.total import total
+from dsmc.reduce.declined import decline
 
 
 class Slice(Frozen):
@@ -29,11 +30,10 @@ class Slice(Frozen):
 
 def sliced(system: y.System) -> Slice:
     """The slice for all properties that the system has."""
-    if any(
-        isinstance(p, y.Quiescent | y.NoDeadlock | y.Scenario | y.Temporal)
-        for p in system.properties
-    ):
-        return Slice(system, ())
+    for prop in system.properties:
+        if isinstance(prop, y.Quiescent | y.NoDeadlock | y.Scenario | y.Temporal):
+            decline("slices", f"`{prop.name}` depends on every step", prop.span)
+            return Slice(system, ())
     return _Slicer(system).slice()
 
 

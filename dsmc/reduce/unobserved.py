@@ -10,6 +10,7 @@ import functools
 from collections.abc import Callable, Iterator, Sequence
 
 from dsmc.base.frozen import Frozen, replace
+from dsmc.base.source import Span
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
@@ -28,11 +29,13 @@ from dsmc.ir.build import (
     read,
     up_of,
 )
+from dsmc.ir.labels import label_variable
 from dsmc.ir.names import BUDGET, CUT, CUT_BY, SELF, own
 from dsmc.ir.ops import Op
 from dsmc.ir.simplify import simplify
 from dsmc.ir.system import LOST
 from dsmc.ir.total import total
+from dsmc.reduce.declined import decline
 from dsmc.reduce.fault_schedules.budgets import is_only_spent
 from dsmc.reduce.protocol.formulas import evaluated
 from dsmc.reduce.protocol.network import Envelope, Network, Step, without_drop
@@ -63,7 +66,8 @@ def omit_unobserved_faults(system: y.System, properties: Sequence[y.Property]) -
     postponed: dict[t.Role, x.Expr] = {}
     for step in _find_plain_crashes(network):
         crash = _Crash(network, step, budgets)
-        if not crash.is_unobserved():
+        if obstacle := next(crash.list_obstacles(), None):
+            decline("unobserved_faults", *obstacle)
             continue
         cuts = {cut for cut in crash.cuts if crash.is_redundant(cut)}
         if crash.restarts or not network.checks_rest:
@@ -149,23 +153,30 @@ class _Crash:
         ours = (a for a in system.actions if a.origin.role == role.name)
         self.cuts = {action.name for action in ours if self._suffix in action.name}
 
-    def is_unobserved(self) -> bool:
-        """Can the crash neither affect another node nor bring about a violation or a witness?"""
+    def list_obstacles(self) -> Iterator[tuple[str, Span]]:
+        """How the crash may affect another node, or bring about a violation or a witness."""
         network, step, effect = self._network, self._step, self._effect
         written, values = s.assigned(effect), evaluated(effect)
         recoveries = (st.body for st in network.steps if self.restarts and self._is_recovery(st))
-        code = sum(recoveries, effect)
+        code, span = sum(recoveries, effect), step.action.origin.span
+        fault = f"a {self._fault} of {self.role.name}"
         if self.restarts and s.assigned(code) != {self._up.name}:
-            return False
-        return (
-            written | network.reads(*values) <= self._private
-            and _always_completes(code)
-            and not any(isinstance(st, s.Assert) for st in s.walk(code))
-            and not any(map(network.sent_by, s.walk(step.body)))
-            and all(total(e, network.functions) for e in evaluated(code))
-            and step.guard == simplify(conj(*self._list_usual_tests()))
-            and all(map(self._preserves, network.system.properties))
-        )
+            yield f"{fault} changes its variables", span
+        for name in sorted((written | network.reads(*values)) - self._private):
+            label = label_variable(network.system.variable(name))
+            yield f"{fault} involves `{label}`, which is not private to the node", span
+        if (
+            not _always_completes(code)
+            or any(isinstance(st, s.Assert) for st in s.walk(code))
+            or any(map(network.sent_by, s.walk(step.body)))
+            or not all(total(e, network.functions) for e in evaluated(code))
+        ):
+            yield f"{fault} may block, fail or send a message", span
+        if step.guard != simplify(conj(*self._list_usual_tests())):
+            yield f"{fault} has a condition", span
+        for prop in network.system.properties:
+            if not self._preserves(prop):
+                yield f"{fault} may decide `{prop.name}`", prop.span
 
     def _list_usual_tests(self) -> list[x.Expr]:
         """The guard of a fault without a `when` condition."""

@@ -182,8 +182,8 @@ def test_a_reduction_fills_a_channel(run, monkeypatch):
 
 def test_growth_of_the_original_is_not_blamed_on_a_reduction(run):
     report = run(SENDING.replace(" when not sent", ""), at_once(only("dead_messages")))
-    first, second, *_ = (attempt.statistics for attempt in report.attempts if attempt.statistics)
-    assert (first.applied, second.applied, list_codes(report)) == (("dead_messages",), (), [])
+    applied = [a.statistics.applied for a in report.attempts if a.statistics and not a.variant]
+    assert (applied, list_codes(report)) == ([("dead_messages",)], [])
 
 
 # ---------------------------------------------------------------- no fallback is needed for these

@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 import functools
+import math
 from pathlib import Path
 
 from dsmc.base.frozen import Frozen, replace
 from dsmc.base.limits import no_overtime, overtime
 from dsmc.base.phases import phase
 from dsmc.checker.cache.store import Cache
+from dsmc.checker.explicit import variants
 from dsmc.checker.explicit.announcing import Announcer, Listener
 from dsmc.checker.explicit.apart import Apart
 from dsmc.checker.explicit.attempt import Query, follow
@@ -28,6 +30,7 @@ from dsmc.engine.search import time_limit
 from dsmc.engine.stop import stop_of
 from dsmc.frontend.lower import lower
 from dsmc.frontend.project import Job
+from dsmc.frontend.typecheck.models import ExpectCount, ExpectProperty
 from dsmc.ir import system as y
 from dsmc.ir.protocol import Program
 from dsmc.traces import growth
@@ -53,7 +56,20 @@ def decide(check: Check, variant: Variant) -> Report:
     The time limit interrupts only the phases marked `no_overtime`. Between them it would discard the
     results of earlier searches.
     """
-    return follow(plan_variants(variant), functools.partial(_check_variant, check))
+    plan = plan_variants(variant, may_unorder=_may_unorder(check, variant))
+    return follow(plan, functools.partial(_check_variant, check))
+
+
+def _may_unorder(check: Check, variant: Variant) -> bool:
+    """May the search on FIFO links be cut short, to try the unordered network?"""
+    options = check.options
+    is_counted = any(
+        isinstance(e, ExpectCount) or (isinstance(e, ExpectProperty) and e.steps is not None)
+        for e in check.job.expectations
+    )
+    is_limited = variant.states or (options.limits.states or math.inf) <= variants.STATES_IN_QUEUES
+    is_exhaustive = options.to_the_end or options.checkpoint or is_counted
+    return options.reductions.quorums and not (is_exhaustive or is_limited)
 
 
 def decide_with_fewer_faults(check: Check, program: Program) -> Answer:
@@ -114,13 +130,16 @@ def _check_variant(check: Check, variant: Variant) -> Checked:
 
 def _adapt(check: Check, variant: Variant) -> Check:
     """Expectations, announcements and checkpoints apply to the original program only."""
-    if not variant.label:
-        return check
     limits = check.options.limits
     limits = replace(
         limits, states=min(filter(None, (limits.states, variant.states)), default=None)
     )
-    options = replace(check.options, limits=limits, checkpoint="", resume=False, hunt=False)
+    options = replace(check.options, limits=limits)
+    if not variant.label:
+        return replace(check, options=options)
+    options = replace(options, checkpoint="", resume=False, hunt=False)
+    if variant.only_proves:
+        options = replace(options, first=True, minimise=False)
     return replace(check, job=replace(check.job, expectations=()), options=options, announce=None)
 
 

@@ -6,7 +6,7 @@ import functools
 import itertools
 import math
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from typing import Any
 
 from dsmc.backends import tiers
@@ -47,6 +47,7 @@ from dsmc.engine.search import Progress, Watcher
 from dsmc.engine.stop import Abandoned, Cause, Stop, cause_of, stop_of
 from dsmc.engine.time_left import TimeLeft
 from dsmc.ir.system import Fires, Reachable
+from dsmc.reduce.declined import Declined, collect_declined
 from dsmc.reduce.interface import Goal, Reduced, describe
 from dsmc.reduce.passes import reduce_system
 from dsmc.reduce.proofs import Proofs
@@ -144,9 +145,10 @@ class _Execution:
         began = time.perf_counter()
         try:
             self._check_interrupted()
-            result = self._prepare(request)
+            with collect_declined() as declined:
+                result = self._prepare(request)
         except (KeyboardInterrupt, MemoryError) as error:
-            result = Prepared((), stopped=stop_of(error))
+            result, declined = Prepared((), stopped=stop_of(error)), []
         except ReductionError as error:
             self._log(request.reason, time.perf_counter() - began, None, _describe_failure(error))
             return Prepared((), doubts=(error.doubt,))
@@ -154,14 +156,25 @@ class _Execution:
         used = result.stopped or describe(result.parts) or "none apply"
         if request.parts and result.parts == request.parts:
             used = "; ".join(result.notes) or "none apply"
-        self._log(request.reason, time.perf_counter() - began, None, used)
+        self._log(request.reason, time.perf_counter() - began, None, used, declined)
         return result
 
     def _log(
-        self, reason: Reason, seconds: float, statistics: Statistics | None, used: str = ""
+        self,
+        reason: Reason,
+        seconds: float,
+        statistics: Statistics | None,
+        used: str = "",
+        declined: Sequence[Declined] = (),
     ) -> None:
         entry = LogEntry(
-            reason.name.lower(), reason.value, self._variant, seconds, statistics, used
+            reason.name.lower(),
+            reason.value,
+            self._variant,
+            seconds,
+            statistics,
+            used,
+            tuple(dict.fromkeys(declined)),
         )
         self._runner.log.append(entry)
 

@@ -10,6 +10,8 @@ more identical messages distinguished, or with merged sends counted as steps.
 Abstraction. A node that retransmits forever makes a channel unbounded. Allowing those messages to be
 duplicated (see `lower.faults.copies`) merges them and over-approximates the program: what holds after
 refinement holds, and a run without duplication is a real run. The same goes for allowing more losses.
+
+Order. If a search on FIFO links turns out large, the unordered network is tried first (see `unordered`).
 """
 
 from __future__ import annotations
@@ -18,26 +20,31 @@ from collections.abc import Generator, Iterable, Iterator
 from typing import TypeAlias
 
 from dsmc.base.frozen import Frozen, replace
+from dsmc.checker.explicit import unordered
 from dsmc.checker.options import Report
 from dsmc.checker.results import Result
 from dsmc.engine.outcome import Verdict
-from dsmc.engine.stop import Cause
+from dsmc.engine.stop import Cause, cause_of
+from dsmc.frontend.compile import executable
 from dsmc.frontend.lower.faults.copies import JOINED
 from dsmc.frontend.lower.merged_sends import may_miss_runs
 from dsmc.frontend.lower.network.wire import told_kind
 from dsmc.ir import stmt as s
 from dsmc.ir.access import find_observed_channels
 from dsmc.ir.protocol import Fault, Program
-from dsmc.ir.system import Action, System, Temporal
+from dsmc.ir.system import Action, NoError, System, Temporal
 from dsmc.reduce import late
 from dsmc.traces.validate import Artefact
 
 #: The state limit of an abstraction, which the user did not ask for.
 STATES_WITH_COPIES = 5_000_000
+#: The limits of the first search on FIFO links, and of the one on the unordered network after it.
+STATES_IN_QUEUES, STATES_UNORDERED = 40_000, 500_000
 #: Each refinement distinguishes twice as many identical messages, up to this number.
 MOST_ALIKE = 16
 _SUSPECT = frozenset({Artefact.MISSING_ARRIVAL, Artefact.MISSING_STEP})
 _MERGED = "channels are unbounded; checked with an abstraction that merges identical messages"
+_UNORDERED = "checked on the unordered network, which has every run of the FIFO links"
 _SPURIOUS = "the only counterexample found may be spurious: it merges identical messages"
 
 
@@ -53,6 +60,8 @@ class Variant(Frozen):
     loses_more: bool = False
     #: It has fewer runs than the original, so only its runs carry over.
     under_approximates: bool = False
+    #: None of its runs carries over, so the first one ends its search.
+    only_proves: bool = False
 
 
 class Checked(Frozen):
@@ -65,10 +74,13 @@ class Checked(Frozen):
 Plan: TypeAlias = Generator[Variant, Checked, Report]
 
 
-def plan_variants(original: Variant) -> Plan:
+def plan_variants(original: Variant, *, may_unorder: bool = False) -> Plan:
     """Check a program, and then as many variants as it takes to decide its properties."""
     notes: list[str] = []
-    report = yield from _decide(original, notes)
+    if may_unorder and unordered.collects_from_queues(original.program):
+        report = yield from _decide_on_queues(original, notes)
+    else:
+        report = yield from _decide(original, notes)
     return replace(report, notes=(*report.notes, *dict.fromkeys(notes)))
 
 
@@ -77,8 +89,46 @@ def believed(result: Result) -> Result:
     return _give_up(result) if result.artefacts & _SUSPECT else result
 
 
-def _decide(variant: Variant, notes: list[str]) -> Plan:
-    checked = yield variant
+def _decide_on_queues(original: Variant, notes: list[str]) -> Plan:
+    """Begin the search, prove what the unordered network can, and search again for the rest."""
+    checked = yield replace(original, states=STATES_IN_QUEUES)
+    report = checked.report
+    causes = (report.statistics.cause, *(cause_of(result.note) for result in report.results))
+    if report.interrupted or Cause.STATE_LIMIT not in causes:
+        return (yield from _decide(original, notes, checked))
+    doubts = _find_doubts(report, original)
+    known = {r.name: r for r in report.results if r.verdict is not Verdict.UNKNOWN}
+    known = {name: result for name, result in known.items() if name not in doubts}
+    # A complete search decides `no_range_error` too, and does not list it if it holds.
+    rest = [
+        r.prop for r in report.results if r.name not in known and not isinstance(r.prop, NoError)
+    ]
+    claims = tuple(prop.name for prop in rest if isinstance(prop, unordered.PRESERVED))
+    if claims and (program := unordered.without_order(original.program, report.system)):
+        variant = Variant(executable(program, claims), "unordered network", states=STATES_UNORDERED)
+        last = (yield replace(variant, only_proves=True)).report
+        proved = {r.name: r for r in last.results if r.name in claims}
+        is_complete = all(
+            r.trace is None and r.verdict is not Verdict.UNKNOWN for r in last.results
+        )
+        if is_complete and len(proved) == len(claims):
+            notes.append(f"{', '.join(claims)}: {_UNORDERED}")
+            if others := tuple(prop.name for prop in rest if prop.name not in claims):
+                fewer = replace(original, program=executable(original.program, others), system=None)
+                last = yield from _decide(fewer, notes)
+                known |= {r.name: r for r in last.results if r.name in others}
+            known |= proved
+            results = tuple(known[r.name] for r in report.results if r.name in known)
+            return replace(last, job=report.job, system=report.system, results=results)
+    last = yield from _decide(original, notes)
+    results = tuple(
+        known.get(r.name, r) if r.verdict is Verdict.UNKNOWN else r for r in last.results
+    )
+    return replace(last, results=results)
+
+
+def _decide(variant: Variant, notes: list[str], checked: Checked | None = None) -> Plan:
+    checked = checked or (yield variant)
     report = yield from _refine(variant, checked.report)
     if report.statistics.cause is not Cause.UNBOUNDED_CHANNEL:
         return report

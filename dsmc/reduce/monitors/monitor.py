@@ -40,6 +40,9 @@ class Monitor(abc.ABC):
     event that the observer rejects is a range error here too. Without checks, that is all a monitor does.
     """
 
+    #: Completes the report that an alarm was false, if there is a usual cause.
+    false_alarm = ""
+
     def __init__(self, observer: Observer, checks: Checks, clients: tuple[t.Type, ...]) -> None:
         self.observer, self.checks, self.clients = observer, checks, clients
         self.variables: list[y.Variable] = []

@@ -16,6 +16,7 @@ from dsmc.ir.ops import Op
 from dsmc.ir.show import node_name
 from dsmc.ir.simplify import simplify, simplify_block
 from dsmc.ir.system import map_property
+from dsmc.reduce.declined import decline
 from dsmc.reduce.monitors.broadcast import BroadcastMonitor
 from dsmc.reduce.monitors.commitment import CommitMonitor, SagaMonitor
 from dsmc.reduce.monitors.monitor import Checks, Event, Monitor
@@ -65,13 +66,25 @@ def add_monitors(
         kind = next((kind for kind in _MONITORS if kind.supports(observer)), None)
         clients = _find_clients(system, observer)
         if kind is None or not clients or observer.history.definition is not None:
+            if observer in active:
+                name = observer.promise.guarantee
+                decline(
+                    "monitors",
+                    f"no monitor follows `{name}` on this history",
+                    observer.history.span,
+                )
             continue
         checks = Checks()
         if observer in active:
             removable |= own.intersection(wanted)
             group = [other for other in numbers if other.history == observer.history]
             failures = sum(n in own for n in false_alarms)
-            if failures >= len(kind.list_checks(observer, group)) or not own.issubset(wanted):
+            if failures >= len(kind.list_checks(observer, group)):
+                reason = f"a run that satisfies `{observer.promise.guarantee}` raised the alarm"
+                if failures:
+                    decline("monitors", f"{reason}{kind.false_alarm}", observer.history.span)
+                continue
+            if not own.issubset(wanted):
                 continue
             sharing = [observer] if failures else [other for other in group if other in active]
             checks = kind.list_checks(observer, sharing)[0]

@@ -46,6 +46,10 @@ _COMMITTED, _SNAPSHOT, _SERIAL = (
 class TransactionMonitor(Monitor):
     """Tracks the committed value of each key, and what each open transaction has done."""
 
+    false_alarm = (
+        ", as when a write is read before its `commit` event, or two writers of a key overlap"
+    )
+
     @staticmethod
     def supports(observer: Observer) -> bool:
         """See `Monitor`."""

@@ -40,6 +40,9 @@ class _Rewriter:
         self._numbers = itertools.count()
         #: The statements to put before the current one.
         self._picks: list[s.Statement] = []
+        #: The functions that contain a choice, and are inlined.
+        self._choosing: set[str] = set()
+        self._find_choosing()
 
     def rewrite(self, block: s.Block) -> s.Block:
         """Rewrite the code of a step. Equal code stays equal, which other reductions rely on."""
@@ -67,8 +70,23 @@ class _Rewriter:
         return False
 
     def _chooses(self, e: x.Expr) -> bool:
-        bodies = (self._functions[p.function].body for p in x.walk(e) if isinstance(p, x.Call))
-        return any(map(self._is_choice, x.walk(e))) or any(map(self._chooses, bodies))
+        return any(
+            self._is_choice(part) or (isinstance(part, x.Call) and part.function in self._choosing)
+            for part in x.walk(e)
+        )
+
+    def _find_choosing(self) -> None:
+        """Go through the functions from the called to the calling ones, which leaves out recursion."""
+        pending = dict(self._functions)
+
+        def is_ready(function: y.Function) -> bool:
+            return not any(
+                isinstance(p, x.Call) and p.function in pending for p in x.walk(function.body)
+            )
+
+        while ready := list(filter(is_ready, pending.values())):
+            self._choosing |= {f.name for f in ready if self._chooses(f.body)}
+            pending = {name: f for name, f in pending.items() if f not in ready}
 
     def _hoist(self, e: x.Expr, context: _Context) -> x.Expr:
         """Replace the choices by picked names. Those under a quantifier stay."""
@@ -93,7 +111,7 @@ class _Rewriter:
                 value = self._hoist(value, context)
                 body = self._hoist(body, lambda c: context(x.Let(name, value, c, c.type)))
                 return x.Let(name, value, body, of)
-            case x.Call(name) if self._chooses(self._functions[name].body):
+            case x.Call(name) if name in self._choosing:
                 return self._hoist(self._inline(e), context)
         return x.map_children(lambda child: self._hoist(child, context), e)
 

@@ -26,6 +26,7 @@ from dsmc.ir.labels import label_variable
 from dsmc.ir.ops import Op
 from dsmc.ir.show import show
 from dsmc.ir.total import NO_FACTS, Facts, facts_of, total
+from dsmc.reduce.declined import decline
 from dsmc.reduce.first import never_given
 from dsmc.reduce.symmetry.any_order import allow_any_order
 from dsmc.reduce.symmetry.choices import PRESERVED, pick_choices
@@ -41,6 +42,11 @@ class Reason(Frozen):
     type: Named
     text: str
     span: Span
+
+    @property
+    def sentence(self) -> str:
+        """The reason, for a report."""
+        return f"{self.type.name} is not symmetric: {self.text}"
 
 
 class Symmetry(Frozen):
@@ -107,7 +113,18 @@ def explain_asymmetry(system: y.System) -> tuple[Reason, ...]:
         monitored = add_monitors(system, range(len(system.properties)))
         system = monitored.system if monitored else system
     choices = all(isinstance(prop, (*PRESERVED, *y.APART)) for prop in system.properties)
-    found = _relaxed_symmetry(system, choices)
+    return _list_reasons(_relaxed_symmetry(system, choices))
+
+
+def find_group(system: y.System) -> tuple[Symmetric, ...]:
+    """Return what can be permuted, and record why the rest cannot."""
+    found = symmetry(system)
+    for reason in _list_reasons(found):
+        decline("symmetry", reason.sentence, reason.span)
+    return found.group
+
+
+def _list_reasons(found: Symmetry) -> tuple[Reason, ...]:
     rest = {of.type: f", so only {of.name} are permuted" for of in found.pinned}
     return tuple(replace(r, text=r.text + rest.get(r.type, "")) for r in found.reasons)
 
@@ -157,10 +174,9 @@ class _Asked:
             self._first_value(history.name, history.type, history.start, observed)
         if observer.promise.guarantee == "convergent" and (shown := history.method("show")):
             self._first_value(history.name, shown.asks[0], t.default(shown.asks[0]), observed)
-        if (
-            history.object == "transactions"
-        ):  # of equal aborted writes, a read gets an arbitrary one
-            self._blame(observed, "the full history of transactions is recorded", history.span)
+        if history.object == "transactions" and not _forbids_dirty_reads(observer):
+            text = f"`{observer.promise.guarantee}` may depend on whose aborted write is read"
+            self._blame(observed, text, history.span)
         if history.definition is not None:
             self._functions |= {f.name: f for f in history.definition.functions}
             for rule in history.definition.rules:
@@ -319,6 +335,14 @@ class _Asked:
         known = facts | facts_of(first.where, True)
         where = total(first.where, self._functions, facts)
         return where and total(inner, self._functions, known)
+
+
+def _forbids_dirty_reads(observer: Observer) -> bool:
+    """If so, it does not matter which of several equal aborted or overwritten writes a read gets."""
+    from dsmc.histories.isolation.levels import LEVELS, SYNONYMS, implied
+
+    level = SYNONYMS.get(observer.promise.guarantee, observer.promise.guarantee)
+    return level in LEVELS and "read_committed" in (level, *implied(level))
 
 
 def _find_highest(index: x.Expr) -> int:

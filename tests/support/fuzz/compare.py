@@ -6,6 +6,7 @@ import functools
 import traceback
 from dataclasses import dataclass
 from pathlib import Path
+from unittest import mock
 
 from dsmc.analyses.prove import prove
 from dsmc.base.diagnostics import Mistakes
@@ -38,6 +39,7 @@ _REFERENCE = Options(
 #: The options of a reduced check, besides `no-SWITCH`.
 _OPTIONS = {
     "solver": "start the reductions that need a solver at once, too",
+    "unordered": "try the unordered network in place of FIFO links at once",
     "python": "use the reference engine",
     "full": "also minimise traces, analyse faults and look for warnings",
 }
@@ -99,6 +101,9 @@ class Comparison:
                 raise Disagreement(
                     "counts", f"states and transitions {counts[0]} became {counts[1]}"
                 )
+        elif "unordered" in way.options:
+            with mock.patch("dsmc.checker.explicit.variants.STATES_IN_QUEUES", 2):
+                report = _run(check_program, self.job, self._program, _configure(way))
         elif "full" in way.options:
             report = _run(check, self.job, _configure(way))
         else:

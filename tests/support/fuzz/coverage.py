@@ -30,6 +30,7 @@ _PHRASES = {
     "postponed crashes": "postponed",
     "stable violations": "for stable violations",
     "liveness": "liveness:",
+    "unordered network": "checked on the unordered network",
     "merged messages": "merges identical messages",
 }
 REDUCTIONS = (*SWITCHES, *_PHRASES)

@@ -12,6 +12,7 @@ from random import Random
 from dsmc.base.diagnostics import Mistakes
 from dsmc.frontend.compile import raise_interpreter_limits
 from dsmc.ir import system as y
+from dsmc.ir import types as t
 from dsmc.reduce.plan import SWITCHES
 from tests.support import protocols
 from tests.support.fuzz import independent
@@ -122,6 +123,8 @@ def _draw_ways(rng, shape, reference):
     if rng.random() < 0.1:
         options.add("full")
     yield Way("reduced", tuple(sorted(options)))
+    if any(isinstance(system.variable(name).type, t.Map) for name in system.channels):
+        yield Way("reduced", ("unordered",))
     if independent.applies(reference) and (shape.is_unbounded or rng.random() < 0.5):
         yield Way("oracle")
     if rng.random() < 0.1:

@@ -7,6 +7,7 @@ record proves, has only validated runs, and lists the doubts that the plan must 
 from __future__ import annotations
 
 from collections.abc import Collection, Iterator
+from contextlib import suppress
 
 from dsmc.backends import tiers
 from dsmc.backends.python.guided import GuidedMachine
@@ -18,10 +19,11 @@ from dsmc.checker.explicit.hunts import run_randomly
 from dsmc.checker.explicit.merge import nothing_explored
 from dsmc.checker.explicit.reduced.growth import find_filling_run
 from dsmc.checker.explicit.temporal import LIMITS, decide_reduced
-from dsmc.engine.doubts import Doubt, DoubtKind, blame
+from dsmc.engine.doubts import Doubt, DoubtKind, ReductionError, blame
 from dsmc.engine.liveness.asked import temporal
 from dsmc.engine.milestones import SliceProgress
 from dsmc.engine.outcome import NOT_TOLD, Explored, Limits, Lives, Pump, Verdict, Whole
+from dsmc.engine.pumps import find_pump
 from dsmc.engine.search import FIRST_FOUND, Progress, Watcher
 from dsmc.engine.stop import Cause, cause_of
 from dsmc.reduce.interface import Reduced, list_switches
@@ -165,19 +167,27 @@ class _Search:
             elif number in self._attempt.properties:
                 alone = frozenset({number})
                 doubts.append(Doubt(DoubtKind.SPURIOUS_RUN, lifted.suspects, properties=alone))
-        pump = None
-        if found.pump and not self._doubt(DoubtKind.GROWTH):
-            path = self._lifter.lift_path(found.pump.run, self._names[error])
-            pump = None if isinstance(path, Spurious) else Pump(path, found.pump.start)
+        pump = found.pump and self._lift_pump(found.pump)
         long = frozenset(decided) - untold - self._get_numbers(self._part.shortest)
         return replace(found, decided=decided, pump=pump, not_shortest=long, doubts=tuple(doubts))
+
+    def _lift_pump(self, pump: Pump) -> Pump | None:
+        """Where a reduction may cause growth, the original must be seen to grow too."""
+        name = self._names[self._original.error]
+        if not self._doubt(DoubtKind.GROWTH):
+            path = self._lifter.lift_path(pump.run, name)
+            return None if isinstance(path, Spurious) else Pump(path, pump.start)
+        with suppress(ReductionError):  # the doubt about the growth names the suspects
+            if not isinstance(path := self._lifter.lift_path(pump.run, name), Spurious):
+                return find_pump(self._original, path.states)
+        return None
 
     def _find_doubts(self, found: Explored, probes: frozenset[int]) -> Iterator[Doubt]:
         """The doubts about how a search ended."""
         s = found.statistics
         is_open = not self._attempt.properties - probes <= found.decided.keys()
         holds = {
-            DoubtKind.GROWTH: s.cause is Cause.UNBOUNDED_CHANNEL,
+            DoubtKind.GROWTH: s.cause is Cause.UNBOUNDED_CHANNEL and not found.pump,
             DoubtKind.HIDDEN_STATES: s.complete
             and is_open
             and self._original.error in found.decided,

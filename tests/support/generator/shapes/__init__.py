@@ -41,6 +41,7 @@ _IN_QUEUES = ("lose", "duplicate", "reorder", "omit send")
 SHAPES = {
     "rounds": Shape(quorums.write_rounds, 3),
     "voting": Shape(quorums.write_voting, 8),
+    "queued voting": Shape(partial(quorums.write_voting, fifo=1), 2, mixes=_SAFETY),
     "refusals": Shape(notifications.write_refusals, 7, ("restart", "duplicate", "lose"), _SAFETY),
     "notifications": Shape(
         notifications.write_notifications, 8, mixes=(("lasting",),) * 3 + _SAFETY

@@ -90,7 +90,7 @@ def write_rounds(rng):
     return text
 
 
-def write_voting(rng):
+def write_voting(rng, fifo=0.35):
     """Two or three voters, some of which vote twice, and a learner with one or two quorums."""
     voters, is_process = rng.choice([2, 2, 2, 3]), rng.random() < 0.3
     counted = rng.random() < (0.1 if is_process else 0.7)
@@ -131,7 +131,7 @@ def write_voting(rng):
     ] * 4
     lines = [
         "spec voting",
-        "network fifo" * (rng.random() < 0.35),
+        "network fifo" * (rng.random() < fifo),
         "message Note" * notes,
         "message Ack(r: 1..2, v: 0..1)" + " counted" * counted,
         f"role S[{voters}] {{\nstable seen: 0..2 = 0",

@@ -1,0 +1,46 @@
+"""The unordered network as an over-approximation of FIFO links.
+
+Quorum transitions need messages that can wait without blocking others, so the unordered network often has
+far fewer reduced states. docs/design/protocol-reductions.md has the argument.
+"""
+
+from __future__ import annotations
+
+from dsmc.base.frozen import replace
+from dsmc.ir import stmt as s
+from dsmc.ir import system as y
+from dsmc.ir.expr import TRUE
+from dsmc.ir.fresh import code_of
+from dsmc.ir.protocol import NetworkKind, Program
+
+#: Additional runs can only make it easier to violate or reach one of these.
+PRESERVED = (y.Invariant, y.Reachable, y.Assertion, y.NoError)
+
+
+def collects_from_queues(program: Program) -> bool:
+    """Does a quorum receive messages from FIFO links?"""
+    queued = {decl.kind.name for decl in program.messages if decl.network is NetworkKind.FIFO}
+    if not queued:
+        return False
+    statements = (st for block in code_of(program) for st in s.walk(block))
+    arms = (arm for st in statements if isinstance(st, s.Receive) for arm in st.arms)
+    patterns = [arm.pattern for arm in arms if isinstance(arm, s.Collect)]
+    patterns += (handler.pattern for code in program.codes for handler in code.quorum_handlers)
+    return any(pattern.kind in queued for pattern in patterns)
+
+
+def without_order(program: Program, system: y.System) -> Program | None:
+    """Return the program without FIFO links, or None if that might remove a run of its `system`."""
+    from dsmc.reduce.protocol.network import Network
+
+    is_opaque = {route.channel.name for route in Network(system).routes} != set(system.channels)
+    # A queue and a bag may test the condition of a duplication at different times.
+    is_conditional = any(f.name == "duplicate" and f.when != TRUE for f in program.faults)
+    if is_opaque or is_conditional or any(decl.delay for decl in program.messages):
+        return None
+    messages = (
+        replace(decl, network=NetworkKind.UNORDERED) if decl.network is NetworkKind.FIFO else decl
+        for decl in program.messages
+    )
+    faults = (fault for fault in program.faults if fault.name != "reorder")
+    return replace(program, messages=tuple(messages), faults=tuple(faults))
