@@ -24,7 +24,13 @@ SCALING = {
     "scaling: set": ("set", "linearizable"),
     "scaling: queue": ("queue", "linearizable"),
     "scaling: registers": ("registers", "snapshot_isolation"),
+    "scaling: counter with timeouts": ("amounts", "linearizable"),
+    "scaling: counter with a stale read": ("stale read", "linearizable"),
+    "scaling: unordered queue": ("unordered queue", "linearizable"),
 }
+#: The share of the operations that time out in the workloads that have timeouts.
+_TIMEOUT_RATE = 0.02
+_WITH_TIMEOUTS = ("amounts", "stale read", "unordered queue")
 
 
 class Growth(NamedTuple):
@@ -61,10 +67,34 @@ def _execute(workload: str, size: int, rng: random.Random) -> Iterator[tuple[str
             yield "dequeue", "nil", queue.popleft() if queue else "nil"
 
 
+def _execute_with_timeouts(
+    workload: str, size: int, rng: random.Random
+) -> Iterator[tuple[str, object, object]]:
+    """Like `_execute`. An operation that times out has no result, and happens half of the time."""
+    total, bag = 0, list[int]()
+    for n in count():
+        is_update, is_late = rng.random() < 0.5, rng.random() < _TIMEOUT_RATE
+        happens = not is_late or rng.random() < 0.5
+        if workload == "stale read" and n == size - 1:
+            yield "read", "nil", total - 100
+        elif workload != "unordered queue":
+            amount = rng.randint(1, 5) if is_update else 0
+            total += amount * happens
+            f, arg, result = ("add", amount, amount) if is_update else ("read", "nil", total)
+            yield f, arg, None if is_late else result
+        elif is_update:
+            bag += [n] * happens
+            yield "enqueue", n, None if is_late else n
+        else:
+            taken = bag.pop(rng.randrange(len(bag))) if bag and happens else "nil"
+            yield "dequeue", "nil", None if is_late else taken
+
+
 def generate(workload: str, size: int, seed: int = 1) -> str:
-    """A linearizable EDN history of overlapping clients."""
+    """An EDN history of overlapping clients. It is linearizable, except for `stale read`."""
     rng = random.Random(seed)
-    operations = _execute(workload, size, rng)
+    execute = _execute_with_timeouts if workload in _WITH_TIMEOUTS else _execute
+    operations, processes = execute(workload, size, rng), list(range(_CLIENTS))
     event = "{{:process {}, :type :{}, :f :{}, :value {}}}\n".format
     lines, invoked, executed = list[str](), dict[int, int](), dict[int, str]()
     while size or invoked or executed:
@@ -73,8 +103,13 @@ def generate(workload: str, size: int, seed: int = 1) -> str:
             lines.append(executed.pop(client))
         elif client in invoked:
             f, arg, result = next(operations)
-            lines[invoked.pop(client)] = event(client, "invoke", f, arg)
-            executed[client] = event(client, "ok", f, result)
+            process = processes[client]
+            lines[invoked.pop(client)] = event(process, "invoke", f, arg)
+            if result is None:
+                executed[client] = event(process, "info", f, arg)
+                processes[client] += _CLIENTS
+            else:
+                executed[client] = event(process, "ok", f, result)
         elif size:
             invoked[client], size = len(lines), size - 1
             lines.append("")
@@ -88,12 +123,13 @@ def measure(name: str) -> Growth:
     with tempfile.TemporaryDirectory() as folder:
         path = Path(folder, "history.edn")
         command = [sys.executable, "-m", "dsmc", "history", "check", str(path), "-g", guarantee]
+        command += ["-o", "unordered_queue"] * (workload == "unordered queue")
         for size in SIZES:
             path.write_text(generate(workload, size), encoding="utf-8")
             child = os.spawnv(os.P_NOWAIT, sys.executable, [*command, "--max-time", "600"])
             _, status, usage = os.wait4(child, 0)
-            if status:
-                sys.exit(f"{name}: {guarantee} was not confirmed for {size:,} operations")
+            if os.waitstatus_to_exitcode(status) != (workload == "stale read"):
+                sys.exit(f"{name}: {guarantee} has the wrong verdict for {size:,} operations")
             seconds.append(usage.ru_utime + usage.ru_stime)
             memory.append(usage.ru_maxrss / (1 << (20 if sys.platform == "darwin" else 10)))
     return Growth(name, tuple(seconds), tuple(memory))
@@ -116,7 +152,8 @@ def render_growth(heading: Sequence[str], rows: Sequence[Growth]) -> str:
     note = (
         f"`python -m bench.histories --only scaling` checks {SIZES[0]:,} and {SIZES[1]:,} operations"
         f" by {_CLIENTS} overlapping clients,\nincluding start-up and reading the EDN file."
-        f" It fails if a ratio exceeds {MAX_RATIO}."
+        f" It fails if a ratio exceeds {MAX_RATIO}.\nIn the last three rows,"
+        f" {_TIMEOUT_RATE:.0%} of the operations time out."
     )
     lines = ["# Scaling of recorded histories", "", *(f"* {line}" for line in heading), ""]
     return "\n".join([*lines, *table(columns, cells, texts=2), "", note, ""])

@@ -18,6 +18,7 @@ from typing import NamedTuple
 
 from dsmc.histories.blocks import IMPOSSIBLE, Impossible
 from dsmc.histories.budget import Budget
+from dsmc.histories.counters import linearize_counter
 from dsmc.histories.model import Operation, Status, Value
 from dsmc.histories.objects import Specification
 from dsmc.histories.queues import linearize_queue
@@ -27,6 +28,7 @@ from dsmc.histories.zones import ordered
 #: Of more ways so many are followed, those that used the fewest writes. If none of them gets to the end,
 #: nothing is known.
 MOST = 200
+COLLECTIONS = ("set", "queue", "unordered_queue")
 _REGISTERS = ("register", "cas_register")
 
 
@@ -56,9 +58,11 @@ def found_at_once(
 
     Raises `Exhausted`.
     """
-    if spec.name in ("queue", "set") and not spec.initial and all(map(spec.fits, operations)):
-        if spec.name == "queue":
-            return linearize_queue(operations)
+    if spec.name == "counter" and all(map(spec.fits, operations)):
+        return linearize_counter(spec.initial, operations, budget)
+    if spec.name in COLLECTIONS and not spec.initial and all(map(spec.fits, operations)):
+        if spec.name != "set":
+            return linearize_queue(operations, is_fifo=spec.name == "queue")
         if all(one.f != "remove" for one in operations):
             return linearize_growing_set(operations)
     found = ordered(spec, operations)

@@ -8,14 +8,16 @@ from functools import reduce
 from dsmc.base.frozen import replace
 from dsmc.histories.blocks import Impossible
 from dsmc.histories.budget import Budget, Exhausted
-from dsmc.histories.lazily import found_at_once
+from dsmc.histories.lazily import COLLECTIONS, found_at_once
 from dsmc.histories.linearizability import Search, Stuck
 from dsmc.histories.model import PENDING, Operation, Status, Value
 from dsmc.histories.objects import ILLEGAL, Specification
 from dsmc.histories.sets import share_states
 
 _SECONDS = 3.0  # for looking at every order that gets far
-_SMALL = 100  # operations; the states of larger sets and queues are too costly to enumerate
+_SMALL = (
+    100  # operations; the states of larger sets, queues and counters are too costly to enumerate
+)
 
 
 def narrowed(spec: Specification, operations: Sequence[Operation], budget: Budget) -> Stuck:
@@ -23,7 +25,7 @@ def narrowed(spec: Specification, operations: Sequence[Operation], budget: Budge
 
     All orders are looked at if that is quick; otherwise one is shown. Raises `Exhausted`.
     """
-    if spec.name in ("set", "queue", "unordered_queue") and len(operations) > _SMALL:
+    if spec.name in (*COLLECTIONS, "counter") and len(operations) > _SMALL:
         return _first(spec, operations, budget)
     try:
         found = decided(

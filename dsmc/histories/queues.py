@@ -1,8 +1,9 @@
-"""Linearizability of a FIFO queue with distinct values, in O(n log n).
+"""Linearizability of a FIFO or unordered queue with distinct values, in O(n log n).
 
 Each value has an enqueue interval and a dequeue interval. A linearization exists exactly if one order of
 the values respects both interval orders. A dequeue that finds the queue empty acts as a value that enters
-and leaves at one instant, at which no other value is certain to be in the queue.
+and leaves at one instant, at which no other value is certain to be in the queue. An
+unordered queue needs only that last condition.
 """
 
 from __future__ import annotations
@@ -29,7 +30,9 @@ class _Item(NamedTuple):
     dequeue: Operation | None
 
 
-def linearize_queue(operations: Sequence[Operation]) -> tuple[Operation, ...] | Impossible | None:
+def linearize_queue(
+    operations: Sequence[Operation], *, is_fifo: bool = True
+) -> tuple[Operation, ...] | Impossible | None:
     """A linearization from the empty queue, or that there is none; None if a search is needed."""
     live = sorted((o for o in operations if o.status is not Status.FAIL), key=lambda o: o.invoked)
     enqueues = [one for one in live if one.f == "enqueue"]
@@ -40,6 +43,8 @@ def linearize_queue(operations: Sequence[Operation]) -> tuple[Operation, ...] | 
     values = _pair(enqueues, dequeues, pending)
     if values is None:
         return IMPOSSIBLE
+    if not is_fifo:
+        return _linearize_unordered(values, dequeues)
     empties = _place_empties(values, [one for one in dequeues if one.result is None])
     if empties is None:
         return IMPOSSIBLE
@@ -51,6 +56,42 @@ def linearize_queue(operations: Sequence[Operation]) -> tuple[Operation, ...] | 
     if not drained or _schedule(values + empties, {}) is None:
         return IMPOSSIBLE
     return IMPOSSIBLE if not pending and _schedule(values, drained) is None else None
+
+
+def _linearize_unordered(
+    values: list[_Item], dequeues: list[Operation]
+) -> tuple[Operation, ...] | Impossible | None:
+    """Each value enters as late and leaves as early as it can, so the queue is empty most often."""
+    if any(later.goes_on and one.result is None for one, later in pairwise(dequeues)):
+        return None
+    starts = {item.dequeue.id: item.leave_from for item in values if item.dequeue}
+    for one, later in pairwise(dequeues):
+        if later.goes_on:  # the dequeues of a drain keep their order
+            starts[later.id] = max(starts[one.id], starts.get(later.id, later.invoked))
+    values = [v._replace(leave_from=starts[v.dequeue.id]) if v.dequeue else v for v in values]
+    empties = _place_empties(values, [one for one in dequeues if one.result is None])
+    if empties is None or any(
+        item.dequeue and item.leave_from < starts.get(item.dequeue.id, -inf) for item in empties
+    ):
+        return IMPOSSIBLE
+    # At one instant, values leave, then the queue is seen empty, and then values enter to stay.
+    places = {one.id: place for place, one in enumerate(dequeues)}
+    points = [(item.leave_from, 1, 0, item.dequeue) for item in empties]
+    for item in values:
+        place = places.get(item.dequeue.id, 0) if item.dequeue else 0
+        stays = item.enter_by < item.leave_from
+        points.append((min(item.enter_by, item.leave_from), 2 * stays, place, item.enqueue))
+        points.append((item.leave_from, 0, place, item.dequeue))
+    # A pending dequeue does not choose its value, so it waits until all that remain must go.
+    order, held = list[Operation](), list[Operation]()
+    for _, phase, _, operation in sorted(points, key=lambda point: point[:3]):
+        if phase == 1:
+            order += held
+            held.clear()
+        if operation:
+            is_held = operation.f == "dequeue" and operation.returned is None
+            (held if is_held else order).append(operation)
+    return tuple(order)
 
 
 def _pair(

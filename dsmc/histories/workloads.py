@@ -5,14 +5,13 @@ additions to a set, the constant total of a bank, no long fork. Each object is j
 from __future__ import annotations
 
 import functools
-from bisect import bisect_left
 from collections.abc import Callable, Iterable, Mapping
 from fractions import Fraction
-from itertools import accumulate
-from math import inf, isfinite
+from math import isfinite
 from typing import Any
 
 from dsmc.histories import words
+from dsmc.histories.counters import Bounds
 from dsmc.histories.formats.elle import READS, is_transaction
 from dsmc.histories.formats.mistakes import reject_operation
 from dsmc.histories.linearizable import by_object
@@ -76,38 +75,14 @@ def _adds(history: Operations) -> list[Operation]:
 @_each_object
 def counter_bounds(history: Operations) -> Verdict:
     """Does each read lie between what was surely added and what may have been?"""
-    rises, falls = [], []
-    for add in _adds(history):
-        amount = _number(add, add.arg)
-        rises.append((add, max(amount, 0)))
-        falls.append((add, min(amount, 0)))
-    increments, decrements, reads = _Sums(rises), _Sums(falls), _reads(history)
-    for read in reads:
-        low = increments.sum_certain(read) + decrements.sum_possible(read)
-        high = increments.sum_possible(read) + decrements.sum_certain(read)
+    bounds = Bounds([(add, _number(add, add.arg)) for add in _adds(history)])
+    for read in _reads(history):
+        low, high = bounds.find(read)
         if not low <= _number(read, read.result) <= high:
             says = f"{words.named(read)} should be at least {words.value(low)}"
             says += f" and at most {words.value(high)}."
             return Violated("out of bounds", (says,), (), (read.id,))
     return Holds()
-
-
-class _Sums:
-    """Prefix sums of additions, by invocation time and by completion time."""
-
-    def __init__(self, adds: list[tuple[Operation, Any]]) -> None:
-        self._invoked = sorted((add.invoked, n) for add, n in adds)
-        self._returned = sorted((add.returned, n) for add, n in adds if add.returned is not None)
-        self._possible = [0, *accumulate(n for _, n in self._invoked)]
-        self._certain = [0, *accumulate(n for _, n in self._returned)]
-
-    def sum_certain(self, read: Operation) -> Any:
-        """The additions that completed before the read was invoked."""
-        return self._certain[bisect_left(self._returned, (read.invoked, -inf))]
-
-    def sum_possible(self, read: Operation) -> Any:
-        """The additions that were invoked by the time the read completed."""
-        return self._possible[bisect_left(self._invoked, (read.deadline, inf))]
 
 
 def _number(one: Operation, value: Value) -> Any:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import random
 from collections import Counter
+from itertools import pairwise
 
 import pytest
 
@@ -19,25 +20,35 @@ from dsmc.histories.lazily import found_at_once
 from dsmc.histories.linearizability import Search, Stuck
 from dsmc.histories.model import PENDING, Operation, Operations, Read, Status, Transactions
 from dsmc.histories.narrowing import decided, start_search
-from dsmc.histories.objects import ILLEGAL, SPECIFICATIONS
+from dsmc.histories.objects import (
+    ILLEGAL,
+    SPECIFICATIONS,
+    counter,
+    grow_set,
+    queue,
+    unordered_queue,
+)
 from dsmc.histories.verdict import Holds, Violated
 from dsmc.histories.workloads import counter_bounds
 
 SEEDS = 600
 
 
-def simulate(rng, spec, functions):
+def simulate(rng, spec, functions, least=-1):
     """A sequential run whose times are perturbed, so that it may not be linearizable."""
     state, found, spread = spec.initial, [], rng.randint(1, 6)
     for n in range(rng.randint(2, 8)):
         f, start = rng.choice(functions), n + rng.randint(0, spread)
         end = None if f != "drain" and rng.random() < 0.2 else start + rng.randint(0, 4)
         arg = {"enqueue": n, "read": None, "dequeue": None, "drain": None}.get(
-            f, rng.randint(-1, 2)
+            f, rng.randint(least, least + 3)
         )
         for step in range(len(state) + 1 if f == "drain" else 1):
             name = f.replace("drain", "dequeue")
             after, result = spec.functions[name].apply(state, arg)
+            if spec.name == "unordered_queue" and name == "dequeue" and state:
+                result = rng.choice(state)
+                after = tuple(value for value in state if value != result)
             state = after if rng.random() < 0.85 else state
             outcome = (PENDING, Status.INFO) if end is None else (result, Status.OK)
             found.append(Operation(len(found), n, None, name, arg, *outcome, start, end, step > 0))
@@ -45,18 +56,24 @@ def simulate(rng, spec, functions):
 
 
 @pytest.mark.parametrize(
-    ("name", "functions"),
+    ("spec", "functions", "least"),
     [
-        ("queue", "enqueue dequeue"),
-        ("queue", "enqueue enqueue enqueue dequeue drain"),
-        ("set", "add read contains"),
-        ("set", "add remove read contains"),
+        (queue(), "enqueue dequeue", -1),
+        (queue(), "enqueue enqueue enqueue dequeue drain", -1),
+        (unordered_queue(), "enqueue dequeue", -1),
+        (unordered_queue(), "enqueue enqueue enqueue dequeue drain", -1),
+        (grow_set(), "add read contains", -1),
+        (grow_set(), "add remove read contains", -1),
+        (counter(), "add read", -1),
+        (counter(), "add read", 0),
+        (counter(3), "add add read", 1),
     ],
+    ids=lambda value: getattr(value, "name", value),
 )
-def test_collections_agree_with_the_search(name, functions):
-    spec, outcomes = SPECIFICATIONS[name](), Counter()
+def test_quick_checks_agree_with_the_search(spec, functions, least):
+    outcomes = Counter()
     for seed in range(SEEDS):
-        operations = simulate(random.Random(seed), spec, functions.split())
+        operations = simulate(random.Random(seed), spec, functions.split(), least)
         order = found_at_once(spec, operations, Budget())
         if order is None:
             order = decided(start_search(spec, operations), Budget())
@@ -65,6 +82,12 @@ def test_collections_agree_with_the_search(name, functions):
         outcomes[violated] += 1
         if not violated:
             assert {one for one in operations if one.status is Status.OK} <= set(order)
+            assert len(set(order)) == len(order)
+            assert all(
+                order.index(a) < order.index(b)
+                for a, b in pairwise(operations)
+                if b.goes_on and b in order
+            ), seed
             state, now = spec.initial, 0
             for one in order:
                 state, now = spec.step(state, one), max(now, one.invoked)
@@ -106,12 +129,19 @@ def test_chronological_order_agrees_with_pruning(level, monkeypatch):
 
 
 @pytest.mark.parametrize(
-    ("workload", "guarantee"),
-    [("set", "linearizable"), ("queue", "linearizable"), ("registers", "si")],
+    ("workload", "guarantee", "object"),
+    [
+        ("set", "linearizable", None),
+        ("queue", "linearizable", None),
+        ("registers", "si", None),
+        ("amounts", "linearizable", None),
+        ("stale read", "linearizable", None),
+        ("unordered queue", "linearizable", "unordered_queue"),
+    ],
 )
-def test_long_histories_need_no_general_search(workload, guarantee, tmp_path, monkeypatch):
+def test_long_histories_need_no_general_search(workload, guarantee, object, tmp_path, monkeypatch):
     monkeypatch.delattr(deciders, "Polygraph")
     monkeypatch.delattr(Search, "advance")
     (tmp_path / "history.edn").write_text(generate(workload, 2100))
-    (finding,) = Recorded(tmp_path).judged(guarantee, None)
-    assert isinstance(finding.verdict, Holds)
+    (finding,) = Recorded(tmp_path, object=object).judged(guarantee, None)
+    assert isinstance(finding.verdict, Violated if workload == "stale read" else Holds)
