@@ -122,8 +122,8 @@ def _parse_arguments() -> argparse.Namespace:
     parser = page_parser(
         "bench.ladder",
         "Measure role-level protocols at realistic sizes.",
-        "Row names begin with protocol, design, study, larger, spin or throughput, "
-        "as in --only 'protocol (raft|paxos)'.",
+        "Row names begin with protocol, design, study, larger, production, bug, style, liveness, "
+        "spin or throughput, as in --only 'protocol (raft|paxos)'.",
     )
     add = parser.add_argument
     add("--budget", type=float, metavar="SECONDS", help="use this budget instead of timing SPIN")

@@ -25,6 +25,8 @@ _SHIPPED = {
 SPECS = {name: ROOT / "specs" / f"{stem}.dsm" for name, (stem, _) in _SHIPPED.items()}
 SPECS |= {path.stem: path for path in Path(__file__).parent.glob("specs/*.dsm")}
 DESIGNS = Path(__file__).parent / "designs"
+#: Whole protocols with a bug each, the ladder's protocols in other styles, and liveness properties.
+PRODUCTION = Path(__file__).parent / "production"
 SHIPPED = Path(__file__).parents[2] / "specs"
 #: The benchmark fails unless these protocols are decided within one budget.
 REQUIRED = ("raft", "paxos", "abd", "pbft")
@@ -47,6 +49,8 @@ class Case:
     removed: str = ""
     required: bool = False
     promela: Promela | None = None
+    #: The only property to check, if any.
+    selected: str = ""
 
     def write(self, folder: Path) -> Path:
         """Write the spec to check into a folder, and return its path."""
@@ -129,6 +133,22 @@ def list_verdict_cases(*, quick: bool) -> Iterator[Case]:
         for stem, name, body in _STUDIES:
             yield Case(f"study {stem} {name}", SHIPPED / f"{stem}.dsm", body=body)
         yield from _LARGER
+        yield from _list_production_cases()
+
+
+def _list_production_cases() -> Iterator[Case]:
+    groups = (
+        ("production", "protocols", "target"),
+        ("bug", "protocols", "bug"),
+        ("style", "styles", "target"),
+        ("liveness", "liveness", "target"),
+    )
+    for group, folder, model in groups:
+        for spec in sorted((PRODUCTION / folder).glob("*.dsm")):
+            yield Case(f"{group} {spec.stem}", spec, model)
+    for stem in ("abd", "cap"):
+        spec = PRODUCTION / "liveness" / f"{stem}.dsm"
+        yield Case(f"liveness {stem}, safety alone", spec, "target", selected="linearizable")
 
 
 def list_spin_cases(*, quick: bool) -> Iterator[Case]:

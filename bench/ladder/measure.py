@@ -73,6 +73,7 @@ def run_dsmc(case: Case, prepared: Path, budget: float, flags: str = "") -> Resu
     with TemporaryDirectory(prefix="bench-") as folder:
         cache = shutil.copytree(prepared, Path(folder, "cache"))
         command = [*CHECK, str(case.write(Path(folder))), "-m", case.model, *limits, "--json"]
+        command += ["-p", case.selected] * bool(case.selected)
         ran, report = reported([*command, *flags.split()], cache, budget + _GRACE)
     if report is None:
         return Result(case, Outcome.FAILED, ran.seconds, None, ran.peak)
