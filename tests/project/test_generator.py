@@ -64,6 +64,7 @@ def draw_texts(seed):
     yield generate(seed, ["stages"], [tuple(dict.fromkeys(sum(MIXES, ()))) * 3]).text
 
 
+@pytest.mark.slow
 def test_every_construct_and_fault_is_generated():
     """A new node of the syntax tree, keyword or row of `FAULTS` fails this until it is generated."""
     job = load_text(expand_every_form())

@@ -44,6 +44,7 @@ def outcome(report):
     return {result.name: (result.word, result.steps) for result in report.results}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("batch", range(20_000 // BATCH if is_evening() else 1))
 def test_random_protocols(batch):
     """Each batch compares `BATCH` protocols to which a reduction applies."""
@@ -279,6 +280,7 @@ def test_expectations_keep_their_meaning(tmp_path):
 # ---------------------------------------------------------------- notifications and flags
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("batch", range(20_000 // BATCH if is_evening() else 1))
 def test_random_notifications_and_flagged_replies(batch):
     counts = Counter()

@@ -71,6 +71,7 @@ def draw(seed):
     return next(spec.text for spec in specs if "network fifo" in spec.text)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("batch", range(4_000 if is_evening() else 1))
 def test_random_protocols(spec, batch):
     compared = [compare(spec(draw(5 * batch + n))) for n in range(5)]

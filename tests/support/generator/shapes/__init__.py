@@ -47,7 +47,7 @@ SHAPES = {
         notifications.write_notifications, 8, mixes=(("lasting",),) * 3 + _SAFETY
     ),
     "calls": Shape(calls.write_calls, 3),
-    "crashing calls": Shape(calls.write_calls, 5, ("crash",), (("safety",), ("rest",))),
+    "crashing calls": Shape(calls.write_calls, 7, ("crash",), (("safety",), ("rest",), ("rest",))),
     "pipeline": Shape(calls.write_pipeline, 4, solver=0.4),
     "lossy pipeline": Shape(calls.write_pipeline, 5, ("lose",), (*_SAFETY * 2, ("rest",))),
     "faulty pipeline": Shape(calls.write_pipeline, 6, ("crash", "restart", "restart", "partition")),
@@ -62,7 +62,7 @@ SHAPES = {
     ),
     "stages": Shape(memory.write_stages, 8, solver=0.4),
     "threads": Shape(memory.write_threads, 7, solver=0.2),
-    "latches": Shape(memory.write_latches, 4, mixes=(("lasting",),), solver=1.0),
+    "latches": Shape(memory.write_latches, 7, mixes=(("lasting",),), solver=1.0),
     "phases": Shape(memory.write_phases, 7, mixes=(("control",),)),
     "choices": Shape(elections.write_choices, 3, mixes=_SAFETY),
     "witnesses": Shape(elections.write_witnesses, 3, mixes=_SAFETY),
