@@ -79,11 +79,7 @@ SIDE_CONDITIONS = {
         ),
     ),
     "loss as delay: no property notices": (
-        Edit(
-            "reduce.late",
-            " or any(isinstance(prop, NOTICE) for prop in system.properties)",
-            "",
-        ),
+        Edit("reduce.late", "if isinstance(prop, NOTICE):", "if False:"),
     ),
     "safe states: the condition is stable": (
         Edit("reduce.safe_states", "blocks(self._network.writers(*predicates))", "blocks([])"),

@@ -114,7 +114,8 @@ class Comparison:
 
 
 def is_out_of_time(report):
-    stops = (report.statistics.stopped, *(result.note for result in report.results))
+    stops = [report.statistics.stopped, *(result.note for result in report.results)]
+    stops += (a.statistics.stopped if a.statistics else a.prepared for a in report.attempts)
     return Cause.TIME_LIMIT in map(cause_of, stops)
 
 
