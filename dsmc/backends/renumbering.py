@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
+from typing import Any, Self
 
 from dsmc.backends.observing import numbered
 from dsmc.backends.python.machine import PythonMachine
@@ -27,6 +28,17 @@ class Renumbering:
         self._reasons = [numbered(one).why for one in observers]
         self._numbers: dict[str, dict[int, int]] = {}
 
+    def as_data(self) -> list[Any]:
+        """Return it in a form that survives JSON."""
+        return [self._origins, self._reasons]
+
+    @classmethod
+    def from_data(cls, machine: PythonMachine, data: list[Any]) -> Self:
+        """Undo `as_data`."""
+        restored = cls(machine, ())
+        restored._origins, restored._reasons = data
+        return restored
+
     def adopt(self, machine: PythonMachine) -> None:
         """Replay the events in this process's observers, and tell them why any was undecided."""
         observers = machine.system.observers
@@ -34,7 +46,7 @@ class Renumbering:
             own, numbers = numbered(observer), self._numbers.setdefault(observer.variable, {})
             own.remembers.why = own.why or why
             for number, (event, before, about) in origins:
-                numbers[number] = own.after(event, numbers.get(before, before), about)
+                numbers[number] = own.after(event, numbers.get(before, before), tuple(about))
 
     def translate(self, machine: PythonMachine, run: Run) -> Run:
         """Return one of the runs with this process's numbers, after `adopt`."""

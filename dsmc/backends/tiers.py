@@ -37,7 +37,8 @@ def search(
         from dsmc.backends.c.search.keeping import Checkpoint
         from dsmc.backends.c.toolchain.tinycc import CompileError
 
-        kept = Checkpoint(Path(config.checkpoint), config.resume) if config.checkpoint else None
+        where = Checkpoint(Path(config.checkpoint), config.resume, config.provenance)
+        kept = where if config.checkpoint else None
         try:
             if config.cluster:
                 from dsmc.backends.c.partitioned.explore import explore as explore_on_cluster

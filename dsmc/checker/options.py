@@ -9,23 +9,16 @@ from dsmc.base.frozen import Frozen, replace
 from dsmc.checker.configuration import Configuration
 from dsmc.checker.coverage.count import Coverage, Passed
 from dsmc.checker.results import LogEntry, Result, Surprise
+from dsmc.checker.validation import validate
 from dsmc.engine.outcome import Limits, Rounds, SearchConfig, Statistics
 from dsmc.frontend.project import Job
 from dsmc.ir.expr import TRUE, conjuncts
 from dsmc.ir.system import System
 from dsmc.reduce.plan import Reductions
 
-_CHOICES = {
-    "engine": ("auto", "python", "c", "z3"),
-    "strategy": ("states", "lineage"),
-    "store": ("exact", "fingerprint"),
-    "order": ("breadth", "depth"),
-    "compiler": ("", "tcc", "cc"),
-}
-
 
 class Options(Frozen):
-    """How to check a job. Raises `ValueError` for an unknown choice.
+    """How to check a job. Raises `ValueError` for an invalid value or combination.
 
     Most fields are the flags of `dsmc check`; `to_the_end`, or `explore_all`, is `--all`, and `order`
     is `--search`.
@@ -73,9 +66,7 @@ class Options(Frozen):
             if isinstance(named.get("properties"), str):
                 named["properties"] = (named["properties"],)
             super().__init__(*args, **named)
-            for field, choices in _CHOICES.items():
-                if (value := getattr(self, field)) not in choices:
-                    raise ValueError(f"{field} must be one of {choices}, not {value!r}")
+            validate(self)
 
     @property
     def explore_all(self) -> bool:

@@ -82,7 +82,7 @@ Examples:
     "--checkpoint",
     callback=_folder,
     metavar="DIR",
-    help="Save checkpoints to DIR periodically, for use with --resume. Disables reductions.",
+    help="Save checkpoints to DIR periodically, for use with --resume.",
 )
 @click.option(
     "--store",
@@ -179,29 +179,25 @@ def check(
     unless the report says otherwise.
     """
     from dsmc.checker.api import Options
+    from dsmc.checker.validation import reject_ignored
     from dsmc.cli.json_report import as_data
     from dsmc.engine.outcome import Limits
     from dsmc.frontend.project import Overrides
 
-    of_states = {
-        "--checkpoint": checkpoint, "--store": store != "exact", "--search": order != "breadth",
-        "--all": to_the_end, "--coverage": coverage, "--max-states": max_states,
-        "--first": first, "--cluster": cluster, "--workers": workers,
-    }  # fmt: skip
-    _refuse_clashes(
-        [name for name, given in of_states.items() if given], engine, strategy, depth, rounds,
-        fault_rounds, resume=resume,
-    )  # fmt: skip
     source = click.get_current_context().get_parameter_source
-    given = (n for n in ("order", "store", "strategy") if source(n) is ParameterSource.COMMANDLINE)
-    options = Options(
-        properties, Limits(max_states, max_time, max_memory), to_the_end, engine, threads, first,
-        reductions, checkpoint, resume, fairness == "declared", store, order, coverage,
-        depth=20 if depth is None else depth, minimise=not no_minimise, narrow=not no_narrowing,
-        strategy=strategy, hunt=not no_hunt, explicit=frozenset(given),
-        rounds=rounds or _ROUNDS, cluster=cluster, workers=workers,
-        fault_rounds=(rounds or _ROUNDS) // 2 if fault_rounds is None else fault_rounds,
-    )  # fmt: skip
+    given = {name for name in Options._fields if source(name) is ParameterSource.COMMANDLINE}
+    try:
+        options = Options(
+            properties, Limits(max_states, max_time, max_memory), to_the_end, engine, threads, first,
+            reductions, checkpoint, resume, fairness == "declared", store, order, coverage,
+            depth=20 if depth is None else depth, minimise=not no_minimise, narrow=not no_narrowing,
+            strategy=strategy, hunt=not no_hunt, explicit=frozenset(given & {"order", "store", "strategy"}),
+            rounds=rounds or _ROUNDS, cluster=cluster, workers=workers,
+            fault_rounds=(rounds or _ROUNDS) // 2 if fault_rounds is None else fault_rounds,
+        )  # fmt: skip
+        reject_ignored(options, given)
+    except ValueError as error:
+        raise click.UsageError(str(error)) from None
     stay_connected(cluster, workers)
     reporter = AsJson(as_data, out) if as_json else AsText(_text(explain_reductions), out)
     cache = None if no_cache else known_answers()
@@ -219,39 +215,3 @@ def _text(explained: bool) -> Callable[[Any], str]:
         + coverage_text(report)
         + (reductions_text(report) if explained else "")
     )
-
-
-def _refuse_clashes(
-    of_states: list[str], engine: str, strategy: str, depth: int | None, rounds: int | None,
-    fault_rounds: int | None, *, resume: bool,
-) -> None:  # fmt: skip
-    """What is said of states means nothing to a search without them, nor the other way round."""
-    kept, manner = "--checkpoint" in of_states, {"--store", "--search"} & set(of_states)
-    said = ", ".join(of_states)
-    most = rounds or _ROUNDS
-    clashes = {
-        "--workers needs --cluster; use --threads on one machine": "--workers" in of_states
-        and "--cluster" not in of_states,
-        "--cluster cannot be combined with --checkpoint": "--cluster" in of_states and kept,
-        "--resume needs --checkpoint DIR": resume and not kept,
-        "--checkpoint cannot be combined with --engine python": kept and engine == "python",
-        "--checkpoint cannot be combined with --store fingerprint or --search depth": (
-            kept and manner
-        ),
-        "--store and --search cannot be combined with --engine python": (
-            manner and engine == "python"
-        ),
-        "--depth needs --engine z3": (depth is not None and engine != "z3"),
-        f"--engine z3 cannot be combined with {said}": of_states and engine == "z3",
-        "--rounds and --fault-rounds need --strategy lineage": (
-            (rounds, fault_rounds) != (None, None) and strategy != "lineage"
-        ),
-        "--strategy lineage cannot be combined with --engine": (
-            strategy == "lineage" and engine != "auto"
-        ),
-        f"--strategy lineage cannot be combined with {said}": (of_states and strategy == "lineage"),
-        f"--fault-rounds cannot exceed the number of rounds ({most})": (fault_rounds or 0) > most,
-    }
-    for message, clash in clashes.items():
-        if clash:
-            raise click.UsageError(message)

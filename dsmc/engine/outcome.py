@@ -53,6 +53,22 @@ class Limits(Frozen):
         return replace(self, seconds=seconds, given=self.given or self.seconds)
 
 
+class Provenance(Frozen):
+    """What a checkpoint records of the check that its search is part of."""
+
+    #: Hashes of the model with its properties, and of the reductions that the options allow.
+    check: str = ""
+    allowed: str = ""
+    #: The reductions that were applied, in words.
+    reductions: str = ""
+    #: A hash of what the observers compute, which generated code does not show.
+    observers: str = ""
+    #: The first search is saved in the folder itself, and each other one in a subfolder.
+    is_first: bool = True
+    #: Whether its state limit is a budget of the plan, after which the check goes on.
+    has_budget: bool = False
+
+
 class SearchConfig(Frozen):
     """Which engine searches (`auto`, `python`, `c`), and the settings of the C engine."""
 
@@ -69,6 +85,7 @@ class SearchConfig(Frozen):
     #: The Ray cluster over which the states are partitioned, if any. 0 workers means one per node.
     cluster: str = ""
     workers: int = 0
+    provenance: Provenance = Provenance()
 
 
 class Run(Frozen):

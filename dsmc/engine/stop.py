@@ -26,6 +26,15 @@ class Cause(enum.Enum):
     FIRST_FOUND = "only the first violation was requested"
 
 
+#: After these, the same search could find out more.
+RESUMABLE = frozenset(Cause) - {
+    Cause.STATE_BUDGET,
+    Cause.ABANDONED,
+    Cause.UNBOUNDED_CHANNEL,
+    Cause.FIRST_FOUND,
+}
+
+
 class Stop(str):
     """A cause with the value of its limit.
 

@@ -359,14 +359,6 @@ final { true }
     assert list(trace.reasons[:2]) == told
 
 
-def test_checkpoints_are_refused(spec: Write, tmp_path: Path) -> None:
-    path = spec(AP + "guarantee linearizable(reg)")
-    args = ["check", str(path), "--engine", "c", "--checkpoint", str(tmp_path / "kept")]
-    told = CliRunner().invoke(main, args)
-    assert told.exit_code == 2
-    assert "D716" in told.output
-
-
 WRONG = {
     "history reg: regster<bool>": "D201",
     "history reg: register": "D303",

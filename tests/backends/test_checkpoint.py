@@ -125,9 +125,7 @@ def test_growth(tmp_path: Path) -> None:
 def test_what_is_said(tmp_path: Path) -> None:
     system = model("two_phase.dsm", "five")
     fresh, again = Checkpoint(tmp_path / "m"), Checkpoint(tmp_path / "m", resume=True)
-    assert search(system, checkpoint=again).notes == ("there was no checkpoint",)
     stopped = search(system, limits=Limits(1000), checkpoint=fresh)
-    assert stopped.notes == (f"to resume: dsmc check … --checkpoint {tmp_path} --resume",)
     assert stopped.statistics.earlier == 0
     ended = search(system, checkpoint=again)
     (note,) = ended.notes
@@ -224,10 +222,10 @@ def kept(tmp_path: Path) -> Path:
     return tmp_path / "kept"
 
 
-def refused(system: System, folder: Path, *, resume: bool = True, **rest: Any) -> str:
+def refused(system: System, folder: Path, **rest: Any) -> str:
     """The code of why."""
     with pytest.raises(Mistakes) as caught:
-        search(system, checkpoint=Checkpoint(folder, resume), **rest)
+        search(system, checkpoint=Checkpoint(folder, resume=True), **rest)
     return caught.value.diagnostics[0].code
 
 
@@ -259,11 +257,10 @@ def test_what_was_not_counted_yet(kept: Path) -> None:
 
 
 def test_another_search(kept: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Another model, other options, a newer format; and no search writes over a checkpoint."""
+    """Another model, other options, a newer format."""
     system = model("causal_broadcast.dsm", "keeps_copies")
     assert refused(model("causal_broadcast.dsm", "forgets"), kept) == "D709"
     assert refused(system, kept, to_the_end=False) == "D709"
-    assert refused(system, kept, resume=False) == "D711"
     monkeypatch.setattr("dsmc.backends.c.search.checkpoint._FORMAT", 0)
     assert refused(system, kept) == "D709"
 
@@ -293,7 +290,7 @@ def test_an_upgrade_migrates_only_if_the_code_differs(tmp_path, monkeypatch, new
     where = Checkpoint(tmp_path / "m", resume=True)
     expected = all_of(search(system))
     search(system, limits=Limits(1000), checkpoint=where)
-    monkeypatch.setattr(checkpoint, "_hash_package", lambda: "next release")
+    monkeypatch.setattr(checkpoint, "hash_package", lambda: "next release")
     if new_layout:
         dense = layout._dense
         monkeypatch.setattr(layout, "_dense", lambda widths: dense(dict(reversed(widths.items()))))

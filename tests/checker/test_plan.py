@@ -79,7 +79,6 @@ def test_a_limit_of_the_user_ends_the_plan(cause):
     "changes",
     [
         {"exhaustive": True},
-        {"config": SearchConfig(checkpoint="folder")},
         {"reductions": NO_REDUCTIONS},
     ],
 )

@@ -499,8 +499,8 @@ CODES: dict[str, Page] = {
     "D709": Page(
         "checkpoint belongs to a different search",
         "A search can be resumed only with the same spec, constants, faults and properties. Paths,"
-        " comments, limits and the number of threads may differ. A checkpoint from another version of"
-        " dsmc must have the same number of states at each depth as the model has now.",
+        " comments, limits and the number of threads may differ. An unreduced search from another"
+        " version of dsmc must have the same number of states at each depth as the model has now.",
     ),
     "D710": Page(
         "corrupt checkpoint",
@@ -530,11 +530,6 @@ CODES: dict[str, Page] = {
         "nothing to check under a partition",
         "`dsmc cap` needs a history of operations, or else invariants and properties of the form `p"
         " leads to q`.",
-    ),
-    "D716": Page(
-        "checkpoints do not support histories",
-        "The states of a history observer are numbered differently in each run of dsmc, so they cannot"
-        " be saved. Run the search without `--checkpoint`.",
     ),
     "D717": Page(
         "no history to classify",
@@ -602,6 +597,11 @@ CODES: dict[str, Page] = {
         "`--max-memory` also applies to reports, trace files, pages and scenarios. The named output"
         " was left out; the verdicts are unaffected. Raise the limit, or choose fewer formats with"
         " `--trace-format`.",
+    ),
+    "D755": Page(
+        "checkpoint is in use",
+        "A running check has locked this model's checkpoint. Wait for it, or give each check its own"
+        " `--checkpoint` directory. The lock ends with its process, even if that is killed.",
     ),
     # ------------------------------------------------------------ warnings
     "D801": Page(

@@ -23,21 +23,22 @@ _QUOTED = frozenset({"doc", "shown", "file"})
 
 def key_of(*values: Any) -> str:
     """64 hexadecimal digits: the same for values that mean the same to this version of the tool."""
-    return hashlib.sha256("\n".join((tool(), *map(_text, values))).encode()).hexdigest()
+    return hashlib.sha256("\n".join((tool(), *map(write_out, values))).encode()).hexdigest()
 
 
-def _text(value: Any) -> str:
+def write_out(value: Any) -> str:
+    """Return a text that is the same for equal values, in every process."""
     match value:
         case Frozen():
             poll()
-            fields = (_text(getattr(value, f)) for f in value._fields if f not in _QUOTED)
+            fields = (write_out(getattr(value, f)) for f in value._fields if f not in _QUOTED)
             return f"{type(value).__name__}({','.join(fields)})"
         case Enum():
             return str(value)
         case tuple():
-            return f"({','.join(map(_text, value))})"
+            return f"({','.join(map(write_out, value))})"
         case frozenset():
-            return f"{{{','.join(sorted(map(_text, value)))}}}"
+            return f"{{{','.join(sorted(map(write_out, value)))}}}"
         case None | bool() | int() | float() | str():
             return repr(value)
         case _:

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import functools
 import math
-from pathlib import Path
 
 from dsmc.base.frozen import Frozen, replace
 from dsmc.base.limits import no_overtime, overtime
@@ -33,6 +32,7 @@ from dsmc.frontend.project import Job
 from dsmc.frontend.typecheck.models import ExpectCount, ExpectProperty
 from dsmc.ir import system as y
 from dsmc.ir.protocol import Program
+from dsmc.reduce.plan import NO_REDUCTIONS
 from dsmc.traces import growth
 from dsmc.traces.replay import ReplayError
 
@@ -57,7 +57,18 @@ def decide(check: Check, variant: Variant) -> Report:
     results of earlier searches.
     """
     plan = plan_variants(variant, may_unorder=_may_unorder(check, variant))
-    return follow(plan, functools.partial(_check_variant, check))
+    run = functools.partial(_check_variant, check)
+    if variant.label or not check.options.checkpoint:
+        return follow(plan, run)
+    from dsmc.checker.explicit.checkpointing import open_folder
+
+    name = "-".join(filter(None, (check.job.path.stem, check.job.name)))
+    with open_folder(name, variant.system or lower(variant.program), check.options) as folder:
+        check.runner.folder = folder
+        try:
+            return folder.add_notes(follow(plan, run))
+        finally:
+            check.runner.folder = None
 
 
 def _may_unorder(check: Check, variant: Variant) -> bool:
@@ -68,7 +79,7 @@ def _may_unorder(check: Check, variant: Variant) -> bool:
         for e in check.job.expectations
     )
     is_limited = variant.states or (options.limits.states or math.inf) <= variants.STATES_IN_QUEUES
-    is_exhaustive = options.to_the_end or options.checkpoint or is_counted
+    is_exhaustive = options.to_the_end or is_counted
     return options.reductions.quorums and not (is_exhaustive or is_limited)
 
 
@@ -129,7 +140,7 @@ def _check_variant(check: Check, variant: Variant) -> Checked:
 
 
 def _adapt(check: Check, variant: Variant) -> Check:
-    """Expectations, announcements and checkpoints apply to the original program only."""
+    """Expectations, announcements and hunts apply to the original program only."""
     limits = check.options.limits
     limits = replace(
         limits, states=min(filter(None, (limits.states, variant.states)), default=None)
@@ -137,7 +148,7 @@ def _adapt(check: Check, variant: Variant) -> Check:
     options = replace(check.options, limits=limits)
     if not variant.label:
         return replace(check, options=options)
-    options = replace(options, checkpoint="", resume=False, hunt=False)
+    options = replace(options, hunt=False)
     if variant.only_proves:
         options = replace(options, first=True, minimise=False)
     return replace(check, job=replace(check.job, expectations=()), options=options, announce=None)
@@ -146,6 +157,11 @@ def _adapt(check: Check, variant: Variant) -> Check:
 def _search(check: Check, target: Subject, variant: Variant, previous: dict[int, Run]) -> Findings:
     """Search, unless any counterexample is enough and a `previous` one still replays."""
     query, note = replace(_make_query(target, check.options), audit=not check.optional), ""
+    if (folder := check.runner.folder) and not check.optional:
+        config = replace(query.config, checkpoint=str(folder.path), resume=check.options.resume)
+        query = replace(query, config=config, is_variant=bool(variant.label))
+        if folder.is_unreduced and not variant.label:
+            query = replace(query, reductions=NO_REDUCTIONS)
     if previous and check.options.first:
         unknown = dict.fromkeys(query.temporal, Lived(Verdict.UNKNOWN, NOTHING.stopped))
         return Findings(Explored(previous, NOTHING), {}, {}, Lives(unknown))
@@ -170,11 +186,6 @@ def _make_query(target: Subject, options: Options) -> Query:
     if options.first:
         limits = replace(limits, enough=all_except(y.Reachable, y.Fires))
     config = replace(options.config, cluster=options.cluster, workers=options.workers)
-    if options.checkpoint:
-        name = "-".join(filter(None, (target.job.path.stem, target.job.name)))
-        config = replace(
-            config, checkpoint=str(Path(options.checkpoint) / name), resume=options.resume
-        )
     asks_nothing = not options.properties and not all_except(y.NoError)
     return Query(
         wanted | probes,

@@ -153,7 +153,7 @@ def merge_traces(first: Explored, traced: Explored | None, missing: frozenset[in
         ended, stopped=ended.stopped or before.stopped, complete=ended.complete and before.complete,
         states=before.states + last.states, transitions=before.transitions + last.transitions,
         seconds=before.seconds + last.seconds, preparation=before.preparation + last.preparation,
-        unreduced=before.unreduced + last.unreduced,
+        unreduced=before.unreduced + last.unreduced, earlier=before.earlier + last.earlier,
     )  # fmt: skip
     return replace(
         first, statistics=counted, pump=first.pump or traced.pump, not_shortest=traced.not_shortest
@@ -192,6 +192,7 @@ def _sum(each: Sequence[Statistics], parts: Sequence[Reduced]) -> Statistics:
         seconds=sum(s.seconds for s in each), complete=complete,
         stopped=each[-1].stopped, engine=max(each, key=lambda s: s.states).engine,
         preparation=sum(s.preparation for s in each), unreduced=unreduced,
+        earlier=sum(s.earlier for s in each),
         reductions=describe(parts, unreduced / max(each[0].states, 1)),
         applied=list_switches(record for part in parts for record in part.in_effect),
     )  # fmt: skip

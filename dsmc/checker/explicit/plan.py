@@ -56,12 +56,11 @@ def plan_searches(query: Query) -> Plan:
     """Decide a query."""
     plain = Attempt(Reason.INITIAL, query.wanted, query.config, supervisors=query.supervisors)
     may_reduce = query.reductions.any and not query.exhaustive
-    if may_reduce and not query.config.checkpoint:
+    if may_reduce:
         return (
             yield from _check_separately(query, plain) if query.temporal else _check_safety(query)
         )
-    found = yield from _check_liveness(query, plain) if query.temporal else _search(query, plain)
-    return replace(found, notes=found.notes + ("--checkpoint disables reductions",) * may_reduce)
+    return (yield from _check_liveness(query, plain) if query.temporal else _search(query, plain))
 
 
 def _check_separately(query: Query, plain: Attempt) -> Plan:

@@ -7,7 +7,7 @@ import itertools
 import math
 import time
 from collections.abc import Callable, Sequence
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from dsmc.backends import tiers
 from dsmc.backends.python.machine import PythonMachine
@@ -54,6 +54,9 @@ from dsmc.reduce.proofs import Proofs
 from dsmc.traces.lift import build_machine
 from dsmc.traces.minimal import minimal
 
+if TYPE_CHECKING:
+    from dsmc.checker.explicit.checkpointing import CheckFolder
+
 
 class Runner:
     """Runs every search of one check."""
@@ -70,6 +73,8 @@ class Runner:
         self.warnings: dict[Diagnostic, None] = {}
         #: Whether Ctrl-C was pressed. Nothing new is started after that.
         self.interrupted = False
+        #: Saves the queries whose configuration names a checkpoint.
+        self.folder: CheckFolder | None = None
 
     def decide(
         self, machine: PythonMachine, query: Query, variant: str = "", note: str = ""
@@ -110,6 +115,7 @@ class _Execution:
         self._query = query
         self._variant = variant
         self._note = note
+        self._folder = runner.folder if query.config.checkpoint else None
         self._solver: tuple[Preparation, Pausable[Prepared]] | None = None
         self._ordering: Ordering | None = None
         self._audits = itertools.count()
@@ -262,9 +268,15 @@ class _Execution:
 
         return watch
 
-    @no_overtime()
     def _search(self, attempt: Attempt) -> Explored:
-        query, budget, watch = self._query, attempt.budget, self._supervise(attempt)
+        watch = self._supervise(attempt)
+        if self._folder is None:
+            return self._run_engine(attempt, watch)
+        return self._folder.search(self._machine, self._query, attempt, watch, self._run_engine)
+
+    @no_overtime()
+    def _run_engine(self, attempt: Attempt, watch: Watcher) -> Explored:
+        query, budget = self._query, attempt.budget
         limits = self._runner.restrict(query.limits)
         if attempt.reason is Reason.RANDOM and attempt.part is None:
             return run_randomly(self._machine, attempt, limits, watch)
@@ -335,10 +347,19 @@ class _Execution:
     # ------------------------------------------------------------ hunts
 
     def _hunt(self, hunt: Hunt) -> Explored:
+        if self._folder is None:
+            found = self._run_hunt(hunt)
+        else:
+            found = self._folder.hunt(self._machine, self._query, hunt, self._run_hunt)
+        self._hunted += hunt.work
+        return found
+
+    def _run_hunt(self, hunt: Hunt) -> Explored:
         """Run a hunt. Its traces are minimised at once: the paused search may use all remaining time."""
         query = replace(
             self._query,
             wanted=hunt.properties,
+            config=replace(self._query.config, checkpoint=""),
             temporal=frozenset(),
             hunt=False,
             audit=False,
@@ -369,7 +390,6 @@ class _Execution:
                     )
                 except KeyboardInterrupt as error:
                     self._runner.notice(stop_of(error))
-        self._hunted += hunt.work
         return replace(found, decided=runs)
 
     def _search_with_fewer_faults(self, query: Query, hunt: Hunt) -> Explored:

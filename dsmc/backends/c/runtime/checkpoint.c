@@ -11,7 +11,7 @@ void mark_level(search *s, int event)
 	if (s->no_memory)
 		return;
 	extent m = {s->states.count, s->level_at.count, s->node_count, s->transitions, s->initial,
-	    (u64)event, s->load_limit, s->grows};
+	    (u64)event, s->load_limit, s->grows, s->looked, s->unreduced};
 	s->whole = m;
 }
 
@@ -34,12 +34,29 @@ int dsmc_arrays(search *s, const extent *m, u64 **states, u64 **levels, u64 **no
 
 /* ---- going on */
 
-static int fill(table *t, const u64 *keys, u64 count)
+static int fill_nodes(search *s)
 {
-	for (u64 i = 0; i < count; i++)
-		if (!table_add(t, keys[i], (u32)(i + 1)))
+	for (u64 node = 1; node <= s->node_count; node++)
+		if (!table_add(&s->nodes, s->pairs[node], (u32)node))
 			return 0;
 	return 1;
+}
+
+/* Under symmetry the set holds canonical forms. The first `concrete` states are not stored as such. */
+OWN_FRAME static int add_states(search *s, u64 concrete)
+{
+	for (u64 i = 0; i < s->states.count; i++) {
+		u64 key = i < concrete ? key_of_kept(s->workers, s->states.at[i]) : s->states.at[i];
+		if (!table_add(&s->set, key, (u32)(i + 1)))
+			return 0;
+	}
+	reset_room(s->workers);
+	return 1;
+}
+
+OWN_FRAME static int fill_set(search *s)
+{
+	return !AGAIN(&s->workers[0].back) && add_states(s, s->stores_forms ? s->initial : s->states.count);
 }
 
 static void decide_again(search *s, const u32 *level, const u32 *kind)
@@ -64,10 +81,14 @@ int dsmc_restore(search *s, const extent *m, const u32 *level, const u32 *kind)
 	s->initial = m->initial;
 	s->load_limit = m->load_limit;
 	s->grows = m->grows;
-	s->whole = *m;
-	decide_again(s, level, kind);
+	s->looked = m->looked;
+	s->unreduced = m->unreduced;
+	s->stores_forms = s->m->expands_forms && m->levels > 1;
 	share_level(s);
 	lend_room(s);
-	return fill(&s->set, s->states.at, m->states) && fill(&s->nodes, s->pairs + 1, m->nodes)
-	    && find_loaded(s);
+	if (!fill_nodes(s) || !fill_set(s) || !find_loaded(s))
+		return 0;
+	decide_again(s, level, kind);
+	s->whole = *m; /* last: until now there is nothing to save */
+	return 1;
 }

@@ -40,7 +40,7 @@ void close_ignored(search *s)
 	s->ignored = NULL;
 }
 
-static u64 key_of_kept(worker *w, u64 handle)
+u64 key_of_kept(worker *w, u64 handle)
 {
 	u64 orbit;
 	if (!w->s->m->canonical)

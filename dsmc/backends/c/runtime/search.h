@@ -96,7 +96,7 @@ typedef struct worker {
 /* How far a search was when its last whole level ended, and how that level ended. Of the arrays that
  * only grow: how much of them. */
 typedef struct extent {
-	u64 states, levels, nodes, transitions, initial, event, load_limit, grows;
+	u64 states, levels, nodes, transitions, initial, event, load_limit, grows, looked, unreduced;
 } extent;
 
 #if THREADS
@@ -270,6 +270,8 @@ int why(search *s);
 u64 *reserve(u64 *room);
 
 /* ignored.c */
+/* The key under which a stored state is in the set. */
+u64 key_of_kept(worker *w, u64 handle);
 int find_ignored(search *s);
 void close_ignored(search *s);
 

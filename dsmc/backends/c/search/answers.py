@@ -21,7 +21,7 @@ ASKED = ctypes.CFUNCTYPE(ctypes.c_uint32, ctypes.c_uint32, ctypes.c_uint32, _WOR
 #: As in `runtime/platform.h`: shall what takes long end?
 OVER = ctypes.CFUNCTYPE(ctypes.c_int)
 #: The event cannot be.
-_NONE = (1 << 32) - 1
+IMPOSSIBLE = (1 << 32) - 1
 
 #: An observer, an event, and the words of the observer's state and of the event's arguments.
 Query: TypeAlias = tuple[int, ...]
@@ -73,7 +73,7 @@ def make_resolver(observers: Sequence[Observer]) -> Resolver:
         try:
             return numbers[which].after(event, number, decode(which, event, rest))
         except RangeError:
-            return _NONE
+            return IMPOSSIBLE
 
     return resolve
 

@@ -1,9 +1,9 @@
 """A search on disk, so that another process can go on with it.
 
-Three files of 64-bit words only ever grow: the states in order, where each level begins, the nodes
-that states are made of. `checkpoint.json` says how much of each counts, with its SHA-256, and whose
-they are; it is replaced at once when what it tells of is on the disk. So whatever moment a process
-ends at, what it left is whole; and what was cut off or changed is noticed.
+Four files of 64-bit words only ever grow: the states in order, where each level begins, the nodes that
+states are made of, and the queries to observers. `checkpoint.json` says how much of each counts, with
+its SHA-256, and which search they belong to. It is replaced atomically once that data is on the disk.
+So a process that is killed at any moment leaves a valid checkpoint, and damage is noticed.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ import json
 import os
 import re
 import sys
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
 from typing import Any
@@ -23,10 +23,13 @@ from dsmc.backends.c import RUNTIME
 from dsmc.base.diagnostics import Diagnostic, Mistakes
 from dsmc.base.frozen import Frozen
 from dsmc.base.source import NOWHERE
+from dsmc.engine.outcome import Provenance
+from dsmc.engine.search import Progress
 
-_MANIFEST = "checkpoint.json"
+MANIFEST = "checkpoint.json"
 #: Raise it when the manifest, `Mark` or the event and kind numbers of `runtime/search.h` change.
-_FORMAT = 2
+_FORMAT = 3
+_FILES = {"states", "levels", "nodes"}
 
 
 class Mark(Frozen):
@@ -40,6 +43,8 @@ class Mark(Frozen):
     event: int
     load_limit: int
     grows: int
+    looked: int = 0
+    unreduced: int = 0
 
 
 class Saved(Frozen):
@@ -51,37 +56,45 @@ class Saved(Frozen):
     decided: dict[int, tuple[int, int]]
     files: dict[str, tuple[int, str]]
     whose: Mapping[str, str] = {}
+    milestones: tuple[Progress, ...] = ()
 
 
-def identity(model: str, wanted: frozenset[int], *, to_the_end: bool) -> dict[str, str]:
+def identity(
+    model: str, wanted: frozenset[int], provenance: Provenance, *, to_the_end: bool
+) -> dict[str, str]:
     """Identify the search whose generated C code is `model`.
 
     Without its comments, that code has no paths or line numbers. It fixes the transitions, the
     properties and the bit layout of a state; `store.c` fixes how those bits are compressed. So a
-    change of layout is detected without a new format version. `writer` is not part of the identity:
-    when the rest differs, it distinguishes an edited model from an upgrade of dsmc.
+    change of layout is detected without a new format version. `writer` and the fields after it are not
+    part of the identity: when the rest differs, they distinguish an edited model from an upgrade.
     """
     store = (RUNTIME / "store.c").read_text(encoding="utf-8")
     return {
         "format": str(_FORMAT),
         "encoding": _hash_code(f"{sys.byteorder} {store}"),
-        "model": _hash_code(model),
-        "question": _hash(f"{sorted(wanted)} {to_the_end}"),
-        "writer": _hash_package(),
+        "model": _hash_code(model + provenance.observers),
+        "question": hash_text(f"{sorted(wanted)} {to_the_end}"),
+        "writer": hash_package(),
+        "check": provenance.check,
+        "allowed": provenance.allowed,
+        "reductions": provenance.reductions,
     }
 
 
 def search_key(whose: Mapping[str, str]) -> str:
     """Return a hash that is equal for searches that can load each other's states."""
-    return _hash(str(sorted(item for item in whose.items() if item[0] != "writer")))
+    key = {name: whose.get(name) for name in ("encoding", "model", "question")}
+    return hash_text(str(sorted((key | {"format": "2"}).items())))  # format 3 stores states alike
 
 
 def _hash_code(code: str) -> str:
-    return _hash(" ".join(re.sub(r"/\*.*?\*/", " ", code, flags=re.DOTALL).split()))
+    return hash_text(" ".join(re.sub(r"/\*.*?\*/", " ", code, flags=re.DOTALL).split()))
 
 
 @functools.cache
-def _hash_package() -> str:
+def hash_package() -> str:
+    """Return a hash of this version of dsmc."""
     digest = hashlib.sha256()
     for path in sorted(Path(sys.modules["dsmc"].__path__[0]).rglob("*")):
         if path.suffix in (".py", ".c", ".h", ".dsm", ".lark"):
@@ -89,7 +102,8 @@ def _hash_package() -> str:
     return digest.hexdigest()
 
 
-def _hash(text: str) -> str:
+def hash_text(text: str) -> str:
+    """Return the SHA-256 of a text."""
     return hashlib.sha256(text.encode()).hexdigest()
 
 
@@ -104,23 +118,24 @@ class Folder:
 
     # ------------------------------------------------------------ writing
 
-    def prepare(self) -> None:
-        """Make the folder. Raises `OSError`; `Mistakes` if somebody's checkpoint is there."""
-        self._path.mkdir(parents=True, exist_ok=True)
-        if (self._path / _MANIFEST).exists():
-            raise _mistake(
-                "D711",
-                f"`{self._path}` already contains a checkpoint",
-                "resume it with `--resume`, or choose another directory",
-            )
-
     def save(
-        self, mark: Mark, decided: Mapping[int, tuple[int, int]], arrays: dict[str, memoryview]
+        self,
+        mark: Mark,
+        decided: Mapping[int, tuple[int, int]],
+        arrays: dict[str, memoryview],
+        milestones: Sequence[Progress],
     ) -> None:
         """Write what has come, then that it counts. Raises `OSError`: then all is as it was."""
+        self._path.mkdir(parents=True, exist_ok=True)
         sums = {name: self._append(name, data) for name, data in arrays.items()}
-        files = {name: (len(data), sums[name].hexdigest()) for name, data in arrays.items()}
-        self._replace(_as_text(Saved(mark, dict(decided), files, self._whose)))
+        manifest = {
+            "whose": self._whose,
+            "mark": {name: getattr(mark, name) for name in Mark._fields},
+            "decided": decided,
+            "files": {name: (len(data), sums[name].hexdigest()) for name, data in arrays.items()},
+            "milestones": dump_milestones(milestones),
+        }
+        write_sealed(self._path / MANIFEST, manifest)
         self._sums, self._sizes = sums, {name: len(data) for name, data in arrays.items()}
 
     def _append(self, name: str, data: memoryview) -> Any:
@@ -135,39 +150,11 @@ class Folder:
         total.update(data[done:])
         return total
 
-    def _replace(self, text: str) -> None:
-        temporary = self._path / f".{_MANIFEST}"
-        with temporary.open("w", encoding="utf-8") as file:
-            file.write(text)
-            file.flush()
-            os.fsync(file.fileno())
-        temporary.replace(self._path / _MANIFEST)
-        folder = os.open(self._path, os.O_RDONLY)
-        try:
-            os.fsync(folder)
-        finally:
-            os.close(folder)
-
     # ------------------------------------------------------------ reading
 
     def saved(self) -> Saved | None:
         """What the manifest says; None if there is none. Raises `Mistakes`."""
-        try:
-            text = (self._path / _MANIFEST).read_text(encoding="utf-8")
-        except FileNotFoundError:
-            return None
-        except UnicodeDecodeError:
-            raise self._damaged(_MANIFEST) from None
-        sum_, _, body = text.partition("\n")
-        if sum_ != _hash(body):
-            raise self._damaged(_MANIFEST)
-        try:
-            data = json.loads(body)
-            if int(data["whose"].get("format", 1)) > _FORMAT:
-                raise self.mismatch("has a newer format", "upgrade dsmc")
-            return _from_data(data)
-        except (AttributeError, KeyError, TypeError, ValueError):
-            raise self._damaged(_MANIFEST) from None
+        return read_manifest(self._path)
 
     def can_load(self, saved: Saved) -> bool:
         """Is it a checkpoint of this search, in this encoding?"""
@@ -177,23 +164,22 @@ class Folder:
         """Raise `Mistakes` if the identity differs in a way that no upgrade explains."""
         if saved.whose.get("writer") != self._whose["writer"]:
             return
-        if saved.whose["model"] != self._whose["model"]:
+        if saved.whose.get("model") != self._whose["model"]:
             advice = "resume with the original spec, constants and faults"
             raise self.mismatch("belongs to another model", advice)
-        if saved.whose["question"] != self._whose["question"]:
+        if saved.whose.get("question") != self._whose["question"]:
             advice = "resume with the same `--property` and `--all`"
             raise self.mismatch("was written with other options", advice)
 
     def mismatch(self, problem: str, advice: str) -> Mistakes:
         """Return the error for a checkpoint that this search cannot use."""
-        message = f"the checkpoint in `{self._path}` {problem}"
-        return _mistake("D709", message, f"{advice}, or start a new search in another directory")
+        return report_mismatch(self._path, problem, advice)
 
     def read_levels(self, saved: Saved) -> memoryview:
         """Verify every file without loading the states, and return the `levels` array."""
         for name, (size, expected) in saved.files.items():
             digest = hashlib.sha256()
-            with suppress(FileNotFoundError), (self._path / name).open("rb") as file:
+            with suppress(OSError), (self._path / name).open("rb") as file:
                 while chunk := file.read(min(size - file.tell(), 1 << 20)):
                     digest.update(chunk)
             if digest.hexdigest() != expected:
@@ -203,7 +189,7 @@ class Folder:
     def fill(self, saved: Saved, arrays: dict[str, memoryview]) -> None:
         """Read the arrays. Raises `Mistakes` if they are not what was written."""
         for name, data in arrays.items():
-            size, sum_ = saved.files[name]
+            size, sum_ = saved.files.get(name, (-1, ""))
             if size != len(data) or not self._read(name, data):
                 raise self._damaged(name)
             self._sums[name] = hashlib.sha256(data)
@@ -215,30 +201,106 @@ class Folder:
         try:
             with (self._path / name).open("rb") as file:
                 return file.readinto(data) == len(data)
-        except FileNotFoundError:
+        except OSError:
             return False
 
     def _damaged(self, name: str) -> Mistakes:
-        message = f"the checkpoint in `{self._path}` is damaged: `{name}` is missing or has changed"
-        return _mistake("D710", message, "delete it, or start a new search in another directory")
+        return report_damage(self._path / name)
 
 
-def _mistake(code: str, message: str, help: str) -> Mistakes:
+# ---------------------------------------------------------------- errors
+
+
+def make_error(code: str, message: str, help: str) -> Mistakes:
+    """Return an error that has no place in a spec."""
     return Mistakes((Diagnostic(code, message, NOWHERE, "", help),))
 
 
-# ---------------------------------------------------------------- the manifest
+def report_mismatch(folder: Path, problem: str, advice: str) -> Mistakes:
+    """Return the error for a checkpoint of another search."""
+    message = f"the checkpoint in `{folder}` {problem}"
+    return make_error("D709", message, f"{advice}, or start a new search in another directory")
 
 
-def _as_text(saved: Saved) -> str:
-    """JSON; the hash of it stands in the first line."""
-    mark = {name: getattr(saved.mark, name) for name in Mark._fields}
-    data = {"whose": saved.whose, "mark": mark, "decided": saved.decided, "files": saved.files}
-    body = json.dumps(data, indent=1)
-    return f"{_hash(body)}\n{body}"
+def report_damage(file: Path) -> Mistakes:
+    """Return the error for a file that is not what was written."""
+    problem = f"`{file.name}` is missing or has changed"
+    message = f"the checkpoint in `{file.parent}` is damaged: {problem}"
+    return make_error("D710", message, "delete it, or start a new search in another directory")
 
 
-def _from_data(data: Any) -> Saved:
-    decided = {int(number): (level, kind) for number, (level, kind) in data["decided"].items()}
-    files = {name: (size, sum_) for name, (size, sum_) in data["files"].items()}
-    return Saved(Mark(**data["mark"]), decided, files, dict(data["whose"]))
+# ---------------------------------------------------------------- JSON files
+
+
+def write_sealed(path: Path, data: object) -> None:
+    """Replace a file atomically and durably by JSON, preceded by its hash. Raises `OSError`."""
+    body, temporary = json.dumps(data), path.with_name(f".{path.name}.new")
+    with temporary.open("w", encoding="utf-8") as file:
+        file.write(f"{hash_text(body)}\n{body}")
+        file.flush()
+        os.fsync(file.fileno())
+    temporary.replace(path)
+    folder = os.open(path.parent, os.O_RDONLY)
+    try:
+        os.fsync(folder)
+    finally:
+        os.close(folder)
+
+
+def read_sealed(path: Path) -> dict[str, Any] | None:
+    """Return what `write_sealed` wrote, or None if there is no file. Raises `Mistakes`."""
+    try:
+        expected, _, body = path.read_text(encoding="utf-8").partition("\n")
+        data = json.loads(body) if expected == hash_text(body) else None
+    except FileNotFoundError:
+        return None
+    except (OSError, ValueError, RecursionError):
+        data = None
+    if not isinstance(data, dict):
+        raise report_damage(path)
+    return data
+
+
+def read_manifest(folder: Path) -> Saved | None:
+    """Return the manifest of a saved search, or None if there is none. Raises `Mistakes`."""
+    data = read_sealed(folder / MANIFEST)
+    try:
+        if data is not None and int(data["whose"].get("format", 1)) > _FORMAT:
+            raise report_mismatch(folder, "has a newer format", "upgrade dsmc")
+        return None if data is None else _parse_manifest(data)
+    except (AttributeError, KeyError, TypeError, ValueError):
+        raise report_damage(folder / MANIFEST) from None
+
+
+def _parse_manifest(data: dict[str, Any]) -> Saved:
+    mark = Mark(**{name: _count(value) for name, value in data["mark"].items()})
+    decided = {
+        _count(int(number)): (_count(level), _count(kind))
+        for number, (level, kind) in data["decided"].items()
+    }
+    files = {name: (_count(size), sum_) for name, (size, sum_) in data["files"].items()}
+    sizes_agree = all(files[name][0] == 8 * getattr(mark, name) for name in _FILES)
+    is_beyond = any(level > mark.levels for level, _ in decided.values())
+    if not (mark.levels and sizes_agree) or is_beyond or files.keys() - {*_FILES, "observers"}:
+        raise ValueError
+    whose = {name: str(value) for name, value in data["whose"].items()}
+    return Saved(mark, decided, files, whose, load_milestones(data.get("milestones", ())))
+
+
+def _count(value: object) -> int:
+    if not isinstance(value, int) or not 0 <= value < 1 << 64:
+        raise ValueError
+    return value
+
+
+def dump_milestones(milestones: Sequence[Progress]) -> list[list[int]]:
+    """Return milestones as rows of numbers."""
+    return [[m.states, m.transitions, m.depth, m.frontier, *sorted(m.decided)] for m in milestones]
+
+
+def load_milestones(rows: Sequence[Sequence[object]]) -> tuple[Progress, ...]:
+    """Undo `dump_milestones`. Raises `ValueError` or `TypeError` for other data."""
+    return tuple(
+        Progress(states, transitions, depth, frontier, 0.0, "", frozenset(decided))
+        for states, transitions, depth, frontier, *decided in (map(_count, row) for row in rows)
+    )

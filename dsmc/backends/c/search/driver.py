@@ -146,9 +146,9 @@ class Driver:
     def __init__(
         self, system: System, layout: Layout, model: Tier, search: Tier, threads: int,
         wanted: frozenset[int], limits: Limits, *, fingerprints: bool = False,
-        resolve: Resolver | None = None,
+        resolve: Resolver | None = None, renumber: Callable[[State], State] | None = None,
     ) -> None:  # fmt: skip
-        self._layout = layout
+        self._layout, self._renumber = layout, renumber
         self._deadline = time.perf_counter() + (
             math.inf if limits.seconds is None else limits.seconds
         )
@@ -317,7 +317,7 @@ class Driver:
         kinds = (_U32 * (self._properties + 1))(*[NOT] * self._properties)
         for number, (level, kind) in decided.items():
             levels[number], kinds[number] = level, kind
-        if not self.call("dsmc_restore", self._s, _numbers_of(mark), levels, kinds):
+        if not self.call_with_search("dsmc_restore", _numbers_of(mark), levels, kinds):
             raise MemoryError
 
     # ------------------------------------------------------------ states
@@ -349,7 +349,8 @@ class Driver:
             box_register(of, words[count + i], self._leaves)
             for i, of in enumerate(self._layout.boxed.values())
         )
-        return self._layout.to_reference(packed, boxes)
+        state = self._layout.to_reference(packed, boxes)
+        return self._renumber(state) if self._renumber else state
 
     def _leaves(self, reference: int) -> list[int]:
         if reference not in self._boxes:

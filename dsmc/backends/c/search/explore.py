@@ -11,16 +11,15 @@ from dsmc.backends.c.search.cooling import Cooler
 from dsmc.backends.c.search.driver import FINISHED, LOADED, NO_MEMORY, PAUSED, TOO_MANY, Driver
 from dsmc.backends.c.search.growth import Growth
 from dsmc.backends.c.search.keeping import Checkpoint, Keeper
+from dsmc.backends.c.search.numbering import Numbering
 from dsmc.backends.c.search.result import Ended, Result
 from dsmc.backends.c.search.told import Told
 from dsmc.backends.c.toolchain import build
 from dsmc.backends.c.toolchain.tier import Tier
 from dsmc.backends.python.machine import PythonMachine
-from dsmc.base.diagnostics import Diagnostic, Mistakes
 from dsmc.base.frozen import replace
 from dsmc.base.limits import Interrupts, overtime
 from dsmc.base.resources import cores
-from dsmc.base.source import NOWHERE
 from dsmc.engine.milestones import SliceProgress, find_next_milestone
 from dsmc.engine.outcome import Engine, Explored, Limits, Pump, SearchConfig, Statistics, Whole
 from dsmc.engine.search import (
@@ -49,12 +48,6 @@ _FIRST_PATIENCE = 0.1
 _PATIENCE = 5e-6
 
 
-_HISTORIES = Diagnostic(
-    "D716", "checkpoints do not support histories", NOWHERE, "",
-    "omit --checkpoint, or select the other properties with --property",
-)  # fmt: skip
-
-
 def explore(
     machine: PythonMachine,
     wanted: frozenset[int],
@@ -76,11 +69,12 @@ def explore(
     """
     asked = time.perf_counter() if asked is None else asked
     try:
-        search = _Search(machine, wanted, manner, limits, to_the_end, watch, asked, symmetric)
+        search = _Search(
+            machine, wanted, manner, limits, to_the_end, watch, asked, symmetric, checkpoint
+        )
     except (KeyboardInterrupt, MemoryError) as error:
         return _nothing(stop_of(error), asked)
     try:
-        search.keep(checkpoint)
         return search.with_lives(search.run(), whole)
     finally:
         search.close()
@@ -119,6 +113,7 @@ class _Search:
     def __init__(
         self, machine: PythonMachine, wanted: frozenset[int], manner: SearchConfig, limits: Limits,
         to_the_end: bool, watch: Watcher | None, asked: float, symmetric: tuple[Symmetric, ...],
+        checkpoint: Checkpoint | None,
     ) -> None:  # fmt: skip
         self._asked = asked
         self._machine = machine
@@ -132,6 +127,7 @@ class _Search:
         layout = Layout(machine.system)
         self._text = generate(machine.system, layout, symmetric, order=machine.order)
         self._model, self._code = compile_tiers(self._text, manner.compiler)
+        numbering = Numbering(machine) if checkpoint and machine.system.observers else None
         self._driver = Driver(
             machine.system,
             layout,
@@ -141,15 +137,22 @@ class _Search:
             wanted,
             limits,
             fingerprints=manner.fingerprints,
+            resolve=numbering.resolve if numbering else None,
+            renumber=numbering.share if numbering else None,
         )
         self._driver.ask(self._meets_limit)
-        self._keeper: Keeper | None = None
         self._cooler = Cooler()
         self._stopped = ""
         self._finished = self._aborted = False
         self._growth = Growth(machine, self._driver)
         self._pump: Pump | None = None
         self._milestones: list[Progress] = []
+        self._keeper: Keeper | None = None
+        if checkpoint is not None:
+            provenance = checkpoint.provenance
+            provenance = provenance if numbering else replace(provenance, observers="")
+            whose = identity(self._text, wanted, provenance, to_the_end=to_the_end)
+            self._keeper = Keeper(checkpoint, whose, self._milestones, numbering)
         self._began = time.perf_counter()
 
     def close(self) -> None:
@@ -161,14 +164,6 @@ class _Search:
 
     # ------------------------------------------------------------ searching
 
-    def keep(self, where: Checkpoint | None) -> None:
-        """Write checkpoints."""
-        if where is not None and self._machine.system.observers:
-            raise Mistakes((_HISTORIES,))
-        if where is not None:
-            whose = identity(self._text, self._wanted, to_the_end=self._to_the_end)
-            self._keeper = Keeper(where, whose)
-
     def run(self) -> Explored:
         """Search, until something ends it."""
         try:
@@ -176,9 +171,7 @@ class _Search:
         except (KeyboardInterrupt, MemoryError) as error:
             self._stopped, self._aborted = stop_of(error), True
         with overtime():
-            if self._keeper is not None and self._stopped:
-                with Interrupts():
-                    self._keeper.save(self._driver)
+            self._save_after(self._stopped)
             return self._result()
 
     def with_lives(self, explored: Explored, whole: Whole | None) -> Explored:
@@ -190,17 +183,30 @@ class _Search:
         if whole is None or not known or over or self._aborted:
             return explored
         try:
-            return replace(explored, lives=whole(self._driver, stopped))
+            if self._keeper is not None:
+                self._keeper.complete(self._driver)
+            lives = whole(self._driver, stopped)
         except KeyboardInterrupt as error:  # what was found of the states stands
+            self._save_after(stop_of(error))
             return replace(
                 explored, statistics=replace(explored.statistics, stopped=stop_of(error))
             )
+        self._save_after(*(lived.note for lived in lives.found.values()))
+        return replace(explored, lives=lives)
+
+    @overtime()
+    def _save_after(self, *stops: str) -> None:
+        if self._keeper is not None:
+            with Interrupts():
+                for stopped in stops:
+                    self._keeper.save_after(self._driver, stopped)
 
     def _begin(self) -> int:
         """The initial states, or those of the checkpoint; what they decide."""
         event = self._keeper.begin(self._driver) if self._keeper is not None else None
         if event is not None:
             self._growth.go_on(self._driver.mark())
+            self._tell(tuple(self._milestones))
             return event
         self._growth.begin()
         event = self._driver.begin()

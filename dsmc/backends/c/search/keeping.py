@@ -8,15 +8,18 @@ state or verdict, works across state layouts, and writes to a subfolder, leaving
 
 from __future__ import annotations
 
-import shlex
 import time
 from contextlib import suppress
 from pathlib import Path
 
-from dsmc.backends.c.search.checkpoint import Folder, Mark, Saved, search_key
+from dsmc.backends.c.search.checkpoint import Folder, Mark, Saved, report_damage, search_key
 from dsmc.backends.c.search.driver import Driver
+from dsmc.backends.c.search.numbering import Numbering
 from dsmc.base.diagnostics import Mistakes
 from dsmc.base.frozen import Frozen
+from dsmc.engine.outcome import Provenance
+from dsmc.engine.search import Progress
+from dsmc.engine.stop import RESUMABLE, Cause, cause_of
 
 #: Seconds between two checkpoints: at least, and at most unless there is nothing new.
 LEAST, MOST = 1.0, 60.0
@@ -25,10 +28,11 @@ SHARE = 20
 
 
 class Checkpoint(Frozen):
-    """Where a search is kept, and whether it goes on from what is there."""
+    """Where a search is kept. With `resume`, it also looks for checkpoints to migrate or to adopt."""
 
     path: Path
     resume: bool = False
+    provenance: Provenance = Provenance()
 
 
 class _Migration:
@@ -69,14 +73,24 @@ def _count_by_depth(levels: memoryview, mark: Mark) -> list[int]:
 
 
 class Keeper:
-    """Writes checkpoints of one search."""
+    """Writes checkpoints of one search. It saves and restores the search's list of `milestones`."""
 
-    def __init__(self, where: Checkpoint, whose: dict[str, str]) -> None:
-        self._where = where
-        self._whose = whose
-        self._folder = Folder(where.path, whose)
+    def __init__(
+        self,
+        where: Checkpoint,
+        whose: dict[str, str],
+        milestones: list[Progress],
+        numbering: Numbering | None,
+    ) -> None:
+        self._where, self._whose = where, whose
+        self._milestones, self._numbering = milestones, numbering
+        self._name = search_key(whose)[:16]
+        is_first = where.provenance.is_first
+        self._folder = Folder(
+            where.path if is_first else where.path / f"search-{self._name}", whose
+        )
         self._migration: _Migration | None = None
-        self._written = 0  # levels
+        self._written = (0, 0)  # states, levels
         self._due = time.perf_counter() + LEAST
         self.earlier = 0  # transitions
         self._came_from = ""
@@ -85,21 +99,20 @@ class Keeper:
     def begin(self, driver: Driver) -> int | None:
         """Go on from the checkpoint, if there is one: how its last level ended.
 
-        Raises `Mistakes` if it cannot be gone on from, `OSError`, `MemoryError`.
+        Raises `Mistakes` if it cannot be gone on from, `MemoryError`.
         """
-        found = self._find() if self._where.resume else None
+        found = self._find()
         if found is None:
-            self._folder.prepare()
-            if self._where.resume and self._migration is None:
-                self._came_from = "there was no checkpoint"
             return None
         source, saved = found
-        source.fill(saved, driver.arrays(saved.mark))
+        log = memoryview(bytearray(saved.files.get("observers", (0,))[0] // 8 * 8))
+        source.fill(saved, driver.arrays(saved.mark) | ({"observers": log} if log else {}))
+        if self._numbering and not self._numbering.replay(log.cast("Q")):
+            raise report_damage(self._where.path / "observers")
         if source is self._folder:
-            self._written = saved.mark.levels
-        else:
-            self._folder.prepare()
+            self._written = saved.mark.states, saved.mark.levels
         driver.restore(saved.mark, saved.decided)
+        self._milestones[:] = saved.milestones
         self.earlier = saved.mark.transitions
         self._came_from = f"resumed from the checkpoint of {saved.mark.states:,} states"
         self._due = time.perf_counter() + LEAST
@@ -109,13 +122,12 @@ class Keeper:
         """Return a checkpoint that can be loaded as it is. Start a migration if one is needed."""
         saved = self._folder.saved()
         if saved is None:
-            return self._find_renamed()
+            return self._find_renamed() if self._where.resume else None
         if self._folder.can_load(saved):
             return self._folder, saved
         self._folder.reject_other_search(saved)
         original = self._folder
-        name = f"migrated-{search_key(self._whose)[:16]}"
-        self._folder = Folder(self._where.path / name, self._whose)
+        self._folder = Folder(self._where.path / f"migrated-{self._name}", self._whose)
         migrated = self._folder.saved()
         if migrated is None or migrated.mark.levels < saved.mark.levels:
             self._migration = _Migration(original, saved)
@@ -125,7 +137,7 @@ class Keeper:
         """Return the largest checkpoint of this search under another file or model name."""
         found = []
         parent = self._where.path.parent
-        for path in (*parent.glob("*"), *parent.glob("*/migrated-*")):
+        for path in (*parent.glob("*"), *parent.glob(f"*/*-{self._name}")):
             folder = Folder(path, self._whose)
             with suppress(Mistakes, OSError):  # other models' files do not concern this search
                 if (saved := folder.saved()) and folder.can_load(saved):
@@ -140,31 +152,43 @@ class Keeper:
         """Write a checkpoint, if the last one is long enough ago."""
         self._validate(driver)
         if time.perf_counter() >= self._due:
-            self.save(driver)
+            self._save(driver)
 
-    def save(self, driver: Driver) -> None:
+    def save_after(self, driver: Driver, stopped: str) -> None:
+        """Write a checkpoint if the check ends here and could be resumed."""
+        cause = cause_of(stopped)
+        is_budget = cause is Cause.STATE_LIMIT and self._where.provenance.has_budget
+        if cause in RESUMABLE and not is_budget:
+            self._save(driver)
+
+    def complete(self, driver: Driver) -> None:
+        """Add the last levels before a long phase, unless the search was too short to be saved."""
+        if any(self._written):
+            self._save(driver)
+
+    def _save(self, driver: Driver) -> None:
         """Write a checkpoint, if there is something new. What is in the way is noted."""
         self._validate(driver)
         mark = driver.mark()
-        if mark.levels == self._written:
+        if (mark.states, mark.levels) <= self._written:
             return
-        began = time.perf_counter()
+        began, arrays = time.perf_counter(), driver.arrays(mark)
+        if self._numbering:
+            arrays["observers"] = memoryview(self._numbering.log.tobytes())
+        passed = [one for one in self._milestones if one.transitions <= mark.transitions]
         try:
-            self._folder.save(mark, driver.decided(), driver.arrays(mark))
-            self._written, self._failed = mark.levels, ""
+            self._folder.save(mark, driver.decided(), arrays, passed)
+            self._written, self._failed = (mark.states, mark.levels), ""
         except OSError as error:
             self._failed = error.strerror or str(error)
         now = time.perf_counter()
         self._due = now + min(max(LEAST, SHARE * (now - began)), MOST)
 
-    def notes(self, *, stopped: bool) -> tuple[str, ...]:
-        """What the report says; if the search was stopped, how to go on."""
+    def notes(self) -> tuple[str, ...]:
+        """What the report says."""
         notes = [self._came_from] if self._came_from else []
         if self._migration is not None:
             notes.append(self._migration.describe())
         if self._failed:
             notes.append(f"the last checkpoint could not be written: {self._failed}")
-        if stopped and self._written:
-            where = f"--checkpoint {shlex.quote(str(self._where.path.parent))} --resume"
-            notes.append(f"to resume: dsmc check … {where}")
         return tuple(notes)

@@ -9,7 +9,6 @@ from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import Frozen, replace
 from dsmc.base.limits import SHORT_OVERTIME, overtime
 from dsmc.engine.outcome import NOT_TOLD, Engine, Explored, Pump, Run, Statistics
-from dsmc.engine.search import FIRST_FOUND, GROWS
 from dsmc.engine.stop import NO_TRACE, stop_of
 from dsmc.ir.expr import TRUE
 
@@ -40,11 +39,6 @@ class Ended(Frozen):
             return levels, levels if self.finished else 0
         return levels if frontier else max(0, levels - 1), max(0, levels - 1)
 
-    @property
-    def may_go_on(self) -> bool:
-        """Would it find out more, if it were not stopped?"""
-        return self.stopped not in ("", GROWS, FIRST_FOUND)
-
 
 class Result:
     """Tells it."""
@@ -69,13 +63,13 @@ class Result:
             preparation=ended.preparation, unreduced=self._unreduced(),
             earlier=self._keeper.earlier if self._keeper is not None else 0,
         )  # fmt: skip
-        notes = self._notes(ended, states)
+        notes = self._notes(states)
         if stopped and self._driver.decided().keys() - runs.keys() - untold:
             notes += (NO_TRACE,)
         return Explored(runs, statistics, pump, notes=notes)
 
-    def _notes(self, ended: Ended, states: int) -> tuple[str, ...]:
-        kept = self._keeper.notes(stopped=ended.may_go_on) if self._keeper is not None else ()
+    def _notes(self, states: int) -> tuple[str, ...]:
+        kept = self._keeper.notes() if self._keeper is not None else ()
         return (*kept, error_bound(states)) if self._driver.has_fingerprints() else kept
 
     def _runs(self, untold: frozenset[int]) -> tuple[dict[int, Run], str]:
@@ -96,8 +90,8 @@ class Result:
             return found, stop_of(error)
 
     def _unreduced(self) -> int:
-        """What a step does that has no value depends on names: then nobody knows. Nor does a checkpoint."""
-        known = self._machine.error not in self._driver.decided() and self._keeper is None
+        """What a step does that has no value depends on names: then nobody knows."""
+        known = self._machine.error not in self._driver.decided()
         return self._driver.unreduced() if self._told.symmetric and known else 0
 
     def _initial(self, inside: int, levels: int) -> int:

@@ -1,0 +1,219 @@
+"""The checkpoint of a whole check: a locked folder with its saved searches and finished phases.
+
+A resumed check follows the search plan from the start. The plan is repeatable, so it makes the same
+requests. Those that had finished are answered from the journal, and the others continue from their
+saved states. Both replay their milestones, which brings the supervisors back to where they were.
+
+Soundness does not rest on that. States are loaded only into a search with the same generated code, and
+a result is recalled only for the same system, request and version of dsmc.
+"""
+
+from __future__ import annotations
+
+import re
+import shlex
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager, suppress
+from pathlib import Path
+
+import filelock
+
+from dsmc.backends.c.search.checkpoint import (
+    MANIFEST,
+    hash_package,
+    hash_text,
+    make_error,
+    read_manifest,
+    report_mismatch,
+)
+from dsmc.backends.python.machine import PythonMachine
+from dsmc.base.frozen import replace
+from dsmc.base.limits import overtime
+from dsmc.checker.cache.key import write_out
+from dsmc.checker.explicit.attempt import Attempt, Hunt, Query, Reason
+from dsmc.checker.explicit.journal import read_entry, write_entry
+from dsmc.checker.options import Options, Report
+from dsmc.engine.milestones import SliceProgress, list_milestones
+from dsmc.engine.outcome import Explored, Provenance
+from dsmc.engine.search import Progress, Watcher
+from dsmc.engine.stop import NO_TRACE, RESUMABLE, Abandoned, Cause, cause_of
+from dsmc.ir.system import System
+from dsmc.reduce.interface import Reduced, describe
+
+_NO_REDUCTIONS = "the checkpoint was written without reductions; to use them, start a new search"
+_LIVENESS = "the liveness analysis started again, on the saved states"
+#: The causes with which a hunt ends by itself.
+_HUNT_ENDS = (None, Cause.ABANDONED, Cause.FIRST_FOUND)
+
+
+@contextmanager
+def open_folder(name: str, system: System, options: Options) -> Iterator[CheckFolder]:
+    """Lock the subfolder of a model while it is checked. Raises `Mistakes`, `OSError`."""
+    path = Path(options.checkpoint, name)
+    path.parent.mkdir(parents=True, exist_ok=True)
+    try:
+        lock = filelock.FileLock(path.with_name(f".{name}.lock")).acquire(blocking=False)
+    except filelock.Timeout:
+        message = f"another check is using the checkpoint in `{path}`"
+        raise make_error("D755", message, "wait for it, or choose another directory") from None
+    with lock:
+        path.mkdir(exist_ok=True)
+        yield CheckFolder(path, system, options)
+
+
+class CheckFolder:
+    """Saves and resumes the searches and hunts of one check."""
+
+    def __init__(self, path: Path, system: System, options: Options) -> None:
+        self.path, self._resume = path, options.resume
+        self._texts = {system: write_out(system)}
+        # Names may contain line numbers, which do not make a different model.
+        model = re.sub(r"'[^']*'", "", self._texts[system])
+        self._label = Provenance(
+            hash_text(f"{model} {options.to_the_end}"), hash_text(write_out(options.reductions))
+        )
+        self._notes: list[str] = []
+        self._has_recalled = False
+        #: The reductions of the saved searches that this check may be unable to continue.
+        self._outdated: dict[str, None] = {}
+        #: Whether it continues the one unreduced search of a checkpoint in format 1 or 2.
+        self.is_unreduced = False
+        if self._list_searches() and not options.resume:
+            message = f"`{path}` already contains a checkpoint"
+            raise make_error(
+                "D711", message, "resume it with `--resume`, or choose another directory"
+            )
+        for folder in self._list_searches():
+            self._examine(folder)
+        if self.is_unreduced and options.reductions.any and not options.to_the_end:
+            self._notes.append(_NO_REDUCTIONS)
+        self._is_new = not self._has_progress()
+
+    def _list_searches(self) -> list[Path]:
+        return [
+            folder for folder in (self.path, *self.path.glob("*/")) if (folder / MANIFEST).exists()
+        ]
+
+    def _has_progress(self) -> bool:
+        return bool(self._list_searches() or any(self.path.glob("results/*.json")))
+
+    def _examine(self, folder: Path) -> None:
+        saved = read_manifest(folder)
+        whose = saved.whose if saved else {}
+        is_ours = whose.get("writer") == hash_package()
+        if not whose.get("check"):
+            if folder == self.path:
+                self.is_unreduced, self._label = True, Provenance()
+        elif is_ours and self._label.check not in ("", whose["check"]):
+            advice = "resume with the original spec, constants, faults, `--property` and `--all`"
+            raise report_mismatch(self.path, "belongs to another model or other properties", advice)
+        elif whose.get("reductions") and not (is_ours and whose["allowed"] == self._label.allowed):
+            self._outdated[whose["reductions"]] = None
+
+    def search(
+        self,
+        machine: PythonMachine,
+        query: Query,
+        attempt: Attempt,
+        watch: Watcher,
+        run: Callable[[Attempt, Watcher], Explored],
+    ) -> Explored:
+        """Return the recorded result of an attempt, or `run` it from its saved states."""
+        request = replace(
+            attempt, config=None, part=None, supervisors=(), after=bool(attempt.after)
+        )
+        entry = self._locate(machine, query, request, attempt.part)
+        label = self._describe(machine, query, attempt)
+        if recalled := self._recall(entry, machine):
+            found, passed = recalled
+            self._outdated.pop(label.reductions, None)
+            s = found.statistics
+            with suppress(Abandoned):  # it has finished already
+                watch(SliceProgress(s.states, s.transitions, s.depth, 0, 0.0, milestones=passed))
+            return found
+        milestones: list[Progress] = []
+
+        def record(now: Progress) -> None:
+            milestones.extend(list_milestones(now))
+            watch(now)
+
+        found = run(replace(attempt, config=replace(attempt.config, provenance=label)), record)
+        self._notes += [note for note in found.notes if note != NO_TRACE]
+        if found.statistics.earlier:  # perhaps from the folder of a renamed model
+            self._is_new = False
+            self._outdated.pop(label.reductions, None)
+            if found.lives and not attempt.budget.states:
+                self._notes.append(_LIVENESS)
+        lived = found.lives.found.values() if found.lives else ()
+        if not (found.statistics.stopped or any(cause_of(one.note) for one in lived)):
+            self._record(entry, machine, found, milestones)
+        return found
+
+    def hunt(
+        self, machine: PythonMachine, query: Query, hunt: Hunt, run: Callable[[Hunt], Explored]
+    ) -> Explored:
+        """Return the recorded result of a hunt, or `run` it."""
+        entry = self._locate(machine, query, replace(hunt, part=None), hunt.part)
+        if recalled := self._recall(entry, machine):
+            return recalled[0]
+        found = run(hunt)
+        if found.statistics.cause in _HUNT_ENDS:
+            self._record(entry, machine, found, ())
+        return found
+
+    def add_notes(self, report: Report) -> Report:
+        """Say what was resumed, and how to continue."""
+        notes = ["resumed with the results of the phases that had finished"] * self._has_recalled
+        notes += self._notes
+        notes += [
+            f"migrated the checkpoint: it was reduced differently ({reductions}), so its states were"
+            " left intact and the search started again"
+            for reductions in self._outdated
+        ]
+        if self._resume and self._is_new:
+            notes.append("there was no checkpoint")
+        stops = (report.statistics.stopped, *(result.note for result in report.results))
+        if any(cause_of(stop) in RESUMABLE for stop in stops) and self._has_progress():
+            where = shlex.quote(str(self.path.parent))
+            notes.append(f"to resume: dsmc check … --checkpoint {where} --resume")
+        return replace(report, notes=tuple(dict.fromkeys((*report.notes, *notes))))
+
+    def _describe(self, machine: PythonMachine, query: Query, attempt: Attempt) -> Provenance:
+        system, budget, limit = machine.system, attempt.budget.states, query.limits.states
+        return replace(
+            self._label,
+            reductions=describe([attempt.part]) if attempt.part else "",
+            observers=hash_text(write_out(system.observers) + hash_package()),
+            is_first=attempt.reason is Reason.INITIAL and not query.is_variant,
+            has_budget=budget is not None and (limit is None or budget < limit),
+        )
+
+    def _locate(
+        self, machine: PythonMachine, query: Query, request: Attempt | Hunt, part: Reduced | None
+    ) -> Path:
+        if machine.system not in self._texts:
+            self._texts[machine.system] = write_out(machine.system)
+        limits = query.limits
+        question = (query.exhaustive, query.fair, query.minimise, limits.enough, limits.aside)
+        claims = part and (describe([part]), part.names, part.proves, part.shortest)
+        asked = write_out((request, question, claims))
+        key = hash_text(f"{hash_package()} {self._texts[machine.system]} {asked}")
+        return self.path / "results" / f"{key}.json"
+
+    def _recall(
+        self, entry: Path, machine: PythonMachine
+    ) -> tuple[Explored, tuple[Progress, ...]] | None:
+        recalled = read_entry(entry, machine) if self._resume else None
+        self._has_recalled |= recalled is not None
+        return recalled
+
+    @overtime()  # the result would be lost
+    def _record(
+        self, entry: Path, machine: PythonMachine, found: Explored, milestones: Sequence[Progress]
+    ) -> None:
+        if found.doubts:
+            return
+        try:
+            write_entry(entry, machine, found, milestones)
+        except OSError as error:
+            self._notes.append(f"a result could not be saved: {error.strerror or error}")

@@ -1,0 +1,231 @@
+"""Checkpoints of whole checks: with reductions and guarantees, across phases, and under a lock."""
+
+import json
+import os
+import shutil
+
+import pytest
+
+from dsmc import Limits, Mistakes, Options, Reductions, check, load
+from dsmc.backends import observing, tiers
+from dsmc.backends.c.search import checkpoint, keeping
+from dsmc.base.frozen import replace
+from dsmc.checker.explicit import checkpointing, runner, supervisors
+from dsmc.frontend.compile import compile_job
+from dsmc.reduce.plan import at_once, only
+from tests.checker.test_repeatable import DEEP
+
+SYMMETRIC = """role A[4] {
+  var n: 0..9 = 0
+  fair action count when n < 9 { n += 1 }
+}
+invariant small { forall a in A: a.n < 10 }
+invariant uneven { sum(a.n for a in A) != 30 }
+"""
+LIVE = SYMMETRIC + "ltl ends { eventually (forall a in A: a.n == 9) }\n"
+OBSERVED = """message Copy(v: 0..2)
+history reg: register<0..2> = 0
+role Writer { process { for v in 1..2 { begin reg.write(v); broadcast Copy(v) to Reader; end reg.write } } }
+role Reader[2] {
+  var value: 0..2 = 0
+  on Copy(v) { value := v }
+  process { begin reg.read; end reg.read -> value; begin reg.read; end reg.read -> value }
+}
+guarantee monotonic_reads(reg)
+guarantee read_your_writes(reg)
+"""
+INDEPENDENT = """role A[3] {
+  var n: 0..5 = 0
+  var m: 0..5 = 0
+  action first when n < 5 { n += 1 }
+  action second when m < 5 { m += 1 }
+}
+invariant small { forall a in A: a.n + a.m < 10 }
+"""
+OPTIONS = Options(
+    engine="c", compiler="tcc", threads=1, reductions=Reductions(after=20), handler_coverage=False
+)
+
+
+@pytest.fixture(autouse=True)
+def _in_a_folder(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr(os, "fsync", lambda _: None)
+
+
+def run(path, states=None, **changes):
+    options = replace(OPTIONS, limits=Limits(states), checkpoint="saved", resume=True)
+    return check(load(path)[0], replace(options, **changes))
+
+
+def summarise(report):
+    s = report.statistics
+    results = [(r.name, r.word, r.trace and r.trace.steps) for r in report.results]
+    return results, s.states, s.transitions, s.reductions
+
+
+def read_files(folder):
+    return {path: path.read_bytes() for path in folder.rglob("*") if path.is_file()}
+
+
+def refuse(path, **changes):
+    with pytest.raises(Mistakes) as caught:
+        run(path, **changes)
+    return caught.value.diagnostics[0].code
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("text", "reductions", "limits"),
+    [
+        (SYMMETRIC, OPTIONS.reductions, (10, 100, 300)),
+        (LIVE, OPTIONS.reductions, (100, 300)),
+        (OBSERVED, only(), (50, 300)),
+        (OBSERVED, at_once(only("symmetry")), (50, 200)),
+        (OBSERVED, OPTIONS.reductions, (30, 60)),
+        (INDEPENDENT, at_once(only("symmetry", "partial_order")), (5, 12)),
+    ],
+    ids=["symmetry", "liveness", "observers", "renamed observers", "monitors", "partial order"],
+)
+def test_a_resumed_check_equals_an_uninterrupted_one(spec, text, reductions, limits):
+    path = spec(text)
+    expected = summarise(run(path, checkpoint="", reductions=reductions))
+    for states in limits:
+        assert any("to resume" in note for note in run(path, states, reductions=reductions).notes)
+        observing.numbered.cache_clear()  # as in a new process
+    resumed = run(path, reductions=reductions)
+    assert any(note.startswith("resumed from") for note in resumed.notes)
+    assert summarise(resumed) == expected
+    observing.numbered.cache_clear()
+    recalled = run(path, reductions=reductions)
+    assert any("phases that had finished" in note for note in recalled.notes)
+    assert summarise(recalled) == expected
+
+
+def test_safety_verdicts_survive_an_interrupted_liveness_phase(spec, monkeypatch):
+    def interrupt(*_, **__):
+        raise KeyboardInterrupt
+
+    path, search, searched = spec(LIVE), tiers.search, []
+    options = {"reductions": replace(OPTIONS.reductions, after=0)}
+    with monkeypatch.context() as patch:
+        patch.setattr("dsmc.backends.c.liveness.whole.WholeRuns", interrupt)
+        assert run(path, **options).result("ends").word == "unknown"
+    monkeypatch.setattr(tiers, "search", lambda *a, **k: searched.append(k) or search(*a, **k))
+    resumed = run(path, **options)
+    assert [r.word for r in resumed.results] == ["holds", "violated", "holds"]
+    assert searched[0]["whole"]  # no search for safety
+    assert any("liveness analysis started again" in note for note in resumed.notes)
+
+
+@pytest.mark.slow
+def test_hunts_are_not_repeated(spec, monkeypatch):
+    for name, value in {"HUNT_SHARE": 2, "HUNT_WORK": 0.01, "SHORTEN_WORK": 0.03}.items():
+        monkeypatch.setattr(supervisors, name, value)
+    path, options = spec(DEEP), {"reductions": Reductions(partial_order=False, after=100)}
+    expected = run(path, checkpoint="", **options)
+    assert run(path, expected.statistics.states * 2 // 3, **options).result("small").trace
+    monkeypatch.setattr(runner._Execution, "_run_hunt", None)
+    assert summarise(run(path, **options)) == summarise(expected)
+
+
+@pytest.mark.parametrize("is_upgrade", [False, True])
+def test_other_reductions_never_use_the_saved_states(spec, tmp_path, monkeypatch, is_upgrade):
+    path = spec(SYMMETRIC)
+    run(path, 300)
+    (folder,) = tmp_path.glob("saved/*/search-*")
+    before = read_files(folder)
+    assert "symmetry" in checkpoint.read_manifest(folder).whose["reductions"]
+    options = {"reductions": replace(OPTIONS.reductions, symmetry=False)}
+    if is_upgrade:
+        options = {}
+        for module in (checkpoint, checkpointing):
+            monkeypatch.setattr(module, "hash_package", lambda: "next release")
+        reduce = runner.reduce_system
+        monkeypatch.setattr(
+            runner,
+            "reduce_system",
+            lambda system, goal: reduce(system, replace(goal, allowed=only("slices"))),
+        )
+    resumed = run(path, **options)
+    assert (resumed.statistics.states, resumed.statistics.earlier) == (10_000, 0)
+    assert any(note.startswith("migrated") for note in resumed.notes)
+    assert read_files(folder) == before
+
+
+def test_a_folder_belongs_to_one_check(spec, tmp_path):
+    path = spec(SYMMETRIC)
+    assert "there was no checkpoint" in run(path, 300).notes
+    before = read_files(tmp_path / "saved" / path.stem)
+    assert refuse(path, resume=False) == "D711"
+    assert refuse(path, properties=("small",)) == "D709"
+    with checkpointing.open_folder(
+        path.stem, compile_job(load(path)[0]), replace(OPTIONS, checkpoint="saved", resume=True)
+    ):
+        assert refuse(path) == "D755"
+    assert refuse(spec(SYMMETRIC.replace("30", "31"))) == "D709"
+    assert read_files(tmp_path / "saved" / path.stem) == before
+    assert run(spec("# a comment\n" + SYMMETRIC)).statistics.earlier
+
+
+def test_a_short_check_can_be_repeated(spec):
+    path = spec(SYMMETRIC)
+    assert summarise(run(path, resume=False)) == summarise(run(path, resume=False))
+
+
+def damage(good):
+    """Yield files that are cut off, changed, foreign, or sealed but malformed."""
+    yield from (b"", good[: len(good) // 2], bytes([good[0] ^ 1]) + good[1:], b"\x89PNG\xff")
+    if good[64:66] == b"\n{":
+        data = json.loads(good[65:])
+        for other in ([], {}, *({**data, key: "x"} for key in data if key != "has_lives")):
+            body = json.dumps(other)
+            yield f"{checkpoint.hash_text(body)}\n{body}".encode()
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("states", [300, None])
+def test_damaged_files_give_a_coded_error_and_lose_nothing(spec, tmp_path, states):
+    path, options = spec(OBSERVED), {"reductions": only()}
+    run(path, states, **options)
+    folder = tmp_path / "saved" / path.stem
+    files = {file: good for file, good in read_files(folder).items() if good}
+    assert files
+    for file, good in files.items():
+        for bad in damage(good):
+            file.write_bytes(bad)
+            before = read_files(folder)
+            assert refuse(path, **options) == "D710", (file.name, bad[-60:])
+            assert read_files(folder) == before
+        file.unlink()
+        file.mkdir()
+        assert refuse(path, **options) == "D710"
+        shutil.rmtree(file)
+        file.write_bytes(good)
+    assert run(path, **options).statistics.earlier
+
+
+def test_a_search_that_is_stopped_while_loading_keeps_its_checkpoint(spec, tmp_path, monkeypatch):
+    def interrupt(*_):
+        raise KeyboardInterrupt
+
+    path = spec(SYMMETRIC)
+    run(path, 300)
+    before = read_files(tmp_path / "saved")
+    monkeypatch.setattr(keeping.Driver, "restore", interrupt)
+    assert run(path).interrupted
+    assert read_files(tmp_path / "saved") == before
+
+
+@pytest.mark.parametrize(
+    "fields",
+    [
+        {"checkpoint": "saved", "store": "fingerprint"},
+        {"checkpoint": "saved", "order": "depth"},
+        {"threads": -1},
+        {"limits": Limits(-1)},
+    ],
+)
+def test_options_that_would_give_wrong_results_are_rejected(fields):
+    with pytest.raises(ValueError, match=r"cannot be combined|must"):
+        Options(**fields)
