@@ -247,3 +247,22 @@ def test_one_reduced_search_decides(run, text, switches):
     report = run(text, at_once(only(*switches)))
     assert words(report) == words(run(text, NO_REDUCTIONS))
     assert len([attempt for attempt in report.attempts if attempt.statistics]) == 1
+
+
+RETRANSMITTING = """spec s
+message Request(n: 0..1)
+message Ack(n: 0..1)
+role Client {
+  stable n: 0..2 = 0
+  timeout resend when n < 2 { send Request(n) to Server.1 }
+  on Ack(m) { if m == n { n += 1 } }
+}
+role Server { stable seen: set<0..1> = {}; on Request(k) { seen += k; reply Ack(k) } }
+invariant acknowledged { Client.1.n >= 1 implies 0 in Server.1.seen }
+"""
+
+
+@pytest.mark.slow
+def test_no_reduction_is_blamed_for_real_growth(run):
+    report = run(RETRANSMITTING, at_once(only("dead_messages", "partial_order")))
+    assert (words(report), list_codes(report)) == ({"acknowledged": "holds"}, [])
