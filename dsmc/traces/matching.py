@@ -20,6 +20,7 @@ from dsmc.ir.faults import (
     INTERRUPTED,
     MUTATE,
     OMISSIONS,
+    OMIT_SEND,
     SLOW,
     STOPPING,
     THROWING,
@@ -159,6 +160,12 @@ def _affects(step: TracedStep, system: y.System, line: y.Take) -> bool:
     origin, labels = step.action.origin, _labels(step)
     role, node = _find_role(system, line), dict(line.labels)[SELF]
     if any(event.kind in STOPPING and _is_part(system, event, line) for event in step.events):
+        return True
+    throws = [n for n, event in enumerate(step.events) if event.kind in THROWING]
+    receipts = (e for e in step.events[: max(throws, default=0)] if e.kind == "receive")
+    if any(receipt.values[1] == role.first + node for receipt in receipts):
+        return True  # the throw may be in its synchronous handler
+    if origin.fault == OMIT_SEND and labels["from"] == role.first + node:
         return True
     if origin.role:
         return origin.role == role.name and bool(labels.get(origin.node, node) == node)

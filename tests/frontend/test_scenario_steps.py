@@ -160,3 +160,23 @@ def test_a_fault_that_the_model_lacks_is_reported(checked, step, faults, is_vacu
     result = checked(SPEC.format(step), faults or None).result("s")
     assert result.word == "holds"
     assert bool(result.vacuity and result.vacuity.whole) == is_vacuous
+
+
+@pytest.mark.parametrize(
+    ("faults", "node", "verdict"),
+    [
+        ("omit send Client", "Client.1", "violated"),
+        ("omit send Client", "Store.1", "holds"),
+        ("lose", "Client.1", "holds"),
+        ("fail write", "Store.1", "violated"),
+        ("fail write", "Log.1", "holds"),
+    ],
+)
+def test_a_fault_line_matches_the_node_at_fault(checked, faults, node, verdict):
+    text = f"""message Put synchronous
+        message Note
+        role Client {{ on start {{ send Put to Store.1; send Note to Log.1 }} }}
+        role Store {{ var stored: bool = false; on Put {{ write: stored := true }} }}
+        role Log {{ on Note {{ skip }} }}
+        scenario struck impossible {{ ...; fault {node} }}"""
+    assert words(checked(text, faults))["struck"] == verdict
