@@ -317,3 +317,24 @@ def test_a_fault_in_a_synchronous_handler_is_not_the_senders(checked, faults, ne
         invariant whole { Store.1.data == Store.1.checksum }"""
     (need,) = checked(text, faults).result("whole").trace.needs
     assert need.text.startswith(needed)
+
+
+@pytest.mark.parametrize("network", ["unordered", "fifo"])
+@pytest.mark.parametrize(
+    ("ready", "faults", "verdict"),
+    [("true", None, "holds"), ("false", None, "violated"), ("true", "pause Server", "violated")],
+)
+def test_a_due_message_waits_for_the_start_that_enables_it(
+    checked, network, ready, faults, verdict
+):
+    text = f"""message Request
+        network {network} delay at most 1
+        role Client {{ timer wait: 0..2 = 2; start {{ send Request to Server.1 }} }}
+        role Server {{
+          var ready: bool = false
+          var served: bool = false
+          on start {{ ready := {ready} }}
+          on Request when ready {{ served := true }}
+        }}
+        invariant timely {{ Client.1.wait == 0 implies Server.1.served }}"""
+    assert words(checked(text, faults))["timely"] == verdict

@@ -18,12 +18,13 @@ from dsmc.frontend.lower.scheduling import starting_of
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
+from dsmc.ir.access import looked_at
 from dsmc.ir.build import apply, conj, disj, exists, me, read
 from dsmc.ir.names import FROM, MESSAGE, ON_START, SELF, own
 from dsmc.ir.ops import Op
 from dsmc.ir.protocol import Channel, MessageDecl, NetworkKind, Program, Step
 from dsmc.ir.simplify import simplify_block
-from dsmc.ir.system import Action
+from dsmc.ir.system import Action, Storage
 from dsmc.ir.total import NO_FACTS, facts_of, total
 
 
@@ -89,8 +90,8 @@ def find_urgent(program: Program) -> Iterator[Urgent]:
 def _ignore_start(program: Program, action: Action) -> Action:
     """The action with a guard that also holds while only `on start` keeps it from running.
 
-    Before `on start`, a condition that could be undefined counts as true. Time cannot wait for an
-    `on start` that may block.
+    Before `on start`, a condition that could be undefined counts as true. So does a handler's condition
+    on what `on start` assigns. Time cannot wait for an `on start` that may block.
     """
     start = next((a for a in program.actions if a.name == f"{action.origin.role}.{ON_START}"), None)
     if start is None or _may_block(simplify_block(start.body)):
@@ -99,9 +100,11 @@ def _ignore_start(program: Program, action: Action) -> Action:
     pending = read(starting_of(role), me(role))
     functions = {function.name: function for function in program.functions}
     facts = NO_FACTS.union(*(facts_of(param.where, True) for param in action.params))
+    declared = {v.name for v in program.variables if v.storage is not Storage.INTERNAL}
+    unset = set() if action.name in program.deadlines else declared & s.assigned(start.body)
     parts = []
     for part in x.conjuncts(action.guard):
-        if not total(part, functions, facts):
+        if not total(part, functions, facts) or unset.intersection(looked_at((part,), functions)):
             parts.append(disj(pending, part))
         elif part != x.negation(pending):
             parts.append(part)
