@@ -49,8 +49,12 @@ class Announcer:
         if found is not None and found.doubts:
             self._proven.clear()
         elif isinstance(found, Explored) and isinstance(request, Attempt):
-            is_all = request.part is None and found.statistics.complete
-            self._proven |= request.properties if is_all else found.proven
+            if found.statistics.stopped:  # a range error may lie in the part that it missed
+                self._proven.clear()
+            elif request.part is None and found.statistics.complete:
+                self._proven |= request.properties | {self._target.machine.error}
+            else:
+                self._proven |= found.proven
         if isinstance(found, Explored):
             lived = found.lives.found if found.lives else {}
             runs = found.decided | {n: one.run for n, one in lived.items() if one.run}
