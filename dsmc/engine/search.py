@@ -28,6 +28,10 @@ FIRST_FOUND = Stop(Cause.FIRST_FOUND)
 _BATCH = 512
 
 
+#: Returns the run that decided a property, if it can be had while the search is paused.
+FindRun: TypeAlias = Callable[[int], Run | None]
+
+
 class Progress(Frozen):
     """How far a search is; `note` is what is known besides."""
 
@@ -38,6 +42,7 @@ class Progress(Frozen):
     seconds: float
     note: str = ""
     decided: frozenset[int] = frozenset()
+    find_run: FindRun | None = None
 
 
 Watcher: TypeAlias = Callable[[Progress], None]
@@ -356,7 +361,9 @@ class _Search:
             progress = Progress(
                 self._count, self._transitions, self._levels, frontier, self._seconds
             )
-            self._watch(replace(progress, decided=frozenset(self._decided)))
+            self._watch(
+                replace(progress, decided=frozenset(self._decided), find_run=self._decided.get)
+            )
 
     # ------------------------------------------------------------ the result
 

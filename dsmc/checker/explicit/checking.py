@@ -114,7 +114,7 @@ def _check_variant(check: Check, variant: Variant) -> Checked:
     with overtime() if has_results else no_overtime():
         previous = memory.still_violated() if memory and (runner.watch or options.first) else {}
     announcer = check.announce and Announcer(target, options, check.announce, runner.notice)
-    found = _search(check, target, variant, previous)
+    found = _search(check, target, variant, previous, announcer)
     if announcer:
         announcer.finish(found.explored)
     with phase("laws and scenarios"):
@@ -154,7 +154,13 @@ def _adapt(check: Check, variant: Variant) -> Check:
     return replace(check, job=replace(check.job, expectations=()), options=options, announce=None)
 
 
-def _search(check: Check, target: Subject, variant: Variant, previous: dict[int, Run]) -> Findings:
+def _search(
+    check: Check,
+    target: Subject,
+    variant: Variant,
+    previous: dict[int, Run],
+    announcer: Announcer | None,
+) -> Findings:
     """Search, unless any counterexample is enough and a `previous` one still replays."""
     query, note = replace(_make_query(target, check.options), audit=not check.optional), ""
     if (folder := check.runner.folder) and not check.optional:
@@ -169,7 +175,7 @@ def _search(check: Check, target: Subject, variant: Variant, previous: dict[int,
         names = ", ".join(target.system.properties[number].name for number in previous)
         steps = max(run.length for run in previous.values())
         note = f"{names} still violated in {steps} steps: looking for fewer"
-    explored = check.runner.decide(target.machine, query, variant.label, note)
+    explored = check.runner.decide(target.machine, query, variant.label, note, announcer)
     if explored.statistics.complete:
         refuse_no_start(explored.statistics.initial, explored.decided)
     return Findings(explored, {}, {}, explored.lives or Lives({}))

@@ -14,7 +14,9 @@ from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.diagnostics import Diagnostic
 from dsmc.base.frozen import replace
 from dsmc.base.limits import no_overtime, overtime
+from dsmc.base.phases import phase
 from dsmc.base.work import add_work
+from dsmc.checker.explicit.announcing import Announcer
 from dsmc.checker.explicit.attempt import (
     Attempt,
     Auditing,
@@ -77,7 +79,12 @@ class Runner:
         self.folder: CheckFolder | None = None
 
     def decide(
-        self, machine: PythonMachine, query: Query, variant: str = "", note: str = ""
+        self,
+        machine: PythonMachine,
+        query: Query,
+        variant: str = "",
+        note: str = "",
+        announcer: Announcer | None = None,
     ) -> Explored:
         """Follow the plan for a query. `variant` labels its log entries, `note` its progress.
 
@@ -85,7 +92,7 @@ class Runner:
         """
         began = time.perf_counter()
         query = replace(query, names=tuple(prop.name for prop in machine.system.properties))
-        execution = _Execution(self, machine, query, variant, note or variant)
+        execution = _Execution(self, machine, query, variant, note or variant, announcer)
         try:
             found = follow(plan_searches(query), execution.run)
         finally:
@@ -108,13 +115,20 @@ class _Execution:
     """The requests of one plan."""
 
     def __init__(
-        self, runner: Runner, machine: PythonMachine, query: Query, variant: str, note: str
+        self,
+        runner: Runner,
+        machine: PythonMachine,
+        query: Query,
+        variant: str,
+        note: str,
+        announcer: Announcer | None = None,
     ) -> None:
         self._runner = runner
         self._machine = machine
         self._query = query
         self._variant = variant
         self._note = note
+        self._announcer = announcer
         self._folder = runner.folder if query.config.checkpoint else None
         self._solver: tuple[Preparation, Pausable[Prepared]] | None = None
         self._ordering: Ordering | None = None
@@ -136,7 +150,18 @@ class _Execution:
     def run(
         self, request: Attempt | Preparation | Hunt | Auditing | Incident
     ) -> Explored | Prepared | None:
-        """Run a request and log its cost."""
+        """Run a request and log its cost. Verdicts that are known are announced first."""
+        if self._announcer:
+            self._announcer.begin(request)
+        with phase(_name_phase(request)):
+            result = self._run(request)
+        if self._announcer:
+            self._announcer.add(request, result)
+        return result
+
+    def _run(
+        self, request: Attempt | Preparation | Hunt | Auditing | Incident
+    ) -> Explored | Prepared | None:
         if isinstance(request, Incident):
             self._runner.warnings[warn(request.doubt)] = None
             self._safe_steps.clear()  # they may rest on the same reduction
@@ -253,10 +278,11 @@ class _Execution:
 
         def watch(now: Progress) -> None:
             if self._runner.watch is not None:
-                self._runner.watch(
-                    replace(now, note="; ".join(filter(None, (self._note, now.note))))
-                )
+                note = "; ".join(filter(None, (self._note, now.note)))
+                self._runner.watch(replace(now, note=note, find_run=None))  # it may be pickled
             began = time.perf_counter()
+            if self._announcer:
+                self._announcer.watch(now)
             # A cluster's reports are polled, so some milestones would be missed.
             abandons = any(
                 map(abandons_at, (now,) if attempt.config.cluster else list_milestones(now))
@@ -383,7 +409,6 @@ class _Execution:
         for number, run in runs.items():
             prop = self._machine.system.properties[number]
             if not isinstance(prop, Reachable | Fires):
-                self._note = f"{prop.name} is violated (Ctrl-C shows the trace)"
                 try:
                     runs[number] = (
                         minimal(self._machine, number, run).run if query.minimise else run
@@ -481,6 +506,13 @@ def _choose_hunted(part: Reduced, reason: Reason) -> Reduced | None:
         return None
     first, *rest = part.applied
     return Reduced(rest[0].source if rest else part.system, (first,))
+
+
+def _name_phase(request: Attempt | Preparation | Hunt | Auditing | Incident) -> str:
+    if isinstance(request, Auditing | Incident):
+        return "audit"
+    verb = "preparing" if isinstance(request, Preparation) else "searching"
+    return f"{verb} ({request.reason.value})"
 
 
 def _describe_failure(error: ReductionError) -> str:

@@ -8,7 +8,15 @@ from dsmc.backends.c.codegen.generate import generate, knows_whole_runs
 from dsmc.backends.c.codegen.layout import Layout
 from dsmc.backends.c.search.checkpoint import identity
 from dsmc.backends.c.search.cooling import Cooler
-from dsmc.backends.c.search.driver import FINISHED, LOADED, NO_MEMORY, PAUSED, TOO_MANY, Driver
+from dsmc.backends.c.search.driver import (
+    DECIDED,
+    FINISHED,
+    LOADED,
+    NO_MEMORY,
+    PAUSED,
+    TOO_MANY,
+    Driver,
+)
 from dsmc.backends.c.search.growth import Growth
 from dsmc.backends.c.search.keeping import Checkpoint, Keeper
 from dsmc.backends.c.search.numbering import Numbering
@@ -142,6 +150,7 @@ class _Search:
         )
         self._driver.ask(self._meets_limit)
         self._cooler = Cooler()
+        self._told = Told(machine, self._driver, symmetric)
         self._stopped = ""
         self._finished = self._aborted = False
         self._growth = Growth(machine, self._driver)
@@ -222,7 +231,7 @@ class _Search:
             run = self._driver.dive if self._depth_first else self._driver.run
             self._driver.pause_at(self._next_milestone)
             event = run(min(length, left))
-            self._tell(self._pass_milestones())
+            self._tell(self._pass_milestones(), event)
             self._order()
             self._driver.take_what_came()
             if self._keeper is not None:
@@ -313,20 +322,21 @@ class _Search:
             self._milestones.append(Progress(states, milestone, levels, frontier, 0.0, "", decided))
         return tuple(self._milestones[before:])
 
-    def _tell(self, milestones: tuple[Progress, ...]) -> None:
+    def _tell(self, milestones: tuple[Progress, ...], event: int) -> None:
         if self._watch is not None:
             states, transitions, _, levels, frontier = self._driver.stats()
             decided = frozenset(self._driver.decided())
             counts = (states, transitions, levels, frontier, self._seconds)
-            self._watch(SliceProgress(*counts, "", decided, milestones))
+            is_between_levels = event in (DECIDED, LOADED) and not self._depth_first
+            find_run = self._told.find_early if is_between_levels else None
+            self._watch(SliceProgress(*counts, "", decided, find_run, milestones))
 
     # ------------------------------------------------------------ the result
 
     def _result(self) -> Explored:
         before = self._began - self._asked
         ended = Ended(self._stopped, self._finished, self._depth_first, self._seconds, before)
-        told = Told(self._machine, self._driver, self._symmetric)
-        return Result(self._machine, self._driver, told, self._keeper).of(
+        return Result(self._machine, self._driver, self._told, self._keeper).of(
             ended,
             self._limits.untold,
             describe_engine(self._model, self._code, self._threads),

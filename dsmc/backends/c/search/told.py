@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
+
 from dsmc.backends.c.search.driver import OUTSIDE, STATE, LostError, StateSpace
 from dsmc.backends.python.forms import forms
 from dsmc.backends.python.machine import PythonMachine
@@ -18,11 +20,20 @@ class Told:
         self, machine: PythonMachine, driver: StateSpace, symmetric: tuple[Symmetric, ...]
     ) -> None:
         self._machine, self._driver, self.symmetric = machine, driver, symmetric
+        self._early: dict[int, Run] = {}
+
+    def find_early(self, prop: int) -> Run | None:
+        """Reconstruct a run between two levels of the search, and keep it for the result."""
+        with suppress(LostError, MemoryError):
+            self._early[prop] = self.run(prop, *self._driver.decided()[prop])
+        return self._early.get(prop)
 
     def run(self, prop: int, level: int, kind: int) -> Run:
         """What decided a property, at a level (from 1; 0: the start), and how. Raises `LostError`,
         `MemoryError`.
         """
+        if prop in self._early:
+            return self._early[prop]
         if not level:
             return self._at_start(prop, kind)
         path = self._driver.path(prop, level, kind)

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterator
 from contextlib import suppress
+from functools import partial
 
 from dsmc.backends import tiers
 from dsmc.backends.python.guided import GuidedMachine
@@ -22,12 +23,13 @@ from dsmc.checker.explicit.temporal import LIMITS, decide_reduced
 from dsmc.engine.doubts import Doubt, DoubtKind, ReductionError, blame
 from dsmc.engine.liveness.asked import temporal
 from dsmc.engine.milestones import SliceProgress
-from dsmc.engine.outcome import NOT_TOLD, Explored, Limits, Lives, Pump, Verdict, Whole
+from dsmc.engine.outcome import NOT_TOLD, Explored, Limits, Lives, Pump, Run, Verdict, Whole
 from dsmc.engine.pumps import find_pump
-from dsmc.engine.search import FIRST_FOUND, Progress, Watcher
+from dsmc.engine.search import FIRST_FOUND, FindRun, Progress, Watcher
 from dsmc.engine.stop import Cause, cause_of
 from dsmc.reduce.interface import Reduced, list_switches
 from dsmc.traces.lift import Lifter, Spurious
+from dsmc.traces.replay import ReplayError
 
 
 def search_reduced(
@@ -132,7 +134,8 @@ class _Search:
         )
 
         def report(now: Progress) -> None:
-            watch(self._renumber(now))
+            find_run = now.find_run and partial(self._lift_early, now.find_run, limits.untold)
+            watch(replace(self._renumber(now), find_run=find_run))
 
         if attempt.reason is Reason.RANDOM:
             found = run_randomly(self._machine, replace(attempt, properties=wanted), limits, report)
@@ -148,6 +151,15 @@ class _Search:
                 whole=whole,
             )
         return replace(found, decided={self._numbers[n]: run for n, run in found.decided.items()})
+
+    def _lift_early(self, find_run: FindRun, untold: frozenset[int], number: int) -> Run | None:
+        """Lift a run while the search goes on. Doubts about it are left to the end of the search."""
+        own = self._numbers.index(number)
+        with suppress(ReductionError, ReplayError):
+            if own not in untold and number != self._original.error and (run := find_run(own)):
+                lifted = self._lifter.lift(run, self._names[number])
+                return None if isinstance(lifted, Spurious) else lifted
+        return None
 
     def _renumber(self, now: Progress) -> Progress:
         if isinstance(now, SliceProgress):

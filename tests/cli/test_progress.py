@@ -1,0 +1,81 @@
+"""What a long check shows on the way."""
+
+import json
+import time
+
+import pytest
+from click.testing import CliRunner
+
+import dsmc
+from dsmc.checker.explicit.runner import _Execution
+from dsmc.cli import main, progress
+from tests.cli.test_supervisor import TWO
+
+
+def list_events(path, monkeypatch, **options):
+    """Return the announcements and the reasons of the searches in their order, and the report."""
+    events, search = [], _Execution._search
+
+    def record(self, attempt):
+        events.append(attempt.reason.name)
+        found = search(self, attempt)
+        events.append("end")
+        return found
+
+    monkeypatch.setattr(_Execution, "_search", record)
+    (job,) = dsmc.load(path)
+    report = dsmc.check(
+        job, dsmc.Options(**options), announce=lambda r: events.append(f"{r.name} {r.word}")
+    )
+    for result in report.results:
+        assert {e for e in events if e.startswith(f"{result.name} ")} <= {
+            f"{result.name} {result.word}"
+        }
+    return events, report
+
+
+@pytest.mark.parametrize("engine", ["python", "c"])
+@pytest.mark.parametrize("reduces", [False, True])
+def test_violation_is_announced_during_the_search(engine, reduces, spec, monkeypatch):
+    path = spec(
+        "spec s\nrole R[3] { var n: 0..20; action a when n < 20 { n += 1 } }\n"
+        "invariant low { forall r in R: r.n < 3 }\n"
+        "invariant ok { exists r in R: r.n != 7 or (forall q in R: q.n != 21) }"
+    )
+    options = {"engine": engine, "reductions": dsmc.Reductions(after=0 if reduces else 10**6)}
+    events, report = list_events(path, monkeypatch, **options)
+    assert events.index("low violated") < events.index("end")
+    assert bool(report.statistics.applied) is reduces
+    silent = dsmc.check(report.job, dsmc.Options(**options))
+    assert [r.trace for r in silent.results] == [r.trace for r in report.results]
+    assert silent.statistics.transitions == report.statistics.transitions
+
+
+def test_safety_is_announced_before_liveness(spec, monkeypatch):
+    path = spec(TWO.replace("action", "fair action") + "eventually top { x + y == 198 }")
+    events, _ = list_events(path, monkeypatch, reductions=dsmc.Reductions(after=0))
+    assert events.index("deep holds") < events.index("LIVENESS") < events.index("top holds")
+
+
+def test_nothing_holds_early_if_a_range_error_may_follow(spec, monkeypatch):
+    path = spec(TWO + "var z: 0..9\nfair action over { z += 1 }\neventually top { z == 9 }")
+    events, report = list_events(path, monkeypatch, reductions=dsmc.Reductions(after=0))
+    assert report.result("deep").word == "unknown"
+    assert "deep holds" not in events
+
+
+@pytest.mark.parametrize("options", [[], ["--json"]])
+def test_long_check_shows_progress_and_each_trace_once(options, spec, monkeypatch):
+    args = ["check", str(spec(TWO)), *options]
+    short = CliRunner().invoke(main, args)
+    monkeypatch.delenv("DSMC_PROGRESS")
+    for name, value in (("_TICK", 0.01), ("_QUIET", 0), ("_FIRST_LINE", 0), ("_LONGEST_GAP", 0)):
+        monkeypatch.setattr(progress, name, value)
+    monkeypatch.setattr(_Execution, "cancel_solver", lambda _: time.sleep(0.3))
+    long = CliRunner().invoke(main, args)
+    assert (short.stderr, long.stderr.count("shallow violated")) == ("", 1)
+    assert " MiB" in long.stderr
+    if options:
+        assert json.loads(long.stdout)[0]["properties"] == json.loads(short.stdout)[0]["properties"]
+    else:
+        assert long.stdout.split("states,")[0] == short.stdout.split("states,")[0]

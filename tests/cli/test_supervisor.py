@@ -1,0 +1,143 @@
+"""A worker that crashes, is killed or does not stop, and output that does not fit in memory."""
+
+import json
+import os
+import signal
+import subprocess
+import sys
+
+import psutil
+import pytest
+from click.testing import CliRunner
+
+from dsmc.cli import main
+from tests.support.common import ROOT
+from tests.support.processes import heed_interrupts, lives, until
+
+#: `shallow` is violated during the first attempt, and `deep` needs a second one.
+TWO = """spec two
+var x: 0..99
+var y: 0..99
+action right when x < 99 { x += 1 }
+action up when y < 99 { y += 1 }
+invariant shallow { x < 2 }
+invariant deep { x + y < 999 }
+"""
+#: Runs a statement in place of the second attempt.
+SCRIPT = """
+import ctypes, os, signal, time
+from dsmc.base import limits
+from dsmc.checker.explicit import runner
+from dsmc.cli import entry, supervisor
+supervisor._GRACE = supervisor._SHORT_GRACE = 0.5
+calls, search = [], runner._Execution._search
+@limits.no_overtime()
+def fail(self, attempt):
+    if attempt.config.engine == "c":
+        {}
+    return search(self, attempt)
+runner._Execution._search = fail
+entry()
+"""
+STUCK = "os.write(2, b'stuck\\n'); ctypes.PyDLL(None).sleep(600); ctypes.PyDLL(None).sleep(600)"
+KILL = "os.kill(os.getpid(), signal.SIGKILL)"
+linux = pytest.mark.skipif(sys.platform != "linux", reason="needs fork and /proc")
+
+
+def start(statement, *args):
+    return subprocess.Popen(
+        [sys.executable, "-c", SCRIPT.format(statement), "check", *map(str, args)],
+        cwd=ROOT,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.PIPE,
+        text=True,
+        preexec_fn=heed_interrupts,  # noqa: PLW1509
+    )
+
+
+@linux
+def test_verdicts_survive_a_crash(spec):
+    process = start("ctypes.string_at(0)", spec(TWO))
+    out, err = process.communicate(timeout=60)
+    assert (process.returncode, "error[D750]" in err) == (4, True)
+    assert "shallow  violated" in out
+    assert "deep     unknown (crashed)" in out
+    assert out.count("right") == 2
+
+
+@linux
+def test_json_keeps_finished_models_after_a_kill(spec):
+    path = spec(TWO + "model a { expect shallow violated }\nmodel b { expect shallow holds }")
+    statement = f"calls.append(1); len(calls) < 2 or {KILL}"
+    process = start(statement, path, "--json", "--no-reductions")
+    first, second = json.loads(process.communicate(timeout=60)[0])
+    assert (first["model"], first["statistics"]["states"]) == ("a", 10_000)
+    assert (second["model"], second["code"], second["stopped"]) == ("b", "D751", "out of memory")
+    verdicts = {one["name"]: (one["verdict"], one["steps"]) for one in second["properties"]}
+    assert verdicts == {"shallow": ("violated", 2), "deep": ("unknown", None)}
+    assert process.returncode == 1
+
+
+@linux
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("statement", "limit", "reason"),
+    [
+        (STUCK, "--max-time=3", "3 seconds"),
+        (f"kept = b'x' * (400 << 20); {STUCK}", "--max-memory=200M", "200 MiB"),
+    ],
+    ids=["time", "memory"],
+)
+def test_work_that_does_not_poll_is_killed(statement, limit, reason, spec):
+    process = start(statement, spec(TWO), limit, "-p", "deep")
+    err = process.communicate(timeout=60)[1]
+    assert (process.returncode, "error[D752]" in err, reason in err) == (3, True, True)
+
+
+@linux
+def test_ctrl_c_kills_work_that_does_not_poll(spec):
+    process = start(STUCK, spec(TWO))
+    assert process.stderr.readline() == "stuck\n"
+    process.send_signal(signal.SIGINT)
+    out, err = process.communicate(timeout=60)
+    assert (process.returncode, "error[D752]" in err) == (1, True)
+    assert "deep     unknown (interrupted)" in out
+
+
+@linux
+@pytest.mark.parametrize("victim", ["supervisor", "worker"])
+def test_no_process_outlives_a_kill(victim, spec, tmp_path, monkeypatch):
+    compiler = tmp_path / "slow-cc"
+    compiler.write_text("#!/bin/sh\nsleep 600\n")
+    compiler.chmod(0o755)
+    monkeypatch.setenv("CC", str(compiler))
+    monkeypatch.setenv("TMPDIR", str(tmp_path))
+    order = "from dsmc.backends.c.toolchain.build import order; order('', ())"
+    process = start(f"{order}; {STUCK}", spec(TWO))
+    assert process.stderr.readline() == "stuck\n"
+    worker, *others = psutil.Process(process.pid).children(recursive=True)
+    assert others
+    (process if victim == "supervisor" else worker).kill()
+    process.communicate(timeout=60)
+    until(lambda: not any(lives(one.pid) for one in (worker, *others)), 10)
+
+
+@linux
+def test_closed_output_is_not_an_error(spec):
+    command = [sys.executable, "-m", "dsmc", "check", spec(TWO), "-p", "shallow"]
+    done = subprocess.run(
+        command, cwd=ROOT, stderr=subprocess.PIPE, preexec_fn=lambda: os.close(1), check=False
+    )
+    assert (done.returncode, done.stderr) == (1, b"")
+
+
+def test_output_beyond_the_memory_limit_is_left_out(spec, tmp_path, monkeypatch):
+    def exhaust(_):
+        raise MemoryError
+
+    monkeypatch.setattr("dsmc.traces.render.svg.draw", exhaust)
+    path = spec(TWO + "model m { expect shallow violated }")
+    args = ["check", str(path), "-p", "shallow", "--out", str(tmp_path)]
+    result = CliRunner().invoke(main, args)
+    assert (result.exit_code, "error[D753]" in result.stderr) == (3, True)
+    assert {path.suffix for path in tmp_path.glob("m/*")} == {".txt", ".dot", ".json"}
