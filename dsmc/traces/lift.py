@@ -8,6 +8,8 @@ from __future__ import annotations
 
 import functools
 from collections.abc import Sequence
+from contextlib import suppress
+from itertools import islice
 
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import Frozen, replace
@@ -26,6 +28,7 @@ from dsmc.reduce.interface import (
     Unschedule,
     list_switches,
 )
+from dsmc.reduce.symmetry.permute import Permutation, list_permutations, permuted_state
 from dsmc.traces.duplicates import consume_messages
 from dsmc.traces.expand import Expansion
 from dsmc.traces.replay import ReplayError
@@ -34,6 +37,8 @@ from dsmc.traces.validate import decides, validate
 
 #: The name that this module had for `decides`.
 shows = decides
+#: So many permutations of a run are tried before it counts as spurious.
+_RENAMINGS = 120
 
 
 class Spurious(Frozen):
@@ -74,10 +79,29 @@ class Lifter:
             try:
                 lifted = _undo(stage, full, less, run, "" if is_path else name)
             except ReplayError as error:
-                is_real = is_path or _is_valid(less, name, run)
-                return _explain(stage, name, str(error), is_real=is_real)
+                renamed = None if is_path else self._undo_renamed(place, run, name)
+                if renamed is None:
+                    is_real = is_path or _is_valid(less, name, run)
+                    return _explain(stage, name, str(error), is_real=is_real)
+                lifted = renamed
             run = lifted
         return run
+
+    def _undo_renamed(self, place: int, run: Run, name: str) -> Run | None:
+        """A run that ignores the order of names may respect it once they are permuted."""
+        stage, (full, less) = self._stages[place], self._machines[place : place + 2]
+        if "any_order" not in list_switches(stage) or less.system.observers:
+            return None
+
+        def rename(state: State, by: Permutation) -> State:
+            return less.encode(permuted_state(less.system, less.decode(state), by))
+
+        for by in islice(list_permutations(self._part.hints.symmetric), 1, _RENAMINGS):
+            states = tuple(rename(state, by) for state in run.states)
+            target = None if run.target is None else rename(run.target, by)
+            with suppress(ReplayError):
+                return _undo(stage, full, less, replace(run, states=states, target=target), name)
+        return None
 
     def _unschedule(self, run: Run) -> Run:
         lifts = (record.lift for record in self._part.applied)

@@ -2,8 +2,14 @@
 
 import pytest
 
-from tests.support.common import words
+from dsmc.backends.python.machine import PythonMachine
+from dsmc.checker.api import program_of
+from dsmc.checker.explicit.unordered import without_order
+from dsmc.frontend.lower import lower
+from dsmc.ir.system import Storage
+from tests.support.common import is_evening, words
 from tests.support.fuzz.compare import Comparison, Way
+from tests.support.generator import generate, load_text
 
 SPEC = """spec s
 network fifo
@@ -32,3 +38,36 @@ def test_only_proofs_carry_over(properties, expected, is_unordered):
     assert words(report) == expected
     assert any(entry.variant == "unordered network" for entry in report.attempts)
     assert any("unordered network" in note for note in report.notes) == is_unordered
+
+
+def list_visible_states(system, limit):
+    """The reachable values of the declared variables; None if there are too many states."""
+    machine = PythonMachine(system)
+    names = [
+        v.name for v in system.variables if v.storage not in (Storage.INTERNAL, Storage.CONTROL)
+    ]
+    pending = list(machine.initial()[0])
+    seen = set(pending)
+    while pending and len(seen) <= limit:
+        state = pending.pop()
+        if not machine.is_within or machine.is_within(state):
+            machine.expand(state, successors := [], [])
+            pending += set(successors) - seen
+            seen.update(successors)
+    return None if pending else {tuple(map(machine.decode(s).get, names)) for s in seen}
+
+
+def compare_states(text):
+    """Return whether the unordered network applies and is small enough."""
+    program = program_of(load_text(text))
+    system = lower(program)
+    other = without_order(program, system)
+    queued = other and list_visible_states(system, 5_000)
+    unordered = queued and list_visible_states(lower(other), 20_000)
+    assert not unordered or queued <= unordered, text
+    return bool(unordered)
+
+
+@pytest.mark.parametrize("seed", range(2_000 if is_evening() else 2))
+def test_the_unordered_network_reaches_every_state(seed):
+    compare_states(generate(seed, ["queued voting"]).text)

@@ -103,6 +103,16 @@ def test_choose_keeps_its_order_where_more_steps_could_hide_a_violation(spec):
     assert words(compare(spec(text))) == {"q": "violated"}
 
 
+def test_a_run_is_renamed_until_it_respects_the_order(spec):
+    text = """symbols S[3]; var marked: set<S>; var hit: bool
+        action mark(k in S) when marked == {} { marked += k }
+        action test when marked != {} { hit := (choose k in S: true) not in marked }
+        invariant i { not hit }"""
+    report = compare(spec(text))
+    assert words(report) == {"i": "violated"}
+    assert "any_order" in report.statistics.applied
+
+
 def test_indexing_fixes_only_the_nodes_that_it_can_denote():
     system = system_of("""var turn: 0..1
         role P[4] { var led: bool; action a when self == P[turn] { led := true; turn := 1 } }""")

@@ -36,3 +36,14 @@ guarantee read_committed(tx)""")
     text = explain(path)
     assert "declined monitors: a run that satisfies `read_committed` raised the alarm" in text
     assert "symmetry of C" in [line for line in text.splitlines() if "prepare" in line][-1]
+
+
+def test_a_quorum_names_its_line(spec):
+    path = spec("""spec s
+network fifo
+message Vote
+role S[2] { start { send Vote to C.1 } }
+role C { var won: bool
+  process { receive 2 of Vote from S as votes { won := true } } }
+invariant i { not C.1.won }""")
+    assert f"transitions: a waiting vote could block its FIFO link ({path}:6)" in explain(path)

@@ -12,10 +12,10 @@ from __future__ import annotations
 
 import functools
 from collections.abc import Iterator, Sequence
-from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from dsmc.base.frozen import Frozen, replace
+from dsmc.base.source import Span
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
@@ -38,6 +38,7 @@ from dsmc.ir.names import SELF, own
 from dsmc.ir.ops import Op
 from dsmc.ir.simplify import simplify
 from dsmc.reduce.dead import followed_by
+from dsmc.reduce.declined import decline
 from dsmc.reduce.errors import RangeErrors
 from dsmc.reduce.protocol.formulas import evaluated, rewrite, unbound
 from dsmc.reduce.protocol.network import Network, Step, blocks
@@ -67,9 +68,15 @@ class _UnrecognisedError(Exception):
     """The variable is not used as the collection of a quorum."""
 
 
-def _require(condition: object) -> None:
+def _require(condition: object, reason: str = "") -> None:
     if not condition:
-        raise _UnrecognisedError
+        raise _UnrecognisedError(reason)
+
+
+def locate_quorum(network: Network, collection: y.Variable) -> Span:
+    """The place in the spec where the messages of a collection are received."""
+    steps = (step for step in network.steps if step.route and collection.name in step.writes)
+    return next((step.action.origin.span for step in steps if not step.crashes), collection.span)
 
 
 def may_be_collection(variable: y.Variable) -> bool:
@@ -91,8 +98,11 @@ def find_quorums(network: Network, prover: Prover) -> list[Quorum]:
     found = []
     for variable in network.system.variables:
         if variable.owner and may_be_collection(variable):
-            with suppress(_UnrecognisedError):
+            try:
                 found.append(Quorum(network, prover, variable, variable.owner))
+            except _UnrecognisedError as error:
+                reason = str(error) or "the votes are used in a way that is not understood"
+                decline("quorums", reason, locate_quorum(network, variable))
     return found
 
 
@@ -225,7 +235,7 @@ class Quorum:
             return
         _require(me(self.role) in step.locals and step.action.name not in self._network.fired)
         _require(not self.is_read_by(*evaluated(picks(step.params))))
-        _require(self._prover.proves_defined(step.guard))
+        _require(self._prover.proves_defined(step.guard), "the guard may be undefined")
         _require(self._prover.proves_defined(conj(*self.independent(step))))
         used = map(self._network.system.variable, self._network.reads(*evaluated(step.block)))
         partners = {v.name for v in used if may_be_collection(v)} - {self.variable.name}
@@ -314,7 +324,8 @@ class Quorum:
             self.counts(collector.sender),
         )
         _require(prover.proves(implies(conj(*guard), defined(collector.sender, collector.entry))))
-        _require(prover.proves(implies(firing, x.equal(stored, collector.entry))))
+        is_same = prover.proves(implies(firing, x.equal(stored, collector.entry)))
+        _require(is_same, "what is kept of a vote depends on when it arrives")
         return conj(
             *(
                 c

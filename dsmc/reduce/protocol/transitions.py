@@ -34,11 +34,12 @@ from dsmc.ir.names import BUDGET, SELF, own
 from dsmc.ir.ops import Op
 from dsmc.ir.simplify import simplify, simplify_block
 from dsmc.reduce.dead import followed_by
+from dsmc.reduce.declined import decline
 from dsmc.reduce.protocol.dead import strengthen_until_stable
 from dsmc.reduce.protocol.formulas import evaluated
 from dsmc.reduce.protocol.inert import inert_condition
 from dsmc.reduce.protocol.network import Envelope, Network, Route, Step, blocks
-from dsmc.reduce.protocol.quorums import Collector, Quorum, may_be_collection
+from dsmc.reduce.protocol.quorums import Collector, Quorum, locate_quorum, may_be_collection
 
 if TYPE_CHECKING:
     from dsmc.smt.abstraction import Prover
@@ -51,6 +52,13 @@ _MAX_VALUES = 1_000
 
 def can_postpone(network: Network, prover: Prover, quorum: Quorum) -> bool:
     """Can the quorum's messages wait in flight without blocking or absorbing others?"""
+    obstacle = next(_list_obstacles(network, prover, quorum), None)
+    if obstacle:
+        decline("quorums", obstacle, locate_quorum(network, quorum.variable))
+    return not obstacle
+
+
+def _list_obstacles(network: Network, prover: Prover, quorum: Quorum) -> Iterator[str]:
     steps = [collector.step for collector in quorum.collectors]
     copied = {step.route for step in steps if not step.consumes}
     for step in steps:
@@ -58,12 +66,13 @@ def can_postpone(network: Network, prover: Prover, quorum: Quorum) -> bool:
             continue
         merges = step.route.channel.name in network.merging
         if merges and (network.checks_rest or step.route not in copied):
-            return False
+            yield f"a waiting `{step.route.kind}` could merge with its duplicates"
     if list_queued(quorum) and not _can_wait_in_queues(network, quorum):
-        return False
+        yield "a waiting vote could block its FIFO link"
     if _keeps_messages(network, quorum) and not _fires_once(network, prover, quorum):
-        return False
-    return (t.size(quorum.number.binders[0].type) or 0) <= _MAX_SENDERS
+        yield "the handler could run again on the same votes"
+    if (t.size(quorum.number.binders[0].type) or 0) > _MAX_SENDERS:
+        yield f"there are more than {_MAX_SENDERS} possible voters"
 
 
 def list_queued(quorum: Quorum) -> set[int]:

@@ -7,6 +7,7 @@ names, so it is renamed part by part.
 from __future__ import annotations
 
 import functools
+import itertools
 from collections.abc import Iterator, Mapping
 from typing import TypeAlias
 
@@ -119,6 +120,17 @@ def generators(type: Named, pinned: int = 0) -> Iterator[Permutation]:
         yield transposition(type, pinned, pinned + 1)
     if size - pinned > 2:
         yield {type: (*range(pinned), *range(pinned + 1, size), pinned)}
+
+
+def list_permutations(group: tuple[Symmetric, ...]) -> Iterator[Permutation]:
+    """Every permutation of a group, beginning with the identity."""
+    if not group:
+        yield {}
+        return
+    ((of, pinned),) = count_pinned(group[:1]).items()
+    for order in itertools.permutations(range(pinned, of.size)):
+        for rest in list_permutations(group[1:]):
+            yield {of: (*range(pinned), *order), **rest}
 
 
 def is_fixed(type: Type, value: Value, names: Named, pinned: int = 0) -> bool:
