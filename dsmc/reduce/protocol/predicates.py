@@ -9,11 +9,13 @@ from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING, TypeAlias
 
 from dsmc.ir import expr as x
+from dsmc.ir import stmt as s
+from dsmc.ir import system as y
 from dsmc.ir import types as t
 from dsmc.ir.build import apply, conj, fields_of
 from dsmc.ir.names import SELF
 from dsmc.ir.ops import Op
-from dsmc.reduce.protocol.formulas import unbound
+from dsmc.reduce.protocol.formulas import rewrite, unbound
 from dsmc.reduce.protocol.network import Network, Route
 
 if TYPE_CHECKING:
@@ -29,7 +31,9 @@ _COMPARISONS = (Op.EQ, Op.NE, Op.LT, Op.LE, Op.GT, Op.GE)
 
 
 def choose_features(network: Network, prover: Prover, route: Route, inert: x.Expr) -> list[Feature]:
-    """The tests that decide `inert`, then the guards of the steps that can change their outcome."""
+    """The tests that decide `inert`, the same tests on durable copies of their variables, and then the
+    guards of the steps that can change their outcome.
+    """
     tests = _deciding_tests(prover, inert, x.TRUE)
     if isinstance(tests, bool):
         return []
@@ -41,8 +45,39 @@ def choose_features(network: Network, prover: Prover, route: Route, inert: x.Exp
             simple = not any(isinstance(part, x.Fold) for part in x.walk(test))
             if known and simple and len(features) < _FEW_FEATURES:
                 features[_feature(test)] = None
-    guarded = (tuple(conj(*_preconditions(p), p) for p in feature) for feature in features)
+    copied = (
+        rewrite(test, {lost: copy}) for test in tests for lost, copy in _list_copies(network, test)
+    )
+    ordered = dict.fromkeys((*map(_feature, tests), *map(_feature, copied), *features))
+    guarded = (tuple(conj(*_preconditions(p), p) for p in feature) for feature in ordered)
     return [feature for feature in guarded if all(map(prover.proves_defined, feature))]
+
+
+def _list_copies(network: Network, test: x.Expr) -> Iterator[tuple[x.Global, x.Global]]:
+    """Each variable of a test that a crash overwrites, with those that may keep its value.
+
+    A copy survives crashes, and is assigned from the variable, to it, or from the same value.
+    """
+    if not any(step.crashes for step in network.steps):
+        return
+    for lost in dict.fromkeys(part for part in x.walk(test) if isinstance(part, x.Global)):
+        if network.system.variable(lost.name).storage not in (*y.LOST, y.Storage.BUFFERED):
+            continue
+        copies: dict[x.Global, None] = {}
+        for step in network.steps:
+            sources: dict[x.Expr, list[x.Global]] = {}
+            for st in s.walk(step.body):
+                if isinstance(st, s.Assign) and not isinstance(st.value, x.Lit):
+                    read = [part for part in x.walk(st.value) if isinstance(part, x.Global)]
+                    sources.setdefault(st.value, read).append(st.place.base)
+            copies |= {v: None for linked in sources.values() if lost in linked for v in linked}
+        for copy in copies:
+            is_durable = network.system.variable(copy.name).storage not in (
+                *y.LOST,
+                y.Storage.GHOST,
+            )
+            if copy != lost and copy.type == lost.type and is_durable:
+                yield lost, copy
 
 
 def express(cube: Cube, predicates: Sequence[x.Expr]) -> x.Expr:
