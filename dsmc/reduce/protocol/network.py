@@ -183,6 +183,10 @@ class Network:
                 return _appended(place, added) if op is Op.CONCAT else None
         return None
 
+    def sends(self, block: s.Block) -> bool:
+        """May the block send a message?"""
+        return any(map(self.sent_by, s.walk(block)))
+
     def _transport_faults(self) -> set[str]:
         """The transport faults whose bookkeeping (budgets, who omits) nothing else depends on.
 

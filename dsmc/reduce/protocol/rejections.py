@@ -1,13 +1,15 @@
-"""Rejections that report a growing counter, such as `if t < term { reply Stale(term) }`, are not stored.
+"""Rejections, such as `if t < term { reply Stale(term) }` or `else { reply Nack }`, are not stored.
 
 A stale request is never dead while its rejection may tell the sender something new. So the rejection is
 over-approximated: it may arrive at any time, with any value up to its sender's counter. Sending it then has
-no effect, and the stale request is dead.
+no effect, and the stale request is dead. That is sound for any message. The conditions here select those
+for which it adds few runs.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+import math
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING
 
 from dsmc.base.frozen import Frozen, replace
@@ -21,12 +23,18 @@ from dsmc.ir.names import FROM, own
 from dsmc.ir.ops import Op
 from dsmc.ir.simplify import simplify, simplify_block
 from dsmc.reduce.dead import followed_by
+from dsmc.reduce.declined import decline
+from dsmc.reduce.protocol.dead import strengthen_until_stable
 from dsmc.reduce.protocol.formulas import evaluated, has_mark
-from dsmc.reduce.protocol.network import Envelope, Network, Route, Step, without_drop
+from dsmc.reduce.protocol.inert import inert_condition
+from dsmc.reduce.protocol.network import Envelope, Network, Route, Step, blocks, without_drop
 from dsmc.reduce.protocol.quorums import may_be_collection
 
 if TYPE_CHECKING:
     from dsmc.smt.abstraction import Prover
+
+#: Each value of the fields that no counter bounds is a transition in every state.
+_MAX_GUESSES = 16
 
 
 class Rejection(Frozen):
@@ -142,13 +150,13 @@ def _overlap(first: tuple[x.Expr, ...], second: tuple[x.Expr, ...]) -> bool:
 def _abstract(
     network: Network, prover: Prover, route: Route, fields: Sequence[x.Expr | None], number: int
 ) -> Rejection | None:
-    """None unless each field is a constant, a counter or unused, and the handlers neither send nor collect.
+    """None if the handlers send or collect, or if receiving unsent messages would add too many runs.
 
     A field is None if the senders compute it in different ways.
     """
     sender, receiver, *names = route.locals
     constants: dict[x.Local, x.Expr] = {}
-    unused: dict[x.Local, x.Expr] = {}
+    unknown = []
     bounds = []
     for name, value in zip(names, fields, strict=True):
         match value:
@@ -159,30 +167,87 @@ def _abstract(
             ) and _never_decreases(network, prover, counter):
                 bounds.append(apply(Op.LE, name, x.Apply(Op.GET, (counter, sender), value.type)))
             case _:
-                unused[name] = default(name.type)
-    if not bounds:
-        return None
+                unknown.append(name)
     code = (e for step in _specialise(network, route, constants) for e in evaluated(step.block))
-    if any(name.name in x.free_names(e) for e in code for name in unused):
-        return None
-    known = constants | unused
+    used = {name for e in code for name in x.free_names(e)}
+    known = constants | {name: default(name.type) for name in unknown if name.name not in used}
+    guessed = [name for name in unknown if name not in known]
     params = tuple(ranging(one) for one in (receiver, sender, *names) if one not in known)
-    actions = []
-    for step in _specialise(network, route, known):
+    steps, actions = list(_specialise(network, route, known)), []
+    for step in steps:
         guard, body = simplify(conj(*bounds, step.guard)), step.body
         read = map(network.system.variable, network.reads(guard, *evaluated(body)))
         if (
             step.params
             or step.action.name in network.fired
-            or any(map(network.sent_by, s.walk(body)))
+            or network.sends(body)
             or any(map(may_be_collection, read))
         ):
             return None
         title = f"{step.action.name}_{own(f'unsent{number}')}"
         origin = replace(step.action.origin, kind=y.Kind.FAULT)
         actions.append(y.Action(title, params, (), guard, body, y.Fairness.NONE, origin))
+    handlers = [step for step in steps if not step.crashes]
+    if not handlers:
+        return None
+    if bounds and not guessed:
+        senders = (step for step in network.steps if network.sends(step.body))
+        is_tame = _wakes_none(network, prover, handlers, senders) or _acts_once(
+            network, prover, route, handlers
+        )
+    else:
+        choices = math.prod(t.size(name.type) or math.inf for name in guessed)
+        is_tame = choices <= _MAX_GUESSES and _only_gives_up(network, prover, handlers)
+    if not is_tame:
+        reason = f"an unsent {route.kind} could do more than make its receiver give up"
+        decline("rejections", reason, handlers[0].action.origin.span)
+        return None
     condition = conj(*(x.equal(name, value) for name, value in constants.items()))
-    return Rejection(route, condition, tuple(actions)) if actions else None
+    return Rejection(route, condition, tuple(actions))
+
+
+def _only_gives_up(network: Network, prover: Prover, handlers: Sequence[Step]) -> bool:
+    """Do the handlers write only variables that stop other steps, and that no property reads?"""
+    written = {name for handler in handlers for name in handler.writes}
+    collections = {v.name for v in network.system.variables if may_be_collection(v)}
+    others = [
+        step
+        for step in network.steps
+        if step.route not in {handler.route for handler in handlers}
+        and (step.writes - collections)  # a quorum that cannot fire goes on collecting
+    ]
+    copying = (
+        st for step in others for st in s.walk(step.body) if isinstance(st, s.Assign | s.Let)
+    )
+    return (
+        bool(written)
+        and not network.checks_rest
+        and not written & (network.observed | network.reads(*(st.value for st in copying)))
+        and _wakes_none(network, prover, handlers, others)
+    )
+
+
+def _wakes_none(
+    network: Network, prover: Prover, handlers: Sequence[Step], steps: Iterable[Step]
+) -> bool:
+    """Does each of the steps that has no effect before the handlers still have none after them?"""
+    written = {name for handler in handlers for name in handler.writes}
+    affected = (st for st in steps if written & network.reads(*evaluated(st.block)))
+    idle = (inert_condition(network, st, lambda _: x.FALSE) for st in affected if not st.crashes)
+    return all(prover.proves_after(e, blocks(handlers), e) for e in idle)
+
+
+def _acts_once(network: Network, prover: Prover, route: Route, handlers: Sequence[Step]) -> bool:
+    """Once a message has been received, are its repetitions without effect until a node restarts?"""
+    inert = conj(*(inert_condition(network, step, lambda _: x.FALSE) for step in handlers))
+    restarts = [
+        st for st in network.steps if st.crashes or st.action.origin.kind is y.Kind.RECOVERY
+    ]
+    spent = strengthen_until_stable(network, prover, route, inert, set(), restarts)
+    again = s.Require(x.negation(spent))
+    return prover.proves_after(
+        x.TRUE, ((*step.head, *followed_by(step.body, again)) for step in handlers), x.FALSE
+    )
 
 
 def _never_decreases(network: Network, prover: Prover, counter: x.Global) -> bool:
