@@ -303,6 +303,7 @@ def _rewrite_protocol(part: Reduced, goal: Goal) -> Reduced:
         quorums=allowed.quorums,
         local_steps=allowed.local_steps,
         rejections=allowed.rejections and not allowed.keep_lengths,
+        tallies=allowed.allows("tallies"),
     )
     if (rewriting := rewriter.rewriting) is None:
         return part
@@ -330,6 +331,7 @@ def _record_rewriting(
     used = {
         "dead_messages": rewriting.dead,
         "quorums": rewriting.quorums,
+        "tallies": rewriting.tallies,
         "rejections": rewriting.rejections,
         "local_steps": rewriting.merges_local_steps or rewriting.notifications,
     }

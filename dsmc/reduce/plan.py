@@ -54,6 +54,7 @@ class Reductions(Frozen):
     unobserved_faults: bool = True
     nonblocking: bool = True
     early_byzantine: bool = True
+    tallies: bool = True
 
     @property
     def any(self) -> bool:
@@ -113,6 +114,7 @@ SWITCHES = {
         "Receive a quorum message by message, not in one step.",
         encoding=Encoding.PARTIAL,
     ),
+    "tallies": Switch("tallies", needs="quorums", encoding=Encoding.PARTIAL),
     "rejections": Switch(
         "rejections",
         "Store the rejections of stale requests like any other message.",

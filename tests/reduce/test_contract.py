@@ -39,6 +39,19 @@ invariant waits { not Leader.1.done }
 invariant informed { Leader.1.done implies exists v in Voter: v.asked }""",
         "symmetry dead_messages quorums late partial_order schedules",
     ),
+    "counting": (
+        """message Vote
+role Voter[3] { start { send Vote to Leader.1 } }
+role Leader {
+  var votes: set<Voter>
+  var done: bool
+  on Vote from v { votes += v }
+  action decide when not done and votes.len >= 2 { done := true }
+}
+invariant waits { not Leader.1.done }
+invariant either_way { Leader.1.done or not Leader.1.done }""",
+        "tallies",
+    ),
     "ballots": (
         """message Ask(b: 0..2)
 message Stale(b: 0..2)
@@ -188,7 +201,7 @@ def check_claims(name, switches):
 def test_every_switch_has_a_pass_and_a_spec():
     by_solver = {"partial_order", "schedules", "dead_steps"}
     in_passes = {switch for one in PASSES for switch in one.switches}
-    assert in_passes | by_solver | {"rejections"} == SWITCHES.keys()
+    assert in_passes | by_solver | {"rejections", "tallies"} == SWITCHES.keys()
     assert {switch for _, some in SPECS.values() for switch in some.split()} == SWITCHES.keys()
 
 

@@ -74,6 +74,7 @@ def compare(system, reductions=PROTOCOL, limit=6_000):
     # What notifications record runs ahead, so only the verdicts can be compared for it.
     notified = (a for a in system.actions if a.name in dict(rewriting.notifications))
     ahead = {name for action in notified for name in assigned(action.body)}
+    ahead |= {*rewriting.tallies}  # these lag behind instead
     always, at_rest = ([name for name in some if name not in ahead] for some in (always, at_rest))
     names = {y.Invariant: always, y.Quiescent: at_rest, y.NoDeadlock: at_rest}
     expected, size = observations(full, names, limit)
@@ -84,6 +85,7 @@ def compare(system, reductions=PROTOCOL, limit=6_000):
         dead=bool(rewriting.dead),
         quorums=bool(rewriting.quorums),
         rejections=bool(rewriting.rejections),
+        tallies=bool(rewriting.tallies),
         local=rewriting.merges_local_steps,
         notifications=bool(rewriting.notifications),
         smaller=reduced_size < size,
@@ -118,9 +120,14 @@ def compare_random(seed):
         {"quorums": False, "local_steps": False, "rejections": False},
         {"dead_messages": False},
     )
-    spec = generate(seed, ("rounds", "voting", "calls"), SAFETY_MIXES)
+    return compare_shape(seed, "rounds", "voting", "calls", **options[seed % len(options)])
+
+
+def compare_shape(seed, *shapes, **switches):
+    """Compare a random protocol of one of the shapes."""
+    spec = generate(seed, shapes, SAFETY_MIXES)
     try:
-        return compare(spec.system, replace(PROTOCOL, **options[seed % len(options)]))
+        return compare(spec.system, replace(PROTOCOL, **switches))
     except TooLarge:
         return Counter(too_large=1)
     except AssertionError as error:

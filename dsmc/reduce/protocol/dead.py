@@ -25,21 +25,28 @@ from dsmc.reduce.protocol.predicates import choose_features, express
 from dsmc.reduce.protocol.quorums import Quorum, list_inert_conditions
 
 if TYPE_CHECKING:
+    from dsmc.reduce.protocol.tallies import Tally
     from dsmc.smt.abstraction import Prover
 
 _MAX_FEATURES = 10
 
 
 def find_dead(
-    network: Network, prover: Prover, quorums: Sequence[Quorum], unstored: Mapping[Route, x.Expr]
+    network: Network,
+    prover: Prover,
+    quorums: Sequence[Quorum],
+    unstored: Mapping[Route, x.Expr],
+    tallies: Sequence[Tally] = (),
 ) -> dict[Route, x.Expr]:
     """When a message is dead, for each route where it can be.
 
     Being collected by one of the `quorums` is no effect if the quorum never fires with the message.
+    Nor is being recorded in one of the `tallies` that no step reads.
     Messages that are `unstored` count as dead.
     """
     conditions: dict[Route, x.Expr] = {}
     special = list_inert_conditions(quorums)
+    unread = {step: x.negation(tally.ready) for tally in tallies for step in tally.recorders}
     collections = {quorum.variable.name for quorum in quorums}
 
     def is_dead(message: Envelope) -> x.Expr:
@@ -48,12 +55,15 @@ def find_dead(
                 solve(route)
         return _is_dead(conditions, message)
 
+    def is_inert(step: Step) -> x.Expr:
+        inert = special.get(step) or inert_condition(network, step, is_dead)
+        return any_of((unread[step], inert)) if step in unread else inert
+
     def solve(route: Route) -> None:
         if route in conditions:
             return
         conditions[route] = x.FALSE  # a reply that leads back here counts as an effect
-        steps = network.deliveries(route)
-        goal = conj(*(special.get(st) or inert_condition(network, st, is_dead) for st in steps))
+        goal = conj(*map(is_inert, network.deliveries(route)))
         if route.is_fifo and network.checks_rest:  # otherwise unblocking only adds runs
             goal = conj(goal, _does_not_block(network, route))
         found = strengthen_until_stable(network, prover, route, goal, collections)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from dsmc.base.frozen import Frozen
 from dsmc.ir import system as y
+from dsmc.ir.labels import label_variable
 
 #: The properties whose shortest traces may have to deliver a dead message.
 NEED_IDLE_STEPS = (*y.AT_REST, y.Transition)
@@ -21,12 +22,14 @@ class Rewriting(Frozen):
     merges_local_steps: bool
     #: Whether messages are discarded from queues, where the source needs steps to get past them.
     shortens_queues: bool
-    #: The variables that hold collected messages.
+    #: The variables that hold collected messages, and the locks of tallies.
     collections: frozenset[str]
     #: For each reduced action that combines several steps, the source's actions that take them.
     combined: tuple[tuple[str, frozenset[str]], ...]
     #: The handlers that run as soon as their message is sent, each with the kind of that message.
     notifications: tuple[tuple[str, str], ...] = ()
+    #: The variables in which messages are recorded only just before a step reads them.
+    tallies: tuple[str, ...] = ()
 
     def keeps_length(self, prop: y.Property) -> bool:
         """Is a shortest reduced run that decides the property a shortest run of the source?"""
@@ -40,9 +43,11 @@ class Rewriting(Frozen):
     def describe(self) -> list[str]:
         """The phrases for a report."""
         notifications = ", ".join(sorted({kind for _, kind in self.notifications}))
+        tallies = ", ".join(label_variable(self.source.variable(name)) for name in self.tallies)
         return [
             *[f"dead messages discarded ({', '.join(self.dead)})"] * bool(self.dead),
             *[f"quorum transitions ({', '.join(self.quorums)})"] * bool(self.quorums),
+            *[f"tallies filled when read ({tallies})"] * bool(tallies),
             *[f"rejections chosen on receipt ({', '.join(self.rejections)})"]
             * bool(self.rejections),
             *["local steps merged"] * self.merges_local_steps,

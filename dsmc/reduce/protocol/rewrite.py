@@ -13,6 +13,7 @@ from dsmc.reduce.protocol.notifications import deliver_at_once, find_notificatio
 from dsmc.reduce.protocol.quorums import Quorum, find_quorums, keep_whole_groups
 from dsmc.reduce.protocol.rejections import find_rejections
 from dsmc.reduce.protocol.result import NEED_IDLE_STEPS, Rewriting
+from dsmc.reduce.protocol.tallies import Tally, find_tallies, wait_for_locks
 from dsmc.reduce.protocol.transitions import (
     Transitions,
     can_postpone,
@@ -43,6 +44,7 @@ class Rewriter:
         quorums: bool,
         local_steps: bool,
         rejections: bool,
+        tallies: bool = False,
     ) -> None:
         self.system = source
         self.dead: dict[Route, x.Expr] = {}
@@ -54,8 +56,12 @@ class Rewriter:
         self._prover = Prover(source)
         found = find_rejections(self._network, self._prover) if dead_messages and rejections else ()
         self._rejections = list(found)
+        rejected = {rejection.route for rejection in self._rejections}
+        steps = find_notifications(self._network, self._prover) if local_steps else ()
+        self._notifications = [step for step in steps if step.route not in rejected]
+        self._tallies: list[Tally] = []
         if all(isinstance(prop, _PRESERVED) for prop in source.properties):
-            self._rewrite(*self._analyse(dead_messages, quorums), local_steps)
+            self._rewrite(*self._analyse(dead_messages, quorums, tallies), local_steps)
 
     def discard_dead(self, system: y.System) -> y.System:
         """The second phase."""
@@ -69,19 +75,26 @@ class Rewriter:
         origin = y.Origin(y.Kind.FAULT, "stutter")
         return [y.Action(own("stutter"), (), (), x.TRUE, (), y.Fairness.NONE, origin)]
 
-    def _analyse(self, dead_messages: bool, quorums: bool) -> tuple[list[Quorum], list[Quorum]]:
-        """Find the dead messages, the quorums taken in one step, and the others with dead entries."""
+    def _analyse(
+        self, dead_messages: bool, quorums: bool, tallies: bool
+    ) -> tuple[list[Quorum], list[Quorum]]:
+        """Find the dead messages, the tallies, the quorums taken in one step, and those with dead entries."""
         network, prover = self._network, self._prover
         found = find_quorums(network, prover) if dead_messages or quorums else []
         whole = [quorum for quorum in found if quorums and can_postpone(network, prover, quorum)]
         unstored = {rejection.route: rejection.condition for rejection in self._rejections}
+        if tallies:
+            taken = [step for step in network.steps if step.route in unstored]
+            taken += self._notifications
+            taken += (step for quorum in found for step in quorum.steps)
+            self._tallies = find_tallies(network, prover, taken)
         while True:
             whole = keep_whole_groups(whole)
             stepwise = keep_whole_groups(
                 [q for q in found if dead_messages and q not in whole and q.stale_is_final]
             )
             if dead_messages:
-                self.dead = find_dead(network, prover, [*whole, *stepwise], unstored)
+                self.dead = find_dead(network, prover, [*whole, *stepwise], unstored, self._tallies)
             sound = [
                 quorum
                 for quorum in whole
@@ -94,8 +107,6 @@ class Rewriter:
     def _rewrite(self, whole: list[Quorum], stepwise: list[Quorum], local_steps: bool) -> None:
         network, source = self._network, self.system
         processes = list(find_processes(network)) if local_steps else []
-        found = find_notifications(network, self._prover) if local_steps else ()
-        notifications = [st for st in found if all(st.route != r.route for r in self._rejections)]
         notified: set[str] = set()
         replaced = {
             name: (made, {step.action.name for step in quorum.steps})
@@ -108,24 +119,32 @@ class Rewriter:
         for original in (*source.actions, *(a for r in self._rejections for a in r.actions)):
             made, parts = replaced.get(original.name, ((original,), set()))
             for action in made:
+                for tally in self._tallies:
+                    action = tally.use_lock(action)
                 for process in processes:
                     action, merged = process.merge_into(original.name, action)
                     parts, merges = parts | merged, merges or bool(merged)
-                action, merged = deliver_at_once(network, notifications, action)
+                action, merged = deliver_at_once(network, self._notifications, action)
                 parts, notified = parts | merged, notified | merged
                 for quorum in stepwise:
                     action = quorum.discard_stale(action)
                 if parts:
                     combined[action.name] = frozenset({original.name, *parts})
-                actions.append(action)
-        if not (self.dead or combined):
+                actions.append(wait_for_locks(self._tallies, action))
+        if not (self.dead or combined or self._tallies):
             return
         actions.sort(key=lambda action: not action.origin.kind.is_own)  # engines expect faults last
         init, queued = source.init, set[int]().union(*map(list_queued, whole))
         if queued:
             init = overtake_queued(network, queued, init)
             actions = [replace(a, body=overtake_queued(network, queued, a.body)) for a in actions]
-        self.system = replace(source, init=init, actions=(*actions, *self._stuttering()))
+        locks = [tally.lock for tally in self._tallies]
+        self.system = replace(
+            source,
+            variables=(*source.variables, *locks),
+            init=init,
+            actions=(*actions, *self._stuttering()),
+        )
         self.emptied = [quorum.variable.name for quorum in whole]
         routes = (step.route for quorum in whole for step in quorum.steps)
         self.rewriting = Rewriting(
@@ -135,11 +154,14 @@ class Rewriter:
             rejections=tuple(sorted({r.route.kind for r in self._rejections})),
             merges_local_steps=merges,
             shortens_queues=bool(queued) or any(route.is_fifo for route in self.dead),
-            collections=frozenset(quorum.variable.name for quorum in (*whole, *stepwise)),
+            collections=frozenset(
+                v.name for v in (*locks, *(quorum.variable for quorum in (*whole, *stepwise)))
+            ),
+            tallies=tuple(sorted(name for tally in self._tallies for name in tally.variables)),
             combined=tuple(combined.items()),
             notifications=tuple(
                 (st.action.name, st.route.kind)
-                for st in notifications
+                for st in self._notifications
                 if st.route and st.action.name in notified
             ),
         )

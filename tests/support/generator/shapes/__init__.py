@@ -15,6 +15,7 @@ from tests.support.generator.shapes import (
     modelled,
     notifications,
     quorums,
+    tallies,
     timing,
 )
 
@@ -43,6 +44,9 @@ SHAPES = {
     "voting": Shape(quorums.write_voting, 8),
     "queued voting": Shape(partial(quorums.write_voting, fifo=1), 2, mixes=_SAFETY),
     "refusals": Shape(notifications.write_refusals, 7, ("restart", "duplicate", "lose"), _SAFETY),
+    "nacks": Shape(notifications.write_nacks, 3, mixes=_SAFETY),
+    "saved rounds": Shape(quorums.write_saved_rounds, 3, ("restart",)),
+    "tallies": Shape(tallies.write_tallies, 6, mixes=_SAFETY),
     "notifications": Shape(
         notifications.write_notifications, 8, mixes=(("lasting",),) * 3 + _SAFETY
     ),

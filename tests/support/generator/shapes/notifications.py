@@ -19,6 +19,25 @@ ANSWERED = (
     "known := n; if ok { got := t }",
     "if ok { got := t } else { known := t }",
 )
+NACKED = (
+    *["{ stopped := true }"] * 4,
+    "{ if r == round { stopped := true } }",
+    "when r >= round { stopped := true }",
+    "{ assert r <= round; stopped := true }",
+    "{ stopped := not stopped }",
+    "{ stopped := true; got := r }",
+)
+ACKED = (
+    "when not stopped { got := r }",
+    "{ if not stopped { got := max(got, r) } }",
+    "when not stopped and r == round { got += r }",
+    "{ got := r }",
+)
+CLIENT_EXTRAS = (
+    *[""] * 5,
+    "timeout resume when stopped and round < 2 { stopped := false }",
+    "action report when stopped { got := 2 }",
+)
 LEARNERS = (
     *["{ noted += r }", "{ top := max(top, r) }"] * 3,
     "{ if r <= top { return }\n top := r }",
@@ -49,6 +68,32 @@ var known: 0..2 = 0
 var got: 0..2 = 0
 action ask when round < 2 {{ round += 1; send Req({rng.choice(("round", "3 - round"))}) to S.1 }}
 on Answer(t, ok, n) {{ {rng.choice(ANSWERED)} }}
+}}
+"""
+
+
+def write_nacks(rng):
+    """Refusals without a counter. Most only make the client give up."""
+    nack, test = rng.choice(("r", "r", "1", "seen")), rng.choice(("r > seen", "r >= seen"))
+    request = rng.choice(("round", "3 - round"))
+    return f"""spec nacks
+{"network fifo" * (rng.random() < 0.2)}
+message Req(r: 0..2)
+message Ack(r: 0..2)
+message Nack(r: 0..2)
+role S {{
+{rng.choice(("stable", "stable", "volatile"))} seen: 0..2 = 0
+on Req(r) {{ if {test} {{ seen := r; reply Ack(r) }} else {{ reply Nack({nack}) }} }}
+{rng.choice(("", "action fence when seen < 2 { seen := 2 }"))}
+}}
+role C {{
+stable round: 0..2 = 0
+var got: 0..2 = 0
+{rng.choice(("stable", "volatile"))} stopped: bool = false
+action ask when round < 2 and not stopped {{ round += 1; send Req({request}) to S.1 }}
+on Ack(r) {rng.choice(ACKED)}
+on Nack(r) {rng.choice(NACKED)}
+{rng.choice(CLIENT_EXTRAS)}
 }}
 """
 

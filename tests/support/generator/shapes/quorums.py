@@ -150,6 +150,36 @@ def write_voting(rng, fifo=0.35):
     return "\n".join(lines) + "\n"
 
 
+def write_saved_rounds(rng):
+    """A round that a restart loses and a durable copy restores. Some copies lag or go back."""
+    save = rng.choice(["saved := r"] * 4 + ["saved := seen", "if r == 2 { saved := r }"])
+    restore = rng.choice(
+        ["seen := saved"] * 4 + ["seen := max(1, saved)", "if saved == 1 { seen := saved }"]
+    )
+    is_late = rng.random() < 0.5
+    recover = f"timeout recover when waits {{ {restore}; waits := false }}"
+    test = f"not waits and r {rng.choice(['>', '>', '>='])} seen"
+    body = f"seen := r; {save}; last := r"
+    return f"""spec saved_rounds
+{"network fifo" * (rng.random() < 0.2)}
+message Req(r: 0..2)
+role C {{
+stable round: 0..2 = 0
+action ask when round < 2 {{ round += 1; send Req({rng.choice(["round", "3 - round"])}) to S.1 }}
+}}
+role S {{
+volatile seen: 0..2 = 0
+volatile waits: bool = false
+{rng.choice(["stable"] * 4 + ["buffered"])} saved: 0..2 = 0
+stable last: 0..2 = 0
+on Req(r) {rng.choice([f"when {test} {{ {body} }}", f"{{ if {test} {{ {body} }} }}"])}
+on restart {{ {"waits := true" if is_late else restore} }}
+{recover * is_late}
+{rng.choice(["", "", "", "action unsave when saved == 2 { saved := 1 }"])}
+}}
+"""
+
+
 def _quorum(rng, servers):
     count = rng.choice(["quorum"] * 4 + [servers, servers, 1, "round"])
     senders = rng.choice(["S"] * 6 + ["s in S minus heard"])
