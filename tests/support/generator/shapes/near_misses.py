@@ -1,0 +1,113 @@
+"""Protocols on the edge of a reduction's side conditions: about half of each family violates one.
+
+Random additions to the other shapes reach these edges too, but only once in thousands of specs.
+"""
+
+from dsmc.histories.delivery import GUARANTEES
+from tests.support.generator.shapes.histories import broadcast
+
+
+def write_near_miss(rng):
+    families = (
+        _write_bounded_loop,
+        _write_failing_handler,
+        _write_failing_fault,
+        _write_refused_message,
+        _write_ordered_loop,
+        _write_revived_request,
+        _write_redelivery,
+    )
+    return "spec near_miss\n" + rng.choice(families)(lambda *ways: rng.choice(ways)) + "\n"
+
+
+def _write_bounded_loop(either):
+    """Only the state constraint ends the loop, possibly between a shared and a private step."""
+    shared, private = "total += 1", either("mine += 1", "mine += 1", "mine := min(1, mine + 1)")
+    body = either(f"{shared}; {private}", f"{shared}; {private}", f"{private}; {shared}")
+    return f"""var total: 0..3 = 0
+role P[{either(1, 1, 2)}] {{
+var mine: 0..1 = 0
+process {{ loop {{ {body} }} }}
+}}
+explore while total < {either(2, 2, 3)}"""
+
+
+def _write_failing_handler(either):
+    """A plain handler beside a quorum has no effect, except that it may fail."""
+    return f"""message Vote(weight: 0..1) counted
+role Voter[2] {{
+var voted: bool = false
+action vote when not voted {{ voted := true; send Vote({either(0, 0, 1)}) to Leader.1 }}
+}}
+role Leader {{
+var elected: bool = false
+on Vote(weight) {{ let share = {either("1 div weight", "1 div weight", "1 - weight")} }}
+on 2 of Vote(_) when not elected {{ elected := true }}
+}}"""
+
+
+def _write_failing_fault(either):
+    """The condition of a fault can fail, but only while a message is in flight."""
+    condition = either("from == Monitor.1.leader?", "some(from) == Monitor.1.leader")
+    return f"""network {either("fifo", "fifo", "unordered")}
+message Beat
+role Sender {{ start {{ send Beat to Monitor.1 }} }}
+role Monitor {{
+var leader: option<Sender> = some(Sender.1)
+var beats: 0..2 = 0
+action resign {{ leader := none }}
+on Beat {{ beats := min(2, beats + 1) }}
+}}
+faults {{ {either("lose", "lose", "duplicate")} Beat at most 1 when {condition} }}"""
+
+
+def _write_refused_message(either):
+    """A message stays in flight, and so does the synchronous call that depends on it."""
+    return f"""message Ring synchronous
+message Arm
+role Caller {{
+var armed: bool = false
+var ready: bool = false
+start {{ send Arm to self }}
+action prepare {{ ready := true }}
+on Arm when {either("ready", "ready", "true")} {{ armed := true }}
+timeout call when armed {{ {either("broadcast Ring to Phone", "send Ring to Phone.1")} }}
+}}
+role Phone[2] {{
+var rang: bool = false
+on Ring {{ rang := true }}
+}}
+eventually rings {{ exists p in Phone: p.rang }}"""
+
+
+def _write_ordered_loop(either):
+    """A loop over interchangeable nodes whose result may depend on their order."""
+    value = "(if q in flagged then 2 else 1)"
+    update = either(value, f"if result == 0 then {value} else result", f"max(result, {value})")
+    return f"""var flagged: set<P> = {{}}
+var result: 0..2 = 0
+role P[{either(2, 2, 3)}] {{ action flag when flagged == {{}} {{ flagged += self }} }}
+action scan when flagged != {{}} and result == 0 {{ for q in P {{ result := {update} }} }}"""
+
+
+def _write_revived_request(either):
+    """A request is stale until a restart or a reset lowers the server's mark."""
+    handler = either(
+        "when r > seen { seen := r; served += r }", "{ if r > seen { seen := r; served += r } }"
+    )
+    return f"""message Req(r: 1..2)
+role Client {{ start {{ send Req(1) to Server.1; send Req(2) to Server.1 }} }}
+role Server {{
+{either("volatile", "volatile", "stable", "buffered")} seen: 0..2 = 0
+stable served: seq<1..2, 2> = []
+on Req(r) {handler}
+}}
+faults {{ restart Server at most 1{either("", " between steps")} }}
+invariant ascending {{ Server.1.served != [2, 1] }}"""
+
+
+def _write_redelivery(either):
+    """A broadcast under duplication, with one guarantee, so that its monitor alone decides."""
+    text, _, _ = broadcast(either)
+    name = either(*GUARANTEES, *["no_duplication", "exactly_once"] * 3)
+    return f"{text}\nguarantee {name}(h)\nfaults {{ duplicate at most 1 }}"
