@@ -43,13 +43,10 @@ def operators_page() -> str:
 
 def faults_page() -> str:
     """The generated block of `docs/faults.md`."""
-    lines = [
-        "| Fault | Argument | Modifiers | Meaning |",
-        "|---|---|---|---|",
-    ]
+    lines = ["| Fault | Argument | Modifiers |", "|---|---|---|"]
     for name, form in FAULTS.items():
         words = ", ".join(f"`{word}`" for word in form.words)
-        lines.append(f"| `{name}` | {form.takes.value} | {words} | {form.doc} |")
+        lines.append(f"| `{name}` | {form.takes.value} | {words} |")
     return "\n".join(lines) + "\n"
 
 

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import re
+
 import pytest
 
 from dsmc.analyses.cap import cap
@@ -67,10 +69,18 @@ def test_a_plain_check_of_a_guide_spec_passes_without_warnings(path) -> None:
 
 #: Specs that state a property which is false by design.
 REFUTED = {"ewd840": "termination", "hybrid_clock_converse": "converse"}
+#: Specs whose plain check takes more than a second.
+LARGE = re.compile(
+    "etcd|isolation|concurrent|redlock|pbft|register|polling|async|broadcast_|_store|manager"
+)
+PLAIN = [
+    pytest.param(path, id=path.stem, marks=[pytest.mark.slow] if LARGE.search(path.stem) else [])
+    for path in sorted(ROOT.glob("specs/*.dsm"))
+]
 
 
 @pytest.mark.sampled
-@pytest.mark.parametrize("path", sorted(ROOT.glob("specs/*.dsm")), ids=lambda p: p.stem)
+@pytest.mark.parametrize("path", PLAIN)
 def test_a_plain_check_of_a_corrected_design_passes_without_warnings(path) -> None:
     (job,) = load(path)
     report = check(job)
