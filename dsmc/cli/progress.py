@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import math
 import os
-import shutil
 import sys
 import threading
 import time
@@ -36,6 +35,8 @@ _TICK = 0.2
 _QUIET_ON_TERMINAL, _QUIET = 1.0, 5.0
 #: Without a terminal: seconds before the first progress line. The gaps then double up to the second.
 _FIRST_LINE, _LONGEST_GAP = 10.0, 60.0
+#: For a terminal that does not know its width.
+_WIDTH = 120
 _CLEAR = "\r\x1b[K"
 _SHOWN = "dsmc.shown_traces"
 
@@ -103,7 +104,7 @@ class Display:
     def _draw(self, elapsed: float) -> None:
         text = f"{self._name}: {self._describe(elapsed)}"
         if self._is_terminal:
-            width = shutil.get_terminal_size().columns
+            width = os.get_terminal_size(sys.stderr.fileno()).columns or _WIDTH
             click.echo(_CLEAR + text[: width - 1], err=True, nl=False)
             self._is_drawn = True
         else:
@@ -181,7 +182,7 @@ def check_and_announce(job: Job, options: Options, cache: Any) -> Any:
     """Check a job, and show its progress and its verdicts on the way."""
     from dsmc.checker.api import check
 
-    with Display(job.name or str(job.path)).run() as display:
+    with Display(job.name or job.path.name).run() as display:
         click.get_current_context().meta[_SHOWN] = display.shown
         return check(job, options, display.watch, cache, _Announcements(job, options, display).add)
 

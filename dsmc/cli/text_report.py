@@ -96,7 +96,7 @@ def _traces(
             yield render(trace)
         elif _measure(trace) < _measure(early):
             yield f"A smaller counterexample to {trace.name} was found.\n{render(trace)}"
-        elif trace.needs:
+        elif trace.needs and not early.needs:
             yield "".join([f"{trace.name}:\n", *(f"  {need.text}\n" for need in trace.needs)])
 
 
