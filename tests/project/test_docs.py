@@ -29,7 +29,9 @@ def test_fault_table_is_current() -> None:
 
 
 def test_spec_index_lists_every_spec_once() -> None:
-    listed = re.findall(r"^\| \[(\w+)\]\(\.\./specs/\1\.dsm\)", read_page("specs"), re.MULTILINE)
+    listed = re.findall(
+        r"^\| \[(\w+)\]\(\.\./specs/(?:guide/)?\1\.dsm\)", read_page("specs"), re.MULTILINE
+    )
     assert sorted(listed) == sorted(path.stem for path in SPECS)
 
 

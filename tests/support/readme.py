@@ -21,7 +21,7 @@ GUIDES = [ROOT / f"docs/{name}.md" for name in ("analyses", "lineage", "proofs")
 _SPEC = re.compile(r"^```dsm\n(?:.*\n)*?```$", re.MULTILINE)
 _RUN = re.compile(r"^```console\n\$ dsmc (.*)\n((?:.*\n)*?)```$", re.MULTILINE)
 _BLOCK = re.compile(r"^```(dsm|console)\n((?:.*\n)*?)```$", re.MULTILINE)
-_SECONDS = re.compile(r"\b\d+\.\d\d(?= s\b|$)", re.MULTILINE)
+_SECONDS = re.compile(r"\b\d+\.\d\d(?= s\b|$|  [a-z]+: )", re.MULTILINE)
 
 
 def timeless(text: str) -> str:
