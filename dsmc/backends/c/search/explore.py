@@ -215,7 +215,7 @@ class _Search:
         event = self._keeper.begin(self._driver) if self._keeper is not None else None
         if event is not None:
             self._growth.go_on(self._driver.mark())
-            self._tell(tuple(self._milestones))
+            self._tell(tuple(self._milestones), event)
             return event
         self._growth.begin()
         event = self._driver.begin()
