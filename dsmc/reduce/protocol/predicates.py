@@ -27,6 +27,8 @@ Feature: TypeAlias = tuple[x.Expr, ...]
 
 #: The guards of other steps are added up to this number of features. Each may double the solver's work.
 _FEW_FEATURES = 5
+#: No step can restore a value from these after a crash.
+_NO_COPIES = (*y.LOST, y.Storage.GHOST)
 _COMPARISONS = (Op.EQ, Op.NE, Op.LT, Op.LE, Op.GT, Op.GE)
 
 
@@ -72,10 +74,7 @@ def _list_copies(network: Network, test: x.Expr) -> Iterator[tuple[x.Global, x.G
                     sources.setdefault(st.value, read).append(st.place.base)
             copies |= {v: None for linked in sources.values() if lost in linked for v in linked}
         for copy in copies:
-            is_durable = network.system.variable(copy.name).storage not in (
-                *y.LOST,
-                y.Storage.GHOST,
-            )
+            is_durable = network.system.variable(copy.name).storage not in _NO_COPIES
             if copy != lost and copy.type == lost.type and is_durable:
                 yield lost, copy
 

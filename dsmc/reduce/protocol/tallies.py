@@ -159,16 +159,9 @@ class Tally:
         network = self._network
         if step.route:
             channel = step.route.channel.name
-            _require(
-                channel not in network.system.watched,
-                step,
-                "the messages in flight matter to other steps",
-            )
-            _require(
-                not (step.consumes and channel in network.merging),
-                step,
-                "equal messages are merged",
-            )
+            is_watched, merges = channel in network.system.watched, channel in network.merging
+            _require(not is_watched, step, "the messages in flight matter to other steps")
+            _require(not (merges and step.consumes), step, "equal messages are merged")
         tests = [c for c in x.conjuncts(step.guard) if not self._is_read_by(c)]
         recording = self._mark_effects(step.body, ends=True)
         used = [c for c in x.conjuncts(step.guard) if c not in tests]
