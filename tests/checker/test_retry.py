@@ -266,3 +266,11 @@ invariant acknowledged { Client.1.n >= 1 implies 0 in Server.1.seen }
 def test_no_reduction_is_blamed_for_real_growth(run):
     report = run(RETRANSMITTING, at_once(only("dead_messages", "partial_order")))
     assert (words(report), list_codes(report)) == ({"acknowledged": "holds"}, [])
+
+
+def test_a_spec_with_only_temporal_properties_is_reduced(run):
+    text = """spec s
+        role Worker[3] { var n: 0..2 = 0; timeout work when n < 2 { n += 1 } }
+        eventually done { forall w in Worker: w.n == 2 }"""
+    report = run(text, at_once(only("symmetry")), engine="auto")
+    assert (words(report), report.statistics.states) == ({"done": "holds"}, 10)

@@ -192,7 +192,8 @@ def _make_query(target: Subject, options: Options) -> Query:
     if options.first:
         limits = replace(limits, enough=all_except(y.Reachable, y.Fires))
     config = replace(options.config, cluster=options.cluster, workers=options.workers)
-    asks_nothing = not options.properties and not all_except(y.NoError)
+    temporals = dict(temporal(target.machine.system))
+    asks_nothing = not (options.properties or temporals or all_except(y.NoError))
     return Query(
         wanted | probes,
         target.machine.error,
@@ -200,9 +201,9 @@ def _make_query(target: Subject, options: Options) -> Query:
         options.reductions,
         limits,
         exhaustive=options.to_the_end or target.is_counted or asks_nothing,
-        temporal=frozenset(n for n, _ in temporal(target.machine.system)),
+        temporal=frozenset(temporals),
         fair=options.fair,
-        temporal_probes=frozenset(n for n, p in temporal(target.machine.system) if not p.form),
+        temporal_probes=frozenset(n for n, p in temporals.items() if not p.form),
         shortest=target.expected_lengths,
         hunt=options.hunt,
         minimise=options.minimise,
