@@ -14,7 +14,7 @@ MADE := $(VENV)/stamp-made
 RUN := $(VENV)/stamp-run
 DEV := $(VENV)/stamp-dev
 
-.PHONY: help demo test test-slow check format golden bench bench-all bench-cluster bench-postgres bench-lineage docs fuzz test-many wheel clean
+.PHONY: help demo test test-slow check format golden bench bench-all bench-cluster bench-postgres bench-lineage docs fuzz test-many test-minimums wheel clean
 
 help:
 	@echo "make demo            find a bug in two-phase commit and draw it in out/"
@@ -26,6 +26,7 @@ help:
 	@echo "make docs            regenerate the manual's tables and example output"
 	@echo "make fuzz            compare verdicts on generated specs [SECONDS=300 SEED=n SPECS=n PROCESSES=n]"
 	@echo "make test-many       run every test, with many random examples (hours)"
+	@echo "make test-minimums   run a few tests with the lowest declared version of every dependency"
 	@echo "make bench           run the benchmarks and update bench/RESULTS.md (up to an hour)"
 	@echo "make bench-all       run the benchmarks at every size (hours)"
 	@echo "make bench-cluster   measure the distributed search, on a private Ray"
@@ -114,6 +115,19 @@ fuzz: $(DEV)
 
 test-many: $(DEV)
 	$(PYTEST) --hypothesis-profile=many
+
+# import-linter needs newer versions of click and rich than dsmc does, so it is installed last.
+test-minimums: OLD := build/minimums
+test-minimums:
+	$(PYTHON) -m venv --clear $(OLD)
+	$(PYTHON) -m tests.support.minimums > $(OLD)/pins.txt
+	$(OLD)/bin/pip install --quiet --no-compile $$(grep -v import-linter $(OLD)/pins.txt)
+	$(OLD)/bin/pip install --quiet --no-deps --no-build-isolation --editable .
+	$(OLD)/bin/python -m pytest --tier all $$(cat tests/support/minimums.txt)
+	$(OLD)/bin/pip install --quiet --no-compile $$(grep import-linter $(OLD)/pins.txt)
+	$(OLD)/bin/ruff check .
+	$(OLD)/bin/mypy --cache-dir $(OLD)/mypy dsmc/base/frozen.py
+	$(OLD)/bin/lint-imports
 
 wheel: $(DEV)
 	$(BIN)/python -m pip wheel --quiet --no-deps --wheel-dir dist .

@@ -121,7 +121,7 @@ def kill_workers() -> Iterator[bool]:
     with start_nodes(2) as cluster:
         for number in range(KILLS):
             (job, options), local = cases[number % 2], expected[number % 2]
-            actor = rng.choice(cluster.get_actors(Worker, [*cluster.list_nodes()]))
+            actor = rng.choice(cluster.get_actors(Worker, cluster.divide(0, 1, None)))
             (pid,) = fetch([actor.__ray_call__.remote(lambda _: os.getpid())])
             timer = threading.Timer(rng.uniform(0, 0.015), os.kill, (pid, signal.SIGKILL))
             depth = rng.randrange(1, local.statistics.depth - 4)

@@ -4,41 +4,60 @@ from __future__ import annotations
 
 import gc
 import importlib.util
+import json
 import logging
 import os
 import secrets
 import shutil
 import signal
 import socket
+import subprocess
 import sys
 import tempfile
 import threading
+import time
 from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
+from select import select
 from typing import Any
 from unittest.mock import patch
 
 from dsmc.base.diagnostics import Diagnostic, Mistakes
-from dsmc.base.limits import Interrupts
-from dsmc.base.resources import cores, most_bytes
+from dsmc.base.frozen import Frozen
+from dsmc.base.limits import Interrupts, poll
+from dsmc.base.resources import cores
+from dsmc.base.shares import Capacity, Share, divide_nodes
 from dsmc.base.source import NOWHERE
 
-LOCAL = "local"
+LOCAL, AUTO = "local", "auto"
+#: The oldest Ray that is tested for joining, and the only one on which a private instance is known to
+#: stay on loopback.
+_OLDEST_RAY, _PRIVATE_RAY = (2, 52), (2, 61)
 _CONNECT_SECONDS, _POLL_SECONDS = 5.0, 0.1
-#: The object store of a private instance. Ray spills what does not fit to disk.
-_STORE_BYTES = 1 << 30
+#: How long Ray may take to report that resources have become free.
+_REPORT_SECONDS = 1.0
+#: A node with less free memory gets no search worker.
+_LEAST_BYTES = 256 << 20
 #: Marks the folder of a private instance, and is locked while its owner lives.
 _LOCK_FILE = "dsmc-ray.lock"
 _open: list[Cluster] = []
 
 
+class PrivateInstance(Frozen):
+    """A running private instance."""
+
+    address: str
+
+
 class Cluster:
-    """An open connection. Its actors are reused until it is closed."""
+    """An open connection. It holds one group of actors, which is reused while it fits."""
 
     def __init__(self, address: str) -> None:
         self.address = address
-        self._actors: dict[tuple[type, int, str], Any] = {}
+        self.actors: list[Any] = []
+        self._reserved: tuple[object, ...] = ()
+        self._free: dict[str, Capacity] = {}
 
     def list_nodes(self) -> dict[str, int]:
         """Return the number of CPUs of each live node that has any."""
@@ -50,29 +69,64 @@ class Cluster:
             raise _make_error("D740", f"the Ray cluster at {self.address} has no node with a CPU")
         return {node: count for node, count in sorted(cpus.items()) if count}
 
-    def get_actors(self, kind: type, nodes: Sequence[str], restarts: int = -1) -> list[Any]:
-        """Return an actor on each of these nodes. By default Ray restarts one that dies, anywhere."""
+    def divide(self, workers: int, threads: int, memory: int | None) -> list[Share]:
+        """Apply `divide_nodes` to what other jobs had left free at the first call.
+
+        If that is nothing, wait behind a task that asks for a CPU, which the autoscaler can see.
+        """
         import ray
 
-        keys = [(kind, index, node) for index, node in enumerate(nodes)]
-        for key in keys:
-            if key not in self._actors:
-                # Ray ignores the preferred node of an actor that reserves nothing.
-                options = place_on(key[2]) | {"max_restarts": restarts, "memory": 1 << 20}
-                self._actors[key] = ray.remote(**options)(kind).remote()
-        return [self._actors[key] for key in keys]
+        alive = self.list_nodes()
+        self._free = {node: free for node, free in self._free.items() if node in alive}
+        if not self._free:
+            self.kill_actors()
+            while not (free := _measure_free()):
+                fetch([ray.remote(num_cpus=1, memory=_LEAST_BYTES)(lambda: None).remote()])
+                time.sleep(_REPORT_SECONDS)
+            self._free = free
+        return divide_nodes(self._free, workers, threads, memory)
+
+    def count_threads(self, share: Share, threads: int) -> int:
+        """Return a worker's threads. Only on a private instance can they exceed its share."""
+        return threads if threads and self.address == LOCAL else max(1, int(share.cpus))
+
+    def get_actors(self, kind: type, shares: Sequence[Share], restarts: int = -1) -> list[Any]:
+        """Return an actor that reserves each share. By default Ray restarts one that dies."""
+        import ray
+
+        if self._reserved != (kind, *shares):
+            self.kill_actors()  # they hold what the new ones need
+            for share in shares:
+                # On any other node, the actor would wait forever for the shares of its peers.
+                options = place_on(share.node, soft=False) | {"num_cpus": share.cpus}
+                remote = ray.remote(memory=share.memory, max_restarts=restarts, **options)
+                self.actors.append(remote(kind).remote())
+            self._reserved = (kind, *shares)
+        return list(self.actors)
 
     def kill_actors(self) -> None:
         """End all actors, whatever they are doing."""
         import ray
 
-        while self._actors:
-            ray.kill(self._actors.popitem()[1])
+        self._reserved = ()
+        while self.actors:
+            ray.kill(self.actors.pop())
+
+
+def _measure_free() -> dict[str, Capacity]:
+    """Return the nodes that have room for a worker."""
+    from ray._private.state import available_resources_per_node
+
+    nodes = {
+        node: Capacity(int(free.get("CPU", 0)), int(free.get("memory", 0)))
+        for node, free in sorted(available_resources_per_node().items())
+    }
+    return {node: free for node, free in nodes.items() if free.cpus and free.memory >= _LEAST_BYTES}
 
 
 @contextmanager
 def connect(address: str, workers: int = 0) -> Iterator[Cluster]:
-    """Join the cluster at `HOST:PORT`, or start a `local` one with room for this many workers.
+    """Join the cluster at `HOST:PORT` or `auto`, or start a `local` one with room for this many workers.
 
     Nested blocks share one connection, as does a program that has called `ray.init` itself.
     Raises `Mistakes`.
@@ -85,9 +139,11 @@ def connect(address: str, workers: int = 0) -> Iterator[Cluster]:
     stack, cluster = ExitStack(), Cluster(address)
     try:
         if "ray" not in sys.modules or not sys.modules["ray"].is_initialized():
+            if _get_ray_version() < _OLDEST_RAY:
+                raise _refuse_ray("--cluster needs Ray {}.{} or later".format(*_OLDEST_RAY))
             if address == LOCAL:
                 address = stack.enter_context(start_private([workers or cores()])).address
-            stack.enter_context(_join(address))
+            stack.enter_context(_join(_find_cluster() if address == AUTO else address))
         if cluster.address != LOCAL:
             _check_versions(cluster)
         stack.callback(cluster.kill_actors)
@@ -118,40 +174,62 @@ def fetch(references: Sequence[Any]) -> list[Any]:
     return list(ray.get(list(references)))
 
 
-@contextmanager
-def start_private(cpus: Sequence[int]) -> Iterator[Any]:
-    """Run Ray on loopback with a node for each CPU count, and yield its `cluster_utils.Cluster`."""
-    with ExitStack() as stack:
-        environment = {
-            "RAY_TMPDIR": stack.enter_context(_make_folder()),
-            "RAY_AUTH_TOKEN": secrets.token_hex(32),  # keeps other local users out
-            "RAY_USAGE_STATS_ENABLED": "0",
-            "RAY_enable_metrics_collection": "0",
-            "RAY_enable_worker_prestart": "0",
-            "RAY_worker_niceness": "0",
-            "RAY_prestart_worker_first_driver": "0",
-        }
-        stack.enter_context(patch.dict(os.environ, environment))
-        stack.enter_context(_keep_addresses())
-        from ray import cluster_utils
+def _get_ray_version() -> tuple[int, ...]:
+    import ray
 
-        instance = cluster_utils.Cluster(enable_token_auth=True)
-        stack.callback(instance.shutdown)
-        # The API server queries cloud metadata endpoints even when the dashboard and usage
-        # statistics are off, and Ray has no option to leave it out.
-        no_api_server = patch("ray._private.node.Node.start_api_server")
-        with Interrupts(), no_api_server, _call_ray("cannot start Ray"):
-            for count in cpus:
-                instance.add_node(
-                    node_ip_address="127.0.0.1",
-                    num_cpus=count,
-                    resources={"TPU": 0},  # their detection also queries a metadata endpoint
-                    object_store_memory=min(_STORE_BYTES, most_bytes() // 4),
-                    include_dashboard=False,
-                    include_log_monitor=False,
-                    no_monitor=True,
-                )
-        yield instance
+    return tuple(map(int, ray.__version__.split(".")[:2]))
+
+
+def _refuse_ray(need: str) -> Mistakes:
+    import ray
+
+    return _make_error("D760", f"{need}, but this is {ray.__version__}", "pip install 'dsmc[ray]'")
+
+
+@contextmanager
+def start_private(cpus: Sequence[int]) -> Iterator[PrivateInstance]:
+    """Run Ray on loopback with a node for each CPU count. It ends even if this process is killed."""
+    if _get_ray_version() != _PRIVATE_RAY:
+        raise _refuse_ray("--cluster local is tested only with Ray {}.{}".format(*_PRIVATE_RAY))
+    with _make_folder() as folder, _use_new_token():
+        search_path = os.pathsep.join(map(os.path.abspath, sys.path))
+        with _call_ray("cannot start Ray"):
+            host = subprocess.Popen(  # noqa: S603 - our own module
+                [sys.executable, "-P", "-m", "dsmc.base.ray_host", *map(str, cpus)],
+                env=os.environ | {"RAY_TMPDIR": folder, "PYTHONPATH": search_path},
+                stdin=subprocess.PIPE,
+                stdout=subprocess.PIPE,
+                stderr=subprocess.DEVNULL,
+                start_new_session=True,
+            )
+        try:
+            assert host.stdout is not None
+            while not select([host.stdout], [], [], _POLL_SECONDS)[0]:
+                poll()
+            reply = json.loads(host.stdout.read() or '{"error": "its process died"}')
+            if "error" in reply:
+                raise _make_error("D740", f"cannot start Ray: {reply['error']}")
+            yield PrivateInstance(reply["address"])
+        finally:
+            with Interrupts():
+                with suppress(subprocess.TimeoutExpired):
+                    host.communicate(timeout=_CONNECT_SECONDS)
+                with suppress(OSError):  # the agents remain if the host was killed
+                    os.killpg(host.pid, signal.SIGKILL)
+                host.wait()
+
+
+@contextmanager
+def _use_new_token() -> Iterator[None]:
+    """Keep other local users out. Ray takes a token only from the environment, and caches it."""
+    from ray._private.authentication_test_utils import reset_auth_token_state
+
+    try:
+        with patch.dict(os.environ, RAY_AUTH_MODE="token", RAY_AUTH_TOKEN=secrets.token_hex(32)):
+            reset_auth_token_state()
+            yield
+    finally:
+        reset_auth_token_state()
 
 
 @contextmanager
@@ -175,38 +253,39 @@ def _make_folder() -> Iterator[str]:
         yield name
 
 
-@contextmanager
-def _keep_addresses() -> Iterator[None]:
-    """By default Ray replaces 127.0.0.1 with the address that has a route to a public DNS server.
-    Despite its name, the variable turns that off on every system.
-    """
-    with (
-        patch("ray._private.ray_constants.ENABLE_RAY_CLUSTER", new=False),
-        patch.dict(os.environ, RAY_ENABLE_WINDOWS_OR_OSX_CLUSTER="0"),
-    ):
-        yield
+def _find_cluster() -> str:
+    """Return `RAY_ADDRESS`, or else the address of the cluster that was started on this machine."""
+    from ray._private.services import get_ray_address_from_environment
+
+    try:
+        return str(get_ray_address_from_environment(AUTO, None))
+    except ConnectionError:
+        help = "run `ray start`, set RAY_ADDRESS, or use --cluster local"
+        raise _make_error("D740", "no Ray cluster is running on this machine", help) from None
 
 
 @contextmanager
 def _join(address: str) -> Iterator[None]:
-    own = _probe(address)
+    host, port = _probe(address)
     import ray
 
-    with _keep_addresses(), ExitStack() as stack:
-        # Ray reports dead workers on standard output, which would corrupt --json.
-        stack.enter_context(patch("ray._private.worker.print_worker_logs", lambda *_, **__: None))
-        stack.callback(ray.shutdown)
-        with _call_ray(f"cannot join the Ray cluster at {address}"):
-            ray.init(
-                address, _node_ip_address=own, logging_level=logging.CRITICAL, log_to_driver=False
-            )
+    # Ray replaces the usual names of loopback with the address that has a route to a public DNS
+    # server. It leaves this spelling alone.
+    host = {"127.0.0.1": "::ffff:127.0.0.1", "::1": "0::1"}.get(host, host)
+    try:
+        help = "if it requires a token, set RAY_AUTH_MODE=token and RAY_AUTH_TOKEN"
+        with _call_ray(f"cannot join the Ray cluster at {address}", help):
+            target = f"[{host}]:{port}" if ":" in host else f"{host}:{port}"
+            ray.init(target, logging_level=logging.CRITICAL, log_to_driver=False)
         yield
+    finally:
+        ray.shutdown()
 
 
-def _probe(address: str) -> str:
-    """Return this machine's address as the cluster sees it. Ray itself would retry for minutes."""
+def _probe(address: str) -> tuple[str, int]:
+    """Return the host and port that answer. Ray itself would retry for minutes."""
     host, _, port = address.rpartition(":")
-    help = "give the HOST:PORT that `ray start --head` printed, or `local`"
+    help = "give the HOST:PORT that `ray start --head` printed, `auto` or `local`"
     if not host or "/" in host or not port.isdecimal() or int(port) >> 16:
         raise _make_error("D740", f"`{address}` is not a cluster address", help)
     try:
@@ -215,7 +294,8 @@ def _probe(address: str) -> str:
             link.sendall(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n")
             if not os.environ.get("RAY_USE_TLS") and link.recv(4)[3:] != b"\x04":
                 raise ConnectionError("another service uses the port")
-            return str(link.getsockname()[0])
+            peer = link.getpeername()[0]
+            return peer if peer in ("127.0.0.1", "::1") else host.strip("[]"), int(port)
     except (OSError, UnicodeError) as error:
         reason = getattr(error, "strerror", None) or error
         message = f"cannot reach a Ray cluster at {address}: {reason}"
@@ -223,13 +303,14 @@ def _probe(address: str) -> str:
 
 
 @contextmanager
-def _call_ray(failure: str) -> Iterator[None]:
+def _call_ray(failure: str, help: str = "") -> Iterator[None]:
     """Turn Ray's errors into a diagnostic, and undo its changes to the settings of this process."""
     handler, thresholds = signal.getsignal(signal.SIGTERM), gc.get_threshold()
     try:
         yield
     except Exception as error:
-        raise _make_error("D740", f"{failure}: {error.__cause__ or error}") from error
+        reason = str(error.__cause__ or error) or type(error).__name__
+        raise _make_error("D740", f"{failure}: {reason}", help) from error
     finally:
         gc.set_threshold(*thresholds)
         if threading.current_thread() is threading.main_thread():
@@ -260,11 +341,11 @@ def _check_versions(cluster: Cluster) -> None:
             raise _make_error("D741", message, "install the same dsmc on every node")
 
 
-def place_on(node: str) -> dict[str, Any]:
-    """Return the options of a task or actor that runs on this node, as long as it is alive."""
+def place_on(node: str, *, soft: bool = True) -> dict[str, Any]:
+    """Return the options of a task or actor that runs on this node, or if `soft` and it dies, on any."""
     from ray.util.scheduling_strategies import NodeAffinitySchedulingStrategy
 
-    return {"num_cpus": 0, "scheduling_strategy": NodeAffinitySchedulingStrategy(node, soft=True)}
+    return {"num_cpus": 0, "scheduling_strategy": NodeAffinitySchedulingStrategy(node, soft)}
 
 
 def _make_error(code: str, message: str, help: str = "") -> Mistakes:

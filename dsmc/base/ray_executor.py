@@ -22,6 +22,7 @@ class RayExecutor:
     """Each task reserves one CPU. Ray runs it again if its worker dies."""
 
     def __init__(self, cluster: Cluster, workers: int) -> None:
+        cluster.kill_actors()  # the actors of an earlier search hold the CPUs
         self.workers = workers or sum(cluster.list_nodes().values())
 
     def map(

@@ -29,7 +29,7 @@ from dsmc.checker.explicit.covering import find_uncovered, find_unused_handlers
 from dsmc.checker.explicit.runner import Runner
 from dsmc.checker.explicit.variants import MOST_ALIKE, Variant, believed
 from dsmc.checker.explicit.verdicts import shown
-from dsmc.checker.limited import limited
+from dsmc.checker.limited import enforce_limits, limited
 from dsmc.checker.options import Options, Report, apply_settings, within
 from dsmc.checker.results import LogEntry, Surprise, refuse_no_start
 from dsmc.checker.warnings import add_basis, find_warnings
@@ -52,8 +52,8 @@ from dsmc.ir.protocol import Program
 from dsmc.ir.system import System
 
 __all__ = [
-    "MOST_ALIKE", "Options", "Report", "believed", "check", "check_program", "compile_job", "load",
-    "program_of", "refuse_no_start", "shown", "warnings", "within",
+    "MOST_ALIKE", "Options", "Report", "believed", "check", "check_program", "compile_job", "is_valid",
+    "load", "program_of", "refuse_no_start", "shown", "warnings", "within",
 ]  # fmt: skip
 
 #: The time for explaining a state explosion, after the limit of the check.
@@ -78,7 +78,8 @@ def check(
         if options.cluster:
             from dsmc.base.cluster import connect
 
-            stack.enter_context(connect(options.cluster, options.workers))
+            if is_valid(job, options.limits):
+                stack.enter_context(connect(options.cluster, options.workers))
         seconds_left = TimeLeft(options.limits.seconds)
         report = _dispatch(job, options, watch, cache, announce)
         if list_pins(job):
@@ -94,6 +95,16 @@ def check(
         with suppress(LimitReached, MemoryError), enforce(_EXPLAIN_SECONDS, options.limits.memory):
             report = replace(report, explosion=explain_explosion(report))
     return report
+
+
+def is_valid(job: Job, limits: Limits) -> bool:
+    """Return False if the front end finds an error in a job within these limits."""
+    try:
+        with suppress(LimitReached, MemoryError), enforce_limits(limits):
+            program_of(job)
+    except Mistakes:
+        return False
+    return True
 
 
 def warnings(job: Job) -> tuple[Diagnostic, ...]:

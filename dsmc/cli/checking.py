@@ -35,7 +35,7 @@ from dsmc.cli.options import (
 from dsmc.cli.pictures import TRACE_FORMAT
 from dsmc.cli.running import AsJson, AsText, run
 from dsmc.cli.viewing import SAVE_SCENARIOS, WithPage, page_options
-from dsmc.cli.workers import CLUSTER, stay_connected
+from dsmc.cli.workers import CLUSTER, load_quietly, stay_connected
 from dsmc.reduce.plan import FLAGS
 
 
@@ -156,7 +156,7 @@ Examples:
     type=click.IntRange(0, 4096),
     default=0,
     metavar="N",
-    help="With --cluster, partition the states among N workers. Default: one per node.",
+    help="With --cluster, partition the states among N workers. Default: by node memory.",
 )
 @reductions
 @EXPLAIN_REDUCTIONS
@@ -198,11 +198,12 @@ def check(
         reject_ignored(options, given)
     except ValueError as error:
         raise click.UsageError(str(error)) from None
-    stay_connected(cluster, workers)
+    overrides = Overrides(define, faults)
+    stay_connected(cluster, workers, load_quietly(files, model, overrides))
     reporter = AsJson(as_data, out) if as_json else AsText(_text(explain_reductions), out)
     cache = None if no_cache else known_answers()
     with_page = WithPage(reporter, "build_check_section")
-    sys.exit(run(files, model, Overrides(define, faults), options, with_page, cache))
+    sys.exit(run(files, model, overrides, options, with_page, cache))
 
 
 def _text(explained: bool) -> Callable[[Any], str]:

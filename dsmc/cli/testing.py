@@ -23,7 +23,7 @@ from dsmc.cli.options import (
 )
 from dsmc.cli.pictures import TRACE_FORMAT, Pictures
 from dsmc.cli.viewing import Page, page_options
-from dsmc.cli.workers import parallel_options
+from dsmc.cli.workers import parallel_options, stay_connected
 
 
 def _refuse_spec(_: click.Context, __: click.Parameter, path: Path | None) -> Path | None:
@@ -111,14 +111,16 @@ def test(
     from dsmc.cli.suite.collect import collect
     from dsmc.cli.suite.run import Outputs, run_suite
     from dsmc.engine.outcome import Limits
+    from dsmc.frontend.project import Job
 
+    items, skipped = collect(paths or (Path(),), patterns)
+    cluster = stay_connected(cluster, workers, (one for one in items if isinstance(one, Job)))
     limits = Limits(max_states, max_time, max_memory)
     options = Options(
         limits=limits, engine=engine, threads=threads, reductions=reductions,
         strict=vacuity == "error", minimise=not no_minimise, handler_coverage=False,
         workers=workers, cluster=cluster,
     )  # fmt: skip
-    items, skipped = collect(paths or (Path(),), patterns)
     if not items:
         for one in skipped:
             click.echo(f"skipped: {one}", err=True)

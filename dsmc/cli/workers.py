@@ -5,20 +5,23 @@ from __future__ import annotations
 import functools
 import json
 import sys
-from collections.abc import Callable
+import threading
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from contextlib import redirect_stdout, suppress
 from pathlib import Path
-from typing import Any
+from typing import Any, TextIO, cast
 
 import click
 
 from dsmc.base.resources import cores
-from dsmc.cli.options import MISTAKE, complain
+from dsmc.cli.options import MISTAKE, chosen, complain
 
 CLUSTER = click.option(
     "--cluster",
     default="",
     metavar="ADDRESS",
-    help="Run on the Ray cluster at HOST:PORT, or on a private one with `local`. Needs dsmc[ray].",
+    help="Run on the Ray cluster at HOST:PORT or `auto`, or on a private one with `local`."
+    " Needs dsmc[ray].",
 )
 _JOBS = click.option(
     "--jobs",
@@ -34,6 +37,7 @@ _JOBS = click.option(
 def parallel_options(command: Callable[..., Any]) -> Callable[..., Any]:
     """Add --jobs and --cluster. Below `many_checks` they are set in the command's `options`; any
     other command gets `workers` and `cluster`. Both are as `open_executor` takes them.
+    A command without `jobs` calls `stay_connected` itself.
     """
 
     @functools.wraps(command)
@@ -41,23 +45,32 @@ def parallel_options(command: Callable[..., Any]) -> Callable[..., Any]:
         from dsmc.base.frozen import replace
 
         count = cores() if workers == 0 and not cluster else workers or 0
-        stay_connected(cluster, count)
+        usable = stay_connected(cluster, count, rest["jobs"]) if "jobs" in rest else cluster
         if "options" not in rest:
-            return command(workers=count, cluster=cluster, **rest)
+            return command(workers=count, cluster=usable, **rest)
+        # An analysis may check variants of an invalid model, and then connects by itself.
         return command(options=replace(rest.pop("options"), workers=count, cluster=cluster), **rest)
 
     return _JOBS(CLUSTER(with_workers))
 
 
-def stay_connected(cluster: str, workers: int) -> None:
-    """Connect to the cluster, if any, until the command ends. On an error, report it and exit."""
+def stay_connected(cluster: str, workers: int, jobs: Iterable[Any] | None = None) -> str:
+    """Connect to the cluster, if any, until the command ends, and return it. On an error, exit.
+
+    If no job is valid, return "" without starting Ray, so that the command reports their errors.
+    """
     if not cluster:
-        return
+        return ""
     from dsmc.base.cluster import connect
     from dsmc.base.diagnostics import Mistakes
+    from dsmc.checker.api import is_valid
     from dsmc.cli.json_report import mistakes_as_data
+    from dsmc.engine.outcome import Limits
 
     context = click.get_current_context()
+    limits = Limits(seconds=context.params.get("max_time"), memory=context.params.get("max_memory"))
+    if jobs is not None and not any(is_valid(job, limits) for job in jobs):
+        return ""
     try:
         context.with_resource(connect(cluster, workers))
     except Mistakes as mistakes:
@@ -66,3 +79,25 @@ def stay_connected(cluster: str, workers: int) -> None:
             data = mistakes_as_data(context.params.get("file", Path()), mistakes)
             click.echo(json.dumps([data], indent=1, ensure_ascii=False))
         sys.exit(MISTAKE)
+    context.with_resource(redirect_stdout(cast("TextIO", _ReportStream(sys.stdout))))
+    return cluster
+
+
+def load_quietly(files: Iterable[Path], models: Sequence[str], overrides: Any) -> Iterator[Any]:
+    """Yield the jobs of the files that have no errors, for `stay_connected`."""
+    from dsmc.base.diagnostics import Mistakes
+
+    for file in files:
+        with suppress(Mistakes):
+            yield from chosen(file, models, overrides)
+
+
+class _ReportStream:
+    """Standard output without the notices that Ray's threads print, which would corrupt --json."""
+
+    def __init__(self, stream: TextIO) -> None:
+        self._stream = stream
+
+    def __getattr__(self, name: str) -> Any:
+        is_ray = threading.current_thread().name.startswith("ray_")
+        return getattr(sys.stderr if is_ray else self._stream, name)

@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import operator
 import os
+import shutil
 import signal
 import socket
 import subprocess
@@ -144,11 +145,8 @@ def at_depth(depth, action):
 
 
 def kill_first_worker():
-    from dsmc.backends.c.partitioned.actor import Worker
-
     with cluster.connect("local") as connection:
-        (actor,) = connection.get_actors(Worker, [*connection.list_nodes()][:1])
-        kill_actor(actor)
+        kill_actor(connection.actors[0])
 
 
 def kill_actor(actor):
@@ -251,8 +249,71 @@ def test_an_unreachable_cluster_is_a_coded_error(spec, address):
     assert json.loads(result.stdout)[0]["mistakes"][0]["code"] == "D740"
 
 
+@pytest.mark.parametrize("command", [*COMMANDS, "check", "tolerate"])
+@pytest.mark.parametrize("error", ["invariant {", "invariant wrong { x }"])
+def test_errors_are_reported_before_ray_starts(spec, monkeypatch, command, error):
+    monkeypatch.delattr(cluster, "start_private")
+    rest = COMMANDS.get(command, ())[1:]
+    arguments = command, spec(COUNTER + error), *rest
+    assert invoke(*arguments, "--cluster", "local").stderr == invoke(*arguments).stderr
+    with pytest.raises(Mistakes):
+        check(load(arguments[1])[0], Options(cluster="local"))
+
+
+@pytest.mark.parametrize(
+    ("version", "address"), [("2.60.1", "local"), ("2.62.0", "local"), ("2.51.0", "auto")]
+)
+def test_an_untested_ray_is_refused(spec, monkeypatch, version, address):
+    monkeypatch.setattr(pytest.importorskip("ray"), "__version__", version)
+    monkeypatch.delattr(cluster, "_make_folder")
+    monkeypatch.delattr(cluster, "_find_cluster")
+    result = invoke("check", spec(COUNTER), "--cluster", address)
+    assert result.exit_code == 2
+    assert "D760" in result.stderr
+
+
+#: Stock Ray listens on all interfaces and probes outside addresses, so it gets its own namespaces.
+ISOLATED = "unshare --map-root-user --net --pid --fork --kill-child --mount-proc".split()
+JOIN = """
+ip link set lo up && ip address add 10.9.0.1/32 dev lo || exit
+dsmc() { "$0" -m dsmc check bench/peers/twophase.dsm -D N=3 --no-reductions --engine c --json "$@"; }
+dsmc --cluster auto > "$RAY_TMPDIR/absent"
+export RAY_AUTH_MODE=token RAY_AUTH_TOKEN=right
+"$0" -m ray.scripts.scripts start --head --node-ip-address 10.9.0.1 --num-cpus 1 \\
+  --object-store-memory 100000000 --include-dashboard false --disable-usage-stats || exit
+dsmc --cluster localhost:6379 > "$RAY_TMPDIR/localhost"
+dsmc --cluster auto --search depth > "$RAY_TMPDIR/auto"
+RAY_AUTH_TOKEN=wrong dsmc --cluster auto > "$RAY_TMPDIR/refused"
+"""
+
+
 @pytest.mark.slow
-def test_ctrl_c_leaves_no_process_behind():
+def test_an_ordinary_head_node_is_joined():
+    pytest.importorskip("ray")
+    if not all(map(shutil.which, ("unshare", "ip"))) or subprocess.call([*ISOLATED, "true"]):
+        pytest.skip("needs network namespaces")
+    with cluster._make_folder() as folder:
+        own = {name: value for name, value in os.environ.items() if not name.startswith("RAY_")}
+        run = subprocess.run(
+            [*ISOLATED, "sh", "-c", JOIN, sys.executable],
+            env=own | {"RAY_TMPDIR": folder, "HOME": folder},
+            cwd=ROOT,
+            capture_output=True,
+            text=True,
+            check=False,
+        )
+        for name, expected in {
+            "absent": "no Ray cluster is running",
+            "localhost": "partitioned among 1 worker",
+            "auto": "searched on one worker",
+            "refused": "RAY_AUTH_TOKEN",
+        }.items():
+            assert expected in Path(folder, name).read_text(), run.stderr
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGKILL])
+def test_a_signal_leaves_no_process_behind(number):
     pytest.importorskip("ray")
     arguments = "check bench/peers/twophase.dsm -D N=11 --no-reductions --cluster local --workers 2"
     command = [sys.executable, "-m", "dsmc", *arguments.split()]
@@ -280,17 +341,19 @@ def test_ctrl_c_leaves_no_process_behind():
             until(is_searching, 300)
         finally:
             with suppress(ProcessLookupError):
-                os.killpg(process.pid, signal.SIGINT)
+                os.killpg(process.pid, number)
         output, errors = process.communicate()
-    assert (process.returncode, errors) == (3, "")
-    assert "interrupted" in output
+    if number == signal.SIGINT:
+        assert (process.returncode, errors) == (3, "")
+        assert "interrupted" in output
     until(lambda: not any(lives(child.pid) for child in children), 10)
 
 
 @pytest.fixture(scope="class")
 def instance():
     pytest.importorskip("ray")
-    with cluster.start_private([1, 1]) as instance, cluster.connect(instance.address):
+    with cluster.start_private([1, 1]) as instance, cluster.connect(instance.address) as connection:
+        connection.divide(0, 0, None)  # while both nodes are free
         yield instance
 
 
@@ -342,18 +405,62 @@ class TestOnRay:
             assert f"partitioned among {workers}" in report.notes[0]
             assert summarise(report) == summarise(check(job, options))
 
-    def test_actors_are_spread_over_the_nodes(self, address):
-        from ray import get_runtime_context
+    def test_actors_reserve_their_nodes_until_tasks_need_them(self, address):
+        import ray
 
-        from dsmc.backends.c.partitioned.actor import Worker
+        check(load_twophase(4), replace(UNREDUCED, cluster=address))
+        with cluster.connect(address) as connection:
+            asked = [
+                actor.__ray_call__.remote(
+                    lambda worker: (
+                        ray.get_runtime_context().get_node_id(),
+                        ray.get_runtime_context().get_assigned_resources(),
+                        worker._memory,
+                    )
+                )
+                for actor in connection.actors
+            ]
+            nodes, reserved, limits = zip(*cluster.fetch(asked), strict=True)
+            assert sorted(nodes) == [*connection.list_nodes()]
+        assert list(reserved) == [{"CPU": 1, "memory": limit} for limit in limits]
+        until(lambda: not cluster._measure_free())
+        with open_executor(2, address) as executor:
+            assert list(executor.map(abs, [-1])) == [1]
+
+    def test_another_job_keeps_its_node(self, address):
+        import ray
 
         with cluster.connect(address) as connection:
-            nodes = [*connection.list_nodes()] * 2
-            actors = connection.get_actors(Worker, nodes)
-            asked = [
-                a.__ray_call__.remote(lambda _: get_runtime_context().get_node_id()) for a in actors
-            ]
-            assert cluster.fetch(asked) == nodes
+            connection.kill_actors()
+            busy, free = connection.list_nodes()
+        other = ray.remote(**cluster.place_on(busy) | {"num_cpus": 1})(type("Job", (), {})).remote()
+        until(lambda: [*cluster._measure_free()] == [free])
+        shares = cluster.Cluster(address).divide(0, 0, None)
+        ray.kill(other)
+        assert [share.node for share in shares] == [free]
+
+    def test_ray_is_not_patched_here(self, address):
+        from ray._private import node, ray_constants, worker
+
+        assert sys.platform != "linux" or ray_constants.ENABLE_RAY_CLUSTER
+        assert worker.print_worker_logs.__module__ == worker.__name__
+        assert node.Node.start_api_server.__module__ == node.__name__
+
+    @pytest.mark.slow
+    def test_notices_of_ray_stay_out_of_json(self, address, monkeypatch):
+        from dsmc.backends.c.partitioned.coordinator import Coordinator
+
+        def advance(self, before_round):
+            monkeypatch.undo()
+            kill_first_worker()
+            until(lambda: sys.stderr.flush() or b"raylet" in sys.stderr.buffer.getvalue())
+            self.advance(before_round)
+
+        monkeypatch.setattr(Coordinator, "advance", advance)
+        arguments = "-D N=4 --no-reductions --engine c --no-cache --json --cluster".split()
+        result = invoke("check", ROOT / "bench/peers/twophase.dsm", *arguments, address)
+        assert "raylet" in result.stderr
+        assert json.loads(result.stdout)[0]["spec"] == "twophase"
 
     @settings(max_examples=settings.default.max_examples // 2)
     @given(text=st.one_of(*all_kinds().values()))
@@ -375,14 +482,13 @@ class TestOnRay:
     @pytest.mark.parametrize(
         "store", ["exact", pytest.param("fingerprint", marks=pytest.mark.slow)]
     )
-    def test_a_reduced_search_survives_a_killed_worker(self, address, store, capfd):
+    def test_a_reduced_search_survives_a_killed_worker(self, address, store):
         job, options = (
             load_model("paxos", "own_value"),
             replace(REDUCED, properties=("agreement",), store=store),
         )
         report = check(job, replace(options, cluster=address), at_depth(5, kill_first_worker))
         assert any("rollbacks" in a.statistics.engine.note for a in report.attempts if a.statistics)
-        assert not capfd.readouterr().out
         assert "symmetry" in report.statistics.reductions
         assert summarise(report) == summarise(check(job, options))
 
@@ -495,14 +601,12 @@ class TestOnRay:
     @pytest.mark.slow
     @pytest.mark.parametrize(("kills", "verdict"), [(1, "holds"), (3, "unknown")])
     def test_a_search_on_one_worker_starts_over(self, address, kills, verdict):
-        from dsmc.checker.explicit.remote import _start_actor
-
         pending = [kill_actor] * kills
         with cluster.connect(address) as connection:
             report = check(
                 load_twophase(4),
                 replace(UNREDUCED, cluster=address, order="depth"),
-                lambda _: pending and pending.pop()(_start_actor(connection)),
+                lambda _: pending and pending.pop()(connection.actors[0]),
             )
         assert not pending
         assert words(report)["consistent"] == verdict
@@ -563,8 +667,8 @@ class TestOnRay:
 
     @pytest.mark.slow
     def test_losing_a_node_with_its_saved_levels_is_unknown(self, instance):
-        (node,) = instance.worker_nodes
-        watch = at_depth(14, partial(instance.remove_node, node))
+        raylets = [p for p in psutil.Process().children(recursive=True) if p.name() == "raylet"]
+        watch = at_depth(14, max(raylets, key=psutil.Process.create_time).terminate)
         report = check(load_twophase(8), replace(UNREDUCED, cluster=instance.address), watch)
         assert report.statistics.cause is Cause.PARTITION_LOST
         assert words(report)["consistent"] == "unknown"

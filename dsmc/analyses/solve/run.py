@@ -13,7 +13,7 @@ from dsmc.analyses.solve.sweep import Combination, combinations, related
 from dsmc.base.diagnostics import Diagnostic, Mistakes
 from dsmc.base.executor import WorkerLost
 from dsmc.base.frozen import Frozen, replace
-from dsmc.checker.api import Options, Report, check
+from dsmc.checker.api import Options, Report, check, is_valid
 from dsmc.checker.cache.store import Cache
 from dsmc.checker.limited import report_unknown
 from dsmc.checker.parallel import run_checks
@@ -104,6 +104,8 @@ def solve(
     """
     options = replace(options, minimise=False)  # nobody sees the runs
     every = combinations(job, names, ranges)
+    if options.cluster and not any(is_valid(one.job, options.limits) for one in every):
+        options = replace(options, cluster="", workers=0)  # report the errors without Ray
     results, stopped = run_checks(
         partial(_row, cache=cache if options.cluster in ("", "local") else None),
         every,

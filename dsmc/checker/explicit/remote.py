@@ -11,7 +11,6 @@ from functools import partial
 from queue import Empty, SimpleQueue
 from typing import Any, TypeAlias
 
-import ray
 from ray.exceptions import RayError, RayTaskError
 
 from dsmc.backends.python.machine import PythonMachine
@@ -21,6 +20,7 @@ from dsmc.base.executor import Interpreter, pack_reply, unpack_reply
 from dsmc.base.frozen import replace
 from dsmc.base.limits import Interrupts, make_interrupter, no_overtime, overtime
 from dsmc.base.resources import resident_bytes
+from dsmc.base.shares import Share
 from dsmc.checker.explicit.attempt import Attempt, Query
 from dsmc.checker.explicit.merge import nothing_explored
 from dsmc.checker.limited import enforce_limits
@@ -42,14 +42,17 @@ _GRACE_SECONDS = 20.0
 def search_remotely(
     search: Search, machine: PythonMachine, query: Query, attempt: Attempt, watch: Watcher
 ) -> Explored:
-    """Call `search` on the node with the most memory. It starts over if its worker dies."""
+    """Call `search` on the node with the most free memory. It starts over if its worker dies."""
     config, seconds_left = attempt.config, TimeLeft(query.limits.seconds)
-    attempt = replace(attempt, config=replace(config, cluster=""), supervisors=())
+    threads = 1 if config.depth_first or config.engine == "python" else config.threads
     with connect(config.cluster, config.workers) as cluster, overtime():
         for restarts in range(_ATTEMPTS):
             try:
-                actor = _start_actor(cluster)
-                own = replace(query, limits=query.limits.with_left(seconds_left()), supervisors=())
+                actor, share = _start_actor(cluster, threads, query.limits.memory)
+                limits = replace(query.limits.with_left(seconds_left()), memory=share.memory)
+                own = replace(query, limits=limits, supervisors=())
+                there = replace(config, cluster="", threads=cluster.count_threads(share, threads))
+                attempt = replace(attempt, config=there, supervisors=())
                 task = pickle.dumps(partial(_search_task, search, machine.system, own, attempt))
                 reply, stop = _supervise(actor, task, watch)
             except BaseException as error:
@@ -69,12 +72,11 @@ def search_remotely(
 
 
 @no_overtime()
-def _start_actor(cluster: Cluster) -> Any:
-    memory = {node["NodeID"]: node["Resources"].get("memory", 0) for node in ray.nodes()}
-    node = max(cluster.list_nodes(), key=lambda node: memory.get(node, 0))
-    (actor,) = cluster.get_actors(Searcher, [node], restarts=0)
+def _start_actor(cluster: Cluster, threads: int, memory: int | None) -> tuple[Any, Share]:
+    (share,) = cluster.divide(1, threads, memory)
+    (actor,) = cluster.get_actors(Searcher, [share], restarts=0)
     fetch([actor.configure.remote(Interpreter.capture())])
-    return actor
+    return actor, share
 
 
 def _supervise(actor: Any, task: bytes, watch: Watcher) -> tuple[bytes, Stop | None]:

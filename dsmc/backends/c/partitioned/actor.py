@@ -13,7 +13,6 @@ from dsmc.backends.c.partitioned.partition import Buffers, Counts, Located, Part
 from dsmc.base.executor import Interpreter
 from dsmc.base.frozen import Frozen
 from dsmc.base.limits import LimitReached, enforce
-from dsmc.base.resources import most_bytes
 from dsmc.engine.search import memory_limit
 from dsmc.engine.stop import stop_of
 
@@ -55,14 +54,13 @@ class Worker:
         index: int,
         count: int,
         threads: int,
-        memory: int | None,
-        on_node: int,
+        memory: int,
         resolve: ObserverClient | None,
     ) -> None:
-        """Compile a pickled `Model`. By default the `on_node` workers share their node's memory."""
+        """Compile a pickled `Model`."""
         self.close()
         interpreter.apply()
-        self._memory = memory or most_bytes() // on_node
+        self._memory = memory
         self._opened = Partition(pickle.loads(model), index, count, threads, resolve)  # noqa: S301 - trusted
 
     def close(self) -> None:

@@ -42,14 +42,11 @@ class Coordinator:
     def __init__(
         self, cluster: Cluster, model: Model, config: SearchConfig, memory: int | None
     ) -> None:
-        self._cluster, self._model, self._memory = cluster, pickle.dumps(model), memory
-        cpus = cluster.list_nodes()
-        self._nodes = [list(cpus)[i % len(cpus)] for i in range(config.workers or len(cpus))]
-        self._threads = [
-            min(config.threads or cpus[node] // self._nodes.count(node) or 1, _MOST_THREADS)
-            for node in self._nodes
-        ]
-        self._actors = cluster.get_actors(Worker, self._nodes)
+        self._cluster, self._model = cluster, pickle.dumps(model)
+        threads = min(config.threads, _MOST_THREADS)
+        self._shares = cluster.divide(config.workers, threads or _MOST_THREADS, memory)
+        self._threads = [cluster.count_threads(share, threads) for share in self._shares]
+        self._actors = cluster.get_actors(Worker, self._shares)
         observers = model.system.observers
         self._observers = ObserverServer(observers, sum(self._threads)) if observers else None
         self._is_open = False
@@ -102,8 +99,8 @@ class Coordinator:
         """
         interpreter, count, opened = Interpreter.capture(), len(self._actors), []
         resolve = self._observers.client if self._observers else None
-        for index, (actor, node) in enumerate(zip(self._actors, self._nodes, strict=True)):
-            share = self._threads[index], self._memory, self._nodes.count(node)
+        for index, actor in enumerate(self._actors):
+            share = self._threads[index], self._shares[index].memory
             method = actor.open.options(max_task_retries=_RESTART_RETRIES)
             opened.append(method.remote(interpreter, self._model, index, count, *share, resolve))
         self._fetch(opened)
