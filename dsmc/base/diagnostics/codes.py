@@ -569,7 +569,7 @@ CODES: dict[str, Page] = {
     ),
     "D740": Page(
         "cannot use the Ray cluster",
-        "`--cluster` takes `local`, or the HOST:PORT of a running Ray head node. Run dsmc on a node of"
+        "`--cluster` takes `local`, `auto`, or the HOST:PORT of a Ray head node. Run dsmc on a node of"
         " that cluster, with the same versions of Python and Ray and the cluster's authentication token.",
     ),
     "D741": Page(
@@ -602,6 +602,11 @@ CODES: dict[str, Page] = {
         "checkpoint is in use",
         "A running check has locked this model's checkpoint. Wait for it, or give each check its own"
         " `--checkpoint` directory. The lock ends with its process, even if that is killed.",
+    ),
+    "D760": Page(
+        "unsupported Ray version",
+        "Joining a cluster needs Ray 2.52 or later. `--cluster local` needs Ray 2.61, the only version"
+        " on which the instance is known to stay on loopback.",
     ),
     # ------------------------------------------------------------ warnings
     "D801": Page(
