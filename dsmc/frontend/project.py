@@ -9,6 +9,7 @@ from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from importlib import resources
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 from dsmc.base.diagnostics import Diagnostic, Mistakes, Problems, did_you_mean
 from dsmc.base.frozen import Frozen, replace
@@ -36,6 +37,15 @@ class Overrides(Frozen):
 
     constants: tuple[str, ...] = ()
     faults: str | None = None
+
+    if not TYPE_CHECKING:
+
+        def __init__(self, *args: object, **named: object) -> None:
+            super().__init__(*args, **named)
+            if isinstance(self.constants, str | Mapping):
+                raise TypeError(f"constants must be like ('N=3', 'W=2'), not {self.constants!r}")
+            if not isinstance(self.faults, str | None):
+                raise TypeError(f"faults must be like 'lose; duplicate', not {self.faults!r}")
 
 
 class Job(Frozen):

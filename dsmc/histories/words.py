@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
+from contextvars import ContextVar
 from decimal import Decimal
 from fractions import Fraction
 from typing import Any, assert_never
@@ -23,6 +25,18 @@ from dsmc.histories.model import (
 )
 
 _LONGEST = 60
+#: The absent value and the separator of elements. Recorded histories use those of EDN.
+_NOTATION = ContextVar("notation", default=("nil", " "))
+
+
+@contextmanager
+def use_spec_notation() -> Iterator[None]:
+    """Write values as a spec does: `none`, `[1, 2]`."""
+    token = _NOTATION.set(("none", ", "))
+    try:
+        yield
+    finally:
+        _NOTATION.reset(token)
 
 
 def value(one: Any) -> str:
@@ -32,17 +46,18 @@ def value(one: Any) -> str:
 
 
 def _value(one: Any) -> str:
+    absent, separator = _NOTATION.get()
     match one:
         case None:
-            return "nil"
+            return absent
         case bool():
             return str(one).lower()
         case Truth():
             return _value(one.value)
         case tuple():
-            return f"[{' '.join(map(_value, one))}]"
+            return f"[{separator.join(map(_value, one))}]"
         case frozenset():
-            return f"{{{' '.join(sorted(map(_value, one)))}}}"
+            return f"{{{separator.join(sorted(map(_value, one)))}}}"
         case dict():
             return f"{{{', '.join(f'{_value(k)} {_value(v)}' for k, v in one.items())}}}"
         case Fraction():

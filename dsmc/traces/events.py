@@ -58,6 +58,7 @@ class Entry(Frozen):
         return self.args[0] if len(self.args) == 1 else self.args or None
 
     @property
+    @words.use_spec_notation()
     def phrase(self) -> str:
         """What the client did: `votes yes`, `invokes reg.write(1)`."""
         name, values = f"{self.history}.{self.method}", ", ".join(map(words.value, self.args))
@@ -78,6 +79,7 @@ class Entry(Frozen):
         """A single event in as few words as possible."""
         return self._fill(1)
 
+    @words.use_spec_notation()
     def _fill(self, form: int) -> str:
         template = (_WORDS.get(self.method) or _WORDS[self.method, bool(self.value)])[form]
         texts = [words.value(arg) for arg in self.args]

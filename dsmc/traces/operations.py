@@ -29,6 +29,7 @@ class Recording:
         self._history = history
         self._open: dict[Client, int] = {}  # the number of its operation
         self._time = 0
+        self._calls: list[str] = []
         self.operations: list[Operation] = []
         self.bars: list[Bar] = []
         self.methods: list[str] = []  # as the spec calls them
@@ -53,6 +54,8 @@ class Recording:
             self._open[client] = one.id
             self.operations.append(one)
             self.methods.append(method)
+            args = ", ".join(map(words.value, map(plain, event.types[2:], event.values[2:])))
+            self._calls.append(f"{method}({args})" if args else method)
             self.bars.append(Bar(lane, _describe(one), number, None))
         elif client in self._open:
             one = self.operations[self._open.pop(client)]
@@ -74,9 +77,7 @@ class Recording:
     def list_tags(self, *, numbered: bool = False) -> Iterator[Tag]:
         """A label at each invocation and response, with the emphasis of its bar."""
         for one, bar in zip(self.operations, self.bars, strict=True):
-            args = [words.value(arg) for arg in (one.object, one.arg) if arg is not None]
-            call = f"#{one.id} " * numbered + self.methods[one.id]
-            call += f"({', '.join(args)})" if args else ""
+            call = f"#{one.id} " * numbered + self._calls[one.id]
             if bar.ended != bar.begun:
                 yield Tag(bar.begun, bar.lane, call, bar.emphasis)
             if bar.ended is not None:

@@ -63,3 +63,11 @@ def test_an_error_names_its_place(spec):
     with pytest.raises(dsmc.SpecError, match=r"spec\.dsm:2:15: error\[D201\].*did you mean `flag`"):
         dsmc.check(*dsmc.load(spec("var flag: bool\ninvariant i { flg }")))
     assert dsmc.SpecError is dsmc.Mistakes
+
+
+@pytest.mark.parametrize(
+    "wrong", [{"constants": "N=3"}, {"constants": {"N": 3}}, {"faults": ["lose"]}]
+)
+def test_overrides_of_the_wrong_type_are_rejected_with_an_example(wrong):
+    with pytest.raises(TypeError, match="must be like"):
+        dsmc.Overrides(**wrong)

@@ -10,6 +10,7 @@ from click.testing import CliRunner
 from dsmc.base.frozen import replace
 from dsmc.checker.api import check, load
 from dsmc.cli import main
+from dsmc.histories.words import value as show_value
 from dsmc.traces.page.trace_view import view_trace
 from dsmc.traces.render import OPTIONAL, RENDERERS, mermaid, words
 from tests.support.common import ROOT
@@ -221,3 +222,73 @@ def test_a_scenario_that_is_impossible_as_expected_is_no_bug(spec, tmp_path):
         result = CliRunner().invoke(main, ["check", str(spec(text + model)), "--html", str(page)])
         assert ("cannot continue" in result.output) == (status == "violated")
         assert read_page(page)["sections"][0]["rows"][0][1]["status"] == status
+
+
+@pytest.mark.parametrize(
+    ("declaration", "body", "name", "sentence", "tag"),
+    [
+        (
+            "kv<bool, 1..2>",
+            "begin h.put(true, 1); end h.put; begin h.get(true); end h.get -> none",
+            "linearizable",
+            "Stale read: C read none from true after its own write of 1 had completed.",
+            "get(true) → none",
+        ),
+        (
+            "set<1..3> = {1, 2}",
+            "begin h.add(3); end h.add; begin h.read; end h.read -> {1, 2}",
+            "linearizable",
+            "Stale read: C read {1, 2} after its own addition of 3 had completed.",
+            "read → {1, 2}",
+        ),
+        (
+            "cas_register<1..2> = 1",
+            "begin h.cas(1, 2); end h.cas -> true; begin h.cas(1, 2); end h.cas -> true",
+            "linearizable",
+            "Lost update: ",
+            "cas(1, 2) → true",
+        ),
+    ],
+)
+def test_values_are_written_as_in_the_spec(tmp_path, declaration, body, name, sentence, tag):
+    text = f"history h: {declaration}\nrole C {{ process {{ {body} }} }}\nguarantee {name}(h)"
+    trace = trace_of(tmp_path, text, name)
+    assert trace.diagnosis.sentence.startswith(sentence)
+    assert tag in texts(drawn(trace))
+    assert "nil" not in RENDERERS["txt"](trace)
+    assert show_value((None, 1)) == "[nil 1]"  # as recorded histories still need
+
+
+def test_shortened_labels_keep_the_outcome_and_mark_what_they_omit(tmp_path):
+    text = """
+    enum Text { the_first_of_two_rather_long_names, the_second_of_two_rather_long_names }
+    message Post(text: Text)
+    history h: broadcast<Text>
+    role A { process {
+      atomic { h.send(the_first_of_two_rather_long_names) }
+      atomic { h.send(the_second_of_two_rather_long_names)
+               send Post(the_second_of_two_rather_long_names) to B.1 }
+    } }
+    role B { on Post(text) { h.deliver(text) } }
+    guarantee fifo_order(h)
+    """
+    trace = trace_of(tmp_path, text, "fifo_order")
+    shown = texts(drawn(trace))
+    assert {"the_first_of_two_rather_long_names not delivered", "Post(…)"} <= set(shown)
+    long = replace(trace.tags[0], text="put(a_long_key, Row(a_long_value)) refused")
+    assert "put(…) refused" in texts(drawn(replace(trace, tags=(long,))))
+
+
+def test_a_recorded_history_gives_the_common_name_of_its_anomaly(tmp_path):
+    path = tmp_path / "dirty.edn"
+    path.write_text(
+        "{:process 0 :type :invoke :f :txn :value [[:w :x 1]]}\n"
+        "{:process 0 :type :fail :f :txn :value [[:w :x 1]]}\n"
+        "{:process 1 :type :invoke :f :txn :value [[:r :x nil]]}\n"
+        "{:process 1 :type :ok :f :txn :value [[:r :x 1]]}\n"
+    )
+    command = ["history", "check", str(path), "--guarantee", "serializable", "--out", str(tmp_path)]
+    headline = "serializable is violated: G1a (dirty read)"
+    assert headline in CliRunner().invoke(main, command).output
+    for extension in ("svg", "html"):
+        assert headline in (tmp_path / f"dirty.edn.serializable.{extension}").read_text("utf-8")

@@ -79,8 +79,13 @@ _HABITS = (
         "write `role R[2] { … }` for nodes, or `record R { a: T }` for data",
     ),
     (r"\b(xor)\b", "write `!=`"),
+    (r"[\w)}] *(&) *\{", "write `intersect`"),
+    (r"[\w)}] *(\|) *\{", "write `union`"),
+    (r"\} *(except)\b", "write `catch`"),
     # C
     (rf"{_START}(for *\()", "write `for i in 0..N - 1 { … }`"),
+    (rf"{_START}(do) *\{{", "write `while c { … }`, or `loop { … }` with `break`"),
+    (r"(\((?:int|bool|unsigned|long)\)) *[\w(]", "there are no casts; write `if c then 1 else 0`"),
     (rf"{_START}(switch)\b.*", "write `match e { a => { … } else => { … } }`, or `if` for numbers"),
     (rf"{_START}(typedef)\b", "write `type Name = T`"),
     (rf"{_START}(int|bool|byte|char|short|long|unsigned) +\w+ *[=;,\[]", _VARIABLE),

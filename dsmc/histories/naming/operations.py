@@ -223,7 +223,7 @@ def _report_stale(read: Operation, update: Operation, what: str) -> Breach:
 def _describe(one: Operation) -> str:
     """`Client.2 read 0`, `Client.1's pop returned 3`"""
     if one.f == "read" and one.status is Status.OK:
-        key = "" if one.object is None else f" from {words.key(one.object)}"
+        key = "" if one.object is None else f" from {words.key(words.value(one.object))}"
         return f"{_name(one)} read {words.value(one.result)}{key}"
     call = one.f if one.arg is None else f"{one.f}({words.value(one.arg)})"
     outcome = "completed" if one.result is None else f"returned {words.value(one.result)}"

@@ -22,17 +22,22 @@ _ORDERS = ("session order", "real time")
 
 def name_anomaly(verdict: Violated) -> Breach:
     """The anomaly of a verdict on transactions."""
-    edges = sorted(verdict.reasons, key=lambda edge: edge.kind != "rw")
-    if len(edges) == 2 and (found := _name_pair(*edges)):
+    if found := _name_pair(verdict):
         return Breach(*found, verdict.involved)
     base, _, order = verdict.anomaly.rpartition("-")
     name = _NAMES.get(verdict.anomaly, verdict.anomaly)
     if order in ("realtime", "session"):
         name = "dependency cycle" if base in _NAMES else base
-    if any(edge.kind == "predicate rw" for edge in edges):
+    if any(edge.kind == "predicate rw" for edge in verdict.reasons):
         name = "phantom"
     clauses = [_explain(edge) for edge in verdict.reasons] or [verdict.sentences[0].rstrip(".")]
     return Breach(name, "; ".join(clauses), verdict.involved)
+
+
+def gloss_anomaly(verdict: Violated) -> str:
+    """The verdict's anomaly, and after one of Adya's codes its common name: `G1a (dirty read)`."""
+    name = name_anomaly(verdict).name if verdict.anomaly.startswith("G") else verdict.anomaly
+    return verdict.anomaly if verdict.anomaly.startswith(name) else f"{verdict.anomaly} ({name})"
 
 
 def _explain(edge: Reason) -> str:
@@ -41,10 +46,12 @@ def _explain(edge: Reason) -> str:
     return edge.because
 
 
-def _name_pair(missed: Reason, back: Reason) -> tuple[str, str] | None:
+def _name_pair(verdict: Violated) -> tuple[str, str] | None:
     """The name and clause of a cycle of two in which a reader missed the other's write."""
-    if missed.kind != "rw":
+    edges = sorted(verdict.reasons, key=lambda edge: edge.kind != "rw")
+    if len(edges) != 2 or edges[0].kind != "rw":
         return None
+    missed, back = edges
     reader, writer = missed.before, missed.after
     key, other = words.key(missed.key), words.key(back.key or missed.key)
     match back.kind, key == other:

@@ -7,6 +7,7 @@ messages that came too late. Renderers decide only how that looks.
 from __future__ import annotations
 
 from dsmc.base.frozen import replace
+from dsmc.histories import words
 from dsmc.ir.history import BROKEN, History
 from dsmc.ir.system import System
 from dsmc.traces.diagnosis.of_events import diagnose_events
@@ -20,6 +21,7 @@ from dsmc.traces.operations import Recording, list_transactions
 _OF_EVENTS = ("broadcast", "commit", "replicas", "saga")
 
 
+@words.use_spec_notation()
 def diagnose(trace: Trace, system: System, story: Story) -> Trace:
     """The trace with its bars, tags and diagnosis."""
     entries = list(list_entries(story))

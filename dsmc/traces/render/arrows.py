@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import math
-import re
+from itertools import accumulate
 
 from dsmc.base.frozen import replace
 from dsmc.traces.model import Message, Trace
@@ -32,7 +32,7 @@ from dsmc.traces.render.shapes import (
 FATES = {"received": "received", "lost": "lost", "dropped": "dropped", "in flight": "flying"}
 _SHORT = 30.0  # a message that does not arrive ends this far from its receiver
 _RING, _DOT = 3.5, 3.0
-_LONGEST = 22  # of a label
+_LONGEST = 28  # of a label
 
 
 class Arrows:
@@ -142,7 +142,10 @@ class Arrows:
 
 
 def _list_labels(m: Message) -> list[str]:
-    """The message with all its fields, with its first, and with none, as far as they are short."""
-    first = re.match(r"\w+\([\w.]+, ", m.text)
-    texts = (m.text, f"{first[0]}…)" if first else m.kind)
-    return list(dict.fromkeys([*(text for text in texts if len(text) <= _LONGEST), m.kind]))
+    """The labels to try, longest first. `…` stands for the fields that are left out."""
+    if m.text == m.kind:
+        return [m.kind]
+    depths = accumulate((char in "([{") - (char in ")]}") for char in m.text)
+    commas = [n for n, depth in enumerate(depths) if depth == 1 and m.text[n] == ","]
+    texts = (m.text, *(f"{m.text[:n]}, …)" for n in reversed(commas)))
+    return [*(text for text in texts if len(text) <= _LONGEST), f"{m.kind}(…)", f"{m.kind}…"]

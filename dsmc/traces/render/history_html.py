@@ -15,7 +15,7 @@ from dsmc.traces.page.trace_view import view_drawing
 from dsmc.traces.render.frame import TOP
 from dsmc.traces.render.happenings import Happening, Happenings
 from dsmc.traces.render.history_svg import draw_body
-from dsmc.traces.render.history_text import word
+from dsmc.traces.render.history_text import format_headline, word
 from dsmc.traces.render.timeline import ROW, timeline
 
 
@@ -78,7 +78,7 @@ def _view_history(guarantee: str, happened: Happenings, found: Violated) -> Data
     times = ("from", "to") if happened.timed else ()
     return {
         "name": guarantee,
-        "headline": f"{guarantee} is violated: {found.anomaly}",
+        "headline": format_headline(guarantee, found),
         "doc": omitted if drawn.left_out else "",
         "good": False,
         "diagram": view_drawing(draw_body(happened, found, drawn), rows),

@@ -11,6 +11,7 @@ from dsmc.traces.model import Anomaly
 from dsmc.traces.render.cycle_panel import add_cycle
 from dsmc.traces.render.frame import LEAST_WIDTH, MARGIN, TOP, add_legend, draw_lane, frame
 from dsmc.traces.render.happenings import Happenings
+from dsmc.traces.render.history_text import format_headline
 from dsmc.traces.render.routing import Router
 from dsmc.traces.render.shapes import (
     GREY,
@@ -36,7 +37,7 @@ _PANEL_EDGES = 4
 def render(name: str, guarantee: str, happened: Happenings, found: Violated) -> str:
     """The SVG document, ended by a newline. `name` is that of the history."""
     body = draw_body(happened, found, timeline(happened.all, found))
-    title = f"{guarantee} is violated: {found.anomaly}"
+    title = format_headline(guarantee, found)
     return serialise(frame(replace(body, title=title), [name], found.sentences))
 
 

@@ -11,6 +11,7 @@ from dsmc.base.escaping import show_controls
 from dsmc.histories.findings import Finding, Weaker, refuted_next, strongest, undecided
 from dsmc.histories.guarantees import Known
 from dsmc.histories.isolation.levels import LEVELS
+from dsmc.histories.naming.transactions import gloss_anomaly
 from dsmc.histories.verdict import Holds, Undecided, Verdict, Violated
 
 _WIDE = 100
@@ -34,12 +35,14 @@ def word(verdict: Verdict) -> str:
 def one(finding: Finding) -> str:
     """The verdict on one guarantee with what explains it, ended by a newline."""
     why = [f"  follows from {finding.by}"] if finding.by else _why(finding.verdict)
-    return "\n".join([f"{finding.guarantee} {_headline(finding.verdict)}", *why]) + "\n"
+    return "\n".join([format_headline(finding.guarantee, finding.verdict), *why]) + "\n"
 
 
-def _headline(verdict: Verdict) -> str:
-    return f"is violated: {verdict.anomaly}" if isinstance(verdict, Violated) else (
-        "holds" if isinstance(verdict, Holds) else "is unknown")  # fmt: skip
+def format_headline(guarantee: str, verdict: Verdict) -> str:
+    """The first line of a verdict in every format."""
+    if isinstance(verdict, Violated):
+        return f"{guarantee} is violated: {gloss_anomaly(verdict)}"
+    return f"{guarantee} {'holds' if isinstance(verdict, Holds) else 'is unknown'}"
 
 
 def _why(verdict: Verdict) -> list[str]:

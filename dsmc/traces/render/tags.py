@@ -12,7 +12,7 @@ from dsmc.traces.render.shapes import BLUE, PURPLE, RED, WHITE, Box, Group, Poin
 REACH = 16.0  # from a lane to its tags
 PITCH = 18.0  # between the tags of one step
 _HEIGHT = 16.0
-_LONGEST = 32  # a longer tag loses its field names, then all but its verb
+_LONGEST = 32  # a longer tag loses its field names, then the contents of its brackets
 #: The text colour, fill and outline for each emphasis.
 _LOOKS = {"": (PURPLE, "#f5f3ff", "#c4b5fd"), CITED: (WHITE, BLUE, ""), CULPRIT: (WHITE, RED, "")}
 _STYLE = Style(size=10)
@@ -25,8 +25,18 @@ def measure_tag(tag: Tag) -> float:
 
 def _shorten(tag: Tag) -> str:
     forms = (tag.text, re.sub(r"(?<=[( ])\w+: ", "", tag.text))
-    verb = re.split(r"(?<!\d)[ (]", tag.text)[0]
-    return next((text for text in forms if len(text) <= _LONGEST), verb)
+    return next((text for text in forms if len(text) <= _LONGEST), _elide_brackets(tag.text))
+
+
+def _elide_brackets(text: str) -> str:
+    """`put(…) refused`: the words outside brackets carry the outcome, so all of them stay."""
+    kept, depth = "", 0
+    for char, following in zip(text, f"{text[1:]} ", strict=True):
+        depth -= char in ")]}"
+        if depth <= 0:
+            kept += char + "…" * (char in "([{" and following not in ")]}")
+        depth += char in "([{"
+    return kept
 
 
 class Stack:
