@@ -30,11 +30,17 @@ CONDITIONS = {
     "x is not None": "`!=`",
     "0 <= x < 3": "do not chain",
     "s == set()": "`{}`",
+    "s | {1} == s": "`union`",
+    "(s and s) == s": "`intersect`",
+    "(int) a == 1": "no casts",
+    "x < 1.5": "use integers",
     "x ** 2 == 1": "no power",
     "a whn if a then count(y for y in s if b) > 1 else a": "",
 }
 STATEMENTS = {
     "pass": "`skip`",
+    "do { skip } while (a)": "`while c",
+    "try { skip } except { skip }": "`catch`",
     "x *= 2": "`x := x * 2`",
     "for (i = 0; i < 2; i++) { skip }": "`for i in",
     "x := 1 || a := true": "`;`",

@@ -79,7 +79,6 @@ _HABITS = (
         "write `role R[2] { … }` for nodes, or `record R { a: T }` for data",
     ),
     (r"\b(xor)\b", "write `!=`"),
-    (r"[\w)}] *(&) *\{", "write `intersect`"),
     (r"[\w)}] *(\|) *\{", "write `union`"),
     (r"\} *(except)\b", "write `catch`"),
     # C

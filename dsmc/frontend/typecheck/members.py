@@ -173,6 +173,9 @@ def numbered(scope: Scope, e: ast.Numbered, env: Env) -> x.Expr:
             scope.problems.add(
                 "D316", e.span, f"the tuple has components `.0` to `.{len(items) - 1}`"
             )
+        case t.Int() if isinstance(e.of, ast.Number):
+            help = "use integers in a smaller unit"
+            scope.problems.add("D316", e.span, "there are no fractional numbers", help=help)
         case _:
             scope.problems.add("D316", e.span, f"`{t.show(of.type)}` has no numbered components")
     return POISON

@@ -107,6 +107,8 @@ _MEANT: dict[tuple[str, type[Type]], str] = {
         for sign in _ORDERING
         for node in (t.Role, t.NodeId)
     },
+    ("and", t.Set): "use `intersect` for the common elements of sets",
+    ("or", t.Set): "use `union` to combine sets",
 }
 _COMPARED = {
     **dict.fromkeys(("==", "!="), "compare values of the same type"),
