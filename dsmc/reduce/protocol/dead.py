@@ -18,6 +18,7 @@ from dsmc.ir.build import any_of, conj, fields_of, implies, narrowed, quantify
 from dsmc.ir.names import FROM, SELF, own
 from dsmc.ir.simplify import simplify, simplify_block
 from dsmc.reduce.dead import followed_by
+from dsmc.reduce.declined import decline
 from dsmc.reduce.protocol.formulas import unbound
 from dsmc.reduce.protocol.inert import inert_condition
 from dsmc.reduce.protocol.network import Envelope, Network, Route, Step, blocks
@@ -73,6 +74,9 @@ def find_dead(
 
     for route in network.routes:
         solve(route)
+        if conditions[route] == x.FALSE and (steps := network.deliveries(route)):
+            reason = f"no state was found after which `{route.kind}` can never have an effect"
+            decline("dead_messages", reason, steps[0].action.origin.span)
     return {route: conditions[route] for route in network.routes if conditions[route] != x.FALSE}
 
 
