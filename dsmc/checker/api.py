@@ -73,6 +73,8 @@ def check(
 
     `announce` receives results as they become final, some of them more than once.
     """
+    if not isinstance(job, Job):
+        raise TypeError(f"check takes one of the jobs that load(path) returns, not {job!r}")
     options = apply_settings(job, options)
     with ExitStack() as stack:
         if options.cluster:

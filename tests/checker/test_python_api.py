@@ -71,3 +71,9 @@ def test_an_error_names_its_place(spec):
 def test_overrides_of_the_wrong_type_are_rejected_with_an_example(wrong):
     with pytest.raises(TypeError, match="must be like"):
         dsmc.Overrides(**wrong)
+
+
+@pytest.mark.parametrize("wrong", ["spec.dsm", ()])
+def test_check_says_that_it_takes_a_job(wrong):
+    with pytest.raises(TypeError, match="one of the jobs that load"):
+        dsmc.check(wrong)
