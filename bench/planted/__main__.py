@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 import sys
+from collections.abc import Iterable, Iterator
 
 from bench.peers.asked import page_parser
 from bench.peers.machine import heading
 from bench.peers.page import put, render_section, table
-from bench.planted.faults import FAULTS
+from bench.planted.faults import FAULTS, Edit
 from bench.planted.planting import plant
-from tests.support.fuzz.trial import find_failure, prepare_process, run_trial
+from tests.support.fuzz.trial import Failure, find_failure, prepare_process, run_trial
 
 _NOTES = """The faults are in `bench/planted/faults.py`: eleven that an earlier release had, and nine side
 conditions removed from other reductions. No hand-written test takes part. To save time, each spec is first
@@ -17,7 +18,7 @@ checked with all faults that are still uncaught. A fault is caught only if the s
 alone, and passes without it. *Specs* counts those up to the first catch."""
 
 
-def find_catches(names, seeds):
+def find_catches(names: Iterable[str], seeds: Iterable[int]) -> Iterator[tuple[str, int, str]]:
     """Yield each fault that is caught, with the number of specs that it took and the kind of failure."""
     uncaught = list(names)
     for count, seed in enumerate(seeds, 1):
@@ -35,7 +36,7 @@ def find_catches(names, seeds):
             return
 
 
-def _isolate(failure, names):
+def _isolate(failure: Failure, names: list[str]) -> Iterator[tuple[str, str]]:
     """Bisect for the faults that make a spec fail alone."""
     with plant(_list_edits(names)):
         again = find_failure(failure.text, failure.way)
@@ -46,11 +47,11 @@ def _isolate(failure, names):
         yield from _isolate(failure, names[1::2])
 
 
-def _list_edits(names):
+def _list_edits(names: list[str]) -> list[Edit]:
     return [edit for name in names for edit in FAULTS[name]]
 
 
-def main():
+def main() -> None:
     parser = page_parser("bench.planted", "Count the planted faults that generated specs catch.")
     parser.add_argument("--seed", type=int, default=0, help="of the first spec")
     parser.add_argument("--specs", type=int, default=3_000, help="give up after this many specs")

@@ -6,9 +6,12 @@ import functools
 import gc
 import importlib
 from collections import defaultdict
+from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
 from types import CodeType, FunctionType
+
+from bench.planted.faults import Edit
 
 
 class StaleFault(Exception):
@@ -16,7 +19,7 @@ class StaleFault(Exception):
 
 
 @contextmanager
-def plant(edits):
+def plant(edits: Iterable[Edit]) -> Iterator[None]:
     """Run a block with the edits applied. Raises `StaleFault`."""
     by_module = defaultdict(list)
     for edit in edits:
@@ -34,9 +37,9 @@ def plant(edits):
             function.__code__ = code
 
 
-def edit_source(module, edits):
+def edit_source(module: str, edits: Iterable[Edit]) -> tuple[str, str, str]:
     """Return the path of a module, its text, and the edited text. Raises `StaleFault`."""
-    path = importlib.import_module(f"dsmc.{module}").__file__
+    path = str(importlib.import_module(f"dsmc.{module}").__file__)
     source = edited = Path(path).read_text(encoding="utf-8")
     for edit in edits:
         if (count := edited.count(edit.old)) != 1:
@@ -46,7 +49,7 @@ def edit_source(module, edits):
 
 
 @functools.cache
-def _list_swaps(module, edits):
+def _list_swaps(module: str, edits: tuple[Edit, ...]) -> list[tuple[FunctionType, CodeType]]:
     path, *texts = edit_source(module, edits)
     before, after = (_index(compile(text, path, "exec")) for text in texts)
     functions = [f for f in _find_functions(path) if f.__code__.co_qualname in after]
@@ -57,16 +60,16 @@ def _list_swaps(module, edits):
     return changed
 
 
-def _index(code):
+def _index(code: CodeType) -> dict[str, CodeType]:
     """The code of the functions and methods in a module or class, by qualified name."""
-    found = {}
+    found: dict[str, CodeType] = {}
     for inner in code.co_consts:
         if isinstance(inner, CodeType) and "<" not in inner.co_qualname:
             found |= {inner.co_qualname: inner, **_index(inner)}
     return found
 
 
-def _find_functions(path):
+def _find_functions(path: str) -> list[FunctionType]:
     """Decorators hide functions from their module, but not from the garbage collector."""
     gc.unfreeze()  # frozen objects are not searched
     return [

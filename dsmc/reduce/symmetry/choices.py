@@ -52,7 +52,8 @@ class _Rewriter:
     def _rewrite_block(self, block: s.Block) -> s.Block:
         result: list[s.Statement] = []
         for st in block:
-            self._picks = picks = []
+            picks: list[s.Statement] = []
+            self._picks = picks
             match st:
                 case s.Mark() | s.While():
                     pass
