@@ -193,8 +193,8 @@ def test_what_is_told_of_replicas(spec: Callable[..., object]) -> None:
     assert trace is not None
     assert trace.reasons[-1].endswith(
         (
-            "shows 2, but the same updates, {0 1}, gave 1 before.",
-            "shows 1, but the same updates, {0 1}, gave 2 before.",
+            "shows 2, but the same updates, {0, 1}, gave 1 before.",
+            "shows 1, but the same updates, {0, 1}, gave 2 before.",
         )
     )
     trace = report.result("convergent").trace
