@@ -135,7 +135,8 @@ def connect(address: str, workers: int = 0) -> Iterator[Cluster]:
         yield _open[0]
         return
     if importlib.util.find_spec("ray") is None:
-        raise _make_error("D732", "--cluster needs Ray", "pip install 'dsmc[ray]'")
+        help = "run pip install '.[ray]' in a checkout of dsmc"
+        raise _make_error("D732", "--cluster needs Ray", help)
     stack, cluster = ExitStack(), Cluster(address)
     try:
         if "ray" not in sys.modules or not sys.modules["ray"].is_initialized():
@@ -183,7 +184,8 @@ def _get_ray_version() -> tuple[int, ...]:
 def _refuse_ray(need: str) -> Mistakes:
     import ray
 
-    return _make_error("D760", f"{need}, but this is {ray.__version__}", "pip install 'dsmc[ray]'")
+    help = "pip install 'ray=={}.{}.*'".format(*_PRIVATE_RAY)
+    return _make_error("D760", f"{need}, but this is {ray.__version__}", help)
 
 
 @contextmanager
