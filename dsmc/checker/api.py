@@ -6,6 +6,7 @@ minimisation, fault analysis, cache store, replay (all in `explicit.checking`), 
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from contextlib import ExitStack, suppress
 
 from dsmc.base.diagnostics import Diagnostic, Mistakes
@@ -68,10 +69,12 @@ def check(
     watch: Watcher | None = None,
     cache: Cache | None = None,
     announce: Listener | None = None,
+    on_compiled: Callable[[System], None] = lambda _: None,
 ) -> Report:
     """Check a job with the engine and strategy that the options or the model name. Raises `Mistakes`.
 
-    `announce` receives results as they become final, some of them more than once.
+    `announce` receives results as they become final, some of them more than once. Before that,
+    `on_compiled` receives the system whose properties are checked.
     """
     if not isinstance(job, Job):
         raise TypeError(f"check takes one of the jobs that load(path) returns, not {job!r}")
@@ -83,7 +86,7 @@ def check(
             if is_valid(job, options.limits):
                 stack.enter_context(connect(options.cluster, options.workers))
         seconds_left = TimeLeft(options.limits.seconds)
-        report = _dispatch(job, options, watch, cache, announce)
+        report = _dispatch(job, options, watch, cache, announce, on_compiled)
         if list_pins(job):
             from dsmc.checker.tolerance.pins import add_pins
 
@@ -125,21 +128,23 @@ def _dispatch(
     watch: Watcher | None,
     cache: Cache | None,
     announce: Listener | None,
+    on_compiled: Callable[[System], None],
 ) -> Report:
     listener = announce or (lambda _: None)
     if options.engine == "z3":
         from dsmc.checker import bounded
 
         with phase("bounded model checking"):
-            return bounded.check(job, options, listener)
+            return bounded.check(job, options, listener, on_compiled)
     if options.strategy == "lineage":
         from dsmc.checker.lineage import checking as lineage
 
         with phase("lineage-driven search"):
-            return lineage.check(job, options, listener)
+            return lineage.check(job, options, listener, on_compiled)
     runner = Runner(options.limits, watch, cache and KeptProofs(cache.answers))
     context = Check(job, options, runner, cache, announce=announce)
     program, system = _compile(job, options.properties)
+    on_compiled(system)
     report = _decide(context, program, system, analyses_faults=True)
     try:
         for result in () if runner.interrupted else report.results:

@@ -38,13 +38,19 @@ _MOST_CHOICES = 10_000
 _CUT_OFF = "a range error cut off some runs"
 
 
-def check(job: Job, options: Options, announce: Listener = lambda _: None) -> Report:
+def check(
+    job: Job,
+    options: Options,
+    announce: Listener = lambda _: None,
+    on_compiled: Callable[[y.System], None] = lambda _: None,
+) -> Report:
     """Look for runs of up to `options.depth` steps. Nothing *holds*: what no run shows is unknown.
 
     Raises `Mistakes`.
     """
     system = compile_job(job, options.properties)
     refuse_unknown(job, system, options.properties)
+    on_compiled(system)
     clock = Clock(options.limits.seconds)
     search = Bounded(system, asked(system), Solver(clock))
     machine, known = PythonMachine(system), dict[int, Result]()

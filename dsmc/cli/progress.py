@@ -21,13 +21,14 @@ from dsmc.base.frozen import replace
 from dsmc.base.limits import make_interrupter
 from dsmc.base.phases import get_phases
 from dsmc.base.resources import resident_bytes
-from dsmc.cli.supervisor import keep
+from dsmc.cli.supervisor import forget_verdicts, keep
 
 if TYPE_CHECKING:
     from dsmc.checker.options import Options
     from dsmc.checker.results import Result
     from dsmc.engine.search import Progress, Watcher
     from dsmc.frontend.project import Job
+    from dsmc.ir.system import System
     from dsmc.traces.model import Trace
 
 _TICK = 0.2
@@ -141,25 +142,31 @@ def progress(name: str) -> Iterator[Watcher]:
 class _Announcements:
     """Passes the verdicts of a check on to the display and the supervisor."""
 
-    def __init__(self, job: Job, options: Options, display: Display) -> None:
-        self._job, self._options, self._display = job, options, display
+    def __init__(self, job: Job, display: Display) -> None:
+        self._job, self._display = job, display
         self._is_json = bool(click.get_current_context().params.get("as_json"))
         self._known: set[str] = set()
 
+    def begin(self, system: System) -> None:
+        """Keep every property as unknown, so that the report after a crash omits none."""
+        from dsmc.checker.results import Result
+        from dsmc.engine.outcome import Verdict
+        from dsmc.ir.system import NoError
+
+        forget_verdicts()
+        keep(head={"spec": system.name, "model": self._job.name})
+        for prop in system.properties:
+            if not isinstance(prop, NoError):
+                self._keep(Result(prop, Verdict.UNKNOWN))
+
     def add(self, result: Result) -> None:
         from dsmc.checker.expectations import unexpected
-        from dsmc.checker.limited import report_unknown
         from dsmc.cli.text_report import brief, is_counterexample
         from dsmc.engine.outcome import Verdict
         from dsmc.traces.render.text import render
 
         if result.name in self._known or result.verdict is Verdict.UNKNOWN:
             return
-        if not self._known:
-            unknown = report_unknown(self._job, self._options, "")
-            keep(head={"spec": unknown.system.name, "model": self._job.name})
-            for one in unknown.results:
-                self._keep(one)
         self._known.add(result.name)
         is_shown = not self._is_json and is_counterexample(self._job, result)
         trace = result.trace if is_shown else None
@@ -184,7 +191,8 @@ def check_and_announce(job: Job, options: Options, cache: Any) -> Any:
 
     with Display(job.name or job.path.name).run() as display:
         click.get_current_context().meta[_SHOWN] = display.shown
-        return check(job, options, display.watch, cache, _Announcements(job, options, display).add)
+        announcements = _Announcements(job, display)
+        return check(job, options, display.watch, cache, announcements.add, announcements.begin)
 
 
 def get_shown_traces() -> dict[str, Trace]:

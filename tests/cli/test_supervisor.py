@@ -66,6 +66,19 @@ def test_verdicts_survive_a_crash(spec):
 
 
 @linux
+def test_a_killed_check_names_its_spec_and_every_property(spec):
+    path = spec(
+        TWO.replace("spec two", "spec other").replace("x < 2", "x < 999")
+        + "no deadlock\nhistory reg: register<0..1> = 0\nguarantee linearizable(reg)\n"
+        "role Client { process { begin reg.read; end reg.read -> 0 } }"
+    )
+    (entry,) = json.loads(start(KILL, path, "--json", "--engine=c").communicate(timeout=60)[0])
+    verdicts = {one["name"]: one["verdict"] for one in entry["properties"]}
+    assert verdicts == dict.fromkeys(["shallow", "deep", "no_deadlock", "linearizable"], "unknown")
+    assert entry["spec"] == "other"
+
+
+@linux
 def test_json_keeps_finished_models_after_a_kill(spec):
     path = spec(TWO + "model a { expect shallow violated }\nmodel b { expect shallow holds }")
     statement = f"calls.append(1); len(calls) < 2 or {KILL}"

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
+
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.diagnostics import Diagnostic, Mistakes
 from dsmc.base.frozen import replace
@@ -40,13 +42,19 @@ NONE = "no counterexample"
 _NOT_JUDGED = "lineage-driven search cannot decide it"
 
 
-def check(job: Job, options: Options, announce: Listener = lambda _: None) -> Report:
+def check(
+    job: Job,
+    options: Options,
+    announce: Listener = lambda _: None,
+    on_compiled: Callable[[y.System], None] = lambda _: None,
+) -> Report:
     """Look for faults that break a property in the synchronous model. Nothing *holds*.
 
     Raises `Mistakes`.
     """
     system = compile_job(job, options.properties, MOST_ALIKE)
     refuse_unknown(job, system, options.properties)
+    on_compiled(system)
     _refuse(system, options.properties)
     machine = PythonMachine(system)
     initial, violated = machine.initial()
