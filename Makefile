@@ -126,7 +126,7 @@ test-minimums:
 	$(OLD)/bin/python -m pytest --tier all $$(cat tests/support/minimums.txt)
 	$(OLD)/bin/pip install --quiet --no-compile $$(grep import-linter $(OLD)/pins.txt)
 	$(OLD)/bin/ruff check .
-	$(OLD)/bin/mypy --cache-dir $(OLD)/mypy dsmc/base/frozen.py
+	$(OLD)/bin/mypy --cache-dir $(OLD)/mypy --follow-imports skip dsmc/base/escaping.py
 	$(OLD)/bin/lint-imports
 
 wheel: $(DEV)
