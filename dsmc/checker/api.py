@@ -30,6 +30,7 @@ from dsmc.checker.explicit.covering import find_uncovered, find_unused_handlers
 from dsmc.checker.explicit.runner import Runner
 from dsmc.checker.explicit.variants import MOST_ALIKE, Variant, believed
 from dsmc.checker.explicit.verdicts import shown
+from dsmc.checker.known import KnownResults
 from dsmc.checker.limited import enforce_limits, limited
 from dsmc.checker.options import Options, Report, apply_settings, within
 from dsmc.checker.results import LogEntry, Surprise, refuse_no_start
@@ -86,7 +87,8 @@ def check(
             if is_valid(job, options.limits):
                 stack.enter_context(connect(options.cluster, options.workers))
         seconds_left = TimeLeft(options.limits.seconds)
-        report = _dispatch(job, options, watch, cache, announce, on_compiled)
+        known = KnownResults(announce, on_compiled)
+        report = known.restore(_dispatch(job, options, watch, cache, known, bool(announce)))
         if list_pins(job):
             from dsmc.checker.tolerance.pins import add_pins
 
@@ -97,8 +99,13 @@ def check(
     if report.statistics.stopped:
         from dsmc.checker.explosion import explain_explosion
 
-        with suppress(LimitReached, MemoryError), enforce(_EXPLAIN_SECONDS, options.limits.memory):
-            report = replace(report, explosion=explain_explosion(report))
+        try:
+            with enforce(_EXPLAIN_SECONDS, options.limits.memory):
+                report = replace(report, explosion=explain_explosion(report))
+        except (LimitReached, MemoryError):
+            pass
+        except KeyboardInterrupt:
+            report = replace(report, interrupted=True)
     return report
 
 
@@ -127,28 +134,27 @@ def _dispatch(
     options: Options,
     watch: Watcher | None,
     cache: Cache | None,
-    announce: Listener | None,
-    on_compiled: Callable[[System], None],
+    known: KnownResults,
+    announces_early: bool,
 ) -> Report:
-    listener = announce or (lambda _: None)
     if options.engine == "z3":
         from dsmc.checker import bounded
 
         with phase("bounded model checking"):
-            return bounded.check(job, options, listener, on_compiled)
+            return bounded.check(job, options, known.add, known.begin)
     if options.strategy == "lineage":
         from dsmc.checker.lineage import checking as lineage
 
         with phase("lineage-driven search"):
-            return lineage.check(job, options, listener, on_compiled)
+            return lineage.check(job, options, known.add, known.begin)
     runner = Runner(options.limits, watch, cache and KeptProofs(cache.answers))
-    context = Check(job, options, runner, cache, announce=announce)
+    context = Check(job, options, runner, cache, announce=known.add if announces_early else None)
     program, system = _compile(job, options.properties)
-    on_compiled(system)
+    known.begin(system)
     report = _decide(context, program, system, analyses_faults=True)
     try:
         for result in () if runner.interrupted else report.results:
-            listener(result)
+            known.add(result)
     except (KeyboardInterrupt, MemoryError) as error:
         runner.notice(stop_of(error))
     if not runner.interrupted:

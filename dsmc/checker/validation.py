@@ -24,7 +24,7 @@ def validate(options: Options) -> None:
         if (value := getattr(options, field)) not in choices:
             raise ValueError(f"{field} must be one of {choices}, not {value!r}")
     for field, least in _LEAST.items():
-        if (value := getattr(options, field)) < least:
+        if (value := getattr(options, field)) is not None and value < least:
             raise ValueError(f"{field} must be at least {least}, not {value!r}")
     for field in ("states", "memory"):
         if ((value := getattr(options.limits, field)) or 0) < 0:

@@ -229,3 +229,8 @@ def test_a_search_that_is_stopped_while_loading_keeps_its_checkpoint(spec, tmp_p
 def test_options_that_would_give_wrong_results_are_rejected(fields):
     with pytest.raises(ValueError, match=r"cannot be combined|must"):
         Options(**fields)
+
+
+def test_threads_may_be_none(spec):
+    (job,) = load(spec("var x: 0..3\naction up when x < 3 { x += 1 }"))
+    assert check(job, Options(threads=None, workers=None, engine="c")).statistics.states == 4

@@ -1,14 +1,18 @@
 """What a long check shows on the way."""
 
 import json
+import pkgutil
 import time
 
+import click
 import pytest
 from click.testing import CliRunner
 
 import dsmc
+from dsmc.base.limits import LimitReached
 from dsmc.checker.explicit.runner import _Execution
 from dsmc.cli import main, progress
+from dsmc.cli.text_report import report_text
 from tests.cli.test_supervisor import TWO
 
 
@@ -79,3 +83,42 @@ def test_long_check_shows_progress_and_each_trace_once(options, spec, monkeypatc
         assert json.loads(long.stdout)[0]["properties"] == json.loads(short.stdout)[0]["properties"]
     else:
         assert long.stdout.split("states,")[0] == short.stdout.split("states,")[0]
+
+
+@pytest.mark.parametrize("stop", [KeyboardInterrupt(), LimitReached("time", 1), MemoryError()])
+@pytest.mark.parametrize(
+    "phase", ["apart.Apart.look", "verdicts.Verdicts.results", "merge.merge_hunted"]
+)
+def test_announced_verdicts_survive_a_stop_in_any_phase(phase, stop, spec, monkeypatch):
+    def fail(*_):
+        raise stop
+
+    monkeypatch.setattr(f"dsmc.checker.explicit.{phase}", fail)
+    (job,) = dsmc.load(spec(TWO.replace("99", "9") + "no deadlock"))
+    announced = {}
+    options = dsmc.Options(reductions=dsmc.Reductions(after=0), engine="python")
+    report = dsmc.check(job, options, announce=lambda r: announced.update({r.name: r.word}))
+    words = {r.name: r.word for r in report.results}
+    assert announced.items() <= words.items()
+    assert words.keys() == {"shallow", "deep", "no_deadlock"}
+    assert (words["shallow"], report.result("shallow").steps) == ("violated", 2)
+    assert [s.unknown for s in report.surprises if s.property == "shallow"] == [False]
+    assert any(s.unknown for s in report.surprises)
+    assert "violated in 2 steps" in click.unstyle(report_text(report))
+
+
+@pytest.mark.parametrize(
+    "phase", ["explicit.verdicts.Verdicts.results", "explosion.explain_explosion"]
+)
+def test_one_ctrl_c_after_the_search_loses_no_verdict(phase, spec, monkeypatch):
+    real, stops = pkgutil.resolve_name(f"dsmc.checker.{phase}"), [KeyboardInterrupt()]
+
+    def fail_once(*args):
+        if stops:
+            raise stops.pop()
+        return real(*args)
+
+    monkeypatch.setattr(f"dsmc.checker.{phase}", fail_once)
+    (job,) = dsmc.load(spec(TWO))
+    report = dsmc.check(job, dsmc.Options(limits=dsmc.Limits(100)))
+    assert (stops, report.interrupted, report.result("shallow").word) == ([], True, "violated")

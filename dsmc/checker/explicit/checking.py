@@ -6,7 +6,7 @@ import functools
 import math
 
 from dsmc.base.frozen import Frozen, replace
-from dsmc.base.limits import no_overtime, overtime
+from dsmc.base.limits import LimitReached, no_overtime, overtime
 from dsmc.base.phases import phase
 from dsmc.checker.cache.store import Cache
 from dsmc.checker.explicit import variants
@@ -133,7 +133,13 @@ def _check_variant(check: Check, variant: Variant) -> Checked:
     is_cut_short = cut_short or runner.interrupted or runner.seconds_left() == 0
     if memory and not (is_cut_short or runner.warnings):  # the cache would lose the warnings
         memory.keep(found)
-    checked = _replay(check, target, found, note=cut_short)
+    try:
+        checked = _replay(check, target, found, note=cut_short)
+    except KeyboardInterrupt as error:
+        if runner.interrupted or isinstance(error, LimitReached):
+            raise
+        runner.notice(stop_of(error))  # only a second Ctrl-C gives up the verdicts
+        checked = _replay(check, target, found, note=cut_short)
     if memory:
         memory.remember(checked.report.results)
     return checked
