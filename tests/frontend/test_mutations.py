@@ -172,8 +172,8 @@ def test_a_mutated_model_is_understood_or_refused(
 ) -> None:
     _remember(monkeypatch)
     (tmp_path / "specs").symlink_to(ROOT / "specs")
-    (tmp_path / "models").mkdir()
-    copy = tmp_path / "models" / path.name
+    copy = tmp_path / path.relative_to(ROOT)
+    copy.parent.mkdir(parents=True)
     copy.write_text(path.read_text(encoding="utf-8"), encoding="utf-8")
     seen = {_settings(job) for job in load(copy)}
     for mutant in mutants(path.read_text(encoding="utf-8"), OF_MODELS):
