@@ -21,7 +21,7 @@ CLUSTER = click.option(
     default="",
     metavar="ADDRESS",
     help="Run on the Ray cluster at HOST:PORT or `auto`, or on a private one with `local`."
-    " Needs dsmc[ray].",
+    " Needs the `ray` extra.",
 )
 _JOBS = click.option(
     "--jobs",

@@ -126,6 +126,10 @@ class Fallback(Frozen):
     note: str = ""
 
 
+#: What a failing step would still have done depends on the order of names and steps.
+KEEP_ORDER = Fallback(DoubtKind.RANGE_ERROR, 1, Disable(("symmetry", "partial_order")))
+
+
 # ---------------------------------------------------------------- records
 
 

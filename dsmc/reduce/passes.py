@@ -21,6 +21,7 @@ from dsmc.ir.names import PC
 from dsmc.ir.temporal import has_next
 from dsmc.reduce.dead import forgetful
 from dsmc.reduce.interface import (
+    KEEP_ORDER,
     Applied,
     ByEvents,
     Consume,
@@ -49,8 +50,6 @@ _PROTOCOL = ("dead_messages", "quorums", "local_steps")
 _ORDER_MATTERS = (
     "symmetry was restricted, because the order of a loop, quantifier or `choose` may matter"
 )
-#: What a failing step would still have done depends on the order of names and steps.
-KEEP_ORDER = Fallback(DoubtKind.RANGE_ERROR, 1, Disable(("symmetry", "partial_order")))
 #: Hidden steps can close a cycle. Symmetry adds no runs, so it is the last to go.
 _SYMMETRY_ALONE = Fallback(_SPURIOUS, 2, Disable(("dead_messages", "slices", "dead_values")))
 

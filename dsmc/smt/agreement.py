@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
 from contextlib import suppress
 from math import isfinite
-from typing import Any, TypeAlias, TypeVar
+from typing import TYPE_CHECKING, Any, TypeAlias, TypeVar
 
 from dsmc.ir import expr as x
 from dsmc.ir import system as y
@@ -17,14 +17,15 @@ from dsmc.ir import types as t
 from dsmc.smt import scalar as sc
 from dsmc.smt import terms
 from dsmc.smt import values as v
-from dsmc.smt.abstraction import make_havoc_encoding
 from dsmc.smt.expressions import Encoder, World
 from dsmc.smt.replacing import Mentions, Replaced
 from dsmc.smt.sampling import Samples
 from dsmc.smt.scalar import Scalar, Truth
-from dsmc.smt.solving import Clock, GaveUp, Solver
 from dsmc.smt.steps import State, Steps, Way
 from dsmc.smt.values import Fresh, Unsupported
+
+if TYPE_CHECKING:
+    from dsmc.smt.solving import Solver
 
 T = TypeVar("T")
 Values: TypeAlias = Mapping[str, t.Value]
@@ -93,6 +94,8 @@ class Agreement:
                 self._encoded[key] = encode(steps, Encoder(self._system.functions, self._tick))
         if key not in self._encoded:
             with suppress(Unsupported):
+                from dsmc.smt.abstraction import make_havoc_encoding
+
                 self._encoded[key] = encode(*make_havoc_encoding(self._system, self._tick))
         encoded: T | None = self._encoded.setdefault(key)
         return encoded
@@ -140,11 +143,15 @@ class Agreement:
         self._spend(len(parts))
         if all(map(_is_bounded, parts)) and self._samples.satisfying(formula):
             return True
+        from dsmc.smt.interrupts import heeded  # these load Z3
+        from dsmc.smt.solving import Clock, GaveUp, Solver
+
         self._spend(_QUERY_COST + _OPERATOR_COST * len(parts))
         ranges = [sc.inside(p) for p in parts if isinstance(p, terms.Name) and p.ends is not None]
-        self._solver = self._solver or Solver(Clock())
         try:
-            return self._solver.model(formula, ranges) is not None
+            with heeded():
+                self._solver = self._solver or Solver(Clock())
+                return self._solver.model(formula, ranges) is not None
         except GaveUp:
             return True
 

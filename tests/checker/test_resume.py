@@ -12,6 +12,7 @@ from dsmc.backends.c.search import checkpoint, keeping
 from dsmc.base.frozen import replace
 from dsmc.checker.explicit import checkpointing, runner, supervisors
 from dsmc.frontend.compile import compile_job
+from dsmc.reduce import passes
 from dsmc.reduce.plan import at_once, only
 from tests.checker.test_repeatable import DEEP
 
@@ -141,9 +142,9 @@ def test_other_reductions_never_use_the_saved_states(spec, tmp_path, monkeypatch
         options = {}
         for module in (checkpoint, checkpointing):
             monkeypatch.setattr(module, "hash_package", lambda: "next release")
-        reduce = runner.reduce_system
+        reduce = passes.reduce_system
         monkeypatch.setattr(
-            runner,
+            passes,
             "reduce_system",
             lambda system, goal: reduce(system, replace(goal, allowed=only("slices"))),
         )

@@ -8,8 +8,8 @@ from click.testing import CliRunner
 from dsmc import Limits, Options, check, load
 from dsmc.analyses.selfcheck import WAYS, selfcheck
 from dsmc.base.frozen import replace
-from dsmc.checker.explicit import runner
 from dsmc.checker.explicit.incidents import STRICT
+from dsmc.checker.explicit.reduced import search as reduced_search
 from dsmc.cli import main
 from dsmc.engine.doubts import Doubt, DoubtKind, ReductionError
 from dsmc.ir import expr as x
@@ -66,8 +66,8 @@ def fail_audit(monkeypatch):
             raise ReductionError(Doubt(DoubtKind.FAILED_AUDIT, ("slices",), "a step is missing"))
         return found
 
-    search_reduced = runner.search_reduced
-    monkeypatch.setattr(runner, "search_reduced", search)
+    search_reduced = reduced_search.search_reduced
+    monkeypatch.setattr(reduced_search, "search_reduced", search)
 
 
 DEFECTS = pytest.mark.parametrize(

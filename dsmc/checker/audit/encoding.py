@@ -23,7 +23,6 @@ from dsmc.ir.names import shown
 from dsmc.ir.ops import RangeError
 from dsmc.ir.temporal import conditions
 from dsmc.smt.agreement import Agreement, Labels, Values
-from dsmc.smt.interrupts import heeded
 
 #: The cost of a comparison, apart from its terms.
 _COMPARISON_COST = 20
@@ -45,7 +44,6 @@ class Comparison:
         self._exact = exact
         self.count = 0
 
-    @heeded()
     def find_mismatch(self, sample: Sample) -> str:
         """Describe the first thing that the encoding gets wrong. Empty if there is none."""
         steps: dict[int, list[_Step]] = {}

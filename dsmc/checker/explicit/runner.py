@@ -38,7 +38,6 @@ from dsmc.checker.explicit.placement import find_obstacle, note_obstacle
 from dsmc.checker.explicit.plan import plan_searches
 from dsmc.checker.explicit.reduced.ordering import Ordering, first_states, half_of
 from dsmc.checker.explicit.reduced.pausable import Pausable
-from dsmc.checker.explicit.reduced.search import search_reduced
 from dsmc.checker.explicit.supervisors import Deadline
 from dsmc.checker.explicit.temporal import lives, lives_in_c
 from dsmc.checker.results import LogEntry
@@ -51,7 +50,6 @@ from dsmc.engine.time_left import TimeLeft
 from dsmc.ir.system import Fires, Reachable
 from dsmc.reduce.declined import Declined, collect_declined
 from dsmc.reduce.interface import Goal, Reduced, describe
-from dsmc.reduce.passes import reduce_system
 from dsmc.reduce.proofs import Proofs
 from dsmc.traces.lift import build_machine
 from dsmc.traces.minimal import minimal
@@ -320,6 +318,8 @@ class _Execution:
             # With threads, the states and milestones within the budget would vary.
             attempt = replace(attempt, config=replace(attempt.config, threads=1))
         if attempt.part is not None:
+            from dsmc.checker.explicit.reduced.search import search_reduced
+
             found = search_reduced(
                 self._machine, attempt, attempt.part, limits, watch, fair=query.fair
             )
@@ -449,6 +449,8 @@ class _Execution:
             probes=self._get_names(limits.aside),
             false_alarms=request.false_alarms,
         )
+        from dsmc.reduce.passes import reduce_system
+
         parts = reduce_system(self._machine.system, goal)
         if is_temporal:
             from dsmc.backends.c.codegen.generate import knows_whole_runs

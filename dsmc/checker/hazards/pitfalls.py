@@ -23,7 +23,6 @@ from dsmc.ir import system as y
 from dsmc.ir.build import conj, default, disj
 from dsmc.ir.names import own
 from dsmc.ir.protocol import Program
-from dsmc.reduce.protocol.quorums import may_be_collection
 
 #: A situation is sought in this many sampled states. Most suspects are harmless, and cost all of them.
 _SITUATION_STATES = 1500
@@ -93,6 +92,8 @@ def _list_receiving(system: y.System, span: Span) -> list[y.Action]:
 def _build_repeat(system: y.System, steps: list[y.Action]) -> x.Expr:
     """The quorum refuses a message that it would take if it had collected nothing."""
     written = s.assigned(tuple(statement for step in steps for statement in step.body))
+    from dsmc.reduce.protocol.quorums import may_be_collection
+
     collections = {v.name for v in system.variables if v.name in written and may_be_collection(v)}
 
     def empty(e: x.Expr) -> x.Expr:

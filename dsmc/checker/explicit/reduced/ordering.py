@@ -13,8 +13,16 @@ from dsmc.engine.growing import some_of
 from dsmc.engine.splitmix import SplitMix
 from dsmc.ir.system import System
 from dsmc.reduce.fault_schedules.schedules import Schedules, scheduled
-from dsmc.reduce.interface import Applied, Expand, Identity, Led, Reduced, Stepwise, Unschedule
-from dsmc.reduce.passes import KEEP_ORDER
+from dsmc.reduce.interface import (
+    KEEP_ORDER,
+    Applied,
+    Expand,
+    Identity,
+    Led,
+    Reduced,
+    Stepwise,
+    Unschedule,
+)
 from dsmc.reduce.plan import Reductions
 from dsmc.reduce.por.stubborn import NoOrderError, Stubborn
 from dsmc.reduce.proofs import Proofs
