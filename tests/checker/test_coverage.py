@@ -226,7 +226,7 @@ def test_procedures_of_processes(spec: Callable[[str], Path]) -> None:
     assert report.statistics.states == found.statistics.states == 8
     assert report.statistics.transitions == found.statistics.transitions
     assert _counts(found, Sort.BRANCH) == {"x := 4": 0, "x := 5": 1}
-    asked = "if x == 3 { x := 4 } else { x := 5 }"
+    asked = "if x == 3"
     assert _counts(found, Sort.STEP) == {
         "x := 1": 1, "x := 2": 1, "atomic { g() }": 1, asked: 0, f"{asked}: no": 3,
         "x := 4": 0, "x := 5": 3,

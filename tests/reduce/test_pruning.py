@@ -147,8 +147,9 @@ invariant p {{ A.1.at(first) implies A.1.n == 0 }}
     ("member", "fault", "goal", "word"),
     [
         ("", "crash S", "not S.1.up or 1 div S.1.n == 1", "reachable"),
-        ("action a(i in 0..top?) { n := i }", "crash S", "false", "unknown"),
-        ("action a(i in 0..1 where i < top?) { n := i }", "crash S", "false", "unknown"),
+        # `top` is `none` only while the node is down, and then it evaluates no parameters.
+        ("action a(i in 0..top?) { n := i }", "crash S", "false", "unreachable"),
+        ("action a(i in 0..1 where i < top?) { n := i }", "crash S", "false", "unreachable"),
         ("", "lose M at most 1 when 1 div v == 1", "false", "unknown"),
         ("", "omit send S when 1 div n == 1", "false", "unknown"),
     ],
