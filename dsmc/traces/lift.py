@@ -162,7 +162,9 @@ def _undo(
         run = expanded
     else:
         follower = EventLift if any(isinstance(lift, ByEvents) for lift in lifts) else Lift
-        run = follower(full, less, forgotten).run(run)
+        run = follower(full, less, forgotten).run(
+            run, lambda r: not name or _is_valid(full, name, r)
+        )
     if name:
         validate(full, _get_number(full, name), run)
         if Consume() in lifts:

@@ -7,7 +7,7 @@ begins in the first initial state from which that can be done.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from typing import Any
 
 from dsmc.backends.python.machine import PythonMachine, TracedStep
@@ -34,11 +34,14 @@ class Lift:
             and full.system.variables is less.system.variables
         )
 
-    def run(self, run: Run) -> Run:
-        """The run in the full system. Raises `ReplayError` if there is none."""
+    def run(self, run: Run, accepts: Callable[[Run], bool] = lambda _: True) -> Run:
+        """The run in the full system. Raises `ReplayError` if there is none that it `accepts`.
+
+        A live variable that has its default value looks reset, so several initial states may fit.
+        """
         if self._same or not run.states:
             return run
-        found = next(self._runs(run), None)
+        found = next(filter(accepts, self._runs(run)), None)
         if found is None:
             raise ReplayError(
                 "the counterexample of the reduced system cannot be replayed on the original system"

@@ -7,11 +7,13 @@ from typing import Any
 import pytest
 
 from dsmc.backends.python.machine import PythonMachine
-from dsmc.checker.api import compile_job, load
+from dsmc.base.frozen import replace
+from dsmc.checker.api import Options, check, compile_job, load
 from dsmc.frontend.project import Job
 from dsmc.ir import types as t
 from dsmc.ir.system import System
 from dsmc.reduce.dead import forgetful
+from dsmc.reduce.plan import only
 from tests.support import random_systems
 from tests.support.agreement import by_reference
 from tests.support.common import MODELS, TooLarge, one_of_some_specs, system_of
@@ -205,3 +207,15 @@ PROPERTIES = (
 test_random = random_systems.test_of(
     lambda system: assert_unnoticed(system, SMALL), random_systems.all_kinds(PROPERTIES)
 )
+
+
+def test_a_run_is_lifted_from_the_initial_state_whose_live_value_is_the_default(spec):
+    (job,) = load(
+        spec("""var n: 0..2 = 0
+        init { either { n := 1 } or { skip } }
+        role P { process { await 2 div n > 0; last: skip } }
+        invariant either_way { P.1.at(last) or not P.1.at(last) }""")
+    )
+    report = check(job, Options(reductions=replace(only("dead_values"), after=0)))
+    assert "dead_values" in report.statistics.applied
+    assert report.result("no_range_error").word == "violated"
