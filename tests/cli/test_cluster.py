@@ -381,7 +381,9 @@ class TestOnRay:
 
     def test_another_version_is_refused(self, address, monkeypatch):
         monkeypatch.setattr("dsmc.__version__", "0.0.0")
-        with pytest.raises(Mistakes, match=r"D741 node 127.0.0.1 has .* but this is dsmc 0\.0\.0"):
+        with pytest.raises(
+            Mistakes, match=r"D741]: node 127.0.0.1 has .* but this is dsmc 0\.0\.0"
+        ):
             cluster._check_versions(cluster.Cluster(address))
 
     @pytest.mark.slow
