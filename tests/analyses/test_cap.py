@@ -42,6 +42,7 @@ CUT = "partition {Client, Site.1} | {Site.2}"
 FORMS = ["available(reg)", "available(reg, majority)", "available(reg, sticky)"]
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize(
     ("needs", "faults", "kept"),
     [
@@ -166,6 +167,7 @@ def test_the_page_has_a_row_for_each_version() -> None:
     assert [(name, v) for name, of in versions.items() for v in of] == [d[:2] for d in DESIGNS]
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize("design", DESIGNS, ids="_".join)
 def test_page(design: tuple[str, ...]) -> None:
     """The table of the page is what the tool says."""

@@ -143,6 +143,7 @@ dsmc.cli.entry()
 """
 
 
+@pytest.mark.slow
 def test_interrupted(spec: Callable[[str], Path]) -> None:
     """As every command ends: in a word, and nothing is decided."""
     done = subprocess.run(

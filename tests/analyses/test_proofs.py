@@ -60,6 +60,7 @@ def assert_true(system: System, decided: dict[str, int], guess: bool = True) -> 
     return len(prover.proved)
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize("job", small_jobs(25))
 def test_models(job: Job) -> None:
     """With candidates of a sample of few states, so that many of them are wrong."""
@@ -217,6 +218,7 @@ def run(*args: str) -> Result:
     return CliRunner().invoke(main, ["prove", *args])
 
 
+@pytest.mark.slow
 def test_exit_codes(spec: Callable[[str], Path]) -> None:
     good = run(str(ROOT / "specs/two_phase.dsm"))
     assert good.exit_code == 0
@@ -227,6 +229,7 @@ def test_exit_codes(spec: Callable[[str], Path]) -> None:
     assert run(str(spec("spec s\nvar n: 0..9 = true\n"))).exit_code == 2
 
 
+@pytest.mark.slow
 def test_as_data(tmp_path: Path) -> None:
     told = run(
         str(ROOT / "specs/two_phase_commit.dsm"), "-p", "agreement", "-k", "1", "--json",

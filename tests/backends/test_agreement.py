@@ -17,6 +17,7 @@ from tests.support.common import ROOT, one_of_some_specs, system_of, unless_too_
 SMALL = 300
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize("job", one_of_some_specs("oracle", SMALL))
 def test_models(job: Job) -> None:
     """States, transitions, depth, and what is decided at which depth."""

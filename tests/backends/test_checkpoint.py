@@ -76,6 +76,7 @@ def model(file: str, name: str) -> System:
 # ---------------------------------------------------------------- stopped
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize(
     ("file", "name"),
     [
@@ -93,11 +94,13 @@ def test_models(file: str, name: str, tmp_path: Path) -> None:
     )
 
 
+@pytest.mark.slow
 @given(st.data())
 def test_random_systems(data: st.DataObject) -> None:
     _agrees(system_of(data.draw(random_specs.specs())), data.draw(st.integers(1, 200)))
 
 
+@pytest.mark.slow
 @given(st.data())
 def test_random_protocols(data: st.DataObject) -> None:
     text = data.draw(random_systems.PLAIN).text()
@@ -202,6 +205,7 @@ def test_killed_at_any_time(tmp_path: Path) -> None:
     assert report(child(tmp_path / "killed", *args)) == whole
 
 
+@pytest.mark.slow
 def test_killed_at_each_step_of_writing(tmp_path: Path) -> None:
     """Steps of a counterexample, too, are what they would have been."""
     args = (str(ROOT / "models" / "causal_broadcast.dsm"), "-m", "keeps_copies")
@@ -229,6 +233,7 @@ def refused(system: System, folder: Path, **rest: Any) -> str:
     return caught.value.diagnostics[0].code
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["states", "levels", "nodes", "checkpoint.json"])
 def test_damage(kept: Path, name: str) -> None:
     """A file that is cut off, changed or missing is noticed."""

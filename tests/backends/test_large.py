@@ -18,6 +18,7 @@ from dsmc.engine.outcome import Limits, SearchConfig
 from tests.support.common import system_of
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("threads", [1, 2])
 def test_states_of_one_word(threads: int) -> None:
     if not build.compiler()[0]:

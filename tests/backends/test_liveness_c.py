@@ -33,6 +33,7 @@ def test_corpus(job: Job, fair: bool) -> None:
     assert assert_c_agrees(system, fair=fair) == knows_whole_runs(system)
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize("job", JOBS)
 def test_is_as_expected(job: Job) -> None:
     report = check(job, Options(engine="c"))
@@ -41,6 +42,7 @@ def test_is_as_expected(job: Job) -> None:
     assert any(engine in note for note in report.notes)
 
 
+@pytest.mark.slow
 @given(live_specs())
 def test_random_systems(text: str) -> None:
     assert assert_c_agrees(system_of(text))
@@ -55,6 +57,7 @@ ltl l { always (A.1.a == 0 implies next (B.1.b == 1 until A.1.a == 1)) }
 """
 
 
+@pytest.mark.slow
 @given(random_systems.PLAIN)
 def test_random_protocols(protocol: Protocol) -> None:
     with unless_too_large():
@@ -77,6 +80,7 @@ eventually moves { forall s in S: at[s] > 0 }
 """
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("threads", [1, 2])
 def test_threads(impatient: None, threads: int) -> None:
     """However states are numbered, the lassos are the same."""

@@ -68,6 +68,7 @@ def _assert_possible(machine: PythonMachine, run: Run) -> None:
         machine.expand(state, before, [])
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize("job", one_of_some_specs("manners", LARGE))
 def test_models(job: Job) -> None:
     assert_alike(compile_job(job))
@@ -94,6 +95,7 @@ def test_until_all_is_decided() -> None:
     assert deep.statistics.states < 20_000
 
 
+@pytest.mark.slow
 def test_messages_that_grow_after_many_steps() -> None:
     """Depth first, each state leads to a new one: it is found what is repeated, and from where on."""
     text = GROWING.format(network="network fifo").replace("action ask", "action ask when n == 2999")
@@ -149,6 +151,7 @@ def test_refused(asked: list[str], says: str) -> None:
     assert says in result.output.replace("\n", " ")
 
 
+@pytest.mark.slow
 def test_the_report_says_so(tmp_path: Path) -> None:
     """A model with messages, from the command line: the same verdicts, and how sure they are."""
     file = next(path for path in MODELS if path.stem == "causal_broadcast")

@@ -168,6 +168,7 @@ SYSTEMS = {
 THREADED = {"one word", "bags and sequences", "many successors"}
 
 
+@pytest.mark.slow
 @pytest.mark.skipif("gcc" not in COMPILERS, reason="there is no compiler with sanitizers")
 @pytest.mark.parametrize(
     ("sanitizer", "name"),
@@ -198,9 +199,9 @@ def test_sanitizers(name: str, sanitizer: str, tmp_path: Path) -> None:
             assert (counts, decided) == (expected, shortest), manner
 
 
+@pytest.mark.slow
 @pytest.mark.skipif("gcc" not in COMPILERS, reason="there is no compiler with sanitizers")
 @pytest.mark.parametrize("name", SYSTEMS)
-@pytest.mark.sampled
 def test_sanitizers_of_random_runs(name: str, tmp_path: Path) -> None:
     """They have nothing to say, and the runs are those of the reference."""
     system = SYSTEMS[name]()

@@ -115,11 +115,13 @@ def plans(runs: int, depth: int, seed: int) -> list[Plan]:
     return [Plan(runs, depth, seed, scheduler) for scheduler in SCHEDULERS]
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize("job", one_of_some_specs("random runs"))
 def test_models(job: Job) -> None:
     assert sum(found.steps for found in assert_same(compile_job(job), *plans(2, 20, 1)))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", RUNS)
 def test_runs(name: str) -> None:
     system = system_of(f"spec runs\n{RUNS[name]}")
@@ -127,17 +129,20 @@ def test_runs(name: str) -> None:
     assert all(f.decided and f.steps for f in found[:2])
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize("name", HARD)
 def test_hard(name: str) -> None:
     assert_same(system_of(f"spec hard\n{HARD[name]}"), *plans(20, 40, 7))
 
 
+@pytest.mark.slow
 @given(st.data())
 def test_random_systems(data: st.DataObject) -> None:
     """Every type, every expression and statement."""
     assert_same(system_of(data.draw(random_specs.specs())), *_drawn(data))
 
 
+@pytest.mark.slow
 @given(st.data())
 def test_random_protocols(data: st.DataObject) -> None:
     """Messages and faults: bags, queues, crashes."""
@@ -218,6 +223,7 @@ def _refused(*_: object, **__: object) -> None:
     raise CompileError("none")
 
 
+@pytest.mark.slow
 def test_faster_code_takes_over(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     """In the middle of runs; nobody can tell from the answer."""
     monkeypatch.setenv("DSMC_CACHE", str(tmp_path))
@@ -240,6 +246,7 @@ def test_faster_code_takes_over(monkeypatch: pytest.MonkeyPatch, tmp_path: Path)
     assert ("tcc", "cc") in made
 
 
+@pytest.mark.slow
 def test_time_ends_runs() -> None:
     """What is known is told."""
     machine, wanted = machine_of(compile_job(load(PAXOS)[0]))
@@ -278,6 +285,7 @@ def interrupted() -> str:
         process.kill()
 
 
+@pytest.mark.slow
 def test_ctrl_c_in_a_terminal() -> None:
     """The process tells what it knows, and ends."""
     (data,) = json.loads(interrupted())

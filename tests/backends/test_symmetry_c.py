@@ -87,6 +87,7 @@ def test_two_phase(name: str, states: int, all_states: int) -> None:
     assert (found.states, found.unreduced, found.complete) == (states, all_states, True)
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize(("kinds", "types"), STATES + LARGE + RELATIONS)
 @given(data=st.data())
 def test_one_form_for_each_orbit(
@@ -185,6 +186,7 @@ def assert_is_run(machine: PythonMachine, number: int, run: Run) -> None:
         assert number in violated
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize("job", one_of_some_specs("symmetry in C", MOST))
 def test_models(job: Job) -> None:
     system = compile_job(job)
@@ -204,6 +206,7 @@ test_random = random_systems.test_of(agrees_if_symmetric, random_systems.with_na
 # ---------------------------------------------------------------- threads, reports
 
 
+@pytest.mark.slow
 def test_threads(impatient: None) -> None:
     """Counts and runs are the same, whoever finds a state first."""
     system = compile_job(job("two_phase_commit", "fenced_restart"))

@@ -7,6 +7,8 @@ import subprocess
 import sys
 from pathlib import Path
 
+import pytest
+
 from tests.support.common import MODELS, ROOT
 
 #: Every parameter has bounds from each of those chosen after it.
@@ -29,6 +31,7 @@ def printed(seed: str, files: list[str]) -> str:
     return done.stdout
 
 
+@pytest.mark.slow
 def test_same_text_whatever_the_order_of_sets(tmp_path: Path) -> None:
     spec = tmp_path / "many.dsm"
     spec.write_text(MANY)

@@ -155,6 +155,7 @@ def _timeless(report: Report) -> tuple[str, str]:
     return json.dumps(data), re.sub(r" in \d+\.\d\d s.*", "", report_text(report))
 
 
+@pytest.mark.slow
 def test_threads(compiled: None, ties: Callable[..., Any]) -> None:
     """Of runs that are equally short all find the same."""
     reports = [in_c(ties(), threads=n, to_the_end=True) for n in (1, 2, 3, 8)]
@@ -181,6 +182,7 @@ def test_time_is_limited(compiled: None, ties: Callable[..., Any]) -> None:
     assert f"complete to depth {statistics.complete_depth}" in report_text(report)
 
 
+@pytest.mark.slow
 def test_time_is_that_of_both_engines(ties: Callable[..., Any]) -> None:
     """What the reference took before is a part of it."""
     report = check(ties(16), Options(limits=Limits(seconds=0.5), properties=("not_all",)))
@@ -197,6 +199,7 @@ def test_states_are_limited(compiled: None, ties: Callable[..., Any]) -> None:
     assert 20_000 <= report.statistics.states < 40_000
 
 
+@pytest.mark.slow
 def test_memory_is_limited(compiled: None, ties: Callable[..., Any]) -> None:
     limit = resident_bytes() + (20 << 20)
     report = in_c(ties(16), limits=Limits(memory=limit), properties=("not_all",))
@@ -314,6 +317,7 @@ def test_a_compiler_that_fails_is_not_asked_again(
 # ---------------------------------------------------------------- Ctrl-C
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("by", [signal.SIGINT, signal.SIGTERM])
 def test_interrupted(spec: Callable[[str], Path], tmp_path: Path, by: signal.Signals) -> None:
     """What is known is told; no process and no file is left."""

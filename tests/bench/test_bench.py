@@ -29,6 +29,7 @@ def test_all_ways_agree(n: int) -> None:
     assert reference(n) == tuples(n) == packed(n)
 
 
+@pytest.mark.slow
 def test_measured() -> None:
     """288 states, as Gray and Lamport's module has with three resource managers."""
     counts, seconds = measure(3)
@@ -49,6 +50,7 @@ def checked(system: System, value: int, engine: str) -> Report:
     return check(instance(system, value), Options(properties=properties, engine=engine))
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize("engine", ["python", "c"])
 @pytest.mark.parametrize("system", SYSTEMS, ids=lambda system: system.name)
 def test_smallest_size(system: System, engine: str) -> None:

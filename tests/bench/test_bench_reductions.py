@@ -149,6 +149,7 @@ def test_only_what_is_named() -> None:
     assert not NO_REDUCTIONS.any
 
 
+@pytest.mark.slow
 def test_once(tmp_path: Path) -> None:
     """A process for one cell: the same verdicts, fewer states with both."""
     spec = tmp_path / "three.dsm"

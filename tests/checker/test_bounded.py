@@ -66,6 +66,7 @@ def assert_as_soon(system: System, found: oracle.Found, seconds: float | None = 
     return True
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize("job", small_jobs(25))
 def test_models(job: Job) -> None:
     system = compile_job(job)
@@ -99,6 +100,7 @@ NETWORKS = {
 }  # fmt: skip
 
 
+@pytest.mark.sampled
 @pytest.mark.usefixtures("bags_as_sequences")
 @pytest.mark.parametrize("model", NETWORKS)
 def test_bags_of_many_possible_elements(model: str) -> None:
@@ -250,6 +252,7 @@ def run(*args: str) -> Result:
     return CliRunner().invoke(main, ["check", *args])
 
 
+@pytest.mark.slow
 def test_from_the_command_line() -> None:
     """The same counterexample as that of the search; nothing holds, so a limit was reached."""
     told = run(str(FORGETFUL), "--model", "restart", "--engine", "z3", "--depth", "8", "--json")

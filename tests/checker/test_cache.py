@@ -91,6 +91,7 @@ def timeless(text: str) -> str:
 # ---------------------------------------------------------------- the same answer
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "path", [p for p in MODELS if p.stem in ("forgetful_commit", "saga", "coffee_can", "transfers")],
     ids=lambda path: path.stem,
@@ -456,6 +457,7 @@ main(["check", sys.argv[1], "--always-reduce", "--max-states", sys.argv[2]], sta
 """
 
 
+@pytest.mark.slow
 def test_a_solver_that_is_not_asked_is_not_loaded(spec: Callable[[str], Path]) -> None:
     """That alone would take a tenth of a second."""
     path = str(spec(STEPS))

@@ -122,6 +122,7 @@ def _within(machine: PythonMachine, state: object) -> bool:
     return machine.is_within is None or machine.is_within(state)
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize("job", one_of_some_specs("coverage", 500))
 def test_counts_are_those_of_the_steps(job: Job) -> None:
     """Steps of processes and faults by name and place, and in all every step that is counted."""
@@ -146,6 +147,7 @@ def _throws(job: Job) -> bool:
     return any(fault.label for fault in _program(job).faults)
 
 
+@pytest.mark.slow
 def test_the_same_never_happens_in_each_engine() -> None:
     for job in load(ROOT / "models/two_phase_commit.dsm")[:5]:
         ways = [_uncovered(job, engine) for engine in ("python", "c")]

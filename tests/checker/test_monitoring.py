@@ -56,6 +56,7 @@ def compare(seed):
     return expected
 
 
+@pytest.mark.slow
 def test_random_protocols():
     results = [compare(seed) for seed in range(30_000 if is_evening() else 10)]
     assert {} in results
@@ -70,6 +71,7 @@ MUTANTS = (
 )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("name", "right", "wrong", "violated"), MUTANTS)
 def test_mutants_of_the_ladder(name, right, wrong, violated, spec):
     text = SPECS[name].read_text()

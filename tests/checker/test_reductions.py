@@ -41,16 +41,19 @@ DEAD_STEPS = replace(NO_REDUCTIONS, dead_steps=True, after=0, patience=0)
 # ---------------------------------------------------------------- the same answers
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize("job", one_of_some_specs("reductions", 300))
 def test_models(job: Job) -> None:
     assert_same_answers(compile_job(job), ALL)
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize("job", one_of_some_specs("each reduction", 80))
 def test_each_alone(job: Job) -> None:
     assert_same_answers(compile_job(job), SYMMETRY, DEAD_VALUES, SLICES)
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize("job", one_of_some_specs("order", 50))
 def test_order(job: Job) -> None:
     assert_same_answers(
@@ -295,6 +298,7 @@ def test_of_what_is_large_only(spec: Write) -> None:
     assert "1,681 states" in dsmc("check", str(spec(APART)))
 
 
+@pytest.mark.slow
 def test_switched_off(spec: Write) -> None:
     """One by one, or all."""
     path = str(spec(LARGE))

@@ -151,6 +151,7 @@ def impatient(monkeypatch):
         monkeypatch.setattr(supervisors, name, value)
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("impatient")
 def test_a_bug_beyond_breadth_first_reach_is_found(spec, tmp_path, monkeypatch):
     monkeypatch.setenv("DSMC_CACHE", str(tmp_path / "cache"))
@@ -194,6 +195,7 @@ def test_hunts_use_monitors_and_confirm_their_alarms(spec, writes, word):
     assert any("full histories" in note for note in report.notes) == (word == "unknown")
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("impatient")
 def test_holding_with_fewer_faults_is_not_holding(spec, monkeypatch):
     def interrupt_after_hunts(self, attempt, now):

@@ -75,6 +75,7 @@ def test_step_follow_filter_and_link(page, show):
     assert "scenario agreement_regression impossible" in download.value.path().read_text()
 
 
+@pytest.mark.slow
 def test_seven_nodes_and_200_steps(page, show):
     show("check", ROOT / "tests" / "data" / "token_ring.dsm", "--no-minimise")
     press(page, "PageUp PageUp k", "179 of 200")
@@ -108,6 +109,7 @@ def test_a_recorded_history(page, show, spec):
     expect(page.locator("#state [aria-current=true]")).to_contain_text("write")
 
 
+@pytest.mark.slow
 def test_explorer(page, spec):
     text = COMMIT.read_text("utf-8")
     with run_explorer(spec(text), *RESTART) as url:
@@ -139,6 +141,7 @@ def test_explorer(page, spec):
         page.goto("about:blank")
 
 
+@pytest.mark.slow
 def test_the_server_answers_only_its_own_page():
     with run_explorer(COMMIT) as url:
         address, origin = urlsplit(url), url.rstrip("/")

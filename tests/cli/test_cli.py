@@ -241,6 +241,7 @@ def test_out_that_cannot_be_written(counter: Path, out: str) -> None:
     assert result.stderr.strip()
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize(
     "command",
     [
@@ -369,6 +370,7 @@ model third {}
 """
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize("as_json", [False, True])
 @pytest.mark.parametrize(
     "command",
@@ -428,6 +430,7 @@ def test_a_model_that_says_something_twice(twice: str, tmp_path: Path) -> None:
     assert "D202" in run("check", spec).stderr
 
 
+@pytest.mark.slow
 def test_no_colour_without_a_terminal(models: Path) -> None:
     for command in (("check", models), ("test", models)):
         result = program(*command)
@@ -714,6 +717,7 @@ def test_solve(counter: Path) -> None:
     assert run("solve", counter, "--for", "M").exit_code == 2
 
 
+@pytest.mark.slow
 def test_selfcheck(counter: Path) -> None:
     """The rest is in test_selfcheck.py."""
     same = run("selfcheck", counter)

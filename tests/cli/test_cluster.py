@@ -192,6 +192,7 @@ def assert_same_output(spec, command, *where):
     assert serial == parallel
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("command", ["mutate", "simulate"])
 def test_local_jobs_give_the_serial_output(spec, command):
     assert_same_output(spec, command, "--jobs", 2)
@@ -396,6 +397,7 @@ class TestOnRay:
             with pytest.raises(ValueError, match="invalid literal"):
                 next(results)
 
+    @pytest.mark.slow
     @pytest.mark.parametrize("workers", [1, 2, 4])
     def test_counts_and_trace_lengths_are_the_local_ones(self, address, workers):
         for job, name in (
@@ -494,6 +496,7 @@ class TestOnRay:
         assert "symmetry" in report.statistics.reductions
         assert summarise(report) == summarise(check(job, options))
 
+    @pytest.mark.slow
     def test_guarantees_are_partitioned_with_monitors(self, address):
         job, options = (
             load_model("session_guarantees", "sticky"),

@@ -60,6 +60,7 @@ def test_nothing_is_written_after_an_error():
     assert [path.read_text() for path in Path().rglob("*.dsm")] == ["mine"]
 
 
+@pytest.mark.slow
 def test_a_wheel_contains_the_examples():
     for name in ("dsmc", "specs", "models"):
         shutil.copytree(ROOT / name, f"source/{name}", ignore=shutil.ignore_patterns("*.pyc"))
@@ -75,6 +76,7 @@ def test_a_wheel_contains_the_examples():
     assert Path("specs/dekker.dsm").read_bytes() == shipped.read_bytes()
 
 
+@pytest.mark.slow
 def test_the_commands_of_the_ci_page_work(monkeypatch):
     monkeypatch.delenv("GITHUB_STEP_SUMMARY", raising=False)
     for command in re.findall(r"(?m)^(?: +- (?:run: )?)?dsmc (.*)", read_page("ci")):

@@ -85,6 +85,7 @@ def test_one_model_by_name(models: pytest.Pytester) -> None:
     run(models, text, "models.dsm::b").assert_outcomes(failed=1)
 
 
+@pytest.mark.slow
 def test_nothing_is_imported_for_other_tests(models: pytest.Pytester) -> None:
     """Who has no models does not wait for dsmc."""
     models.makepyfile("""

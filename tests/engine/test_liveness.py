@@ -40,6 +40,7 @@ def test_the_corpus_is_large() -> None:
     assert len(JOBS) >= 60
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize("job", JOBS)
 def test_is_as_expected(job: Job) -> None:
     assert not check(job, Options(engine="python")).surprises
@@ -52,6 +53,7 @@ def test_says_something_of_each_property(path: Path) -> None:
     assert named >= {p.name for _, p in temporal(compile_job(jobs[0]))}
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize("job", JOBS)
 def test_is_decided_alike_by_brute_force(job: Job) -> None:
     assert_agree(compile_job(job))
@@ -131,6 +133,7 @@ def test_a_formula_and_its_opposite(text: str, fair: bool) -> None:
     assert Verdict.VIOLATED in (verdicts["ltl0"], verdicts["opposite"])
 
 
+@pytest.mark.slow
 @given(PLAIN, st.lists(st.tuples(NODES, FACTS), min_size=4, max_size=4))
 def test_random_protocols(protocol: Protocol, asked: list[tuple[str, str]]) -> None:
     """Crashes, losses and copies: what is owed there, and what is not."""
@@ -175,6 +178,7 @@ always eventually first { c[0] == 5 }
 """
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("engine", ["python", "c"])
 def test_the_time_is_for_formulas_of_any_shape(spec: Callable[[str], Path], engine: str) -> None:
     """There are 100,000 states, and the automaton makes them more. It is said what was asked for."""

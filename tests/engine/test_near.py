@@ -50,6 +50,7 @@ def test_corpus(job: Job) -> None:
     assert_same(compile_job(job))
 
 
+@pytest.mark.slow
 @given(live_specs())
 def test_random_systems(text: str) -> None:
     assert_same(system_of(text))
@@ -74,6 +75,7 @@ def test_the_rest_is_not_looked_at() -> None:
     assert "that matter" in found.note
 
 
+@pytest.mark.slow
 def test_many_initial_states() -> None:
     """The first of them show nothing; others do."""
     system = system_of(

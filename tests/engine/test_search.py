@@ -88,6 +88,7 @@ def test_a_limit_that_is_not_met(checked: Checked) -> None:
     assert words(report)["in_range"] == "holds"
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize("limit", ["--max-states=1000", "--max-time=0.2", "--max-memory=1M"])
 def test_exit_code_of_a_limit(spec: Callable[[str], Path], limit: str) -> None:
     """3, and what was covered."""
@@ -99,6 +100,7 @@ def test_exit_code_of_a_limit(spec: Callable[[str], Path], limit: str) -> None:
     assert err == ""
 
 
+@pytest.mark.slow
 def test_control_c(spec: Callable[[str], Path]) -> None:
     """What is known so far is printed. There are a billion states, and no search is led."""
     process = dsmc("check", spec(ODOMETER.replace("N = 7", "N = 9")), "--no-partial-order")
@@ -173,6 +175,7 @@ invariant fine { not A.1.heard or B.1.said }
 """
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize(
     ("faults", "told"),
     [
@@ -405,6 +408,7 @@ def test_a_range_error_hides_what_comes_after(checked: Checked) -> None:
 # ---------------------------------------------------------------- the same every time
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("model", ["two_phase_commit.dsm", "wal.dsm", "partition_handler.dsm"])
 def test_same_output(model: str) -> None:
     """Byte for byte, whatever the hash seed; but for the times."""

@@ -19,6 +19,7 @@ SAMPLE = (
 )
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize("name", CASES)
 def test_lowering_agrees_with_the_oracles(name):
     assert assert_agree(system_of(CASES[name].text)).states == count_states(CASES[name])
@@ -29,6 +30,7 @@ def test_c_engine_agrees(name):
     assert_c_agrees(system_of(CASES[name].text))
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize("name", CASES)
 def test_reductions_agree(name):
     reductions = WITH_ORDER if name in SAMPLE else Reductions(after=0)

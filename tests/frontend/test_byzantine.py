@@ -31,6 +31,7 @@ quiescent something { Reader.1.believed != none }
 """
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize("network", ["unordered", "fifo"])
 @pytest.mark.parametrize(
     ("faults", "right", "something"),
@@ -67,6 +68,7 @@ def test_it_may_never_have_sent_anything(checked: Checked, network: str) -> None
     assert len([n for step in something.trace.steps for n in step.dropped]) == 2
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("cut_off", "spoken"), [("Source.2", "possible"), ("Liar.1", "impossible")]
 )
@@ -134,6 +136,7 @@ faults { byzantine Client at most 1 forging }
 """
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("reductions", [Reductions(), at_once(Reductions())])
 def test_where_messages_grow_for_ever(spec: Callable[[str], Path], reductions: Reductions) -> None:
     """What is open once one property is violated is still decided."""
@@ -150,6 +153,7 @@ def test_what_no_liar_can_be_tried_with_is_refused(checked: Checked) -> None:
         checked(text.replace("Tell(2)", "Tell(2, [])"), "byzantine Source at most 1")
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize(
     ("script", "faults"),
     [

@@ -53,6 +53,7 @@ def test_every_code_that_is_used_has_a_page_and_every_page_is_used() -> None:
     assert used == set(CODES)
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize("code", sorted(CODES))
 def test_the_example_of_a_page_is_refused_and_mended(code: str, spec: Write) -> None:
     page = CODES[code]
@@ -453,6 +454,7 @@ def test_a_file_that_imports_itself(spec: Write) -> None:
     assert (problem.code, problem.span.text) == ("D703", '"spec.dsm"')
 
 
+@pytest.mark.slow
 def test_deep_nesting_is_a_mistake_not_a_crash(spec: Write) -> None:
     (problem,) = found(spec(f"var x: 0..3 = {'(' * 50000}0{')' * 50000}"))
     assert problem.code == "D104"

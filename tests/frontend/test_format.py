@@ -42,6 +42,7 @@ def test_formatting_is_idempotent_and_keeps_meaning_and_comments(text: str) -> N
     assert format_source("x.dsm", formatted) == formatted
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize("path", SHIPPED, ids=lambda p: f"{p.parent.name}/{p.stem}")
 def test_what_is_shipped_is_formatted(path: Path) -> None:
     text = path.read_text(encoding="utf-8")

@@ -13,6 +13,7 @@ from tests.support.common import is_evening, size, system_of, words
 from tests.support.reduced import WITH_ORDER, assert_same_answers
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize("seed", range(50 if is_evening() else 2))
 @pytest.mark.parametrize("style", ["action run when not done", "process"])
 def test_random_programs_agree_with_python(style, seed):
@@ -85,6 +86,7 @@ def fill(text, parts):
     return text
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("network", ["unordered", "fifo", "synchronous"])
 def test_locals_add_no_states_and_keep_symmetry(network):
     text = f"{LOCALS}network {network}\nfaults {{ restart A at most 1 }}"

@@ -13,6 +13,7 @@ from tests.support.common import TooLarge, is_evening, system_of, unless_too_lar
 from tests.support.generator.shapes.modelled import draw_voting
 
 
+@pytest.mark.slow
 @given(st.data())
 def test_random_protocols(data: st.DataObject) -> None:
     protocol = data.draw(random_systems.PLAIN)
@@ -27,6 +28,7 @@ def test_random_protocols(data: st.DataObject) -> None:
         assert oracle.explore(system) == found, text
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("network", ["unordered", "fifo", "synchronous"])
 def test_quorums_processes_and_partitions(network):
     seeds, compared = range(150 if is_evening() else 20), 0

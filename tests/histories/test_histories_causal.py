@@ -111,6 +111,7 @@ ORACLES = {
 }
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize("name", sorted(ORACLES))
 def test_causal_guarantees(name: str) -> None:
     seen_verdicts: set[bool] = set()
@@ -189,6 +190,7 @@ def legal(spec: object, order: tuple[Operation, ...]) -> bool:
     return True
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize("name", sorted(SPECIFICATIONS))
 def test_sequential(name: str) -> None:
     @settings(max_examples=75)
@@ -206,6 +208,7 @@ def test_sequential(name: str) -> None:
     run()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["register", "kv", "queue"])
 def test_sessions_that_ask_while_they_wait(name: str) -> None:
     """An order may respect real time and not the sessions'; then it says nothing of the latter."""
@@ -222,8 +225,8 @@ def test_sessions_that_ask_while_they_wait(name: str) -> None:
     run()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", sorted(SPECIFICATIONS))
-@pytest.mark.sampled
 def test_what_is_asked_alone_is_answered_as_among_all(name: str) -> None:
     spec = SPECIFICATIONS[name]()
 

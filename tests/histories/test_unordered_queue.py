@@ -4,6 +4,7 @@ import json
 import random
 from collections import Counter
 
+import pytest
 from click.testing import CliRunner
 
 from dsmc.cli import main
@@ -23,6 +24,7 @@ def is_linearizable(rows, bag):
     return False
 
 
+@pytest.mark.slow
 def test_agrees_with_enumeration():
     rng, codes = random.Random(0), set()
     for _ in range(200):

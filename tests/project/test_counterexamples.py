@@ -12,6 +12,7 @@ from tests.support.common import MODELS, jobs_of, small_jobs
 from tests.support.geometry import find_collisions
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize("job", small_jobs(of=golden.may_be_violated))
 def test_counterexamples(job: Job, request: pytest.FixtureRequest) -> None:
     spec, _, name = request.node.callspec.id.partition("-")

@@ -26,6 +26,7 @@ def test_output() -> None:
     assert "agreement is violated after 8 steps" in text
 
 
+@pytest.mark.slow
 def test_tutorial() -> None:
     """Every command says what the page says it does."""
     text = TUTORIAL.read_text(encoding="utf-8")
@@ -52,6 +53,7 @@ def test_commands() -> None:
     assert sorted(named) == sorted(main.commands)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("path", readme.GUIDES, ids=lambda path: path.stem)
 def test_guide_output(path: Path) -> None:
     text = path.read_text(encoding="utf-8")

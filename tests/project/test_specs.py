@@ -58,6 +58,7 @@ def test_every_spec_has_models() -> None:
     assert specs == {path.relative_to(ROOT / "models") for path in MODELS}
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize("path", sorted(ROOT.glob("specs/guide/*.dsm")), ids=lambda p: p.stem)
 def test_a_plain_check_of_a_guide_spec_passes_without_warnings(path) -> None:
     (job,) = load(path)
@@ -90,6 +91,7 @@ def test_a_plain_check_of_a_corrected_design_passes_without_warnings(path) -> No
     assert not report.warnings
 
 
+@pytest.mark.slow
 def test_the_quiescent_part_of_a_guarantee_can_be_selected() -> None:
     name = "all_or_compensated_at_rest"
     (job,) = load(ROOT / "specs/guide/order_saga.dsm", Overrides(("RETRY_COMPENSATIONS=false",)))

@@ -173,6 +173,7 @@ def draw(seed):
     reachable k {{ {condition()} and {condition()} }}"""
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(20_000 if is_evening() else 2))
 def test_random_specs(spec, seed):
     compare(spec(draw(seed)))

@@ -40,6 +40,7 @@ def system_with(kinds: tuple[t.Type, ...]) -> System:
     return System("s", (), variables, (), (), (), ())
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize(("kinds", "types"), STATES)
 @given(data=st.data())
 def test_one_form_for_each_orbit(
@@ -88,6 +89,7 @@ def reduced(machine: PythonMachine) -> Any:
     return forms(machine, symmetry(machine.system).types)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("name", "states"), [("three", 80), ("five", 314), ("seven", 920)])
 def test_two_phase(name: str, states: int) -> None:
     """As many states as TLC finds with symmetry."""
@@ -130,6 +132,7 @@ def agrees(system: System, limit: int = SMALL) -> None:
         assert steps[0] == steps[1] or (error is not None and min(steps) >= error), name
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize("job", one_of_some_specs("canonical forms", SMALL))
 def test_models(job: Job) -> None:
     agrees(compile_job(job))

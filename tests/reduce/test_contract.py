@@ -205,6 +205,7 @@ def test_every_switch_has_a_pass_and_a_spec():
     assert {switch for _, some in SPECS.values() for switch in some.split()} == SWITCHES.keys()
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize(
     ("name", "switch"), [(name, s) for name, (_, some) in SPECS.items() for s in some.split()]
 )
@@ -224,6 +225,7 @@ def list_pairs():
                 yield pytest.param(name, pair, marks=marks, id="-".join((name, *pair)))
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize(("name", "pair"), list(list_pairs()))
 def test_each_pair(name, pair):
     applied, counts = check_claims(name, pair)

@@ -193,6 +193,7 @@ def test_of_each_node() -> None:
 # ---------------------------------------------------------------- nobody notices
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize("job", one_of_some_specs("dead values", SMALL))
 def test_models(job: Job) -> None:
     assert_unnoticed(compile_job(job), 100 * SMALL)

@@ -40,6 +40,7 @@ def assert_unnoticed(system: System) -> bool:
     return True
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize("job", small_jobs(MOST, lambda job: "loss" in job.name))
 def test_models(job: Job) -> None:
     """Their properties that do not notice a loss."""
@@ -56,6 +57,7 @@ PROPERTIES = (
 FAULTS = ("lose", "lose M", "lose at most 1", "lose at most 2", "lose N at most 1; duplicate")
 
 
+@pytest.mark.slow
 @given(st.data())
 def test_random_protocols(data: st.DataObject) -> None:
     text = data.draw(random_systems.PLAIN).text().replace("network fifo", "network unordered")

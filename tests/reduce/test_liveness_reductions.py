@@ -84,6 +84,7 @@ def test_finitely_many_dead_messages_starve_nothing(spec):
     assert report.statistics.states == 2
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "text",
     [
@@ -110,6 +111,7 @@ def test_a_message_that_blocks_its_queue_stays(spec):
     assert words(run(spec(text)))["p"] == "violated"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "prop", "old", "new"),
     [
@@ -119,7 +121,6 @@ def test_a_message_that_blocks_its_queue_stays(spec):
         ("cap", "available_majority", "quorum of Has", "3 of Has"),
     ],
 )
-@pytest.mark.sampled
 def test_a_broken_protocol_gets_its_lasso_from_the_reduced_system(spec, name, prop, old, new):
     text = SPECS[name].read_text().replace(old, new)
     options = replace(OPTIONS, reductions=STATIC, properties=(prop,), limits=Limits())

@@ -144,6 +144,7 @@ def ground(system):
     return replace(system, actions=tuple(actions))
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize("name", CLIENTS)
 def test_random_events_violate_no_guarantee_without_an_alarm(name):
     """Clients do anything at all. A walk avoids alarms, so that it gets deep."""

@@ -78,6 +78,7 @@ PROPERTIES = (
 EVENING = 200 if is_evening() else 1
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", EXAMPLES)
 def test_random(kind: str) -> None:
     fewer = 0
@@ -97,6 +98,7 @@ def test_random(kind: str) -> None:
     assert fewer
 
 
+@pytest.mark.slow
 @settings(max_examples=12 * EVENING)
 @given(random_parcels.parcels())
 def test_random_parcels(text: str) -> None:
@@ -105,6 +107,7 @@ def test_random_parcels(text: str) -> None:
         assert_enough(system_of(text), alone=False)
 
 
+@pytest.mark.slow
 @settings(max_examples=30 * EVENING)
 @given(st.one_of(*random_systems.all_kinds().values()))
 def test_random_cases(text: str) -> None:
@@ -185,6 +188,7 @@ def test_less_is_told_apart_where_there_would_be_too_many() -> None:
     assert len(instances.guards) == 4 * 4
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize("model", ["two_phase", "bulkhead", "chang_roberts", "quorum_store"])
 def test_asked_once(model: str, monkeypatch: pytest.MonkeyPatch) -> None:
     """Questions that differ in names only have the same answer, if each is asked."""
@@ -194,6 +198,7 @@ def test_asked_once(model: str, monkeypatch: pytest.MonkeyPatch) -> None:
     assert ordered(system, wanted_of(system)) == order
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize("job", one_of_some_specs("partial order", 100))
 def test_models(job: Job) -> None:
     try:
@@ -322,6 +327,7 @@ def test_errors_are_not_missed() -> None:
 # ---------------------------------------------------------------- in C
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("model", ["two_phase", "lease", "philosophers", "bulkhead"])
 def test_the_same_in_c(model: str) -> None:
     for job in load(ROOT / f"models/{model}.dsm"):

@@ -26,6 +26,7 @@ def assert_nothing_is_missed(system: System) -> None:
     assert by_reference(lean(system).system) == whole
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize("job", one_of_some_specs("dead steps", 300))
 def test_models(job: Job) -> None:
     assert_nothing_is_missed(compile_job(job))

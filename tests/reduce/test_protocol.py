@@ -351,6 +351,7 @@ MORE_MUTANTS = [
 ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("mutant", MUTANTS + MORE_MUTANTS * is_evening())
 def test_mutants_of_the_ladder(tmp_path, mutant):
     name, old, new = mutant

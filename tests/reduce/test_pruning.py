@@ -57,6 +57,7 @@ def compare(text, reductions):
     return pruned
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("batch", range(20_000 // BATCH if is_evening() else 1))
 @pytest.mark.parametrize(
     ("shapes", "flag"),

@@ -48,6 +48,7 @@ def compare(path):
     return plain.statistics, reduced.statistics
 
 
+@pytest.mark.slow
 def test_a_ring_needs_one_interleaving(spec):
     plain, reduced = compare(spec(RING))
     assert (plain.states, reduced.states) == (254, plain.depth)
@@ -61,6 +62,7 @@ def test_a_strong_partial_order_replaces_dead_messages(spec):
     assert found.states == found.depth
 
 
+@pytest.mark.slow
 def test_a_lost_message_is_still_found(spec):
     _, reduced = compare(spec(RING.replace("= 5", "= 3") + "faults { lose at most 1 }\n"))
     assert "partial order" in reduced.reductions

@@ -115,12 +115,14 @@ FAULTS = (
 )
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize("faults", FAULTS)
 def test_same_steps(faults: str) -> None:
     with unless_too_large():
         assert assert_same_steps(system_of(f"{PING}faults {{ {faults} }}\n"))
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize("faults", FAULTS)
 def test_same_answers(faults: str) -> None:
     """Also of what is at rest: a message that has to be lost is not left."""
@@ -185,6 +187,7 @@ def test_too_many_schedules() -> None:
     assert schedules.among(ordered(schedules.system, frozenset())) is None
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize("job", one_of_some_specs("schedules", 800))
 def test_models(job: Job) -> None:
     with unless_refused(), unless_too_large():
@@ -192,6 +195,7 @@ def test_models(job: Job) -> None:
             pytest.skip("there are no faults to choose")
 
 
+@pytest.mark.slow
 @settings(max_examples=max(1, settings.default.max_examples // 3))
 @given(st.data())
 def test_random_protocols(data: st.DataObject) -> None:

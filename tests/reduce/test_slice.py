@@ -74,6 +74,7 @@ def test_shared() -> None:
     assert found == [(("y",), ["i", "r", errors]), (("x",), ["j", errors])]
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize("job", one_of_some_specs("slices", SMALL))
 def test_models(job: Job) -> None:
     assert_same_answers(compile_job(job))

@@ -198,6 +198,7 @@ def test_errors_are_not_put_off() -> None:
 # ---------------------------------------------------------------- models, random systems
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize("job", one_of_some_specs("what stays", 60))
 def test_models(job: Job) -> None:
     try:
@@ -216,6 +217,7 @@ KINDS = {
 }  # fmt: skip
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", EXAMPLES)
 def test_random(kind: str) -> None:
     fewer = count = 0

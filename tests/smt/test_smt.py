@@ -103,6 +103,7 @@ def assert_same_steps(system: System) -> None:
                 assert found == set(wanted), (action.name, state)
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize("job", one_of_some_specs("formulas", 250))
 def test_models(job: Job) -> None:
     system = compile_job(job)

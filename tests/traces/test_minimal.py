@@ -158,6 +158,7 @@ def test_random_runs_need_no_crash() -> None:
     assert faults_of(machine, prop, minimal(machine, number, run).run) == 0
 
 
+@pytest.mark.slow
 def test_nodes_go_on_for_as_long_as_they_can() -> None:
     """Two processes of Peterson's algorithm: one goes to its gate, then the other passes."""
     machine = machine_of(ROOT / "models/peterson.dsm", "turn_first")
