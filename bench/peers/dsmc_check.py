@@ -38,6 +38,8 @@ class Asked:
 def prepare(folder: Path, limit: float) -> None:
     """Compile what is the same for all specs, and keep it in the folder."""
     run([*_CACHE, "--prepare"], ROOT, limit, DSMC_CACHE=str(folder))
+    # A first check builds the parser's tables, which takes about a second.
+    run([*CHECK, "specs/tcommit.dsm", "--no-cache"], ROOT, limit, DSMC_CACHE=str(folder))
 
 
 def compiled(asked: Asked, folder: Path, limit: float) -> None:
