@@ -276,3 +276,12 @@ invariant first { forall p in P: p.b == 2 and p.a == 2 + p.index or p.done and p
 reachable again { exists p in P: p.done and p.b == 2 and p.a == 2 + p.index }
 """
     assert words(checked(text)) == {"first": "holds", "again": "reachable"}
+
+
+def test_a_run_from_an_initial_state_that_precedes_a_range_error_is_shown(checked):
+    report = checked("""var n: 0..2 = 0
+        init { either { skip } or { n := 2 div n } }
+        action up when n < 2 { n += 1 }
+        invariant small { n < 2 }""")
+    assert report.result("no_range_error").word == "violated"
+    assert report.result("small").trace.length == 2

@@ -215,12 +215,15 @@ def explore(system: y.System, limit: int = 100_000) -> Found:
     """Breadth-first, to the end."""
     oracle = Oracle(system)
     found = Found()
-    level = [s_ for s_ in oracle.initial() if oracle.holds(system.within, s_)]
+    initial = list(oracle.initial())
+    level = [s_ for s_ in initial if oracle.holds(system.within, s_)]
     seen = set(level)
 
     def note(name: str, depth: int) -> None:
         found.decided.setdefault(name, depth)
 
+    for state in initial:  # those outside the constraint are checked too
+        _look(oracle, state, 0, note)
     while level:
         found.depth += 1
         for state in level:

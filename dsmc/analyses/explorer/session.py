@@ -52,11 +52,10 @@ class Session:
     def __init__(self, job: Job) -> None:
         self._job, self._system = job, compile_job(job)
         self._machine = PythonMachine(self._system)
-        try:
-            self._starts = list(self._machine.starts)
-        except RangeError as error:
+        if error := self._machine.start_error:
             message = f"the initial state is undefined: {error.reason}"
-            raise Mistakes((Diagnostic("D408", message, NOWHERE),)) from None
+            raise Mistakes((Diagnostic("D408", message, NOWHERE),))
+        self._starts = list(self._machine.starts)
         refuse_no_start(len(self._starts), {})
         self._enabled = functools.lru_cache(_CACHED_STATES)(
             functools.partial(list_steps, self._machine)

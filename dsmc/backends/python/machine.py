@@ -223,11 +223,23 @@ class PythonMachine:
         return self._numbers[action.name]
 
     @functools.cached_property
-    def starts(self) -> Starts:
-        """The initial states, each with what happened in its making. Raises `RangeError`."""
+    def _initialisation(self) -> tuple[Starts, RangeError | None]:
         found: list[tuple[State, tuple[Any, ...]]] = []
-        self._traced["initial"](found, [])
-        return Starts(found)
+        try:
+            self._traced["initial"](found, [])
+        except RangeError as error:
+            return Starts(found), error
+        return Starts(found), None
+
+    @property
+    def starts(self) -> Starts:
+        """The states of `initial`, each with the events of its initialisation."""
+        return self._initialisation[0]
+
+    @property
+    def start_error(self) -> RangeError | None:
+        """The range error that ended initialisation early, if any."""
+        return self._initialisation[1]
 
     def _story(
         self, number: int, labels: tuple[Register, ...], events: tuple[Any, ...],
