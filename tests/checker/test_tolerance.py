@@ -96,10 +96,8 @@ def test_shared_repeated_and_unlimited_budgets(spec, faults):
     assert compare_with_every_point(spec(RETRY), faults)["heard"].smallest
 
 
-@pytest.mark.parametrize(
-    ("blocks", "exceptions"), [("require false", ()), ("while not done { require false }", ((1,),))]
-)
-def test_a_throw_enables_an_action_only_if_its_blocking_is_unknown(spec, blocks, exceptions):
+@pytest.mark.parametrize("blocks", ["require false", "while not done { require false }", "skip"])
+def test_a_throw_that_is_the_only_way_through_its_step(spec, blocks):
     text = """var done: bool
     role T { fair action call { try { wait: BLOCKS } catch { done := true } } }
     no deadlock
@@ -109,7 +107,7 @@ def test_a_throw_enables_an_action_only_if_its_blocking_is_unknown(spec, blocks,
     """
     path = spec(text.replace("BLOCKS", blocks))
     for profile in compare_with_every_point(path, "fail wait at most 1").values():
-        assert (profile.largest, profile.smallest, profile.exceptions) == ((), ((0,),), exceptions)
+        assert (profile.largest, profile.smallest, profile.exceptions) == ((), ((0,),), ())
 
 
 @pytest.mark.parametrize(
@@ -138,7 +136,7 @@ def test_enabled_sees_a_spare_budget(spec):
     )
 
 
-def test_a_crash_in_a_synchronous_handler_can_end_quiescence(spec):
+def test_a_crash_in_a_synchronous_handler_does_not_end_quiescence(spec):
     text = """network synchronous
     message Ping
     role A { timeout ping { send Ping to B.1 } }
@@ -146,7 +144,7 @@ def test_a_crash_in_a_synchronous_handler_can_end_quiescence(spec):
     quiescent down { not B.1.up }
     """
     profile = compare_with_every_point(spec(text), "crash B at most 1")["down"]
-    assert profile.exceptions == ((1,),)
+    assert (profile.smallest, profile.exceptions) == (((0,),), ())
 
 
 def test_drift_replaces_the_joint_tick(spec):

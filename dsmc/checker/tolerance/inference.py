@@ -24,9 +24,7 @@ def is_witness(prop: y.Property) -> bool:
 
 def _is_monotone(prop: y.Property, axis: Axis) -> bool:
     """Does a run that decides the property do so at every budget that covers its faults?"""
-    if axis.is_branch:
-        return not isinstance(prop, (*y.AT_REST, y.Temporal)) and prop.name not in axis.observed_by
-    return axis.kind != DRIFT
+    return axis.kind != DRIFT and prop.name not in axis.observed_by
 
 
 def list_implied(lattice: Lattice, point: Point, result: Result) -> Iterator[Point]:

@@ -34,9 +34,9 @@ class Axis(Frozen):
 
     clause: ast.FaultClause
     faults: tuple[Fault, ...]
-    #: Whether the fault can be a branch of an ordinary step, which its budget can then enable.
+    #: Whether the fault can be a branch of an ordinary step, so that its budget can affect `enabled`.
     is_branch: bool
-    #: The properties that can tell so from `enabled`.
+    #: The properties that use `enabled`, if it is such a branch.
     observed_by: frozenset[str] = frozenset()
 
     @property

@@ -13,22 +13,24 @@ Needs: the final actions. Leaves: a bit that every such step flips.
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
+from contextlib import suppress
 from itertools import count
 
 from dsmc.base.diagnostics import Mistakes
 from dsmc.base.frozen import replace
 from dsmc.frontend.lower.build import names_of, unique
 from dsmc.frontend.lower.enabled import Precondition
-from dsmc.frontend.lower.network.wire import told_kind
+from dsmc.frontend.lower.stuttering import always_changes, always_writes, consumes, is_merge
+from dsmc.frontend.lower.trial import build_trial, declare_passed
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.access import variables_in
-from dsmc.ir.build import any_of, assign, conj, internal, read
+from dsmc.ir.build import any_of, assign, conj, internal, picks, read
 from dsmc.ir.faults import THROWING
+from dsmc.ir.fresh import Fresh
 from dsmc.ir.names import BUDGET, PC, own
-from dsmc.ir.ops import Op
 from dsmc.ir.protocol import Program
 from dsmc.ir.system import Action, Fairness, Kind, System, Temporal
 from dsmc.ir.temporal import has_next
@@ -45,9 +47,10 @@ def count_merges(program: Program) -> Program:
         replace(a, body=(s.Let(_BEFORE.name, read(_PARITY)), *_flip(a.body)))
         if _may_stutter(a)
         else a
-        for a in _add_fair_throws(program.actions)
+        for a in _add_fair_throws(program)
     )
-    return replace(program, variables=(*program.variables, _PARITY), actions=actions)
+    variables = (*program.variables, _PARITY)
+    return declare_passed(replace(program, variables=variables, actions=actions))
 
 
 def may_miss_runs(system: System, prop: Temporal) -> bool:
@@ -79,35 +82,45 @@ def _is_unlimited_throw(action: Action) -> bool:
     return is_throw and _has_unrecorded(action.body)
 
 
-def _add_fair_throws(actions: Sequence[Action]) -> Iterator[Action]:
+def _add_fair_throws(program: Program) -> Iterator[Action]:
     """Let a throw satisfy its thread's fairness, but only where the thread could move without it."""
-    taken, numbers = names_of(actions), count(1)
+    actions, numbers = program.actions, count(1)
+    taken, fresh = names_of(actions), Fresh(action.body for action in actions)
     for action in actions:
         yield action
         if _is_unlimited_throw(action):
             tests = x.conjuncts(action.guard)
             place = {c for c in tests if any(name.endswith(PC) for name in variables_in([c]))}
-            alternatives = (
-                _find_enabling_condition(other, action, Precondition(action.span, numbers))
+            steps = [
+                other
                 for other in actions
                 if (other.owed, other.fairness) == (action.owed, Fairness.WEAK)
                 and place.issubset(x.conjuncts(other.guard))
+            ]
+            copy = _restrict_throw(
+                action, steps, program, Precondition(action.span, numbers), fresh
             )
             name = unique(f"{action.name}_{own('fair')}", taken)
-            guard = conj(action.guard, any_of(alternatives))
-            yield replace(action, name=name, guard=guard, fairness=Fairness.WEAK)
+            yield replace(copy, name=name, fairness=Fairness.WEAK)
 
 
-def _find_enabling_condition(step: Action, throw: Action, precondition: Precondition) -> x.Expr:
-    """When can the thread of `throw` take a step? If its body is too complex, the guard decides."""
+def _restrict_throw(
+    throw: Action, steps: list[Action], program: Program, precondition: Precondition, fresh: Fresh
+) -> Action:
+    """The throw, where its thread can take one of the steps and so change the state."""
     thread = {own(f"thread.{p.name}"): x.Local(p.name, p.type) for p in throw.params}
-    is_same = (x.equal(x.Local(name, key.type), key) for name, key in thread.items())
-    head = (*(s.Let(*named) for named in step.names), s.Require(conj(*is_same, step.guard)))
-    try:
-        found = precondition.of_action(replace(step, guard=x.TRUE, body=(*head, *step.body)))
-    except Mistakes:
-        found = precondition.of_action(replace(step, guard=x.TRUE, body=head))
-    return x.substitute(found, thread)
+    is_same = [x.equal(x.Local(name, key.type), key) for name, key in thread.items()]
+
+    def inline(step: Action) -> s.Block:
+        head = (*(s.Let(*named) for named in step.names), s.Require(conj(*is_same, step.guard)))
+        return (*picks(step.params), *head, *step.body)
+
+    if all(always_changes(step, program) for step in steps):
+        with suppress(Mistakes):
+            found = any_of(x.substitute(precondition.of_body(inline(st)), thread) for st in steps)
+            return replace(throw, guard=conj(throw.guard, found))
+    trial = build_trial((s.Choose(tuple(map(inline, steps))),), fresh)
+    return replace(throw, body=(*s.substitute_in(trial, thread), *throw.body))
 
 
 def _flip(block: s.Block) -> s.Block:
@@ -126,7 +139,7 @@ def _is_unrecorded(statement: s.Statement, block: s.Block) -> bool:
     if statement.kind in THROWING:
         written = (st.place.base.name for st in block if isinstance(st, s.Assign))
         return not any(name.startswith(BUDGET) for name in written)
-    return statement.kind in ("merge", "join")
+    return is_merge(statement)
 
 
 def _has_unrecorded(block: s.Block) -> bool:
@@ -136,45 +149,4 @@ def _has_unrecorded(block: s.Block) -> bool:
 
 
 def _may_stutter(action: Action) -> bool:
-    return _has_unrecorded(action.body) and not (_consumes(action) or _disables_itself(action))
-
-
-def _consumes(action: Action) -> bool:
-    """Does it always take a message of a kind that it does not send?"""
-    received = {told_kind(statement, "receive") for statement in action.body}
-    sent = {told_kind(statement, "send") for statement in s.walk(action.body)}
-    return action.origin.kind.is_own and bool(received - sent - {""})
-
-
-def _disables_itself(action: Action) -> bool:
-    """Does it always replace a constant that its guard requires, as with a program counter?"""
-    required = dict(map(_as_equation, x.conjuncts(action.guard)))
-    inner = list(s.walk(action.body))
-    if any(isinstance(statement, s.Leave) for statement in inner):
-        return False
-    writes = Counter(st.place.base.name for st in inner if isinstance(st, s.Assign))
-    return any(
-        isinstance(st, s.Assign)
-        and isinstance(st.value, x.Lit)
-        and required.get(st.place.value, st.value.value) != st.value.value
-        and writes[st.place.base.name] == 1
-        and all(_is_fixed(step, action) for step in st.place.path)
-        for st in action.body
-    )
-
-
-def _as_equation(condition: x.Expr) -> tuple[x.Expr, t.Value]:
-    match condition:
-        case x.Apply(Op.EQ, (left, x.Lit(value))):
-            return left, value
-        case x.Apply(Op.NOT, (inner,)):
-            return inner, False
-        case _:
-            return condition, True
-
-
-def _is_fixed(step: s.Step, action: Action) -> bool:
-    """Does a key mean the same in the guard and in the body?"""
-    if not isinstance(step, s.Key):
-        return False
-    return isinstance(step.key, x.Lit) or step.key == x.Local(action.origin.node, step.key.type)
+    return _has_unrecorded(action.body) and not (consumes(action) or always_writes(action))

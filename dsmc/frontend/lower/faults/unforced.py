@@ -1,71 +1,124 @@
 """A fault inside a step, such as a throw, never has to occur.
 
 Needs: actions with all their guards, and with core statements only. Leaves: where an action could
-only run with such a fault, a copy that counts as a fault step runs in its place. Otherwise
-fairness would force the fault, and the fault would hide a deadlock.
+only change the state with such a fault, a copy that counts as a fault step runs in its place.
+Otherwise fairness would force the fault, and the fault would hide a deadlock.
+
+If a condition on the state says when that is, the action is split by this condition. Otherwise it is
+split by the path through its body, into the runs with a fault and those without.
 """
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from itertools import count
 
 from dsmc.base.diagnostics import Mistakes
 from dsmc.base.frozen import replace
-from dsmc.frontend.lower.build import make_unfair, names_of
+from dsmc.frontend.lower.build import make_unfair, names_of, unique
 from dsmc.frontend.lower.enabled import Precondition
+from dsmc.frontend.lower.procs import append_to_exits
+from dsmc.frontend.lower.stuttering import always_changes
+from dsmc.frontend.lower.trial import PASSED, build_trial, declare_passed
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
-from dsmc.ir.build import conj
+from dsmc.ir.build import assign, conj, read
 from dsmc.ir.faults import STOPPING, THROWING
+from dsmc.ir.fresh import Fresh
+from dsmc.ir.names import BUDGET, own
 from dsmc.ir.protocol import Program
-from dsmc.ir.simplify import simplify
-from dsmc.ir.system import Action, Fires, Kind, Property
+from dsmc.ir.simplify import simplify, simplify_block
+from dsmc.ir.system import AT_REST, Action, Fairness, Fires, Kind, NoDeadlock, Property, Temporal
 
 _FAULTS = (*THROWING, *STOPPING)
 
 
 def unforce_faults(program: Program) -> Program:
-    """Split each fair action that a fault inside it can unblock."""
-    taken, actions, copies = names_of(program.actions), list[Action](), dict[str, str]()
-    for action in program.actions:
-        is_free = _find_fault_free_condition(action)
-        if is_free is None:
-            actions.append(action)
-            continue
-        blocked = replace(action, guard=conj(action.guard, x.negation(is_free)))
-        actions.append(replace(action, guard=conj(action.guard, is_free)))
-        actions.append(make_unfair(blocked, "blocked", taken, Kind.FAULT))
-        copies[action.name] = actions[-1].name
+    """Split each action that a fault inside it can unblock."""
+    taken = names_of(program.actions)
+    parts = {action.name: tuple(_split(action, program, taken)) for action in program.actions}
 
     def add_copies(prop: Property) -> Property:
         if not isinstance(prop, Fires):
             return prop
-        more = (copies[name] for name in prop.actions if name in copies)
+        more = (part.name for name in prop.actions for part in parts.get(name, ())[1:])
         return replace(prop, actions=(*prop.actions, *more))
 
+    actions = tuple(part for group in parts.values() for part in group)
     properties = tuple(map(add_copies, program.properties))
-    return replace(program, actions=tuple(actions), properties=properties)
+    return declare_passed(replace(program, actions=actions, properties=properties))
 
 
-def _find_fault_free_condition(action: Action) -> x.Expr | None:
-    """When can the body run without a fault? None if faults make no difference, or if it is unknown."""
-    if not (action.origin.kind.is_work and any(map(_is_fault, s.walk(action.body)))):
-        return None
+def _split(action: Action, program: Program, taken: set[str]) -> Iterator[Action]:
+    """Yield the parts of an action. The first keeps its name."""
+    kind = action.origin.kind
+    observers = (*AT_REST, Temporal) if kind.is_work else (NoDeadlock,)
+    is_observed = kind.is_own and any(isinstance(prop, observers) for prop in program.properties)
+    if not ((kind.is_work or is_observed) and any(map(_is_fault, s.walk(action.body)))):
+        yield action
+        return
+    free = replace(action, body=simplify_block(_block_faults(action.body)))
+    is_free = _find_fault_free_condition(action, free.body)
+    if is_observed and (is_free is None or not always_changes(free, program)):
+        yield from _split_by_path(action, free, program, taken)
+    elif is_free in (None, x.TRUE):
+        yield action
+    else:
+        yield replace(action, guard=conj(action.guard, is_free))
+        blocked = replace(action, guard=conj(action.guard, x.negation(is_free)))
+        yield make_unfair(blocked, "blocked", taken, Kind.FAULT)
+
+
+def _find_fault_free_condition(action: Action, free: s.Block) -> x.Expr | None:
+    """When can the body run without a fault? True if faults make no difference; None if unknown."""
     try:
         without, with_faults = (
             simplify(Precondition(action.span, count(1)).of_body(body))
-            for body in (_block_faults(action.body), action.body)
+            for body in (free, action.body)
         )
     except Mistakes:
         return None
-    return None if without in (x.TRUE, with_faults) else without
+    return x.TRUE if without == with_faults else without
+
+
+def _split_by_path(
+    action: Action, free: Action, program: Program, taken: set[str]
+) -> Iterator[Action]:
+    """Separate the runs with a fault.
+
+    A fault with a budget occurs finitely often, so no fair run depends on it. One without may strike
+    every attempt. Those attempts satisfy the action's fairness, but only where it is enabled anyway.
+    """
+    last = (s.Require(read(PASSED)), assign(PASSED, x.FALSE))
+    faulty = replace(action, body=append_to_exits(_record_faults(action.body), last))
+    has_liveness = any(isinstance(prop, Temporal) for prop in program.properties)
+    if has_liveness and action.fairness is not Fairness.NONE and _has_unlimited_fault(action.body):
+        owed, name = action.owed or action.name, unique(f"{action.name}_{own('fair')}", taken)
+        trial = build_trial(free.body, Fresh([action.body]))
+        yield replace(free, owed=owed)
+        yield replace(faulty, name=name, body=(*trial, *faulty.body), owed=owed)
+    else:
+        yield free
+    yield make_unfair(faulty, "blocked", taken, Kind.FAULT)
 
 
 def _is_fault(statement: s.Statement) -> bool:
     return isinstance(statement, s.Mark) and statement.kind in _FAULTS
 
 
+def _has_unlimited_fault(block: s.Block) -> bool:
+    written = (st.place.base.name for st in block if isinstance(st, s.Assign))
+    if any(map(_is_fault, block)) and not any(name.startswith(BUDGET) for name in written):
+        return True
+    return any(_has_unlimited_fault(inner) for st in block for inner in s.blocks_of(st))
+
+
 def _block_faults(block: s.Block) -> s.Block:
     if any(map(_is_fault, block)):
         return (s.Require(x.FALSE),)
     return tuple(s.map_parts(statement, lambda e: e, _block_faults) for statement in block)
+
+
+def _record_faults(block: s.Block) -> s.Block:
+    mapped = tuple(s.map_parts(statement, lambda e: e, _record_faults) for statement in block)
+    return (assign(PASSED, x.TRUE), *mapped) if any(map(_is_fault, block)) else mapped

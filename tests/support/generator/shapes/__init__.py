@@ -19,6 +19,7 @@ from tests.support.generator.shapes import (
     notifications,
     quorums,
     tallies,
+    throws,
     timing,
     transactions,
 )
@@ -71,6 +72,7 @@ SHAPES = {
     ),
     "queues": Shape(partial(calls.write_pipeline, fifo=1), 5, _IN_QUEUES, _SAFETY, 1.0),
     "rendezvous": Shape(calls.write_rendezvous, 3, mixes=(("temporal",), ("safety", "rest"))),
+    "throws": Shape(throws.write_throws, 3, mixes=(("temporal",), ("rest",)), additions=0.5),
     "jobs": Shape(jobs.write_jobs, 5, mixes=(("each",),), additions=0.25),
     "bounded retries": Shape(jobs.write_bounded_retries, 6, mixes=(("ending",),), additions=0.35),
     "late faults": Shape(jobs.write_bounded_retries, 3, mixes=(("rest",),), additions=0.35),

@@ -1,0 +1,51 @@
+"""Tests whether some code can change the state, by running it and undoing its effects.
+
+Unlike a weakest precondition, this works for any code. It cannot be negated.
+"""
+
+from __future__ import annotations
+
+from dsmc.base.frozen import replace
+from dsmc.frontend.lower.procs import redirect_exits
+from dsmc.frontend.lower.stuttering import is_merge
+from dsmc.ir import expr as x
+from dsmc.ir import stmt as s
+from dsmc.ir import types as t
+from dsmc.ir.build import apply, assign, disj, internal
+from dsmc.ir.fresh import Fresh
+from dsmc.ir.names import own
+from dsmc.ir.ops import Op
+from dsmc.ir.protocol import Program
+
+#: Records within a step that it passed a certain mark; false between steps.
+PASSED = internal(own("passed_mark"), t.BOOL, x.FALSE)
+
+
+def build_trial(block: s.Block, fresh: Fresh) -> s.Block:
+    """Code without effect that blocks unless `block` can change a variable or merge a message."""
+    silent, suffix = fresh.apart(_silence(block)), fresh.suffix()
+    written = dict.fromkeys(st.place.base for st in s.walk(silent) if isinstance(st, s.Assign))
+    saved = {v: x.Local(f"saved{n}{suffix}", v.type) for n, v in enumerate(written)}
+    scope = f"trial{suffix}"
+    return (
+        *(s.Let(old.name, variable) for variable, old in saved.items()),
+        s.Scoped(scope, redirect_exits(silent, scope)),
+        s.Require(disj(x.FALSE, *(apply(Op.NE, *pair) for pair in saved.items()))),
+        *(s.Assign(s.Place(variable), old) for variable, old in saved.items()),
+    )
+
+
+def declare_passed(program: Program) -> Program:
+    """Add the variable `PASSED` if an action needs it."""
+    is_used = any(PASSED.name in s.assigned(action.body) for action in program.actions)
+    if not is_used or PASSED in program.variables:
+        return program
+    return replace(program, variables=(*program.variables, PASSED))
+
+
+def _silence(block: s.Block) -> s.Block:
+    return tuple(
+        assign(PASSED, x.TRUE) if is_merge(st) else s.map_parts(st, lambda e: e, _silence)
+        for st in block
+        if is_merge(st) or not isinstance(st, s.Mark | s.Assert)
+    )
