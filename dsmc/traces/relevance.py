@@ -95,7 +95,8 @@ class _Slice:
         flows = [flow for some in self._flows.values() for flow in some]
         self._values = _find_value_sources(self._everywhere, flows) if trace.operations else set()
         history = next((o.history for o in system.observers if prop.name in o.properties), None)
-        #: The bars of transactions explain themselves, so only the stored values are added.
+        #: The bars of transactions explain their clients, so only the stored values are added. A
+        #: node without a bar is sliced as usual: its locks may be what a transaction ignored.
         self._values_only = (
             history is not None and history.object == "transactions" and not history.definition
         )
@@ -131,7 +132,8 @@ class _Slice:
         name = name if change.owner is None else f"{self._trace.lanes[change.owner].role}.{name}"
         if name not in self._variables or self._variables[name].storage in HIDDEN:
             return False  # a local name, which says what the step computed
-        matters = self._matters(name, {change.owner}) and not self._values_only
+        is_server = change.owner not in (None, *(bar.lane for bar in self._trace.operations))
+        matters = self._matters(name, {change.owner}) and (is_server or not self._values_only)
         return not matters and name not in self._values
 
     def _find_recovered(self, step: Step) -> Iterator[Change]:

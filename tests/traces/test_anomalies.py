@@ -260,6 +260,30 @@ def test_values_are_written_as_in_the_spec(tmp_path, declaration, body, name, se
     assert show_value((None, 1)) == "[nil 1]"  # as recorded histories still need
 
 
+def test_the_lock_of_a_server_is_shown_beside_the_transactions(tmp_path):
+    text = """
+    enum Key { k }
+    message Get
+    message Got(v: 0..1)
+    history h: transactions<Key, 0..1> = 0
+    role Client { process {
+      h.begin
+      send Get to Server.1
+      receive { Got(v) { h.read(k, v); h.commit } }
+    } }
+    role Server {
+      var locked: bool = false
+      var logged: bool = false
+      action acquire when not locked { locked := true; logged := true }
+      on Get when locked { reply Got(1) }
+    }
+    guarantee serializable(h)
+    """
+    shown = texts(drawn(trace_of(tmp_path, text, "serializable")))
+    assert "locked: false → true" in shown
+    assert "logged: false → true" not in shown
+
+
 def test_shortened_labels_keep_the_outcome_and_mark_what_they_omit(tmp_path):
     text = """
     enum Text { the_first_of_two_rather_long_names, the_second_of_two_rather_long_names }
