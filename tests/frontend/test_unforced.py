@@ -11,7 +11,7 @@ from dsmc.ir import stmt as s
 from dsmc.ir import system as y
 from dsmc.ir.faults import STOPPING, THROWING
 from tests.support import lassos
-from tests.support.common import words
+from tests.support.common import size, words
 from tests.support.generator import load_text
 from tests.support.generator.shapes.throws import write_throws
 from tests.support.oracle import Now, Oracle
@@ -124,3 +124,9 @@ def test_agrees_with_the_definition(seed):
     unsplit = lower(program_of(job), tuple(one for one in PASSES if one is not unforce_faults))
     options = Options(to_the_end=True, minimise=False, handler_coverage=False)
     assert words(check(job, options)) == decide_by_definition(unsplit)
+
+
+@pytest.mark.parametrize("fault", ["fail wait at most 1", "fail wait"])
+def test_splitting_adds_no_transition(checked, fault):
+    text = CALLER.format(is_open="true", head="fair action", code=LOOP, catch="done := true")
+    assert size(checked(text, fault)) == (3, 2)

@@ -21,6 +21,7 @@ from dsmc.base.diagnostics import Mistakes
 from dsmc.base.frozen import replace
 from dsmc.frontend.lower.build import names_of, unique
 from dsmc.frontend.lower.enabled import Precondition
+from dsmc.frontend.lower.faults.unforced import may_strike_forever
 from dsmc.frontend.lower.stuttering import always_changes, always_writes, consumes, is_merge
 from dsmc.frontend.lower.trial import build_trial, declare_passed
 from dsmc.ir import expr as x
@@ -68,7 +69,8 @@ def may_miss_runs(system: System, prop: Temporal) -> bool:
         is_keyed = all(param.name in action.key for param in action.params)
         return is_keyed and not chooses and sharing[action.owed or action.name] == 1
 
-    return any(map(_is_unlimited_throw, system.actions)) or any(
+    throws = any(_is_unlimited_throw(a) or may_strike_forever(a) for a in system.actions)
+    return throws or any(
         has_next(prop.formula)
         or action.fairness is Fairness.STRONG
         or (action.fairness is Fairness.WEAK and not has_one_step(action))

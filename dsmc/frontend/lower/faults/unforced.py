@@ -49,6 +49,11 @@ def unforce_faults(program: Program) -> Program:
     return declare_passed(replace(program, actions=actions, properties=properties))
 
 
+def may_strike_forever(action: Action) -> bool:
+    """Is it the faulty part of an action that was split by path, with a fault that has no budget?"""
+    return PASSED.name in s.assigned(action.body) and _has_unlimited_fault(action.body)
+
+
 def _split(action: Action, program: Program, taken: set[str]) -> Iterator[Action]:
     """Yield the parts of an action. The first keeps its name."""
     kind = action.origin.kind
@@ -87,12 +92,13 @@ def _split_by_path(
     """Separate the runs with a fault.
 
     A fault with a budget occurs finitely often, so no fair run depends on it. One without may strike
-    every attempt. Those attempts satisfy the action's fairness, but only where it is enabled anyway.
+    every attempt. If the program `counts_merges`, those attempts satisfy the action's fairness, but only
+    where it is enabled anyway.
     """
     last = (s.Require(read(PASSED)), assign(PASSED, x.FALSE))
     faulty = replace(action, body=append_to_exits(_record_faults(action.body), last))
-    has_liveness = any(isinstance(prop, Temporal) for prop in program.properties)
-    if has_liveness and action.fairness is not Fairness.NONE and _has_unlimited_fault(action.body):
+    is_fair = action.fairness is not Fairness.NONE
+    if program.counts_merges and is_fair and _has_unlimited_fault(action.body):
         owed, name = action.owed or action.name, unique(f"{action.name}_{own('fair')}", taken)
         trial = build_trial(free.body, Fresh([action.body]))
         yield replace(free, owed=owed)
