@@ -5,6 +5,8 @@ What could be a range error stays, unless it is never evaluated.
 
 from __future__ import annotations
 
+from collections.abc import Mapping
+
 from dsmc.base.frozen import replace
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
@@ -271,11 +273,25 @@ def _single(domain: Expr) -> bool:
 
 def simplify_block(block: s.Block) -> s.Block:
     """A block of the same effect; nothing stands behind what never goes on."""
+    return _simplify_with(block, {})
+
+
+def _simplify_with(block: s.Block, outer: Mapping[str, Expr]) -> s.Block:
+    """Known names are passed down, so that nested code is visited only once."""
     found: list[s.Statement] = []
-    known: dict[str, Expr] = {}
+    known = dict(outer)
+
+    def rewrite(e: Expr) -> Expr:
+        return simplify(substitute(e, known))
+
+    def simplify_one(statement: s.Statement) -> s.Block:
+        if isinstance(statement, s.For) and _single(rewrite(statement.domain)):
+            only = Lit(next(iter(t.values(statement.type))), statement.type)
+            return _simplify_with(statement.body, {**known, statement.name: only})
+        return _statement(s.map_parts(statement, rewrite, lambda b: _simplify_with(b, known)))
+
     for statement in block:
-        statement = s.substitute_in((statement,), known)[0]
-        for made in _statement(s.map_parts(statement, simplify, simplify_block)):
+        for made in simplify_one(statement):
             if isinstance(made, s.Let) and isinstance(made.value, Lit | Local):
                 known[made.name] = made.value
                 continue
@@ -299,9 +315,6 @@ def _statement(statement: s.Statement) -> s.Block:
             return ()
         case s.For(_, _, domain, ()) if certain(domain):
             return ()
-        case s.For(name, of, domain, body) if _single(domain):
-            only = Lit(next(iter(t.values(of))), of)
-            return simplify_block(s.substitute_in(body, {name: only}))
         case s.Choose((branch,)):
             return branch
         case s.Scoped(name, body) if not _leaves(body, name):
