@@ -67,6 +67,11 @@ def diverges(rounds: int) -> NoReturn:
     raise Divergence(f"the loop repeated more than {rounds} times")
 
 
+def exceeds(message: str) -> NoReturn:
+    """A step that reaches a limit of the language."""
+    raise Divergence(message)
+
+
 def not_a(name: str) -> NoReturn:
     """A node of another role."""
     raise RangeError(f"the node does not have the role {name}")

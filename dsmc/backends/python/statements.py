@@ -120,6 +120,10 @@ class Statements(Assignments):
         rounds = self.name("rounds")
         self.line(f"{rounds} = 0")
         self._computing(statement.condition)
+        match statement:
+            case s.While(x.TRUE, (s.Mark(s.LIMIT, _, message),)):
+                self.line(f"exceeds('{escape_python(message)}')")
+                return
 
         def go() -> None:
             self.line("if due: poll()")

@@ -6,13 +6,13 @@ message travels is decided for each kind; each semantics is a file here.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 
 from dsmc.base.frozen import replace
 from dsmc.frontend.lower.build import between, evaluate_for_errors, node_type
 from dsmc.frontend.lower.faults.byzantine import made_up
 from dsmc.frontend.lower.network import fifo, synchronous, unordered
-from dsmc.frontend.lower.network.wire import Wire, mark
+from dsmc.frontend.lower.network.wire import Wire, list_sends, mark
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
@@ -31,30 +31,16 @@ _KINDS: dict[NetworkKind, Callable[[Program, tuple[MessageDecl, ...]], Wire]] = 
 
 def network(program: Program) -> Program:
     """Give the messages a network."""
-    messages = tuple(_addressed(decl, case, program) for case, decl in enumerate(program.messages))
+    messages = tuple(_addressed(decl, program) for decl in program.messages)
     return _Lowering(replace(program, messages=messages)).lowered()
 
 
-def _addressed(decl: MessageDecl, case: int, program: Program) -> MessageDecl:
+def _addressed(decl: MessageDecl, program: Program) -> MessageDecl:
     """The message with room for every node that it is sent to, handlers or not."""
-    to = {of for kind, of in _sends(program) if kind in (case, None)}
+    blocks = (program.init, *(a.body for a in program.steps), *(a.body for a in program.actions))
+    sends = (send for block in blocks for send in list_sends(block, program))
+    to = {of for kind, of in sends if kind == decl.kind.name}
     return decl if to <= {decl.receiver} else replace(decl, receiver=node_type(program))
-
-
-def _sends(program: Program) -> Iterator[tuple[int | None, t.Type]]:
-    """Which kind of message (None: any) is sent to which type of nodes."""
-    steps, actions = (a.body for a in program.steps), (a.body for a in program.actions)
-    for statement in (st for block in (program.init, *steps, *actions) for st in s.walk(block)):
-        match statement:
-            case s.Send(message, _, to):
-                yield _kind(message), to.type
-            case s.Broadcast(message, _, to):
-                assert isinstance(to.type, t.Set)
-                yield _kind(message), to.type.of
-
-
-def _kind(message: x.Expr) -> int | None:
-    return message.case if isinstance(message, x.Make) else None
 
 
 class _Lowering:

@@ -8,19 +8,31 @@ from __future__ import annotations
 
 from dsmc.base.frozen import replace
 from dsmc.frontend.lower.build import between, evaluate_for_errors
-from dsmc.frontend.lower.network.wire import Handling, bound_names, can_be, guarded, mark, matches
+from dsmc.frontend.lower.network.wire import (
+    Handling,
+    bound_names,
+    can_be,
+    guarded,
+    list_sends,
+    mark,
+    matches,
+)
 from dsmc.frontend.lower.procs import redirect_exits
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
+from dsmc.ir import types as t
 from dsmc.ir.build import conj, is_node_of, narrowed
 from dsmc.ir.fresh import Fresh, code_of, rename_locals
 from dsmc.ir.protocol import MessageDecl, Program, Step
 from dsmc.ir.system import Action, Variable
 
-#: How deep handlers may send to each other within one step …
+#: The longest chain of messages in one step. A longer one is an error, which hides what it cuts off.
 MAX_DEPTH = 8
-#: … for what goes deeper is taken to have no end: an error, which hides what it cuts off.
-_ENDLESS = s.While(x.TRUE, ())
+#: Handlers that send several messages back to each other grow exponentially as they are inlined. If one
+#: send would take more than `MAX_INLINED` statements, its chains are cut at `REDUCED_INLINED`.
+MAX_INLINED, REDUCED_INLINED = 20_000, 1_000
+#: About as many statements surround each inlined handler.
+_OVERHEAD = 10
 
 
 class Synchronous:
@@ -32,13 +44,18 @@ class Synchronous:
     def __init__(self, program: Program, messages: tuple[MessageDecl, ...]) -> None:
         self._program = program
         self._fresh = Fresh(code_of(program))
-        self._depth = 0
+        self._depth, self._limit = 0, MAX_DEPTH
+        kinds = {decl.kind.name for decl in messages}
+        self._handlers = [st for st in program.steps if st.receive and st.receive.kind in kinds]
+        self._sizes: dict[tuple[str, t.Type, int], int] = {}
 
     def send(
         self, decl: MessageDecl, fields: tuple[x.Expr, ...], sender: x.Expr, to: x.Expr,
         handling: Handling,
     ) -> s.Block:  # fmt: skip
         """See `Wire`."""
+        if not self._depth:
+            self._limit = self._choose_limit(decl.kind.name, to.type)
         self._depth += 1
         handled = self._any_handler(decl, fields, sender, to, handling)
         self._depth -= 1
@@ -55,16 +72,37 @@ class Synchronous:
         sent = s.If(reached, (*marks, handled), (marks[0], lost))
         return (*checks, sent, *self._unless_down(sender))
 
+    def _choose_limit(self, kind: str, to: t.Type) -> int:
+        """The longest chain that a send may start."""
+        if self._estimate_size(kind, to, MAX_DEPTH) <= MAX_INLINED:
+            return MAX_DEPTH
+        depths = range(MAX_DEPTH)
+        return max(
+            d for d in depths if d <= 1 or self._estimate_size(kind, to, d) <= REDUCED_INLINED
+        )
+
+    def _estimate_size(self, kind: str, to: t.Type, depth: int) -> int:
+        """The statements of all handlers in the chains of up to `depth` messages."""
+        if depth == 0:
+            return 0
+        if (kind, to, depth) not in self._sizes:
+            bodies = [step.body for step in self._handlers if _takes(step, kind, to)]
+            own = sum(_OVERHEAD + len(list(s.walk(body))) for body in bodies)
+            sends = (send for body in bodies for send in list_sends(body, self._program))
+            inner = sum(self._estimate_size(*send, depth - 1) for send in sends)
+            self._sizes[kind, to, depth] = own + inner
+        return self._sizes[kind, to, depth]
+
     def _any_handler(
         self, decl: MessageDecl, fields: tuple[x.Expr, ...], sender: x.Expr, to: x.Expr,
         handling: Handling,
     ) -> s.Statement:  # fmt: skip
         """One of the handlers that accept a message; without one the step is not possible."""
-        steps = [st for st in self._program.steps if _takes(st, decl, to)]
+        steps = [st for st in self._handlers if _takes(st, decl.kind.name, to.type)]
         if not steps:
             return s.Require(x.FALSE)
-        if self._depth > MAX_DEPTH:
-            return _ENDLESS
+        if self._depth > self._limit:
+            return _build_error(self._limit)
         return s.Choose(
             tuple(self._handled(st, decl, fields, sender, to, handling) for st in steps)
         )
@@ -102,9 +140,17 @@ class Synchronous:
         return ()
 
 
-def _takes(step: Step, decl: MessageDecl, to: x.Expr) -> bool:
-    fits = step.receive is not None and step.receive.kind == decl.kind.name
-    return fits and can_be(to.type, step.params[0].type)
+def _takes(step: Step, kind: str, to: t.Type) -> bool:
+    fits = step.receive is not None and step.receive.kind == kind
+    return fits and can_be(to, step.params[0].type)
+
+
+def _build_error(limit: int) -> s.Statement:
+    """An endless loop, which every engine reports as an error."""
+    message = f"the step reached dsmc's limit of {limit} nested synchronous messages"
+    if limit < MAX_DEPTH:
+        message += f" (not {MAX_DEPTH}, because the handlers send too many messages to each other)"
+    return s.While(x.TRUE, (s.Mark(s.LIMIT, (), message),))
 
 
 def _with_names_of_its_own(step: Step, suffix: str) -> Step:

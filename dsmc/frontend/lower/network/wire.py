@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from typing import Protocol
 
 from dsmc.base.aliases import forward
@@ -142,6 +142,16 @@ def mark(
     ends = (narrowed(sender, nodes), narrowed(to, nodes))
     kinds = t.Message(tuple(m.kind for m in program.messages))
     return s.Mark(kind, (*ends, x.Make(kinds, fields, program.messages.index(decl))))
+
+
+def list_sends(block: s.Block, program: Program) -> Iterator[tuple[str, t.Type]]:
+    """For each send, the kinds of message that it may carry, with the type of its receivers."""
+    for statement in s.walk(block):
+        if isinstance(statement, s.Send | s.Broadcast):
+            message, to = statement.message, statement.to.type
+            cases = [message.case] if isinstance(message, x.Make) else range(len(program.messages))
+            for case in cases:
+                yield program.messages[case].kind.name, to.of if isinstance(to, t.Set) else to
 
 
 def told_kind(statement: s.Statement, what: str) -> str:
