@@ -229,6 +229,10 @@ PLACES = [
      "add the recipient: `send M to p` or `broadcast M to others`"),
     ("a constant of a model", "const N = 3\nvar x: 0..N = 0\nmodel m { N = 4 }", "D102 3:11 N",
      "put `const` before it"),
+    ("a constant without a value", "const N = 3\nmodel m { const N = }", "D102 2:21 }",
+     "add the missing right-hand side"),
+    ("an assignment without a value", VAR + "action a { x := }", "D102 2:17 }",
+     "add the missing right-hand side"),
     ("any property", VAR + "property p { x < 4 }", "D102 2:1 property", "did you mean `invariant`?"),
     ("a fault elsewhere", ROLES + "faults { drop M at most 1 }", "D201 6:10 drop", "write `lose`"),
     ("a misspelt value in a pattern", "message M(b: bool)\nrole A { on M(True) { skip } }",
@@ -316,6 +320,12 @@ PLACES = [
     ("old outside", VAR + "invariant i { x >= old(x) }", "D601 2:20 old(x)",
      "to use an earlier value elsewhere, record it in a `ghost` variable"),
 ]  # fmt: skip
+
+
+def test_a_mapping_without_a_value(spec: Write) -> None:
+    path = spec('refines r of "x.dsm" { x = }')
+    path.with_name("x.dsm").write_text(VAR)
+    assert [(p.code, p.help) for p in found(path)] == [("D102", "add the missing right-hand side")]
 
 
 def test_a_property_may_be_called_as_a_type_is(spec: Write) -> None:

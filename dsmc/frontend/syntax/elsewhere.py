@@ -73,6 +73,11 @@ _PATTERNS: dict[tuple[str, ...], str] = {
         (before, "REACHABLE"): "declare this property at the top level"
         for before in ("_LBRACE", "_SEP")
     },
+    **{
+        (sign, end): "add the missing right-hand side"
+        for sign in ("EQUAL", "BECOMES")
+        for end in ("_RBRACE", "_SEP")
+    },
     ("ENUM", "NAME", "EQUAL"): "remove `=`",
     ("ROLE", "NAME", "LPAR"): "put the number of nodes in brackets: `role A[2]`",
     ("MESSAGE", "NAME", "_LBRACE"): "put the fields in parentheses: `message M(x: bool)`",

@@ -164,6 +164,7 @@ def _list_insertable(tokens: list[Token], at: int) -> Iterator[str]:
     ]
     is_wanted = {
         "MORETHAN": part.count("LESSTHAN") > part.count("MORETHAN"),
+        "CONST": not part,
         "TO": not {"SEND", "BROADCAST", "LEADS", "FROM"}.isdisjoint(part),
         **dict.fromkeys(("FROM", "OF"), not {"ON", "RECEIVE", "MODEL"}.isdisjoint(part)),
     }
