@@ -60,8 +60,21 @@ def call(scope: Scope, e: ast.Call, env: Env, hint: Type | None) -> x.Expr:
             return POISON
 
 
+def _call_built_in(scope: Scope, name: str, e: ast.Call, env: Env) -> x.Expr:
+    args = [expressions.infer(scope, a, env) for a in positional(scope, e.arguments)]
+    arity = 2 if name in ("min", "max") else 1
+    if len(args) != arity:
+        what = f"`{name}` takes {arity} argument{'s' * (arity > 1)}"
+        help = written(args[0].type, name, args[0].span.text) if args else ""
+        scope.problems.add("D311", e.span, what, help=help)
+        return POISON
+    return operators.apply(scope, (Form.FUNCTION, name), args, e.span)
+
+
 def _named(scope: Scope, ident: ast.Ident, e: ast.Call, env: Env, hint: Type | None) -> x.Expr:
     name = ident.text
+    if (Form.FUNCTION, name) in WRITTEN and names.is_in_prelude(ident):
+        return _call_built_in(scope, name, e, env)
     declared = scope.declared.get(name)
     node = declared.node if declared else None
     match node:
@@ -74,14 +87,7 @@ def _named(scope: Scope, ident: ast.Ident, e: ast.Call, env: Env, hint: Type | N
     if functions.candidates(scope, name, env):
         return functions.call(scope, name, e.arguments, env, e.span)
     if (Form.FUNCTION, name) in WRITTEN:
-        args = [expressions.infer(scope, a, env) for a in positional(scope, e.arguments)]
-        arity = 2 if name in ("min", "max") else 1
-        if len(args) != arity:
-            what = f"`{name}` takes {arity} argument{'s' * (arity > 1)}"
-            help = written(args[0].type, name, args[0].span.text) if args else ""
-            scope.problems.add("D311", e.span, what, help=help)
-            return POISON
-        return operators.apply(scope, (Form.FUNCTION, name), args, e.span)
+        return _call_built_in(scope, name, e, env)
     if procedure := procedures.find(scope, name, env):
         text, help = "is a procedure and returns no value", "declare its result: `proc name(…): T`"
         if procedure.result:

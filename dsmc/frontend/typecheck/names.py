@@ -184,10 +184,15 @@ def is_taken(scope: Scope, name: str, env: Env) -> bool:
     return hides
 
 
+def is_in_prelude(ident: ast.Ident) -> bool:
+    """Is the name written in dsmc's own library, which the user's declarations must not affect?"""
+    return ident.span.source.name.startswith("prelude/")
+
+
 def check_unused(scope: Scope, ident: ast.Ident, env: Env) -> None:
     """Report a local name that hides something."""
     name = ident.text
-    if is_taken(scope, name, env) and name not in scope.forgiven:
+    if is_taken(scope, name, env) and name not in scope.forgiven and not is_in_prelude(ident):
         scope.problems.add(
             "D203",
             ident.span,
