@@ -65,6 +65,9 @@ class Options(Frozen):
                 named["to_the_end"] = named.pop("explore_all")
             if isinstance(named.get("properties"), str):
                 named["properties"] = (named["properties"],)
+            for field in ("threads", "workers"):  # as in many libraries, -1 leaves the choice open
+                if (named.get(field) or 0) < 0:
+                    named[field] = 0
             super().__init__(*args, **named)
             validate(self)
 

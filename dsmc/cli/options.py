@@ -34,15 +34,20 @@ def join_faults(_: click.Context, __: click.Parameter, texts: Sequence[str]) -> 
     return "\n".join(texts) if texts else None
 
 
+def warn_of_override(option: str, value: str) -> None:
+    """Say that only the last of several different values counts."""
+    click.echo(f"warning: {option} takes one value; using the last, {value!r}", err=True)
+
+
 def single_option(*names: str, default: str | None = None, **settings: Any) -> Callable[..., Any]:
-    """Return an option that rejects a second value, where click would drop the first."""
+    """Return an option whose last value counts. It warns of others, which click would drop silently."""
 
-    def take_only(_: click.Context, __: click.Parameter, values: Sequence[str]) -> str | None:
+    def take_last(_: click.Context, option: click.Parameter, values: Sequence[str]) -> str | None:
         if len(set(values)) > 1:
-            raise click.BadParameter(f"give one value, not {' and '.join(map(repr, values))}")
-        return values[0] if values else default
+            warn_of_override(option.opts[0], values[-1])
+        return values[-1] if values else default
 
-    return click.option(*names, multiple=True, callback=take_only, **settings)
+    return click.option(*names, multiple=True, callback=take_last, **settings)
 
 
 FILES = click.argument("files", nargs=-1, required=True, type=click.Path(path_type=Path))
@@ -218,8 +223,10 @@ def models(command: Callable[..., Any]) -> Callable[..., Any]:
 
 def take_first(jobs: Sequence[Any]) -> Any:
     """Return the job of a command that shows one model, and say which if the file has several."""
-    if len(set(click.get_current_context().params["model"])) > 1:
-        raise click.UsageError("this command shows one model; give --model once")
+    names = click.get_current_context().params["model"]
+    if len(set(names)) > 1:
+        warn_of_override("--model", names[-1])
+        return next(job for job in jobs if job.name == names[-1])
     if len(jobs) > 1:
         click.echo(f"showing the model `{jobs[0].name}`; choose another with --model", err=True)
     return jobs[0]

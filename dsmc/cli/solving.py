@@ -22,6 +22,7 @@ from dsmc.cli.options import (
     known_answers,
     many_checks,
     max_states,
+    warn_of_override,
 )
 from dsmc.cli.pictures import TRACE_FORMAT
 from dsmc.cli.running import AsJson, AsText, each
@@ -46,8 +47,9 @@ def _ranges(_: click.Context, __: click.Parameter, value: tuple[str, ...]) -> di
         values = range(int(parts[2]), int(parts[3]) + 1) if parts else range(0)
         if parts is None or not values:
             raise click.BadParameter(f"`{text}` is not a range; write for example R=1..5")
-        if found.setdefault(parts[1], values) != values:
-            raise click.BadParameter(f"{parts[1]} has two different ranges")
+        if found.get(parts[1], values) != values:
+            warn_of_override(f"--range {parts[1]}", text)
+        found[parts[1]] = values
     return found
 
 

@@ -223,7 +223,7 @@ def test_a_search_that_is_stopped_while_loading_keeps_its_checkpoint(spec, tmp_p
     [
         {"checkpoint": "saved", "store": "fingerprint"},
         {"checkpoint": "saved", "order": "depth"},
-        {"threads": -1},
+        {"depth": -1},
         {"limits": Limits(-1)},
     ],
 )
@@ -232,6 +232,7 @@ def test_options_that_would_give_wrong_results_are_rejected(fields):
         Options(**fields)
 
 
-def test_threads_may_be_none(spec):
+@pytest.mark.parametrize("count", [None, -1])
+def test_threads_and_workers_may_be_left_open(spec, count):
     (job,) = load(spec("var x: 0..3\naction up when x < 3 { x += 1 }"))
-    assert check(job, Options(threads=None, workers=None, engine="c")).statistics.states == 4
+    assert check(job, Options(threads=count, workers=count, engine="c")).statistics.states == 4

@@ -1,6 +1,7 @@
 """Reports state what their verdicts apply to, and hide nothing that was left unchecked."""
 
 import json
+import re
 import shutil
 from pathlib import Path
 
@@ -115,20 +116,26 @@ def test_models_and_varied_constants_add_up():
 
 
 @pytest.mark.parametrize(
-    "command",
+    ("command", "overridden", "last"),
     [
-        "check s.dsm --fairness none --fairness declared",
-        "lower two.dsm -m a -m b",
-        "graph s.dsm -p small -p other",
-        "explore two.dsm -m a -m b",
-        "solve s.dsm --for N --range N=1..1 --range N=2..2",
-        "history check h.edn --initial 0 --initial 1",
+        ("check c.dsm --no-cache", "--fairness declared", "--fairness none"),
+        ("lower two.dsm", "-m a", "-m b"),
+        ("graph c.dsm", "-p other", "-p ends"),
+        ("solve c.dsm --for N", "--range N=1..1", "--range N=2..2"),
+        ("history check h.edn -g linearizable", "--initial 0", "--initial 1"),
     ],
 )
-def test_a_second_value_is_never_dropped(command):
-    Path("two.dsm").write_text(COUNTER + "model a {}\nmodel b {}")
-    result = run(command)
-    assert (result.exit_code, "Usage:" in result.stderr) == (2, True)
+def test_the_last_value_counts_with_a_warning(command, overridden, last):
+    text = COUNTER.replace("action up when n < 2", "const N = 1\nfair action up when n < N")
+    Path("c.dsm").write_text(text + "eventually ends { n > 0 }")
+    Path("two.dsm").write_text(text + "model a {}\nmodel b { const N = 2 }")
+    Path("h.edn").write_text(
+        "{:process 0 :type :invoke :f :read :value nil}\n{:process 0 :type :ok :f :read :value 1}"
+    )
+    alone, both = run(f"{command} {last}"), run(f"{command} {overridden} {last}")
+    assert both.exit_code == alone.exit_code != 2
+    assert re.sub(r"\d\.\d+ s", "", both.stdout) == re.sub(r"\d\.\d+ s", "", alone.stdout)
+    assert ("using the last" in both.stderr, "using the last" in alone.stderr) == (True, False)
 
 
 def test_only_files_that_no_model_uses_are_skipped():

@@ -188,7 +188,6 @@ faults { crash A.1, A.2 at most 1 when t == none }
         ("D311", "role B { action b when suspects() {} }"),
         ("D501", "role B { action b when A.1.suspects(A.2) {} }"),
         ("D503", "invariant i { suspects(A.1) }"),
-        ("D503", "process { skip }"),
         ("D301", "invariant i { signed(M, 1) }"),
         ("D522", "invariant i { signed(1, A) }"),
         ("D316", "faults { crash A.3 }"),

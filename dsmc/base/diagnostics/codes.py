@@ -424,7 +424,7 @@ CODES: dict[str, Page] = {
     ),
     "D503": Page(
         "node operation outside a role",
-        "`self`, `others`, `send`, `sync` and `process` are allowed only inside a role.",
+        "`self`, `others`, `send` and `sync` are allowed only inside a role.",
         "message M\nrole A { on M { skip } }\naction a { send M to A.1 }",
         "message M\nrole A { on M { skip }\n action a { send M to self } }",
     ),
@@ -928,6 +928,13 @@ CODES: dict[str, Page] = {
         " 2 }",
         "role A { var n: 0..2\n  action up when n < 2 { n += 1 } }\nfaults { crash A when self.n =="
         " 2 }",
+    ),
+    "D817": Page(
+        "a process outside a role is ignored",
+        "Only nodes run processes. A `process` at the top level is neither type-checked nor run, so"
+        " a property may hold only because its steps are missing. Move it into a role.",
+        "var done: bool\nprocess { done := true }",
+        "var done: bool\nrole A { process { done := true } }",
     ),
     "D820": Page(
         "the audit of a reduced search failed",

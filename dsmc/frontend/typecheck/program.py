@@ -154,12 +154,6 @@ def _everything_named(scope: Scope, items: Items) -> None:
                     _function(scope, item, "")
                 case ast.Procedure():
                     pass
-                case ast.Process():
-                    message, help = (
-                        "a `process` must be inside a role",
-                        "write `role R { process { … } }`",
-                    )
-                    scope.problems.add("D503", item.span, message, help=help)
                 case ast.EventDeclaration():
                     emits.declare_event(scope, item)
                 case ast.History():

@@ -28,7 +28,13 @@ def warnings_of(files: tuple[Parsed, ...]) -> tuple[Diagnostic, ...]:
                 sent.setdefault(kind_of(message), message.span)
             case ast.Pattern(kind):
                 handled.setdefault(kind, node.span)
-    found = (*_untaken(sent, handled), *_unsent(sent, handled), *_uncalled(items), *_captured(code))
+    found = (
+        *_untaken(sent, handled),
+        *_unsent(sent, handled),
+        *_uncalled(items),
+        *_captured(code),
+        *_find_stray_processes(items),
+    )
     return tuple(sorted(found, key=lambda d: d.order))
 
 
@@ -61,6 +67,18 @@ def _uncalled(items: Sequence[Node]) -> Iterator[Diagnostic]:
         if name.text not in called and "." not in name.text:  # a library offers more than is used
             message = f"the procedure `{name.text}` is never called"
             yield Diagnostic("D803", message, name.span, "its body is not type-checked")
+
+
+def _find_stray_processes(items: Sequence[Node]) -> Iterator[Diagnostic]:
+    for item in items:
+        if isinstance(item, ast.Process):
+            yield Diagnostic(
+                "D817",
+                "a `process` outside a role is ignored",
+                item.span,
+                "this code never runs, so no verdict covers it",
+                "move it into a role: `role R { process { … } }`",
+            )
 
 
 def _captured(code: Sequence[Node]) -> Iterator[Diagnostic]:
