@@ -350,18 +350,19 @@ def _rewrite_protocol(part: Reduced, goal: Goal) -> Reduced:
     exact = list_names(filter(rewriting.keeps_length, source.properties))
     part = part.add(_record_rewriting(rewriting, exact, fallbacks), rewriter.system)
     if allowed.dead_values:
+        decided = rewriter.decisions.variables
         with blame("dead_values"):
-            part = _forget(part, rewriter.emptied)
+            part = _forget(part, {*rewriter.emptied, *decided})
         if rewriter.order:
             with blame("rounds"):
-                part = _forget_rounds(part, rewriter.order)
+                part = _forget_rounds(part, rewriter.order, decided)
     return replace(part, system=rewriter.discard_dead(part.system))
 
 
-def _forget_rounds(part: Reduced, order: Order) -> Reduced:
+def _forget_rounds(part: Reduced, order: Order, kept: Collection[str]) -> Reduced:
     from dsmc.reduce.rounds.forget import forget_variables
 
-    system, forgotten = forget_variables(part.system, order)
+    system, forgotten = forget_variables(part.system, order, kept)
     return _record_resets(part, "rounds", system, forgotten)
 
 

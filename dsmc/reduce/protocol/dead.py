@@ -26,6 +26,7 @@ from dsmc.reduce.protocol.predicates import choose_features, express
 from dsmc.reduce.protocol.quorums import Quorum, list_inert_conditions
 
 if TYPE_CHECKING:
+    from dsmc.reduce.protocol.decisions import Decisions
     from dsmc.reduce.protocol.tallies import Tally
     from dsmc.reduce.rounds.order import Order
     from dsmc.smt.abstraction import Prover
@@ -40,12 +41,15 @@ def find_dead(
     unstored: Mapping[Route, x.Expr],
     tallies: Sequence[Tally] = (),
     order: Order | None = None,
+    *,
+    decisions: Decisions | None = None,
 ) -> dict[Route, x.Expr]:
     """When a message is dead, for each route where it can be.
 
     Being collected by one of the `quorums` is no effect if the quorum never fires with the message.
     Nor is being recorded in one of the `tallies` that no step reads.
     Messages that are `unstored` count as dead. A delivery that the `order` of rounds disables is inert.
+    With `decisions`, a condition needs to be stable only under the messages that can be in flight.
     """
     conditions: dict[Route, x.Expr] = {}
     special = (
@@ -74,6 +78,8 @@ def find_dead(
         if route.is_fifo and network.checks_rest:  # otherwise unblocking only adds runs
             goal = conj(goal, _does_not_block(network, route))
         found = strengthen_until_stable(stepping, prover, route, goal, collections)
+        if decisions:
+            found = _extend_by_decisions(decisions, prover, route, goal, collections, found)
         found = any_of((unstored.get(route, x.FALSE), found))
         prefix = f"dead{network.routes.index(route)}"
         conditions[route] = x.renamed(found, {n: own(f"{prefix}.{n}") for n in x.bound_in(found)})
@@ -84,6 +90,22 @@ def find_dead(
             reason = f"no state was found after which `{route.kind}` can never have an effect"
             decline("dead_messages", reason, steps[0].action.origin.span)
     return {route: conditions[route] for route in network.routes if conditions[route] != x.FALSE}
+
+
+def _extend_by_decisions(
+    decisions: Decisions, prover: Prover, route: Route, goal: x.Expr, hidden: set[str], dead: x.Expr
+) -> x.Expr:
+    """Weaken the condition of a message that announces a decision, or is answered by one that does."""
+    own_invariant = decisions.find_invariant(route) if decisions.may_settle(route) else x.TRUE
+    if own_invariant == x.TRUE and decisions.variables.isdisjoint(decisions.network.reads(goal)):
+        return dead
+    goal = conj(own_invariant, goal)
+    network, assumed = decisions.restrict_writers(goal)
+    more = strengthen_until_stable(network, prover, route, goal, hidden) if assumed else x.FALSE
+    if prover.proves(implies(more, dead)):
+        return dead
+    decisions.assumed |= assumed
+    return any_of((dead, more))
 
 
 def strengthen_until_stable(

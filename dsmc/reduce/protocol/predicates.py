@@ -160,8 +160,8 @@ def _feature(test: x.Expr) -> Feature:
 
 def _preconditions(e: x.Expr) -> Iterator[x.Expr]:
     """The tests that make the options that an expression unwraps safe to unwrap."""
-    if not isinstance(e, x.Fold | x.Let | x.Cond):
-        for child in x.children(e):
+    if not isinstance(e, x.Fold | x.Let):
+        for child in x.children(e)[: 1 if isinstance(e, x.Cond) else None]:
             yield from _preconditions(child)
     if isinstance(e, x.Field) and isinstance(e.of.type, t.Option):
         yield x.IsCase(e.of, e.case)

@@ -9,6 +9,7 @@ from dsmc.ir.build import any_of, implies
 from dsmc.ir.names import own
 from dsmc.reduce.declined import decline
 from dsmc.reduce.protocol.dead import discard_dead, find_dead
+from dsmc.reduce.protocol.decisions import Decisions
 from dsmc.reduce.protocol.local import Process, find_processes
 from dsmc.reduce.protocol.network import Network, Route
 from dsmc.reduce.protocol.notifications import deliver_at_once, find_notifications
@@ -61,6 +62,7 @@ class Rewriter:
         self.rewriting: Rewriting | None = None
         self._network = Network(source)
         self._prover = Prover(source)
+        self.decisions = Decisions(self._network, self._prover)
         found = find_rejections(self._network, self._prover) if dead_messages and rejections else ()
         self._rejections = list(found)
         rejected = {rejection.route for rejection in self._rejections}
@@ -108,7 +110,14 @@ class Rewriter:
                 [q for q in found if dead_messages and q not in whole and q.stale_is_final]
             )
             if dead_messages:
-                self.dead = find_dead(network, prover, [*whole, *stepwise], unstored, self._tallies)
+                self.dead = find_dead(
+                    network,
+                    prover,
+                    [*whole, *stepwise],
+                    unstored,
+                    self._tallies,
+                    decisions=self.decisions,
+                )
             sound = [
                 quorum
                 for quorum in whole
@@ -152,7 +161,7 @@ class Rewriter:
             self.dead[route] = condition
         moved = [*self._notifications, *(step for quorum in quorums for step in quorum.steps)]
         moved += (step for tally in self._tallies for step in tally.steps)
-        skipped = {step.route for step in moved if step.route}
+        skipped = {step.route for step in moved if step.route} | self.decisions.assumed
         self._blanks = list(find_blanks(self._network, order, self.dead, skipped))
 
     def _rewrite(

@@ -43,10 +43,12 @@ _MAX_CONDITIONS = 12
 
 
 @heeded()
-def forget_variables(system: y.System, order: Order) -> tuple[y.System, tuple[str, ...]]:
+def forget_variables(
+    system: y.System, order: Order, kept: Collection[str] = ()
+) -> tuple[y.System, tuple[str, ...]]:
     """Reset the variables of each node where no step can read them again. Also return their names."""
     network = order.network
-    hidden = network.observed | variables_in(f.body for f in system.functions)
+    hidden = network.observed.union(kept, variables_in(f.body for f in system.functions))
     hidden |= network.reads(*(stamp.clock for stamp in order.closure.stamps.values()))
     written = {name for action in system.actions for name in s.assigned(action.body)}
     candidates = [

@@ -10,6 +10,7 @@ from tests.support.generator.properties import MIXES
 from tests.support.generator.shapes import (
     calls,
     closure,
+    decisions,
     elections,
     histories,
     jobs,
@@ -53,6 +54,13 @@ SHAPES = {
     "refusals": Shape(notifications.write_refusals, 7, ("restart", "duplicate", "lose"), _SAFETY),
     "nacks": Shape(notifications.write_nacks, 3, mixes=_SAFETY),
     "saved rounds": Shape(quorums.write_saved_rounds, 3, ("restart",)),
+    "decisions": Shape(
+        decisions.write_decisions,
+        4,
+        ("restart", "restart", "duplicate", "lose"),
+        (*_SAFETY, ("rest",), ("ending",)),
+        additions=0.5,
+    ),
     "closure": Shape(closure.write_closure, 4, mixes=_SAFETY),
     "faulty closure": Shape(
         closure.write_closure, 4, ("restart", "restart", "duplicate", "crash", "byzantine"), _SAFETY
