@@ -114,8 +114,8 @@ def _restrict_throw(
     is_same = [x.equal(x.Local(name, key.type), key) for name, key in thread.items()]
 
     def inline(step: Action) -> s.Block:
-        head = (*(s.Let(*named) for named in step.names), s.Require(conj(*is_same, step.guard)))
-        return (*picks(step.params), *head, *step.body)
+        lets = (s.Let(*named) for named in step.names)
+        return (*picks(step.params), *lets, s.Require(conj(*is_same, step.guard)), *step.body)
 
     if all(always_changes(step, program) for step in steps):
         with suppress(Mistakes):
