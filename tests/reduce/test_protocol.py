@@ -228,6 +228,18 @@ def test_quorum_transitions_are_replayed(text):
     assert counts["inexact"] == counts["unreplayed"] == counts["spurious"] == 0
 
 
+@pytest.mark.parametrize(
+    "rest", ["", "quiescent none_ { C.1.got == 0 }", "faults { byzantine S at most 1 }"]
+)
+def test_a_quorum_that_cannot_fire_does_not_hinder_its_counted_partner(rest):
+    client = """on 2 of Vote(v) from S when got == 0 { got := 3 - v }
+      on 3 of Vote(_) from S when false { ready := true }"""
+    counts = compare(system_of(votes(client, rest).replace("0..1)", "0..1) counted")))
+    assert counts["quorums"] == counts["smaller"] == 1
+    assert counts["replayed"]
+    assert counts["inexact"] == counts["unreplayed"] == counts["spurious"] == 0
+
+
 def test_votes_lost_in_a_restart_can_deadlock():
     assert not compare(system_of(votes(WAITING, "faults { restart C at most 1 }")))["quorums"]
 

@@ -24,6 +24,7 @@ from dsmc.reduce.protocol.transitions import (
     overtake_queued,
     preserves_rest,
 )
+from dsmc.reduce.protocol.unread import drop_unread_collections
 from dsmc.reduce.rounds.closure import prove_closure
 from dsmc.reduce.rounds.forget import Blank, blank_fields, find_blanks
 from dsmc.reduce.rounds.order import Order
@@ -60,8 +61,11 @@ class Rewriter:
         self.emptied: list[str] = []
         #: None if no reduction applies.
         self.rewriting: Rewriting | None = None
-        self._network = Network(source)
-        self._prover = Prover(source)
+        self._network, self._unread = Network(source), list[str]()
+        is_preserved = all(isinstance(prop, _PRESERVED) for prop in source.properties)
+        if quorums and is_preserved:
+            self._network, self._unread = drop_unread_collections(self._network)
+        self._prover = Prover(self._network.system)
         self.decisions = Decisions(self._network, self._prover)
         found = find_rejections(self._network, self._prover) if dead_messages and rejections else ()
         self._rejections = list(found)
@@ -72,7 +76,7 @@ class Rewriter:
         self._blanks: list[Blank] = []
         #: None unless steps are sorted by round.
         self.order: Order | None = None
-        if all(isinstance(prop, _PRESERVED) for prop in source.properties):
+        if is_preserved:
             whole, stepwise = self._analyse(dead_messages, quorums, tallies)
             processes = list(find_processes(self._network)) if local_steps else []
             self.order = self._find_order(whole, processes) if rounds else None
@@ -180,7 +184,8 @@ class Rewriter:
         if order:
             self._outdate_messages(order, [*whole, *stepwise])
         unsent = (pair for rejection in self._rejections for pair in rejection.actions)
-        for handler, original in (*((action.name, action) for action in source.actions), *unsent):
+        named = ((action.name, action) for action in network.system.actions)
+        for handler, original in (*named, *unsent):
             made, parts = replaced.get(original.name, ((original,), set()))
             for action in made:
                 action = order.constrain(handler, action) if order else action
@@ -223,7 +228,7 @@ class Rewriter:
             shortens_queues=bool(queued) or any(route.is_fifo for route in self.dead),
             collections=frozenset(
                 v.name for v in (*locks, *(quorum.variable for quorum in (*whole, *stepwise)))
-            ),
+            ).union(self._unread),
             tallies=tuple(sorted(name for tally in self._tallies for name in tally.variables)),
             clocks=order.closure.list_variables() if order else None,
             blanked=tuple(sorted({blank.route.kind for blank in self._blanks})),

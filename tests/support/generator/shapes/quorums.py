@@ -43,6 +43,7 @@ SECOND_QUORUMS = (
     "on 2 of Ack(r, v) from S { if not once { once := true; got := r + v } }",
     "on 1 of Ack(r, _) from S when r > got { got := r }",
     "on 2 of Ack(_, _) from S { once := true }",
+    "on 2 of Ack(round, _) from S when false { got := 3 }",
 )
 #: Using `v` makes a quorum wait for equal values.
 AGREED = ("v + 1", "v + round", "min(3, v + votes.len)", "min(3, got + v + 1)")
