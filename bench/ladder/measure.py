@@ -12,7 +12,7 @@ from typing import Any
 
 from bench.ladder.cases import Case
 from bench.peers import spin
-from bench.peers.dsmc_check import CHECK, reported
+from bench.peers.dsmc_check import invoke, reported
 from bench.peers.tools import Measured, Verdict, built
 from bench.peers.workloads import HERE, workloads
 from dsmc import Options, check, load
@@ -67,12 +67,15 @@ def measure_budget() -> float:
     return 2 * found.whole
 
 
-def run_dsmc(case: Case, prepared: Path, budget: float, flags: str = "") -> Result:
+def run_dsmc(
+    case: Case, prepared: Path, budget: float, flags: str = "", python: str = sys.executable
+) -> Result:
     """Check a case. The cache `prepared` holds only the compiled runtime."""
     limits = ["--max-time", f"{budget:g}", "--max-memory", f"{MEMORY_MIB}M"]
     with TemporaryDirectory(prefix="bench-") as folder:
         cache = shutil.copytree(prepared, Path(folder, "cache"))
-        command = [*CHECK, str(case.write(Path(folder))), "-m", case.model, *limits, "--json"]
+        spec = case.write(Path(folder))
+        command = [*invoke(python), "check", str(spec), "-m", case.model, *limits, "--json"]
         command += ["-p", case.selected] * bool(case.selected)
         ran, report = reported([*command, *flags.split()], cache, budget + _GRACE)
     if report is None:

@@ -14,8 +14,13 @@ from bench.peers.processes import Ran, run
 from bench.peers.tools import Measured, Verdict, named
 from bench.peers.workloads import ROOT, Workload
 
-CHECK = (sys.executable, "-m", "dsmc", "check")
-_CACHE = (sys.executable, "-m", "dsmc", "cache")
+
+def invoke(python: str = sys.executable) -> tuple[str, ...]:
+    """Return the command of the dsmc that an interpreter has installed, whatever the working directory."""
+    return (python, "-P", "-m", "dsmc")
+
+
+CHECK = (*invoke(), "check")
 
 
 @dataclass(frozen=True)
@@ -35,11 +40,12 @@ class Asked:
             yield from ("--property", name)
 
 
-def prepare(folder: Path, limit: float) -> None:
+def prepare(folder: Path, limit: float, python: str = sys.executable) -> None:
     """Compile what is the same for all specs, and keep it in the folder."""
-    run([*_CACHE, "--prepare"], ROOT, limit, DSMC_CACHE=str(folder))
+    dsmc = invoke(python)
+    run([*dsmc, "cache", "--prepare"], ROOT, limit, DSMC_CACHE=str(folder))
     # A first check builds the parser's tables, which takes about a second.
-    run([*CHECK, "specs/tcommit.dsm", "--no-cache"], ROOT, limit, DSMC_CACHE=str(folder))
+    run([*dsmc, "check", "specs/tcommit.dsm", "--no-cache"], ROOT, limit, DSMC_CACHE=str(folder))
 
 
 def compiled(asked: Asked, folder: Path, limit: float) -> None:
