@@ -30,6 +30,8 @@ from dsmc.smt.translation import term
 #: What a solver may spend on one question, in its own units (some tenth of a second), and on all.
 _EFFORT = 400_000
 MOST_QUESTIONS = 4_000
+#: The work of a query that Z3's resource units leave out, mostly that of asserting it.
+_QUERY_WORK = 1e-3
 #: How steps differ that change more than this together takes long to say: what is short is asked before.
 _MANY = 40
 
@@ -93,7 +95,7 @@ class Relations:
         self._solver.add(term(whole))
         before = count_resources(self._solver)
         found = self._solver.check()
-        add_work((count_resources(self._solver) - before) / RESOURCE_UNITS)
+        add_work(_QUERY_WORK + (count_resources(self._solver) - before) / RESOURCE_UNITS)
         self._solver.pop()
         return bool(found != z3.unsat)
 

@@ -118,7 +118,9 @@ class Solver:
 def count_resources(solver: z3.Solver) -> int:
     """Return the resource units that Z3 has used in the solver's context."""
     statistics = solver.statistics()
-    return int(statistics.get_key_value(_RESOURCES)) if _RESOURCES in statistics.keys() else 0  # noqa: SIM118 - not a dict
+    # Reading all of the hundred entries takes as long as a small query. This one is among the last.
+    entries = (statistics[index] for index in reversed(range(len(statistics))))
+    return next((int(value) for key, value in entries if key == _RESOURCES), 0)
 
 
 def give_up(solver: z3.Solver, clock: Clock) -> NoReturn:
