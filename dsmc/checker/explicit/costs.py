@@ -12,8 +12,9 @@ TICK_WORK = 1e-4
 _PYTHON, _WORD, _COLLECTION, _OBSERVER = 5e-6, 2e-8, 6e-8, 2e-6
 #: The factors for canonicalising a state and for selecting a stubborn set.
 _SYMMETRY, _PARTIAL_ORDER = 2.5, 2
-#: Canonicalising a state visits each entry of a map of collections, such as the queue of each link.
-_RENAMED_ENTRY = 8e-8
+#: Each further entry of a map of collections, such as the queue of a link: to copy it, and to
+#: canonicalise it for each interchangeable name.
+_ENTRY, _RENAMED_ENTRY = 4e-9, 1.4e-8
 #: A step of a random run computes about this many transitions. With observers it costs several times
 #: that, because their answers are seldom cached.
 _RANDOM_STEP, _RANDOM_OBSERVED = 8, 4
@@ -28,13 +29,14 @@ def estimate_cost(attempt: Attempt, original: System) -> float:
     part = attempt.part
     system = part.system if part else original
     layout = Layout(system)
-    cost = _WORD * layout.packed_words + _COLLECTION * len(layout.boxed)
+    entries = sum(_count_collections(of) - 1 for of in layout.boxed.values())
+    cost = _WORD * layout.packed_words + _COLLECTION * len(layout.boxed) + _ENTRY * entries
     cost += _OBSERVER * len(system.observers)
     if attempt.reason is Reason.RANDOM:
         return cost * _RANDOM_STEP * (_RANDOM_OBSERVED if system.observers else 1)
     if part and part.hints.symmetric:
-        entries = sum(_count_collections(of) - 1 for of in layout.boxed.values())
-        cost = cost * _SYMMETRY + _RENAMED_ENTRY * entries
+        names = sum(of.size for of in part.hints.symmetric)
+        cost = cost * _SYMMETRY + _RENAMED_ENTRY * entries * names
     return cost * (_PARTIAL_ORDER if part and part.hints.led else 1)
 
 
