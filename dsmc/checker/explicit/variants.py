@@ -38,8 +38,9 @@ from dsmc.traces.validate import Artefact
 
 #: The state limit of an abstraction, which the user did not ask for.
 STATES_WITH_COPIES = 5_000_000
-#: The limits of the first search on FIFO links, and of the one on the unordered network after it.
-STATES_IN_QUEUES, STATES_UNORDERED = 40_000, 500_000
+#: The limits of the first search on FIFO links, and of the one on the unordered network after it. The first
+#: leaves room for a reduced search, which decides properties that the unordered network cannot.
+STATES_IN_QUEUES, STATES_UNORDERED = 150_000, 500_000
 #: Each refinement distinguishes twice as many identical messages, up to this number.
 MOST_ALIKE = 16
 _SUSPECT = frozenset({Artefact.MISSING_ARRIVAL, Artefact.MISSING_STEP})
