@@ -13,7 +13,7 @@ from collections.abc import Callable, Iterator, Mapping
 from typing import TypeAlias, assert_never
 
 from dsmc.base.frozen import Node, replace
-from dsmc.base.limits import poll
+from dsmc.base.limits import due, poll
 from dsmc.ir import types as t
 from dsmc.ir.names import own
 from dsmc.ir.ops import Op
@@ -165,14 +165,15 @@ Rewrite: TypeAlias = Callable[["Expr"], "Expr"]
 
 TRUE = Lit(True, t.BOOL)
 FALSE = Lit(False, t.BOOL)
+#: Half of all nodes. Traversals test for them first, which is several times faster than a call.
+_LEAVES = frozenset({Lit, Local, Global})
 
 
 def children(e: Expr) -> tuple[Expr, ...]:
     """The expressions directly inside one."""
-    poll()
+    if due:
+        poll()
     match e:
-        case Lit() | Local() | Global():
-            return ()
         case Apply() | Make() | Call() | Observe():
             return e.args
         case Field() | IsCase() | Convert():
@@ -183,12 +184,16 @@ def children(e: Expr) -> tuple[Expr, ...]:
             return e.value, e.body
         case Fold():
             return *(part for b in e.binders for part in (b.domain, b.where)), e.body
+        case Lit() | Local() | Global():
+            return ()
         case _:
             assert_never(e)
 
 
 def map_children(f: Callable[[Expr], Expr], e: Expr) -> Expr:
     """The expression with `f` applied to each expression directly inside it: itself where nothing changes."""
+    if type(e) in _LEAVES:
+        return e
     old = children(e)
     new = tuple(map(f, old))
     return e if all(map(operator.is_, old, new)) else _with_children(e, iter(new)).at(e.span)
@@ -230,7 +235,8 @@ def walk(e: Expr) -> Iterator[Expr]:
     while waiting:
         e = waiting.pop()
         yield e
-        waiting += reversed(children(e))
+        if type(e) not in _LEAVES:
+            waiting += reversed(children(e))
 
 
 def substitute(e: Expr, values: Mapping[str, Expr]) -> Expr:
