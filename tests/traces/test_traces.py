@@ -531,6 +531,16 @@ def test_why_no_action_is_taken(traced: Traced) -> None:
     ]
 
 
+def test_a_function_of_the_state_is_named_by_its_call(traced):
+    text = """role S[2] { var n: 0..1 = 0
+    fun doubled(): 0..2 = 2 * n
+    action up { n := 1 } }
+    invariant same { S.1.doubled() >= S.2.doubled() }"""
+    assert reasons(traced, text, "same") == [
+        "`S.1.doubled() >= S.2.doubled()` is false: `S.1.doubled()` is 0, `S.2.doubled()` is 2"
+    ]
+
+
 def test_an_action_whose_guard_holds_is_not_said_to_change_nothing(traced: Traced) -> None:
     spec = """role R { var x: 0..2 = 0
     action ask { x := 1 }

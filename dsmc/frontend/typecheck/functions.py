@@ -132,7 +132,9 @@ def _applied(
     if any(isinstance(a.type, t.Unknown) for a in converted):
         return POISON
     if function.name in scope.looking and function.name not in scope.busy:
-        return _written_in(scope, option, bindings, function, converted, env)
+        body = _written_in(scope, option, bindings, function, converted, env)
+        # An explanation looks inside a condition, but names any other value by its call.
+        return body if body.type == t.BOOL else replace(body).at(span)
     return x.Call(function.name, converted, function.result)
 
 
