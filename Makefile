@@ -27,7 +27,7 @@ help:
 	@echo "make fuzz            compare verdicts on generated specs [SECONDS=300 SEED=n SPECS=n PROCESSES=n]"
 	@echo "make test-many       run every test, with many random examples (hours)"
 	@echo "make test-minimums   run a few tests with the lowest declared version of every dependency"
-	@echo "make bench           run the benchmarks and update bench/RESULTS.md (up to an hour)"
+	@echo "make bench           run the benchmarks and update bench/RESULTS.md (over an hour)"
 	@echo "make bench-all       run the benchmarks at every size (hours)"
 	@echo "make bench-cluster   measure the distributed search, on a private Ray"
 	@echo "make bench-lineage   count the runs needed by lineage-driven fault injection"
@@ -89,6 +89,7 @@ bench: $(DEV)
 	$(BIN)/python -m bench.histories
 	$(BIN)/python -m bench.logs
 	$(BIN)/python -m bench.refinement
+	$(BIN)/python -m bench.tolerate
 	$(BIN)/python -m bench.ladder
 	$(BIN)/python -m bench.audit
 	$(BIN)/python -m bench.planted

@@ -1,8 +1,4 @@
-"""Compare `refines` with the equivalent hand-written `transition`: `python -m bench.refinement`.
-
-Both check that three-ballot Paxos refines the voting algorithm. Each check is a whole process with one
-thread and no cache, and its CPU time includes the C compiler's. The faster of two runs counts.
-"""
+"""Compare `refines` with the equivalent hand-written `transition`: `python -m bench.refinement`."""
 
 from __future__ import annotations
 
@@ -13,6 +9,11 @@ import subprocess
 import sys
 import tempfile
 from pathlib import Path
+
+import click
+
+from bench.peers.machine import Others, heading
+from bench.peers.page import put, render_section, table
 
 SPECS = Path(__file__).parent.parent / "specs"
 #: The actions of specs/voting.dsm as a relation on the variables of specs/paxos.dsm.
@@ -33,6 +34,10 @@ transition voting {
         a.promised == b and a.votes == old(a.votes) union {Vote(b, v)} and old(may_vote(a, b, v)))
 }
 """
+_COLUMNS = ("Property", "States", "CPU (s)", "Ratio")
+_NOTES = """Each row checks that Paxos with three ballots refines the voting algorithm; `transition` is the
+equivalent hand-written property. A figure is the faster of two whole processes with one thread and no cache.
+Its CPU time includes the C compiler's."""
 
 
 def measure(spec: Path) -> tuple[float, int]:
@@ -48,8 +53,10 @@ def measure(spec: Path) -> tuple[float, int]:
     return sum(os.times()[2:4]) - before, json.loads(done.stdout)[0]["statistics"]["states"]
 
 
-def main() -> None:
-    """Print a Markdown table. Raises `CalledProcessError` unless every property holds."""
+@click.command()
+@click.option("--output", type=Path, default=Path(__file__).parent / "RESULTS.md")
+def main(output: Path) -> None:
+    """Update the results page. Raises `CalledProcessError` unless every property holds."""
     refines = (SPECS / "paxos_refinement.dsm").read_text()
     cases = {
         "`transition`": BY_HAND,
@@ -58,7 +65,7 @@ def main() -> None:
             "promised = [a: a.promised for a in Acceptor]", "hide promised"
         ),
     }
-    print("| Property | States | CPU (s) | Ratio |\n|---|--:|--:|--:|")
+    others, rows = Others(), []
     with tempfile.TemporaryDirectory() as folder:
         for name in ("paxos", "voting", "consensus"):
             shutil.copy(SPECS / f"{name}.dsm", folder)
@@ -67,7 +74,10 @@ def main() -> None:
             spec.write_text(text)
             seconds, states = min(measure(spec) for _ in range(2))
             baseline = baseline or seconds
-            print(f"| {name} | {states:,} | {seconds:.1f} | {seconds / baseline:.1f} |", flush=True)
+            rows.append([name, f"{states:,}", f"{seconds:.1f}", f"{seconds / baseline:.1f}"])
+            click.echo("  ".join(rows[-1]))
+    method, body = [*heading(None), str(others)], table(_COLUMNS, rows)
+    put(output, render_section("Cost of refinement", method, body, _NOTES))
 
 
 if __name__ == "__main__":

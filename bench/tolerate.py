@@ -1,7 +1,4 @@
-"""Compare `dsmc tolerate` with one `dsmc check` at the largest budget: `python -m bench.tolerate`.
-
-Each command is a whole process with one thread and no cache. Its CPU time includes the C compiler's.
-"""
+"""Compare `dsmc tolerate` with one `dsmc check` at the largest budget: `python -m bench.tolerate`."""
 
 from __future__ import annotations
 
@@ -11,6 +8,10 @@ import subprocess
 import sys
 from pathlib import Path
 from typing import Any
+
+from bench.peers.asked import page_parser
+from bench.peers.machine import Others, heading
+from bench.peers.page import put, render_section, table
 
 SPECS = Path(__file__).parent.parent / "specs"
 CASES = (
@@ -24,6 +25,9 @@ CASES = (
     ("sequencer", "restart Sequencer at most 2; crash Replica at most 1; lose at most 3"),
     ("byzantine_vote", "byzantine Replica at most 2; crash Replica at most 2; lose at most 2"),
 )
+_COLUMNS = ("Spec", "Budgets", "Checks", "`check` (s)", "`tolerate` (s)", "Ratio")
+_NOTES = """`dsmc tolerate` is compared with `dsmc check` at the largest budget. Each is one run of a whole
+process with one thread and no cache. Its CPU time includes the C compiler's."""
 
 
 def measure(command: str, spec: str, faults: str) -> tuple[float, Any]:
@@ -41,14 +45,21 @@ def measure(command: str, spec: str, faults: str) -> tuple[float, Any]:
 
 
 def main() -> None:
-    """Print a Markdown table."""
-    print("| Spec | Budgets | Checks | `check` (s) | `tolerate` (s) | Ratio |")
-    print("|---|--:|--:|--:|--:|--:|")
+    """Measure the selected specs and update the results page."""
+    args = page_parser("bench.tolerate", "Compare `dsmc tolerate` with one check.").parse_args()
+    others, rows = Others(), []
     for spec, faults in CASES:
+        if not args.only.search(spec):
+            continue
         one, _ = measure("check", spec, faults)
         every, report = measure("tolerate", spec, faults)
-        counts = f"{len(report['properties'][0]['points'])} | {report['checks']}"
-        print(f"| {spec} | {counts} | {one:.1f} | {every:.1f} | {every / one:.1f} |", flush=True)
+        counts = (len(report["properties"][0]["points"]), report["checks"])
+        rows.append([spec, *map(str, counts), *(f"{x:.1f}" for x in (one, every, every / one))])
+        print(*rows[-1], sep="  ", flush=True)
+    if not rows:
+        sys.exit("no row matches the selection")
+    method, body = [*heading(None), str(others)], table(_COLUMNS, rows)
+    put(args.output, render_section("Cost of `dsmc tolerate`", method, body, _NOTES))
 
 
 if __name__ == "__main__":

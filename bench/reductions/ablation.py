@@ -15,6 +15,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from bench.ladder.cases import DESIGNS, PRODUCTION, SHIPPED
+from bench.peers.machine import heading
 from bench.peers.page import put, render_section, table
 from bench.peers.workloads import ROOT
 from dsmc import Limits, Options, Overrides, Verdict, check, load
@@ -128,9 +129,9 @@ def main() -> None:
             rows.append([system.name, SWITCHES[switch].title, *cells, *without])
             print(*rows[-1], sep="; ", flush=True)
     head = ["system", "reduction", "states", "seconds", "states without it", "seconds"]
-    heading = [f"one thread, with a limit of {_STATES:,} states"]
+    method = [*heading(None), f"one thread, with a limit of {_STATES:,} states"]
     lines = table(head, rows, texts=2)
-    put(wanted.output, render_section("Each reduction left out", heading, lines, _NOTES))
+    put(wanted.output, render_section("Each reduction left out", method, lines, _NOTES))
     print(f"wrote {wanted.output}")
 
 
