@@ -19,6 +19,7 @@ from dsmc.ir import stmt as s
 from dsmc.ir import system as y
 from dsmc.ir import types as t
 from dsmc.ir.access import head_of, of_property, variables_in
+from dsmc.ir.faults import STOPPING
 from dsmc.ir.names import BUDGET
 from dsmc.ir.ops import Op
 from dsmc.ir.total import Functions, total
@@ -33,7 +34,8 @@ NOTICE = (y.Quiescent, y.NoDeadlock, y.Transition, y.Scenario, y.Temporal)
 def without_losses(system: y.System) -> y.System:
     """The system without steps that lose a message, where nobody notices."""
     losses = [action for action in system.actions if action.origin.fault == "lose"]
-    consuming = pair_deliveries(system).values()
+    twins = pair_deliveries(system)
+    consuming = twins.values()
     if not (losses or consuming):
         return system
     for prop in system.properties:
@@ -45,7 +47,17 @@ def without_losses(system: y.System) -> y.System:
     for loss in (loss for loss in losses if loss not in left_out):
         reason = "the messages are in queues or inspected, or the condition may be undefined"
         decline("late", reason, loss.origin.span)
-    kept = tuple(action for action in system.actions if action not in left_out)
+    # Later analyses know by its origin that a crash interrupts a delivery.
+    origins = {
+        action: twin.origin
+        for action, twin in twins.items()
+        if twin in left_out and twin.origin.fault in STOPPING
+    }
+    kept = tuple(
+        replace(action, origin=origins[action]) if action in origins else action
+        for action in system.actions
+        if action not in left_out
+    )
     return replace(system, actions=kept) if left_out else system
 
 
