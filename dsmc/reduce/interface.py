@@ -173,6 +173,8 @@ class Hints(Frozen):
     hides_changes: bool = False
     #: The fairness constraints that the delivery of a discarded message could satisfy.
     relaxed: frozenset[str] = frozenset()
+    #: The actions whose requests are sent as soon as they are possible.
+    senders: frozenset[str] = frozenset()
 
 
 class Reduced(Frozen):

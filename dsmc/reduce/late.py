@@ -90,7 +90,8 @@ class Unnoticed:
         asked += [system.within, *(f.body for f in system.functions)]
         noticed = variables_in([*asked, *self._looked_at(system)])
         bags = {v.name for v in system.variables if _is_endless(v.type)}
-        self._bags = bags.intersection(system.channels) - noticed
+        #: The channels in which more messages disable nothing.
+        self.bags = bags.intersection(system.channels) - noticed
 
     def is_loss(self, action: y.Action) -> bool:
         """Does it take a message out of flight, and nothing else but for what that costs?"""
@@ -99,7 +100,7 @@ class Unnoticed:
         return (
             len(taken) == 1
             and all(st in taken or _written(st) in self._budgets for st in changes)
-            and _written(taken[0]) in self._bags
+            and _written(taken[0]) in self.bags
             and action.name not in self._fired
             and all(total(e, self._functions) for e in head_of(action))
         )
@@ -107,7 +108,7 @@ class Unnoticed:
     def is_consumption(self, action: y.Action) -> bool:
         """Could the message that it receives stay in flight without anything depending on that?"""
         bags = {_written(st) for st in action.body if st in self._taking}
-        return bags <= self._bags and action.name not in self._fired
+        return bags <= self.bags and action.name not in self._fired
 
     # ------------------------------------------------------------ who looks at messages in flight
 

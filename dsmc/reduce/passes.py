@@ -20,7 +20,7 @@ from dsmc.ir import types as t
 from dsmc.ir.access import variables_in
 from dsmc.ir.faults import BYZANTINE
 from dsmc.ir.labels import label_variable
-from dsmc.ir.names import PC
+from dsmc.ir.names import NETWORK, PC
 from dsmc.ir.simplify import simplify_block
 from dsmc.ir.temporal import has_next
 from dsmc.reduce.dead import forgetful
@@ -313,6 +313,32 @@ def _skip_safe_states(part: Reduced, goal: Goal) -> Reduced:
     return part.add(record)
 
 
+def _relax_pacing(part: Reduced, goal: Goal) -> Reduced:
+    source, allowed = part.system, goal.allowed
+    if allowed.saturating or allowed.keep_lengths or not source.channels:
+        return part
+    from dsmc.reduce.protocol.pacing import find_pacing
+    from dsmc.reduce.protocol.saturation import relax_pacing
+
+    pacing = find_pacing(source, goal.select(source))
+    if pacing is None:
+        return part
+    required = goal.list_required(source)
+    kinds = ", ".join(sorted(name.removeprefix(f"{NETWORK}.") for name in pacing.channels))
+    labels = ", ".join(label_variable(source.variable(name)) for name in sorted(pacing.variables))
+    record = Applied(
+        ("saturation",),
+        source,
+        ByEvents(),
+        proves=required,
+        exact=frozenset(),
+        shortest=frozenset(),
+        stop_at=required - goal.probes,
+        phrases=(f"requests saturated ({kinds})", *[f"{labels} chosen when read"] * bool(labels)),
+    )
+    return part.add(record, relax_pacing(source, pacing), senders=pacing.senders)
+
+
 def _rewrite_protocol(part: Reduced, goal: Goal) -> Reduced:
     """Rewrite, reset dead values, and discard dead messages last: their tests make variables look live."""
     source, allowed = part.system, goal.allowed
@@ -356,7 +382,20 @@ def _rewrite_protocol(part: Reduced, goal: Goal) -> Reduced:
         if rewriter.order:
             with blame("rounds"):
                 part = _forget_rounds(part, rewriter.order, decided)
+    if part.hints.senders:
+        with blame("saturation"):
+            part = _send_eagerly(part)
     return replace(part, system=rewriter.discard_dead(part.system))
+
+
+def _send_eagerly(part: Reduced) -> Reduced:
+    from dsmc.reduce.protocol.saturation import send_eagerly
+
+    none = frozenset[str]()
+    record = Applied(
+        ("saturation",), part.system, ByEvents(), proves=part.proves, exact=none, shortest=none
+    )
+    return part.add(record, send_eagerly(part.system, part.hints.senders))
 
 
 def _forget_rounds(part: Reduced, order: Order, kept: Collection[str]) -> Reduced:
@@ -439,7 +478,11 @@ def _discard_dead_messages_fairly(part: Reduced, _: Goal) -> Reduced:
 
 def _find_symmetry(part: Reduced, _: Goal) -> Reduced:
     # The protocol reductions treat all nodes alike, in loops that the detection would reject.
-    sources = (record.source for record in part.applied if isinstance(record.lift, Expand))
+    sources = (
+        record.source
+        for record in part.applied
+        if isinstance(record.lift, Expand) or "saturation" in record.switches
+    )
     return _permute(part, part.system, find_group(next(sources, part.system)))
 
 
@@ -496,6 +539,7 @@ PASSES = (
     Pass(_restore_symmetry, ("symmetry",), liveness=True),
     Pass(_ignore_iteration_order, ("any_order",), liveness=True),
     Pass(_find_temporal_symmetry, ("symmetry",), safety=False, liveness=True),
+    Pass(_relax_pacing, ("saturation",)),
     Pass(_skip_safe_states, ("safe_states",)),
     Pass(_rewrite_protocol, _PROTOCOL),
     Pass(_reset_dead_values, ("dead_values",), liveness=True),

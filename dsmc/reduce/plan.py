@@ -19,13 +19,15 @@ PATIENCE = 1_000_000
 PAYS = 0.6
 #: Proving that steps can be sorted by round takes seconds. It pays for a search of this much work.
 SORTING = 4.0
+#: Saturating requests takes as long and may prove nothing. It waits for a search of this many states.
+SATURATING = 1_000_000
 
 
 class Reductions(Frozen):
     """Which reductions may be used (see `SWITCHES`), and when.
 
     They start `after` this many states of the unreduced system, and those that need a solver after
-    `patience` states more. `pays` and `sorting` are the thresholds of those names.
+    `patience` states more. `pays`, `sorting` and `saturating` are the thresholds of those names.
     With `led`, partial-order reduction is property-guided even for stable violations.
     `schedules` and `chosen` have no effect; they are accepted for compatibility.
     """
@@ -59,6 +61,8 @@ class Reductions(Frozen):
     sorting: float = SORTING
     quiescence: bool = True
     subsystems: bool = True
+    saturation: bool = True
+    saturating: int = SATURATING
 
     @property
     def any(self) -> bool:
@@ -139,6 +143,11 @@ SWITCHES = {
         needs="dead_messages",
         encoding=Encoding.PARTIAL,
     ),
+    "saturation": Switch(
+        "saturated requests",
+        "Do not try a proof in which every possible request is in flight for good.",
+        needs="dead_messages",
+    ),
     "local_steps": Switch(
         "local steps",
         "Do not merge invisible local steps or deliver notifications at once.",
@@ -178,4 +187,4 @@ def only(*switches: str) -> Reductions:
 
 def at_once(reductions: Reductions) -> Reductions:
     """Apply the reductions from the first state on, whatever they cost."""
-    return replace(reductions, after=0, patience=0, pays=1.0, sorting=0.0)
+    return replace(reductions, after=0, patience=0, pays=1.0, sorting=0.0, saturating=0)

@@ -7,7 +7,7 @@ import pytest
 from dsmc.base.frozen import replace
 from dsmc.checker.explicit.attempt import Preparation, Prepared, Query, Reason, Snapshot, follow
 from dsmc.checker.explicit.plan import PYTHON_STATES, plan_searches
-from dsmc.checker.explicit.supervisors import Deadline, OrderFinder, RoundFinder
+from dsmc.checker.explicit.supervisors import Deadline, OrderFinder, RoundFinder, SaturationFinder
 from dsmc.engine.doubts import Doubt, DoubtKind
 from dsmc.engine.outcome import NOT_TOLD, Engine, Explored, Limits, Run, SearchConfig, Statistics
 from dsmc.engine.pumps import ENOUGH
@@ -114,6 +114,38 @@ def test_a_long_search_restarts_only_if_its_steps_can_be_sorted(switch):
         second = plan.send(searched(Cause.ABANDONED))
         assert second.part == answer.parts[0]
         assert isinstance(second.properties, frozenset)  # a checkpoint cannot hash a set
+
+
+@pytest.mark.parametrize(
+    ("proof", "is_proved"),
+    [
+        (searched(proven=(0, 1)), True),
+        (searched(decided={0: NOT_TOLD}, proven=(1,)), False),
+        (doubted(searched(), DoubtKind.ALARM), False),
+        (TOO_LARGE, False),
+    ],
+)
+def test_saturated_requests_prove_everything_or_nothing(proof, is_proved):
+    part = replace(PART, system=SimpleNamespace(channels=("network",)))
+    plan = plan_searches(QUERY)
+    next(plan)
+    plan.send(TOO_LARGE)
+    attempt = plan.send(Prepared((part,)))
+    (finder,) = (s for s in attempt.supervisors if isinstance(s, SaturationFinder))
+
+    def abandons(states, growth):
+        advice = finder.advise(attempt, Snapshot(states, growth, 1.0))
+        return follow(advice, lambda _: Prepared((part.add(record("saturation")),)))
+
+    assert [abandons(10**5, 2), abandons(10**6, 0.9), abandons(10**6, 2)] == [False, False, True]
+    assert plan.send(searched(Cause.ABANDONED)).reason is Reason.SATURATION
+    if is_proved:
+        with pytest.raises(StopIteration) as end:
+            plan.send(proof)
+        assert end.value.value.proven == {0, 1}
+    else:
+        again = plan.send(proof)
+        assert (again.properties, again.reductions.saturation) == ({0, 1}, False)
 
 
 def test_the_solver_is_asked_last():

@@ -87,6 +87,21 @@ invariant behind { exists c in Client: c.ballot >= Server.1.seen }
 invariant fresh { forall c in Client: not c.told }""",
         "rejections",
     ),
+    "polling": (
+        """message Ask(n: 0..1)
+message Answer(n: 0..1)
+role Server { var seen: 0..1; on Ask(n) { seen := max(seen, n); reply Answer(seen) } }
+role Client {
+  var want: 0..1
+  var got: 0..1
+  var busy: bool
+  action raise { want := 1 }
+  action ask when not busy { busy := true; send Ask(want) to Server.1 }
+  on Answer(n) { busy := false; got := max(got, n) }
+}
+invariant behind { Client.1.got <= Client.1.want }""",
+        "saturation",
+    ),
     "calls": (
         """message Request
 message Answer

@@ -58,6 +58,7 @@ class Reason(enum.Enum):
     COMPILED = "too large for Python"
     STATIC_REDUCTIONS = "static reductions"
     SOLVER_REDUCTIONS = "solver-based reductions"
+    SATURATION = "saturated requests"
     SHORTEST_TRACE = "shortest trace"
     RANGE_ERROR = "confirm a range error"
     UNBOUNDED_CHANNEL = "unbounded channel"

@@ -33,8 +33,11 @@ from dsmc.checker.explicit.supervisors import (
     Deadline,
     OrderFinder,
     RoundFinder,
+    SaturationFinder,
     SlowProperties,
+    is_saturated,
 )
+from dsmc.engine.doubts import Doubt
 from dsmc.engine.outcome import Explored, Lived, Lives, Verdict
 from dsmc.engine.pumps import ENOUGH
 from dsmc.engine.search import is_over
@@ -45,6 +48,8 @@ from dsmc.reduce.interface import Reduced
 PYTHON_STATES = 3_000
 #: The share of the remaining time reserved for finding the traces of stable violations.
 TRACE_RESERVE = 0.4
+#: A search with saturated requests is given up after this many states.
+SATURATED_STATES = 3_000_000
 _NEVER_BLOCKS = "no_deadlock: proved without a search, because no process can block"
 _FULL_HISTORIES = "the monitors were inconclusive, so guarantees were checked on full histories"
 
@@ -203,6 +208,8 @@ class _Escalation:
         self._stages: list[Explored] = []
         self._notes: list[str] = []
         self._parts: tuple[Reduced, ...] = ()
+        #: The defects of the attempts that were given up.
+        self._defects: list[Doubt] = []
 
     def plan(self) -> Steps[Round]:
         query = self._query
@@ -219,18 +226,55 @@ class _Escalation:
         if not static.parts or (settled and self._open <= query.limits.aside):
             last = _end_early(static)
         else:
-            last = yield from self._sort_if_large(request, static)
+            last = yield from self._saturate_if_large(request, static)
+            last = replace(last, doubts=(*last.doubts, *self._defects))
         if settled and assumed <= last.proven:
             last = replace(last, proven=last.proven | settled)
             self._notes.append(_NEVER_BLOCKS)
         return Round(merge.merge_stages(self._stages, last, self._notes), self._parts)
 
-    def _sort_if_large(self, request: Preparation, static: Prepared) -> Plan:
+    def _saturate_if_large(self, request: Preparation, static: Prepared) -> Plan:
+        """Search, and try a proof with saturated requests on the way. If that fails, start again."""
+        saturated = static
+        if not is_saturated(static):
+            finder = SaturationFinder(request)
+            found = yield from self._sort_if_large(request, static, finder)
+            self._defects += finder.doubts
+            if (
+                not finder.saturated
+                or found.doubts
+                or found.statistics.cause is not Cause.ABANDONED
+            ):
+                return found
+            saturated = finder.saturated
+        if proof := (yield from self._prove(saturated.parts)):
+            return proof
+        exact = replace(request.reductions, saturation=False, sorting=0.0)
+        request = replace(request, reductions=exact)
+        static = yield request
+        if not static.parts:
+            return _end_early(static)
+        return (yield from self._reduce_statically(static))
+
+    def _prove(self, parts: tuple[Reduced, ...]) -> Steps[Explored | None]:
+        """Search an over-approximation whose runs do not lift. Return None unless it proves all."""
+        budget = Budget(SATURATED_STATES)
+        attempt = Attempt(Reason.SATURATION, self._open, self._config, budget, traces=False)
+        found = yield from _search_parts(self._query, attempt, parts)
+        defects = (doubt for doubt in found.doubts if doubt.kind.is_defect)
+        self._defects += (replace(doubt, properties=frozenset()) for doubt in defects)
+        has_runs = not found.decided.keys() <= self._query.limits.aside
+        if has_runs or found.doubts or not found.statistics.complete:
+            return None
+        self._parts = parts
+        return found
+
+    def _sort_if_large(self, request: Preparation, static: Prepared, other: Supervisor) -> Plan:
         """Search, and start again with the steps sorted by round if that promises to pay."""
         finder = RoundFinder(request)
-        found = yield from self._reduce_statically(static, finder)
+        found = yield from self._reduce_statically(static, finder, other)
         if finder.sorted and not found.doubts and found.statistics.cause is Cause.ABANDONED:
-            return (yield from self._reduce_statically(finder.sorted))
+            return (yield from self._reduce_statically(finder.sorted, other))
         return replace(found, doubts=(*found.doubts, *finder.doubts))
 
     def _reduce_statically(self, static: Prepared, *first: Supervisor) -> Plan:

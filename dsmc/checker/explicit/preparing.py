@@ -21,6 +21,7 @@ from dsmc.checker.explicit.reduced.ordering import Ordering, first_states, half_
 from dsmc.checker.explicit.reduced.pausable import Pausable
 from dsmc.engine.doubts import blame
 from dsmc.engine.time_left import TimeLeft
+from dsmc.ir.system import System
 from dsmc.reduce.interface import Goal
 from dsmc.reduce.por.stubborn import NoOrderError
 from dsmc.reduce.proofs import Proofs
@@ -64,6 +65,8 @@ class Preparer:
             with blame("quiescence"):
                 restated = restate_as_quiescence(self._machine.system, goal)
             return Prepared((restated,) if restated else ())
+        if request.reason is Reason.SATURATION and not _may_saturate(self._machine.system, goal):
+            return Prepared(())
         from dsmc.reduce.passes import reduce_system
 
         parts = reduce_system(self._machine.system, goal)
@@ -113,3 +116,11 @@ class Preparer:
         # Dead steps alone are no reason to restart a running search.
         allowed = request.reductions.without(("dead_steps",) if request.work else ())
         return Ordering(names, allowed, keeps_levels, tick, self._proofs)
+
+
+def _may_saturate(system: System, goal: Goal) -> bool:
+    """If not, the other analyses need not be repeated."""
+    from dsmc.reduce.protocol.pacing import find_pacing
+
+    with blame("saturation"):
+        return find_pacing(system, goal.select(system)) is not None

@@ -12,6 +12,7 @@ so the advice is the same under any load.
 from __future__ import annotations
 
 import itertools
+from collections.abc import Sequence
 
 from dsmc.base.frozen import replace
 from dsmc.checker.explicit.attempt import (
@@ -27,7 +28,7 @@ from dsmc.checker.explicit.attempt import (
 from dsmc.engine.doubts import Doubt, DoubtKind
 from dsmc.engine.outcome import Explored, Run
 from dsmc.engine.stop import Cause
-from dsmc.reduce.interface import Expand, list_switches
+from dsmc.reduce.interface import Expand, Reduced, list_switches
 
 #: If each level is this much larger than the one before, the search is expected to take this many
 #: times as much work as it has so far. Level sizes usually follow a bell curve.
@@ -145,9 +146,48 @@ class RoundFinder:
         self._is_open = False
         prepared: Prepared = yield self._request
         self.doubts = tuple(replace(doubt, properties=frozenset()) for doubt in prepared.doubts)
-        if "rounds" in list_switches(record for part in prepared.parts for record in part.applied):
+        if _uses("rounds", prepared.parts):
             self.sorted = prepared
         return self.sorted is not None
+
+
+class SaturationFinder:
+    """Once a search is large and still grows, asks whether its requests can be saturated, and abandons
+    it if so. `doubts` are the defects of that analysis, which touch no property.
+    """
+
+    def __init__(self, request: Preparation) -> None:
+        allowed = request.reductions
+        at_once = replace(allowed, sorting=0.0, saturating=0)
+        self._request = replace(request, reason=Reason.SATURATION, reductions=at_once)
+        self._states = allowed.saturating
+        self._is_open = (
+            allowed.allows("saturation") and self._states > 0 and not allowed.keep_lengths
+        )
+        self.saturated: Prepared | None = None
+        self.doubts: tuple[Doubt, ...] = ()
+
+    def advise(self, attempt: Attempt, now: Snapshot) -> Advice:
+        """See `Supervisor`."""
+        is_long = now.states >= self._states and now.growth > 1
+        if not (self._is_open and is_long and attempt.part and attempt.part.system.channels):
+            return False
+        self._is_open = False
+        undecided = attempt.properties - now.decided
+        prepared: Prepared = yield replace(self._request, properties=undecided)
+        self.doubts = tuple(replace(doubt, properties=frozenset()) for doubt in prepared.doubts)
+        loses_order = _uses("rounds", (attempt.part,)) and not _uses("rounds", prepared.parts)
+        self.saturated = prepared if is_saturated(prepared) and not loses_order else None
+        return self.saturated is not None
+
+
+def is_saturated(prepared: Prepared) -> bool:
+    """Return whether the systems can only prove properties, because their requests are saturated."""
+    return _uses("saturation", prepared.parts)
+
+
+def _uses(switch: str, parts: Sequence[Reduced]) -> bool:
+    return switch in list_switches(record for part in parts for record in part.applied)
 
 
 class BugHunter:

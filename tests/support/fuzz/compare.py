@@ -120,7 +120,7 @@ def is_out_of_time(report):
 
 
 def _configure(way):
-    allowed = Reductions(after=0, sorting=0.0).without(
+    allowed = Reductions(after=0, sorting=0.0, saturating=0).without(
         s for s in SWITCHES if f"no-{s}" in way.options
     )
     return replace(

@@ -19,6 +19,7 @@ from tests.support.generator.shapes import (
     near_misses,
     notifications,
     quorums,
+    replication,
     tallies,
     throws,
     timing,
@@ -65,6 +66,7 @@ SHAPES = {
     "faulty closure": Shape(
         closure.write_closure, 4, ("restart", "restart", "duplicate", "crash", "byzantine"), _SAFETY
     ),
+    "replication": Shape(replication.write_replication, 4, mixes=_SAFETY, additions=0.6),
     "tallies": Shape(tallies.write_tallies, 6, mixes=_SAFETY),
     "notifications": Shape(
         notifications.write_notifications, 8, mixes=(("lasting",),) * 3 + _SAFETY
