@@ -77,6 +77,7 @@ SYSTEMS = (
         "agreement atomic_commit_ac1",
     ),
     System("Paxos with a nack", PRODUCTION / "styles" / "paxos_nack.dsm", "rounds", "target"),
+    System("full Raft, 2 terms", SHIPPED / "full_raft.dsm", "saturation", "", "TERMS=2 ENTRIES=2"),
     System("Safekeeper", PRODUCTION / "protocols" / "safekeeper.dsm", "any_order", "small"),
     System("BookKeeper", PRODUCTION / "protocols" / "bookkeeper.dsm", "rejections", "small"),
     System(

@@ -122,6 +122,12 @@ def test_a_crash_between_two_writes_keeps_the_older_value():
     assert (counts["rounds"], counts["forgotten"]) == (1, 0)
 
 
+@pytest.mark.slow
+def test_duplication_does_not_hide_the_crash_in_a_delivery():
+    system = system_of(terms(rest="faults { restart N at most 1; duplicate }"))
+    assert compare(system, replace(SORTED, late=True), limit=30_000)["rounds"] == 1
+
+
 def test_a_decision_on_the_votes_of_any_round_comes_last():
     text = """spec lockstep
 message Vote(r: 0..1) counted
