@@ -434,7 +434,7 @@ class _Execution:
     def _search_with_fewer_faults(self, query: Query, hunt: Hunt) -> Explored:
         reason, alarms = hunt.reason, hunt.part.stop_at if hunt.part else frozenset()
         system = restrict_faults(self._machine.system, once=reason is Reason.FEWER_FAULTS)
-        static = query.reductions.without(("partial_order", "dead_steps"))
+        static = query.reductions.without(("partial_order", "dead_steps", "saturation"))
         static = replace(static, after=0) if alarms else static  # observers would use up its time
         query = replace(query, reductions=static, config=replace(query.config, engine="c"))
         found = self._runner.decide(PythonMachine(system), query, reason.value, self._note)
