@@ -55,7 +55,7 @@ def log(**changes):
 
 def compare(system, allowed=SATURATED, limit=6_000):
     """Assert that no run is lost. Return None if nothing was saturated, or else the names that the
-    saturated system decides.
+    saturated system decides. With a range error it proves nothing, so that is not compared.
     """
     part = reduce_whole(system, allowed)
     if "saturation" not in list_switches(part.applied):
@@ -63,12 +63,12 @@ def compare(system, allowed=SATURATED, limit=6_000):
     asked = variables_in(e for prop in system.properties for e in of_property(prop))
     names = {y.Invariant: sorted(asked)}
     full, reduced = PythonMachine(system), PythonMachine(part.system)
-    (expected, _), (found, _) = (observations(m, names, limit) for m in (full, reduced))
+    found, _ = observations(reduced, names, limit)
     every = frozenset(range(len(system.properties)))
-    before, after = (explore(m, every, to_the_end=True).decided for m in (full, reduced))
-    if full.error not in after:  # otherwise nothing is said to hold
-        assert before.keys() <= after.keys()
-        assert expected <= found or get_rewriting(part).notifications
+    after = explore(reduced, every, to_the_end=True).decided
+    if full.error not in after:
+        assert explore(full, every, to_the_end=True).decided.keys() <= after.keys()
+        assert observations(full, names, limit)[0] <= found or get_rewriting(part).notifications
     return {system.properties[number].name for number in after}
 
 
@@ -93,6 +93,48 @@ def test_a_cursor_stays_within_its_log():
 def test_a_cursor_beyond_its_log_is_still_a_range_error(changes):
     assert words(decide(log(**changes), NO_REDUCTIONS))["no_range_error"] == "violated"
     assert compare(system_of(log(**changes))) == {"no_range_error"}
+
+
+def test_a_read_after_a_write_chooses_again():
+    system = system_of("""spec phases
+message Ask(v: 0..1)
+message Answer
+role L {
+  var phase: 0..1 = 0
+  action ask when phase == 0 { phase := 1; send Ask(phase) to F.1 }
+  on Answer { phase := 0 }
+}
+role F {
+  var seen: 0..1 = 0
+  on Ask(v) { seen := v; reply Answer }
+}
+invariant p { F.1.seen == 0 }
+""")
+    assert compare(system) == {"p"}
+
+
+def test_a_pick_may_test_the_cursor_of_what_it_picks():
+    system = system_of("""spec picked
+message Ask(prev: 0..1, v: 0..1)
+message Answer(n: 0..1)
+role L {
+  var log: seq<0..1, 2> = []
+  var slot: map<F, 1..3> = [g: 1 for g in F]
+  action append when log.len < 2 { log += 1 }
+  action ask {
+    pick f in F where slot[f] <= log.len
+    send Ask(slot[f] - 1, log[slot[f] - 1]) to f
+  }
+  on Answer(n) from f { slot[f] := min(n + 1, log.len) + 1 }
+}
+role F[2] {
+  var seen: 0..1 = 0
+  on Ask(prev, v) { seen := prev; reply Answer(prev) }
+}
+faults { duplicate }
+reachable second { F.1.seen == 1 and F.2.seen == 0 }
+""")
+    assert compare(system) == {"second"}
 
 
 @pytest.mark.parametrize(
@@ -136,8 +178,8 @@ def test_full_raft_forgets_its_refusals_and_old_terms():
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("batch", range(60 if is_evening() else 1))
-def test_five_generated_specs_to_which_it_applies(batch):
+@pytest.mark.parametrize("batch", range(100 if is_evening() else 1))
+def test_three_generated_specs_that_it_could_prove(batch):
     count = 0
     for seed in itertools.count(1_000 * batch):
         draft = draw_draft(Random(seed), "replication", shrink=seed % 3)
@@ -150,11 +192,12 @@ def test_five_generated_specs_to_which_it_applies(batch):
                 PythonMachine(system), frozenset(), to_the_end=True, limits=Limits(1_000)
             )
             if small.statistics.complete:
-                count += compare(system, replace(SATURATED, **others)) is not None
+                decided = compare(system, replace(SATURATED, **others))
+                count += decided is not None and "no_range_error" not in decided
         except (TooLarge, Mistakes):
             continue
         except AssertionError as error:
             error.add_note(f"seed {seed}:\n{text}")
             raise
-        if count == 5:
+        if count == 3:
             break

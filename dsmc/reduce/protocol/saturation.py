@@ -122,8 +122,10 @@ class _Relaxation:
         """`chosen` has the values of the places that were read, and not written since."""
         result: list[s.Statement] = []
         known = dict(chosen)
-        for st in itertools.filterfalse(self._is_dropped, block):
-            places = self._list_places([] if isinstance(st, s.Mark) else s.exprs_of(st))
+        for st in (part for whole in block for part in self._split_pick(whole)):
+            is_kept = not self._is_dropped(st)
+            is_evaluated = is_kept and not isinstance(st, s.Mark)
+            places = self._list_places(s.exprs_of(st) if is_evaluated else [])
             for place in (place for place in places if place not in known):
                 known[place] = value = self._make_name(place.type)
                 result.append(self._choose(value, places[place]))
@@ -135,9 +137,16 @@ class _Relaxation:
                 and x.free_names(place).isdisjoint(bound)
             }
             inside = later if isinstance(st, s.For | s.While) else known
-            result += self._rewrite_statement(st, known, inside)
-            known = later
+            if is_kept:
+                result += self._rewrite_statement(st, known, inside)
+            known = later  # a dropped write also changes the real value
         return tuple(result)
+
+    def _split_pick(self, st: s.Statement) -> s.Block:
+        """Test a pacing variable after the pick, because its key may be what is picked."""
+        if isinstance(st, s.Pick) and self._list_places([st.where]):
+            return replace(st, where=x.TRUE), s.Require(st.where)
+        return (st,)
 
     def _rewrite_statement(
         self, st: s.Statement, known: Mapping[x.Expr, x.Expr], inside: Mapping[x.Expr, x.Expr]

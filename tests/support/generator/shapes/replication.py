@@ -58,6 +58,8 @@ def write_replication(rng):
             f"action ask when {has_news.replace('slot[f]', '1')} {{ pick f in F; "
             f"if not ({is_idle}) {{ return }}; {ask}; {mark} }}",
             f"timeout ask {{ for f in F {{ if {is_idle} {{ {mark}; {ask} }} }} }}",
+            f"action ask(f in F) {{ if {is_idle} {{ {mark}; if not ({is_idle}) {{ {ask} }} }} }}",
+            f"action ask {{ pick f in F where {is_idle} and {has_news}; {mark}; {ask} }}",
             f"action beat(f in F) when {has_news} {{ {ask} }}",
         )
     )
