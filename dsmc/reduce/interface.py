@@ -121,6 +121,10 @@ class Fallback(Frozen):
 
 #: What a failing step would still have done depends on the order of names and steps.
 KEEP_ORDER = Fallback(DoubtKind.RANGE_ERROR, 1, Disable(("symmetry", "partial_order")))
+#: Hidden steps can close a cycle. Symmetry adds no runs, so it is the last to go.
+SYMMETRY_ALONE = Fallback(
+    DoubtKind.SPURIOUS_RUN, 2, Disable(("dead_messages", "slices", "dead_values"))
+)
 
 
 # ---------------------------------------------------------------- records

@@ -1,18 +1,17 @@
 """The static reductions in the order in which they apply, each with its claims (see `interface`).
 
-Analyses that only some systems need are imported when they run. The reductions that need a solver
-come after these, in `checker.explicit.reduced.ordering`.
+The passes that rewrite a protocol are defined in `protocol.passes`. Analyses that only some systems need
+are imported when they run. Partial-order reduction comes last, in `checker.explicit.reduced.ordering`.
 """
 
 from __future__ import annotations
 
 import operator
-from collections.abc import Callable, Collection, Sequence
-from typing import TYPE_CHECKING
+from collections.abc import Callable, Sequence
 
 from dsmc.base.frozen import Frozen, replace
 from dsmc.engine.doubts import DoubtKind, blame
-from dsmc.engine.liveness.asked import temporal
+from dsmc.engine.liveness.asked import tolerates_stuttering
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
@@ -20,12 +19,10 @@ from dsmc.ir import types as t
 from dsmc.ir.access import variables_in
 from dsmc.ir.faults import BYZANTINE
 from dsmc.ir.labels import label_variable
-from dsmc.ir.names import NETWORK, PC
 from dsmc.ir.simplify import simplify_block
-from dsmc.ir.temporal import has_next
-from dsmc.reduce.dead import forgetful
 from dsmc.reduce.interface import (
     KEEP_ORDER,
+    SYMMETRY_ALONE,
     Applied,
     ByEvents,
     Consume,
@@ -34,7 +31,6 @@ from dsmc.reduce.interface import (
     Fallback,
     Goal,
     Identity,
-    KeepLengths,
     Reduced,
     RefineMonitor,
     Stepwise,
@@ -42,23 +38,23 @@ from dsmc.reduce.interface import (
 )
 from dsmc.reduce.late import without_losses
 from dsmc.reduce.nonblocking import prove_no_deadlock
-from dsmc.reduce.protocol.result import NEED_IDLE_STEPS, Rewriting
+from dsmc.reduce.protocol.passes import (
+    PROTOCOL,
+    discard_dead_messages_fairly,
+    reset_dead_values,
+    rewrite_protocol,
+    saturate_requests,
+)
 from dsmc.reduce.slice import Slice, slice_with_fairness, sliced, slices
 from dsmc.reduce.symmetry.choices import PRESERVED
 from dsmc.reduce.symmetry.detect import find_group, relax_order, restore_symmetry
 from dsmc.reduce.symmetry.local_names import make_locals_optional
 from dsmc.reduce.symmetry.permute import Symmetric, Values
 
-if TYPE_CHECKING:
-    from dsmc.reduce.rounds.order import Order
-
 _SPURIOUS, _GROWTH = DoubtKind.SPURIOUS_RUN, DoubtKind.GROWTH
-_PROTOCOL = ("dead_messages", "quorums", "local_steps")
 _ORDER_MATTERS = (
     "symmetry was restricted, because the order of a loop, quantifier or `choose` may matter"
 )
-#: Hidden steps can close a cycle. Symmetry adds no runs, so it is the last to go.
-_SYMMETRY_ALONE = Fallback(_SPURIOUS, 2, Disable(("dead_messages", "slices", "dead_values")))
 
 
 def _add_monitors(part: Reduced, goal: Goal) -> Reduced:
@@ -124,7 +120,7 @@ def _slice(part: Reduced, goal: Goal) -> tuple[Reduced, ...]:
     source, every = part.system, part.names
     if not goal.temporal:
         found = _choose_slices(source, goal)
-    elif _tolerates_stuttering(source):
+    elif tolerates_stuttering(source):
         may_fail = any(isinstance(prop, y.NoError) for prop in goal.select(source))
         found = (slice_with_fairness(source, may_fail=may_fail),)
     else:
@@ -140,7 +136,7 @@ def _slice(part: Reduced, goal: Goal) -> tuple[Reduced, ...]:
         proves=every,
         exact=every,
         shortest=every,
-        fallbacks=(_SYMMETRY_ALONE,),
+        fallbacks=(SYMMETRY_ALONE,),
         phrases=(phrase,),
     )
     return tuple(part.add(record, one.system, hides_changes=True) for one in found)
@@ -313,169 +309,6 @@ def _skip_safe_states(part: Reduced, goal: Goal) -> Reduced:
     return part.add(record)
 
 
-def _relax_pacing(part: Reduced, goal: Goal) -> Reduced:
-    source, allowed = part.system, goal.allowed
-    if allowed.saturating or allowed.keep_lengths or not source.channels:
-        return part
-    from dsmc.reduce.protocol.pacing import find_pacing
-    from dsmc.reduce.protocol.saturation import relax_pacing
-
-    pacing = find_pacing(source, goal.select(source))
-    if pacing is None:
-        return part
-    required = goal.list_required(source)
-    kinds = ", ".join(sorted(name.removeprefix(f"{NETWORK}.") for name in pacing.channels))
-    labels = ", ".join(label_variable(source.variable(name)) for name in sorted(pacing.variables))
-    record = Applied(
-        ("saturation",),
-        source,
-        ByEvents(),
-        proves=required,
-        exact=frozenset(),
-        shortest=frozenset(),
-        stop_at=required - goal.probes,
-        phrases=(f"requests saturated ({kinds})", *[f"{labels} chosen when read"] * bool(labels)),
-    )
-    return part.add(record, relax_pacing(source, pacing), senders=pacing.senders)
-
-
-def _rewrite_protocol(part: Reduced, goal: Goal) -> Reduced:
-    """Rewrite, reset dead values, and discard dead messages last: their tests make variables look live."""
-    source, allowed = part.system, goal.allowed
-    if allowed.keep_lengths:
-        traced = (prop for prop in source.properties if prop.name in goal.traced)
-        idles = any(isinstance(prop, NEED_IDLE_STEPS) for prop in traced)
-        queues = any(isinstance(source.variable(name).type, t.Map) for name in source.channels)
-        allowed = allowed.without(_PROTOCOL if idles or queues else _PROTOCOL[1:])
-    has_protocol = source.channels or any(v.name.endswith(PC) for v in source.variables)
-    if not (allowed.protocol and has_protocol):
-        return part
-    from dsmc.reduce.protocol.rewrite import Rewriter
-
-    rewriter = Rewriter(
-        source,
-        dead_messages=allowed.dead_messages,
-        quorums=allowed.quorums,
-        local_steps=allowed.local_steps,
-        rejections=allowed.rejections and not allowed.keep_lengths,
-        tallies=allowed.allows("tallies"),
-        rounds=allowed.allows("rounds") and not (allowed.keep_lengths or allowed.sorting),
-    )
-    if (rewriting := rewriter.rewriting) is None:
-        return part
-    fallbacks = [
-        Fallback(_SPURIOUS, 3, KeepLengths()),
-        Fallback(_GROWTH, 3, Disable(_PROTOCOL)),
-    ]
-    if rewriting.rejections:  # the coarsest goes first
-        fallbacks += (Fallback(on, 1, Disable(("rejections",))) for on in (_SPURIOUS, _GROWTH))
-    if rewriting.quorums and rewriting.shortens_queues:  # they ignore the order of a queue
-        fallbacks += (Fallback(on, 2, Disable(("quorums",))) for on in (_SPURIOUS, _GROWTH))
-    if rewriting.merges_local_steps:  # an error in a merged step hides the state before that step
-        fallbacks.append(Fallback(DoubtKind.HIDDEN_STATES, 3, KeepLengths()))
-    exact = list_names(filter(rewriting.keeps_length, source.properties))
-    part = part.add(_record_rewriting(rewriting, exact, fallbacks), rewriter.system)
-    if allowed.dead_values:
-        decided = rewriter.decisions.variables
-        with blame("dead_values"):
-            part = _forget(part, {*rewriter.emptied, *decided})
-        if rewriter.order:
-            with blame("rounds"):
-                part = _forget_rounds(part, rewriter.order, decided)
-    if part.hints.senders:
-        with blame("saturation"):
-            part = _send_eagerly(part)
-    return replace(part, system=rewriter.discard_dead(part.system))
-
-
-def _send_eagerly(part: Reduced) -> Reduced:
-    from dsmc.reduce.protocol.saturation import send_eagerly
-
-    none = frozenset[str]()
-    record = Applied(
-        ("saturation",), part.system, ByEvents(), proves=part.proves, exact=none, shortest=none
-    )
-    return part.add(record, send_eagerly(part.system, part.hints.senders))
-
-
-def _forget_rounds(part: Reduced, order: Order, kept: Collection[str]) -> Reduced:
-    from dsmc.reduce.rounds.forget import forget_variables
-
-    system, forgotten = forget_variables(part.system, order, kept)
-    return _record_resets(part, "rounds", system, forgotten)
-
-
-def _record_rewriting(
-    rewriting: Rewriting, exact: frozenset[str], fallbacks: Sequence[Fallback]
-) -> Applied:
-    used = {
-        "dead_messages": rewriting.dead,
-        "quorums": rewriting.quorums,
-        "tallies": rewriting.tallies,
-        "rejections": rewriting.rejections,
-        "rounds": rewriting.clocks is not None,
-        "local_steps": rewriting.merges_local_steps or rewriting.notifications,
-    }
-    return Applied(
-        tuple(switch for switch, applies in used.items() if applies),
-        rewriting.source,
-        Expand(rewriting),
-        proves=list_names(rewriting.source.properties),
-        exact=exact,
-        shortest=exact,
-        fallbacks=tuple(fallbacks),
-        phrases=tuple(rewriting.describe()),
-    )
-
-
-def _reset_dead_values(part: Reduced, _: Goal) -> Reduced:
-    is_done = any(isinstance(record.lift, Expand) for record in part.applied)
-    return part if is_done or not _tolerates_stuttering(part.system) else _forget(part, ())
-
-
-def _forget(part: Reduced, skipped: Collection[str]) -> Reduced:
-    less = forgetful(part.system, skipped)
-    forgotten = tuple(dict.fromkeys(name for name, _ in less.found))
-    return _record_resets(part, "dead_values", less.system, forgotten)
-
-
-def _record_resets(
-    part: Reduced, switch: str, system: y.System, forgotten: tuple[str, ...]
-) -> Reduced:
-    source, every = part.system, part.names
-    if not forgotten:
-        return part
-    labels = dict.fromkeys(label_variable(source.variable(name)) for name in forgotten)
-    record = Applied(
-        (switch,),
-        source,
-        Stepwise(forgotten),
-        proves=every,
-        exact=every,
-        shortest=every,
-        fallbacks=(_SYMMETRY_ALONE,),
-        phrases=(f"{'old' if switch == 'rounds' else 'dead'} values of {', '.join(labels)} reset",),
-    )
-    return part.add(record, system, hides_changes=True)
-
-
-def _discard_dead_messages_fairly(part: Reduced, _: Goal) -> Reduced:
-    """As in `_rewrite_protocol`, dead messages are found before values are reset, and discarded after."""
-    if not (part.system.channels and _tolerates_stuttering(part.system)):
-        return part
-    from dsmc.reduce.liveness import discard_dead_fairly
-
-    resets = tuple(record for record in part.applied if "dead_values" in record.switches)
-    found = discard_dead_fairly(resets[0].source if resets else part.system, part.system)
-    if found is None:
-        return part
-    keep = Fallback(_SPURIOUS, 1, Disable(("dead_messages",)))
-    record = _record_rewriting(found.rewriting, frozenset(), [keep])
-    before = part.applied[: len(part.applied) - len(resets)]
-    hints = replace(part.hints, hides_changes=True, relaxed=found.relaxed)
-    return Reduced(found.system, (*before, record, *resets), hints)
-
-
 def _find_symmetry(part: Reduced, _: Goal) -> Reduced:
     # The protocol reductions treat all nodes alike, in loops that the detection would reject.
     sources = (
@@ -512,10 +345,6 @@ def _list_errors(system: y.System) -> frozenset[str]:
     return list_names(prop for prop in system.properties if isinstance(prop, y.NoError))
 
 
-def _tolerates_stuttering(system: y.System) -> bool:
-    return not any(has_next(prop.formula) for _, prop in temporal(system))
-
-
 class Pass(Frozen):
     """A reduction that runs if one of its switches is on. If it does not apply, it returns its input.
 
@@ -539,11 +368,11 @@ PASSES = (
     Pass(_restore_symmetry, ("symmetry",), liveness=True),
     Pass(_ignore_iteration_order, ("any_order",), liveness=True),
     Pass(_find_temporal_symmetry, ("symmetry",), safety=False, liveness=True),
-    Pass(_relax_pacing, ("saturation",)),
+    Pass(saturate_requests, ("saturation",)),
     Pass(_skip_safe_states, ("safe_states",)),
-    Pass(_rewrite_protocol, _PROTOCOL),
-    Pass(_reset_dead_values, ("dead_values",), liveness=True),
-    Pass(_discard_dead_messages_fairly, ("dead_messages",), safety=False, liveness=True),
+    Pass(rewrite_protocol, PROTOCOL),
+    Pass(reset_dead_values, ("dead_values",), liveness=True),
+    Pass(discard_dead_messages_fairly, ("dead_messages",), safety=False, liveness=True),
     Pass(_find_symmetry, ("symmetry",)),
 )
 

@@ -12,8 +12,7 @@ from dsmc.engine.doubts import Doubt, DoubtKind
 from dsmc.engine.outcome import NOT_TOLD, Engine, Explored, Limits, Run, SearchConfig, Statistics
 from dsmc.engine.pumps import ENOUGH
 from dsmc.engine.stop import Cause, Stop
-from dsmc.reduce.interface import Applied, Identity, Led, Reduced
-from dsmc.reduce.passes import KEEP_ORDER
+from dsmc.reduce.interface import KEEP_ORDER, Applied, Identity, Led, Reduced
 from dsmc.reduce.plan import NO_REDUCTIONS, Reductions, at_once
 
 ERROR = 2

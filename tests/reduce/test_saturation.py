@@ -63,12 +63,16 @@ def compare(system, allowed=SATURATED, limit=6_000):
     asked = variables_in(e for prop in system.properties for e in of_property(prop))
     names = {y.Invariant: sorted(asked)}
     full, reduced = PythonMachine(system), PythonMachine(part.system)
-    found, _ = observations(reduced, names, limit)
+    errors = explore(reduced, frozenset({full.error}), limits=Limits(limit))
+    if full.error in errors.decided:
+        return {"no_range_error"}
+    if not errors.statistics.complete:
+        raise TooLarge
     every = frozenset(range(len(system.properties)))
-    after = explore(reduced, every, to_the_end=True).decided
-    if full.error not in after:
-        assert explore(full, every, to_the_end=True).decided.keys() <= after.keys()
-        assert observations(full, names, limit)[0] <= found or get_rewriting(part).notifications
+    before, after = (explore(m, every, to_the_end=True).decided for m in (full, reduced))
+    assert before.keys() <= after.keys()
+    (expected, _), (found, _) = (observations(m, names, limit) for m in (full, reduced))
+    assert expected <= found or get_rewriting(part).notifications
     return {system.properties[number].name for number in after}
 
 

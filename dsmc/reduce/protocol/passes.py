@@ -1,0 +1,205 @@
+"""The passes that rewrite a protocol, each with its claims (see `reduce.interface`).
+
+The reset of dead values is one of them, because it runs between the two phases of a rewriting.
+The analyses are imported when they run.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Sequence
+from typing import TYPE_CHECKING
+
+from dsmc.base.frozen import replace
+from dsmc.engine.doubts import DoubtKind, blame
+from dsmc.engine.liveness.asked import tolerates_stuttering
+from dsmc.ir import system as y
+from dsmc.ir import types as t
+from dsmc.ir.labels import label_variable
+from dsmc.ir.names import NETWORK, PC
+from dsmc.reduce.dead import forgetful
+from dsmc.reduce.interface import (
+    SYMMETRY_ALONE,
+    Applied,
+    ByEvents,
+    Disable,
+    Expand,
+    Fallback,
+    Goal,
+    KeepLengths,
+    Reduced,
+    Stepwise,
+    list_names,
+)
+from dsmc.reduce.protocol.result import NEED_IDLE_STEPS, Rewriting
+
+if TYPE_CHECKING:
+    from dsmc.reduce.rounds.order import Order
+
+_SPURIOUS, _GROWTH = DoubtKind.SPURIOUS_RUN, DoubtKind.GROWTH
+#: The switches of `rewrite_protocol`.
+PROTOCOL = ("dead_messages", "quorums", "local_steps")
+
+
+def saturate_requests(part: Reduced, goal: Goal) -> Reduced:
+    """Relax the pacing of requests. `rewrite_protocol` then sends them eagerly."""
+    source, allowed = part.system, goal.allowed
+    if allowed.saturating or allowed.keep_lengths or not source.channels:
+        return part
+    from dsmc.reduce.protocol.pacing import find_pacing
+    from dsmc.reduce.protocol.saturation import relax_pacing
+
+    pacing = find_pacing(source, goal.select(source))
+    if pacing is None:
+        return part
+    required = goal.list_required(source)
+    kinds = ", ".join(sorted(name.removeprefix(f"{NETWORK}.") for name in pacing.channels))
+    labels = ", ".join(label_variable(source.variable(name)) for name in sorted(pacing.variables))
+    record = Applied(
+        ("saturation",),
+        source,
+        ByEvents(),
+        proves=required,
+        exact=frozenset(),
+        shortest=frozenset(),
+        stop_at=required - goal.probes,
+        phrases=(f"requests saturated ({kinds})", *[f"{labels} chosen when read"] * bool(labels)),
+    )
+    return part.add(record, relax_pacing(source, pacing), senders=pacing.senders)
+
+
+def rewrite_protocol(part: Reduced, goal: Goal) -> Reduced:
+    """Rewrite, reset dead values, and discard dead messages last: their tests make variables look live."""
+    source, allowed = part.system, goal.allowed
+    if allowed.keep_lengths:
+        traced = (prop for prop in source.properties if prop.name in goal.traced)
+        idles = any(isinstance(prop, NEED_IDLE_STEPS) for prop in traced)
+        queues = any(isinstance(source.variable(name).type, t.Map) for name in source.channels)
+        allowed = allowed.without(PROTOCOL if idles or queues else PROTOCOL[1:])
+    has_protocol = source.channels or any(v.name.endswith(PC) for v in source.variables)
+    if not (allowed.protocol and has_protocol):
+        return part
+    from dsmc.reduce.protocol.rewrite import Rewriter
+
+    rewriter = Rewriter(
+        source,
+        dead_messages=allowed.dead_messages,
+        quorums=allowed.quorums,
+        local_steps=allowed.local_steps,
+        rejections=allowed.rejections and not allowed.keep_lengths,
+        tallies=allowed.allows("tallies"),
+        rounds=allowed.allows("rounds") and not (allowed.keep_lengths or allowed.sorting),
+    )
+    if (rewriting := rewriter.rewriting) is None:
+        return part
+    fallbacks = [
+        Fallback(_SPURIOUS, 3, KeepLengths()),
+        Fallback(_GROWTH, 3, Disable(PROTOCOL)),
+    ]
+    if rewriting.rejections:  # the coarsest goes first
+        fallbacks += (Fallback(on, 1, Disable(("rejections",))) for on in (_SPURIOUS, _GROWTH))
+    if rewriting.quorums and rewriting.shortens_queues:  # they ignore the order of a queue
+        fallbacks += (Fallback(on, 2, Disable(("quorums",))) for on in (_SPURIOUS, _GROWTH))
+    if rewriting.merges_local_steps:  # an error in a merged step hides the state before that step
+        fallbacks.append(Fallback(DoubtKind.HIDDEN_STATES, 3, KeepLengths()))
+    exact = list_names(filter(rewriting.keeps_length, source.properties))
+    part = part.add(_record_rewriting(rewriting, exact, fallbacks), rewriter.system)
+    if allowed.dead_values:
+        decided = rewriter.decisions.variables
+        with blame("dead_values"):
+            part = _forget(part, {*rewriter.emptied, *decided})
+        if rewriter.order:
+            with blame("rounds"):
+                part = _forget_rounds(part, rewriter.order, decided)
+    if part.hints.senders:
+        with blame("saturation"):
+            part = _send_eagerly(part)
+    return replace(part, system=rewriter.discard_dead(part.system))
+
+
+def _send_eagerly(part: Reduced) -> Reduced:
+    from dsmc.reduce.protocol.saturation import send_eagerly
+
+    none = frozenset[str]()
+    record = Applied(
+        ("saturation",), part.system, ByEvents(), proves=part.proves, exact=none, shortest=none
+    )
+    return part.add(record, send_eagerly(part.system, part.hints.senders))
+
+
+def _forget_rounds(part: Reduced, order: Order, kept: Collection[str]) -> Reduced:
+    from dsmc.reduce.rounds.forget import forget_variables
+
+    system, forgotten = forget_variables(part.system, order, kept)
+    return _record_resets(part, "rounds", system, forgotten)
+
+
+def _record_rewriting(
+    rewriting: Rewriting, exact: frozenset[str], fallbacks: Sequence[Fallback]
+) -> Applied:
+    used = {
+        "dead_messages": rewriting.dead,
+        "quorums": rewriting.quorums,
+        "tallies": rewriting.tallies,
+        "rejections": rewriting.rejections,
+        "rounds": rewriting.clocks is not None,
+        "local_steps": rewriting.merges_local_steps or rewriting.notifications,
+    }
+    return Applied(
+        tuple(switch for switch, applies in used.items() if applies),
+        rewriting.source,
+        Expand(rewriting),
+        proves=list_names(rewriting.source.properties),
+        exact=exact,
+        shortest=exact,
+        fallbacks=tuple(fallbacks),
+        phrases=tuple(rewriting.describe()),
+    )
+
+
+def reset_dead_values(part: Reduced, _: Goal) -> Reduced:
+    """Reset dead values, unless `rewrite_protocol` has done so."""
+    is_done = any(isinstance(record.lift, Expand) for record in part.applied)
+    return part if is_done or not tolerates_stuttering(part.system) else _forget(part, ())
+
+
+def _forget(part: Reduced, skipped: Collection[str]) -> Reduced:
+    less = forgetful(part.system, skipped)
+    forgotten = tuple(dict.fromkeys(name for name, _ in less.found))
+    return _record_resets(part, "dead_values", less.system, forgotten)
+
+
+def _record_resets(
+    part: Reduced, switch: str, system: y.System, forgotten: tuple[str, ...]
+) -> Reduced:
+    source, every = part.system, part.names
+    if not forgotten:
+        return part
+    labels = dict.fromkeys(label_variable(source.variable(name)) for name in forgotten)
+    record = Applied(
+        (switch,),
+        source,
+        Stepwise(forgotten),
+        proves=every,
+        exact=every,
+        shortest=every,
+        fallbacks=(SYMMETRY_ALONE,),
+        phrases=(f"{'old' if switch == 'rounds' else 'dead'} values of {', '.join(labels)} reset",),
+    )
+    return part.add(record, system, hides_changes=True)
+
+
+def discard_dead_messages_fairly(part: Reduced, _: Goal) -> Reduced:
+    """As in `rewrite_protocol`, dead messages are found before values are reset, and discarded after."""
+    if not (part.system.channels and tolerates_stuttering(part.system)):
+        return part
+    from dsmc.reduce.liveness import discard_dead_fairly
+
+    resets = tuple(record for record in part.applied if "dead_values" in record.switches)
+    found = discard_dead_fairly(resets[0].source if resets else part.system, part.system)
+    if found is None:
+        return part
+    keep = Fallback(_SPURIOUS, 1, Disable(("dead_messages",)))
+    record = _record_rewriting(found.rewriting, frozenset(), [keep])
+    before = part.applied[: len(part.applied) - len(resets)]
+    hints = replace(part.hints, hides_changes=True, relaxed=found.relaxed)
+    return Reduced(found.system, (*before, record, *resets), hints)
