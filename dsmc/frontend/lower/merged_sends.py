@@ -21,7 +21,7 @@ from dsmc.base.diagnostics import Mistakes
 from dsmc.base.frozen import replace
 from dsmc.frontend.lower.build import names_of, unique
 from dsmc.frontend.lower.enabled import Precondition
-from dsmc.frontend.lower.faults.unforced import may_strike_forever
+from dsmc.frontend.lower.faults.unforced import may_strike_forever, spends_budget
 from dsmc.frontend.lower.stuttering import always_changes, always_writes, consumes, is_merge
 from dsmc.frontend.lower.trial import build_trial, declare_passed
 from dsmc.ir import expr as x
@@ -31,7 +31,7 @@ from dsmc.ir.access import variables_in
 from dsmc.ir.build import any_of, assign, conj, internal, picks, read
 from dsmc.ir.faults import THROWING
 from dsmc.ir.fresh import Fresh
-from dsmc.ir.names import BUDGET, PC, own
+from dsmc.ir.names import PC, own
 from dsmc.ir.protocol import Program
 from dsmc.ir.system import Action, Fairness, Kind, System, Temporal
 from dsmc.ir.temporal import has_next
@@ -139,8 +139,7 @@ def _is_unrecorded(statement: s.Statement, block: s.Block) -> bool:
     if not isinstance(statement, s.Mark):
         return False
     if statement.kind in THROWING:
-        written = (st.place.base.name for st in block if isinstance(st, s.Assign))
-        return not any(name.startswith(BUDGET) for name in written)
+        return not spends_budget(block)
     return is_merge(statement)
 
 

@@ -54,6 +54,11 @@ def may_strike_forever(action: Action) -> bool:
     return PASSED.name in s.assigned(action.body) and _has_unlimited_fault(action.body)
 
 
+def spends_budget(block: s.Block) -> bool:
+    """Does the block of a fault count it against a budget?"""
+    return any(isinstance(st, s.Assign) and st.place.base.name.startswith(BUDGET) for st in block)
+
+
 def _split(action: Action, program: Program, taken: set[str]) -> Iterator[Action]:
     """Yield the parts of an action. The first keeps its name."""
     kind = action.origin.kind
@@ -113,8 +118,7 @@ def _is_fault(statement: s.Statement) -> bool:
 
 
 def _has_unlimited_fault(block: s.Block) -> bool:
-    written = (st.place.base.name for st in block if isinstance(st, s.Assign))
-    if any(map(_is_fault, block)) and not any(name.startswith(BUDGET) for name in written):
+    if any(map(_is_fault, block)) and not spends_budget(block):
         return True
     return any(_has_unlimited_fault(inner) for st in block for inner in s.blocks_of(st))
 
