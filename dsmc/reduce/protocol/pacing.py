@@ -50,9 +50,9 @@ def find_pacing(system: y.System, properties: Sequence[y.Property]) -> Pacing | 
             decline("saturation", f"`{prop.name}` is not a property of single states", prop.span)
             return None
     analysis = _Analysis(Network(system))
+    candidates = [step.action.origin.span for step in analysis.senders]
     if not analysis.narrow():
-        reason = "no step only sends a request that it repeats"
-        decline("saturation", reason, system.actions[0].origin.span)
+        decline("saturation", "no step only sends a request that it repeats", *candidates[-1:])
         return None
     analysis.senders = list(filter(analysis.is_idempotent, analysis.senders))
     return analysis.conclude() if analysis.narrow() else None
@@ -215,11 +215,12 @@ class _Analysis:
     def _list_misused(self, step: Step) -> Iterator[str]:
         """Yield the variables on which the step does more than update them or send requests.
 
-        The handler of an answer may test what the sender wrote, such as whether an answer is due.
+        The handler of an answer may test what the sender wrote, such as whether an answer is due. A step
+        that only updates them, such as a retransmission timeout, may test any.
         """
         harmless = self._variables | self._list_sent(self.senders)
         tested: set[str] = set()
-        if step in self.senders:
+        if step in self.senders or step.writes <= self._variables:
             tested = self._variables
         elif step in self._list_answer_handlers(self.senders):
             tested = {name for sender in self.senders for name in sender.writes}

@@ -64,6 +64,8 @@ def write_replication(rng):
         )
     )
     followers = rng.choice((1, 1, 1, 2))
+    undo = rng.choice(("", "; slot[f] := 1", "; slot[f] := max(1, slot[f] - 1)"))
+    expiry = f"action expire(f in F) when not ({is_idle}) {{ {unmark}{undo} }}"
     return f"""spec replication
 type Marks = {marks}
 type Cursors = map<F, 1..3>
@@ -82,6 +84,7 @@ on Answer(ok, n) from f {{
 if ok {{ {rng.choice(_RECORDED)}; {rng.choice(_ACCEPTED)} }} else {{ {rng.choice(_REFUSED)} }}
 }}
 {rng.choice(_EXTRAS)}
+{expiry * (rng.random() < 0.3)}
 }}
 role F[{followers}] {{
 {rng.choice(("stable", "volatile"))} size: 0..2 = 0
