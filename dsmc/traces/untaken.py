@@ -25,7 +25,7 @@ def untaken(system: System, world: World, message: Message, receiver: str) -> st
         return f"it is queued behind {before}"
     reasons = list(dict.fromkeys(_reasons(system, world, message)))
     if not reasons:
-        return f"{receiver} has no matching handler or `receive`"
+        return f"{receiver} has no handler or `receive` that can accept it"
     told = [reason for reason in reasons if reason]
     return f"{receiver} does not " + (
         f"accept it: {'; '.join(told)}" if told else "reach a matching `receive`"

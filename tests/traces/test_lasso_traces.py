@@ -184,9 +184,15 @@ def test_why_a_message_never_arrives(spec: Write) -> None:
     """The handler's condition is false, no handler is for it, or the process is elsewhere."""
     text = told(spec(REFUSED), "arrives")
     assert "M(n: 0) from A to B is never delivered: B does not accept it: `got` is false" in text
-    assert "M(n: 1) from A to B is never delivered: B has no matching handler or `receive`" in text
+    assert (
+        "M(n: 1) from A to B is never delivered: B has no handler or `receive` that can accept it"
+        in text
+    )
     assert "M(n: 0) from A to C is never delivered: C does not reach a matching `receive`" in text
-    assert "M(n: 0) from A to D is never delivered: D has no matching handler or `receive`" in text
+    assert (
+        "M(n: 0) from A to D is never delivered: D has no handler or `receive` that can accept it"
+        in text
+    )
 
 
 def test_who_waits_for_whom() -> None:
