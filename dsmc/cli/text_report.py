@@ -41,6 +41,8 @@ _NO_PROPERTIES = "the spec has no properties; add one, such as `invariant NAME {
 _NOTICEABLE = 5.0
 #: A longer list of reductions gets several lines.
 _WIDTH = 110
+#: The variants that search changed programs, and decide no property of the report.
+_OTHER_PROGRAMS = ("coverage", "fault analysis")
 
 __getattr__ = forward(__name__, "dsmc.cli.progress", "progress")
 
@@ -287,7 +289,8 @@ def _row(row: Row) -> str:
 
 def reductions_text(report: Report) -> str:
     """Why reductions were declined, and every attempt with its cost."""
-    declined = dict.fromkeys(one for entry in report.attempts for one in entry.declined)
+    deciding = (e for e in report.attempts if not e.variant.startswith(_OTHER_PROGRAMS))
+    declined = dict.fromkeys(one for entry in deciding for one in entry.declined)
     lines = [f"{r.sentence}{_at(r.span)}" for r in explain_asymmetry(report.system)]
     lines += [_describe_declined(one) for one in declined if one.switch == "symmetry"]
     lines = list(dict.fromkeys(lines)) or ["nothing in the spec breaks symmetry"]
