@@ -95,7 +95,7 @@ def test_decided_properties_stay_decided_and_are_not_searched_again():
 
 @pytest.mark.parametrize("switch", ["rounds", "quorums"])
 def test_a_long_search_restarts_only_if_its_steps_can_be_sorted(switch):
-    part = replace(PART, system=SimpleNamespace(channels=("network",)))
+    part = replace(PART, system=SimpleNamespace(channels=("network",), properties=()))
     answer = Prepared((part.add(record(switch)),))
     plan, requests = plan_searches(QUERY), []
     next(plan)
@@ -125,7 +125,7 @@ def test_a_long_search_restarts_only_if_its_steps_can_be_sorted(switch):
     ],
 )
 def test_saturated_requests_prove_everything_or_nothing(proof, is_proved):
-    part = replace(PART, system=SimpleNamespace(channels=("network",)))
+    part = replace(PART, system=SimpleNamespace(channels=("network",), properties=()))
     plan = plan_searches(QUERY)
     next(plan)
     plan.send(TOO_LARGE)

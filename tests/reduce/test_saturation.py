@@ -157,6 +157,42 @@ def test_any_run_leads_back_to_the_original(rest, word, is_proved):
     assert not report.warnings
 
 
+def test_a_retransmission_timeout_is_part_of_the_pacing():
+    system = system_of(log(member="timeout expire when busy { busy := false }"))
+    assert "saturation" in list_switches(reduce_whole(system, SATURATED).applied)
+
+
+REFUSED_POSITION = """spec refused_position
+message Ask(term: 0..1, prev: 0..3, v: 0..1)
+message Gap(term: 0..1, prev: 0..3)
+role L {
+  var log: seq<0..1, 3> = []
+  var slot: 0..3 = 0
+  var busy: bool
+  action append when log.len < 3 { log += 1; slot := log.len }
+  action ask when not busy { busy := true; send Ask(0, slot, if slot == 0 then 0 else log[slot - 1]) to F.1 }
+  on Gap(term, prev) { busy := false; slot := max(prev - 1, 0) }
+}
+role F {
+  var term: 0..1 = 0
+  var seen: 0..3 = 0
+  action stand { term := 1 }
+  on Ask(t, prev, v) { if t < term { reply Gap(term, prev) } else { seen := prev } }
+}
+invariant behind { F.1.seen <= L.1.log.len }
+"""
+
+
+def test_refusals_are_stored_if_invented_ones_move_a_cursor():
+    report = decide(REFUSED_POSITION, at_once(SATURATED))
+    proofs = [a.statistics for a in report.attempts if a.reason == "saturation" and a.statistics]
+    assert [("rejections" in s.applied, s.complete) for s in proofs] == [
+        (True, False),
+        (False, True),
+    ]
+    assert words(report) == {"behind": "holds"}
+
+
 @pytest.mark.parametrize(
     ("changes", "reason"),
     [

@@ -35,7 +35,9 @@ from dsmc.checker.explicit.supervisors import (
     RoundFinder,
     SaturationFinder,
     SlowProperties,
-    is_saturated,
+    can_replace,
+    saturate,
+    uses_switch,
 )
 from dsmc.engine.doubts import Doubt
 from dsmc.engine.outcome import Explored, Lived, Lives, Verdict
@@ -236,7 +238,7 @@ class _Escalation:
     def _saturate_if_large(self, request: Preparation, static: Prepared) -> Plan:
         """Search, and try a proof with saturated requests on the way. If that fails, start again."""
         saturated = static
-        if not is_saturated(static):
+        if not uses_switch("saturation", static.parts):
             finder = SaturationFinder(request)
             found = yield from self._sort_if_large(request, static, finder)
             self._defects += finder.doubts
@@ -247,7 +249,7 @@ class _Escalation:
             ):
                 return found
             saturated = finder.saturated
-        if proof := (yield from self._prove(saturated.parts)):
+        if proof := (yield from self._prove(request, saturated.parts)):
             return proof
         exact = replace(request.reductions, saturation=False, sorting=0.0)
         request = replace(request, reductions=exact)
@@ -256,7 +258,7 @@ class _Escalation:
             return _end_early(static)
         return (yield from self._reduce_statically(static))
 
-    def _prove(self, parts: tuple[Reduced, ...]) -> Steps[Explored | None]:
+    def _prove(self, request: Preparation, parts: tuple[Reduced, ...]) -> Steps[Explored | None]:
         """Search an over-approximation whose runs do not lift. Return None unless it proves all."""
         budget = Budget(SATURATED_STATES)
         attempt = Attempt(Reason.SATURATION, self._open, self._config, budget, traces=False)
@@ -264,10 +266,19 @@ class _Escalation:
         defects = (doubt for doubt in found.doubts if doubt.kind.is_defect)
         self._defects += (replace(doubt, properties=frozenset()) for doubt in defects)
         has_runs = not found.decided.keys() <= self._query.limits.aside
-        if has_runs or found.doubts or not found.statistics.complete:
+        if not (has_runs or found.doubts) and found.statistics.complete:
+            self._parts = parts
+            return found
+        if not (has_runs or found.doubts) or not uses_switch("rejections", parts):
             return None
-        self._parts = parts
-        return found
+        # A refusal that nobody sent may carry any position, and so move a cursor beyond its log.
+        request = replace(request, properties=self._open)
+        request = saturate(replace(request, reductions=request.reductions.without(("rejections",))))
+        stored: Prepared = yield request
+        self._defects += (replace(doubt, properties=frozenset()) for doubt in stored.doubts)
+        if not can_replace(parts, stored):
+            return None
+        return (yield from self._prove(request, stored.parts))
 
     def _sort_if_large(self, request: Preparation, static: Prepared, other: Supervisor) -> Plan:
         """Search, and start again with the steps sorted by round if that promises to pay."""

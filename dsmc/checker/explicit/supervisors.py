@@ -28,6 +28,7 @@ from dsmc.checker.explicit.attempt import (
 from dsmc.engine.doubts import Doubt, DoubtKind
 from dsmc.engine.outcome import Explored, Run
 from dsmc.engine.stop import Cause
+from dsmc.ir.system import AT_REST
 from dsmc.reduce.interface import Expand, Reduced, list_switches
 
 #: If each level is this much larger than the one before, the search is expected to take this many
@@ -144,9 +145,11 @@ class RoundFinder:
         if not (self._is_open and is_long and attempt.part and attempt.part.system.channels):
             return False
         self._is_open = False
+        if any(isinstance(prop, AT_REST) for prop in attempt.part.system.properties):
+            return False  # sorting would create states without a successor
         prepared: Prepared = yield self._request
         self.doubts = tuple(replace(doubt, properties=frozenset()) for doubt in prepared.doubts)
-        if _uses("rounds", prepared.parts):
+        if uses_switch("rounds", prepared.parts):
             self.sorted = prepared
         return self.sorted is not None
 
@@ -158,8 +161,7 @@ class SaturationFinder:
 
     def __init__(self, request: Preparation) -> None:
         allowed = request.reductions
-        at_once = replace(allowed, sorting=0.0, saturating=0)
-        self._request = replace(request, reason=Reason.SATURATION, reductions=at_once)
+        self._request = saturate(request)
         self._states = allowed.saturating
         self._is_open = (
             allowed.allows("saturation") and self._states > 0 and not allowed.keep_lengths
@@ -176,17 +178,24 @@ class SaturationFinder:
         undecided = attempt.properties - now.decided
         prepared: Prepared = yield replace(self._request, properties=undecided)
         self.doubts = tuple(replace(doubt, properties=frozenset()) for doubt in prepared.doubts)
-        loses_order = _uses("rounds", (attempt.part,)) and not _uses("rounds", prepared.parts)
-        self.saturated = prepared if is_saturated(prepared) and not loses_order else None
+        self.saturated = prepared if can_replace((attempt.part,), prepared) else None
         return self.saturated is not None
 
 
-def is_saturated(prepared: Prepared) -> bool:
-    """Return whether the systems can only prove properties, because their requests are saturated."""
-    return _uses("saturation", prepared.parts)
+def saturate(request: Preparation) -> Preparation:
+    """Return the request for the same reductions with saturated requests."""
+    at_once = replace(request.reductions, sorting=0.0, saturating=0)
+    return replace(request, reason=Reason.SATURATION, reductions=at_once)
 
 
-def _uses(switch: str, parts: Sequence[Reduced]) -> bool:
+def can_replace(parts: Sequence[Reduced], prepared: Prepared) -> bool:
+    """Return whether the prepared systems are saturated, and sorted by round if the `parts` are."""
+    loses_order = uses_switch("rounds", parts) and not uses_switch("rounds", prepared.parts)
+    return uses_switch("saturation", prepared.parts) and not loses_order
+
+
+def uses_switch(switch: str, parts: Sequence[Reduced]) -> bool:
+    """Return whether a reduction applies to one of the parts."""
     return switch in list_switches(record for part in parts for record in part.applied)
 
 
