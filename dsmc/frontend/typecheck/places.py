@@ -105,7 +105,7 @@ def _field(scope: Scope, of: ast.Expr, name: ast.Ident, env: Env) -> x.Expr | No
 
 def _refuse_other_node(scope: Scope, name: ast.Ident) -> None:
     scope.problems.add(
-        "D501", name.span, f"a node cannot change `{name.text}` of another node",
+        "D501", name.span, f"only its own node can change `{name.text}`",
         label="this variable is private to its node", help="send a message, or use a top-level `var`",
     )  # fmt: skip
 
