@@ -11,11 +11,11 @@ from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
 from dsmc.checker.api import Options, check, load
 from dsmc.checker.audit import audit_system
-from dsmc.checker.audit.values import draw_value
 from dsmc.checker.explicit.incidents import STRICT
 from dsmc.cli import main
 from dsmc.engine.doubts import ReductionError
 from dsmc.ir import types as t
+from dsmc.ir.random_values import draw_value
 from dsmc.reduce import passes
 from dsmc.reduce.plan import Encoding, Reductions, at_once, only
 from dsmc.smt import abstraction, expressions, folds, laws, operators, proving, steps

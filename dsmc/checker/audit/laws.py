@@ -5,9 +5,9 @@ from __future__ import annotations
 from contextlib import suppress
 from random import Random
 
-from dsmc.checker.audit.values import draw_value
 from dsmc.ir.evaluate import World, evaluate
 from dsmc.ir.ops import RangeError
+from dsmc.ir.random_values import draw_value
 from dsmc.ir.system import Law, System
 from dsmc.ir.types import Value
 from dsmc.smt.laws import make_premise
