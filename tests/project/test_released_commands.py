@@ -1,0 +1,43 @@
+"""Programs and stored data from releases keep working.
+
+Each `tests/data/release_*` holds client programs written against that release, files that it
+wrote, and the commands that use them. Never regenerate them with a later version.
+"""
+
+import os
+import re
+import shutil
+import subprocess
+import sysconfig
+
+import pytest
+
+from tests.support.common import ROOT
+
+#: These start many processes or compile C.
+SLOW = re.compile(r"client|pytest_plugin|flags|.*_keys|checkpoint_.*")
+
+
+def list_cases():
+    for release in sorted(ROOT.glob("tests/data/release_*")):
+        for line in (release / "cases.tsv").read_text().splitlines()[1:]:
+            name, *row = line.split("\t")
+            marks = pytest.mark.slow if SLOW.fullmatch(name) else pytest.mark.sampled
+            yield pytest.param(release, *row, id=f"{release.name}-{name}", marks=marks)
+
+
+@pytest.mark.parametrize(("release", "command", "code", "pattern"), list(list_cases()))
+def test_command(release, command, code, pattern, tmp_path):
+    path = os.pathsep.join([sysconfig.get_path("scripts"), os.environ["PATH"]])
+    done = subprocess.run(
+        ["bash", "-c", command],
+        cwd=shutil.copytree(release, tmp_path / "release"),
+        env=os.environ | {"PATH": path, "DSMC_CACHE": str(tmp_path / "cache")},
+        stdin=subprocess.DEVNULL,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.STDOUT,
+        text=True,
+        check=False,
+    )
+    assert done.returncode == int(code), done.stdout
+    assert re.search(pattern, done.stdout), done.stdout
