@@ -52,6 +52,7 @@ from dsmc.frontend.project import Job
 from dsmc.frontend.typecheck.models import ExpectCovered
 from dsmc.ir.protocol import Program
 from dsmc.ir.system import System
+from dsmc.smt.workspace import new_workspace
 
 __all__ = [
     "MOST_ALIKE", "Options", "Report", "believed", "check", "check_program", "compile_job", "is_valid",
@@ -64,6 +65,7 @@ _EXPLAIN_SECONDS = 1.0
 _WARNING_STATES = 10_000
 
 
+@new_workspace()
 def check(
     job: Job,
     options: Options = Options(),  # noqa: B008

@@ -26,8 +26,9 @@ from dsmc.smt.regions import Cube, Region, UndecidedError
 from dsmc.smt.sampling import Samples
 from dsmc.smt.scalar import Truth
 from dsmc.smt.steps import State, Steps, Way
-from dsmc.smt.translation import check, term
+from dsmc.smt.translation import check, make_solver, term
 from dsmc.smt.values import Fresh, Symbolic, Unsupported, equal
+from dsmc.smt.workspace import cache_in_workspace
 
 P = ParamSpec("P")
 T = TypeVar("T")
@@ -45,7 +46,7 @@ class _TooLargeError(Exception):
     """`MAX_UNROLLED` was exceeded."""
 
 
-@functools.lru_cache(1024)
+@cache_in_workspace(1024)
 def _arbitrary(of: t.Type, name: str) -> Symbolic:
     """An unconstrained value. Raises `Unsupported`."""
     if not t.fixed(of):
@@ -236,7 +237,7 @@ def make_havoc_encoding(system: y.System, tick: Callable[[], object]) -> tuple[S
     return _HavocSteps(system, encoder), encoder
 
 
-@functools.lru_cache(4096)
+@cache_in_workspace(4096)
 def _answers(*_question: Hashable) -> list[Any]:
     """The answer to a question, as a list that is empty until it is known."""
     return []
@@ -274,9 +275,8 @@ class Prover:
         self._reached: dict[s.Block, list[tuple[s.Statement, Way]]] = {}
         self._encoded: dict[tuple[x.Expr, int, int], tuple[Truth, Truth]] = {}
         self._samples = Samples()
-        self._solver = z3.SimpleSolver()
+        self._solver = make_solver(z3.SimpleSolver)
         self._solver.set("rlimit", EFFORT)
-        self._solver.set("ctrl_c", False)
 
     @_reused
     def proves(self, e: x.Expr) -> bool:
@@ -464,7 +464,7 @@ class Prover:
             yield sum(z3.is_true(value) << n for n, value in enumerate(values))
 
 
-_range = functools.lru_cache(4096)(sc.inside)
+_range = cache_in_workspace(4096)(sc.inside)
 
 
 def _formula(cubes: Sequence[Cube], predicates: Sequence[Truth]) -> Truth:

@@ -16,7 +16,9 @@ from typing import Any
 import z3
 
 from dsmc.base.frozen import Frozen
+from dsmc.base.limits import Interrupts
 from dsmc.smt.interrupts import heeded
+from dsmc.smt.translation import get_context, make_solver
 
 #: A condition has no more inequalities than this, and no larger coefficients.
 MOST_PARTS = 3
@@ -139,8 +141,8 @@ class _Part:
     def __init__(self, names: Sequence[Name], label: str) -> None:
         self._open = [name for name in names if name.value is None]
         self._shifts = _shifts(names)
-        self.times = [z3.Int(f"{label}.{name.text}") for name in self._open]
-        self._number = z3.Int(f"{label}.number")
+        self.times = [z3.Int(f"{label}.{name.text}", get_context()) for name in self._open]
+        self._number = z3.Int(f"{label}.number", get_context())
 
     def value(self, point: Mapping[str, int]) -> Any:
         """Is negative where the inequality is false."""
@@ -171,7 +173,7 @@ class _Question:
     def __init__(self, names: Sequence[Name], count: int) -> None:
         self._names = [name.text for name in names]
         self._parts = [_Part(names, f"p{number}") for number in range(count)]
-        self._solver = z3.Optimize()
+        self._solver = make_solver(z3.Optimize)
         self._solver.set("rlimit", _EFFORT)
         for part in self._parts:
             self._solver.add(*(z3.And(n >= -MOST_TIMES, n <= MOST_TIMES) for n in part.times))
@@ -185,7 +187,8 @@ class _Question:
         """The condition. Raises `GaveUpError`."""
         self._solver.add(*map(self._holds, good), *(z3.Not(self._holds(point)) for point in bad))
         self._prefer(unknown)
-        found = self._solver.check()
+        with Interrupts(self._solver.ctx.interrupt):
+            found = self._solver.check()
         if found == z3.unknown:
             raise GaveUpError
         if found == z3.unsat:

@@ -12,6 +12,7 @@ from dsmc.base.limits import Interrupts
 from dsmc.smt.interrupts import heeded
 from dsmc.smt.monotone import Formula, Formulas, Id, Literal, Name
 from dsmc.smt.solving import Clock, give_up
+from dsmc.smt.translation import make_solver
 
 Atom = TypeVar("Atom")
 
@@ -27,7 +28,7 @@ class Cuts(Generic[Atom]):
     def __init__(self, formulas: Formulas[Atom], clock: Clock) -> None:
         self._formulas = formulas
         self._clock = clock
-        self._solver = z3.SolverFor("QF_FD")
+        self._solver = make_solver(z3.SolverFor, "QF_FD")
         self._terms: dict[Id, z3.BoolRef] = {}
         self._atoms: list[z3.BoolRef] = []
         self._size = 0
@@ -96,17 +97,19 @@ class Cuts(Generic[Atom]):
     def _write(self, support: Id) -> None:
         """Terms for a support and all that it is made of."""
         for n in range(len(self._atoms), len(self._formulas.atoms)):
-            self._atoms.append(z3.Bool(f"atom.{n}"))
+            self._atoms.append(z3.Bool(f"atom.{n}", self._solver.ctx))
         for number in self._formulas.inside(support, self._terms):
             self._terms[number] = self._term(number, self._formulas.nodes[number])
 
     def _term(self, number: Id, node: Formula) -> z3.BoolRef:
         if isinstance(node, Name):
-            return z3.Bool(f"name.{number}")
+            return z3.Bool(f"name.{number}", self._solver.ctx)
         if isinstance(node, Literal):
             atom = self._atoms[node.atom]
             return atom if node.positive else z3.Not(atom)
         parts = [self._terms[part] for part in node.parts]
         if node.count == len(parts):
-            return z3.And(parts)
-        return z3.Or(parts) if node.count == 1 else z3.AtLeast(*parts, node.count)
+            return z3.And(*parts, self._solver.ctx)
+        return (
+            z3.Or(*parts, self._solver.ctx) if node.count == 1 else z3.AtLeast(*parts, node.count)
+        )

@@ -25,7 +25,7 @@ from dsmc.smt.replacing import Mentions, joined
 from dsmc.smt.scalar import Scalar, Truth
 from dsmc.smt.solving import count_resources
 from dsmc.smt.terms import Name
-from dsmc.smt.translation import term
+from dsmc.smt.translation import make_solver, term
 
 #: What a solver may spend on one question, in its own units (some tenth of a second), and on all.
 _EFFORT = 400_000
@@ -66,10 +66,9 @@ class Relations:
         self._instances = instances
         self._guards = guards
         self._steps: dict[int, Step] = {}
-        self._solver = z3.SolverFor("QF_LIA")
+        self._solver = make_solver(z3.SolverFor, "QF_LIA")
         self._facts = 0
         self._solver.set("rlimit", _EFFORT)
-        self._solver.set("ctrl_c", False)  # that is for who waits for the answers
         self.questions = 0
 
     def step(self, number: int) -> Step:

@@ -11,7 +11,7 @@ import z3
 from dsmc.base.work import RESOURCE_UNITS
 from dsmc.smt.models import Model
 from dsmc.smt.scalar import Truth
-from dsmc.smt.translation import check, term
+from dsmc.smt.translation import check, make_solver, term
 
 #: The work for finding a model that is easier to read.
 _SOON = 2
@@ -64,7 +64,7 @@ class Solver:
     def __init__(self, clock: Clock, work: float = 0) -> None:
         self.clock = clock
         self._work = work
-        self._solver = z3.Solver()
+        self._solver = make_solver()
         self._questions = 0
 
     def add(self, *facts: Truth) -> None:
@@ -84,7 +84,7 @@ class Solver:
         if wanted is False:
             return None
         self._questions += 1
-        question = z3.Bool(f"question.{self._questions}")
+        question = z3.Bool(f"question.{self._questions}", self._solver.ctx)
         self._solver.add(z3.Implies(question, term(wanted)))
         is_possible = self._possible(self._work, question, *map(term, assumed))
         found = self._solver.model() if is_possible else None

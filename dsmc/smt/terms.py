@@ -1,4 +1,4 @@
-"""Terms: truth values and integers of which not all is known, each kept once.
+"""Terms: truth values and integers of which not all is known, each kept once in a workspace.
 
 Equal terms are one object: they are compared by identity, and what is made of terms is younger than they
 are. They are made by the functions of `smt.scalar`, which keep them simple; a constant is no term.
@@ -10,11 +10,11 @@ import itertools
 from collections.abc import Callable, Hashable, Iterable
 from operator import attrgetter
 from typing import Any, TypeAlias, TypeVar
-from weakref import WeakValueDictionary
 
 from dsmc.base.frozen import Frozen
 from dsmc.base.limits import poll
 from dsmc.base.work import add_work
+from dsmc.smt.workspace import current
 
 T = TypeVar("T", bound="Node")
 
@@ -122,12 +122,11 @@ Term: TypeAlias = Name | Not | And | Choice | Equal | AtMost | Sum | Product | Q
 #: The work of building one term, including that of its caller.
 _TERM_WORK = 3e-5
 _ages = itertools.count()
-_table: WeakValueDictionary[tuple[type[Any], Hashable], Any] = WeakValueDictionary()
 
 
 def known(kind: type[T], key: Hashable) -> T | None:
     """The term of a kind with such a key, if there is one."""
-    found: T | None = _table.get((kind, key))
+    found: T | None = current.terms.get((kind, key))
     return found
 
 
@@ -140,9 +139,9 @@ def made(
     poll()
     add_work(_TERM_WORK)
     whole = (kind, tuple(map(_told, parts)) if key is None else key)
-    found: T | None = _table.get(whole)
+    found: T | None = current.terms.get(whole)
     if found is None:
-        found = _table[whole] = kind(parts, ends)
+        found = current.terms[whole] = kind(parts, ends)
     return found
 
 

@@ -18,9 +18,10 @@ from dsmc.ir import types as t
 from dsmc.ir.random_values import draw_value
 from dsmc.reduce import passes
 from dsmc.reduce.plan import Encoding, Reductions, at_once, only
-from dsmc.smt import abstraction, expressions, folds, laws, operators, proving, steps
+from dsmc.smt import expressions, folds, laws, operators, proving, steps
 from dsmc.smt import scalar as sc
 from dsmc.smt import values as v
+from dsmc.smt.workspace import new_workspace
 from dsmc.traces.validate import validate
 from tests.support.common import words
 
@@ -74,9 +75,8 @@ def widened_none(monkeypatch):
     for module in (operators, steps, folds):
         if hasattr(module, "index_of"):
             monkeypatch.setattr(module, "index_of", index_of)
-    abstraction._answers.cache_clear()
-    yield
-    abstraction._answers.cache_clear()
+    with new_workspace():
+        yield
 
 
 def audited(system, encoding=None, effort=3_000):

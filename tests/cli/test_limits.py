@@ -20,6 +20,7 @@ from dsmc.checker.explicit.preparing import Preparer
 from dsmc.cli import main
 from dsmc.engine import search
 from dsmc.smt.translation import check as solve
+from dsmc.smt.translation import make_solver
 from dsmc.traces import minimal
 from tests.support.common import ROOT
 
@@ -174,8 +175,8 @@ def test_minimisation_gets_no_overtime(options, write, monkeypatch, expire_in):
 def test_sigterm_stops_the_solver():
     import z3
 
-    x, y, z = z3.Ints("x y z")
-    solver = z3.Solver(ctx=z3.main_ctx())
+    solver = make_solver()
+    x, y, z = z3.Ints("x y z", solver.ctx)
     solver.add(x * x * x + y * y * y + z * z * z == 33)
     before = signal.signal(signal.SIGTERM, signal.default_int_handler)
     try:

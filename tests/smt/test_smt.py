@@ -16,7 +16,7 @@ from dsmc.smt import scalar as sc
 from dsmc.smt import values as v
 from dsmc.smt.models import reading
 from dsmc.smt.steps import State, Steps, Way
-from dsmc.smt.translation import term
+from dsmc.smt.translation import make_solver, term
 from dsmc.smt.values import Fresh, Unsupported
 from tests.support import oracle, random_systems
 from tests.support.common import one_of_some_specs
@@ -36,7 +36,7 @@ class Formulas:
         self.ways = [
             self.steps.by(a, self.before, {}, f"a{n}.") for n, a in enumerate(system.actions)
         ]
-        self.solver = z3.Solver()
+        self.solver = make_solver()
         self.solver.add(*map(term, self.fresh.facts))
 
     def fixed(self, state: State, values: dict[str, Any]) -> list[Any]:
@@ -69,7 +69,7 @@ class Formulas:
                 for var in self.system.variables
             }
             found.add(tuple(values.values()))
-            self.solver.add(z3.Not(z3.And(*self.fixed(way.state, values), True)))
+            self.solver.add(z3.Not(z3.And(*self.fixed(way.state, values), term(True))))
         self.solver.pop()
         return found
 

@@ -17,7 +17,7 @@ from dsmc.smt import scalar as sc
 from dsmc.smt import terms as t
 from dsmc.smt.replacing import Mentions, Replaced
 from dsmc.smt.scalar import Scalar
-from dsmc.smt.translation import term
+from dsmc.smt.translation import make_solver, term
 
 Assignment = dict[str, Any]
 #: An expression: what is made of it, and its value where names have values (None: there is none).
@@ -198,7 +198,7 @@ def test_what_cannot_be_is_false() -> None:
 
 
 def test_the_ends_of_a_name_can_be_asserted() -> None:
-    solver = z3.Solver()
+    solver = make_solver()
     solver.add(term(sc.inside(NAMES["y"])))
     assert solver.check(term(NAMES["y"]) < -1) == z3.unsat
     assert solver.check(term(NAMES["y"]) > 2) == z3.unsat
@@ -209,7 +209,7 @@ def test_terms_may_be_deep() -> None:
     value: Scalar = 0
     for n in range(5_000):
         value = sc.chosen(sc.flag(f"deep{n}"), sc.total((value, 1)), value)
-    z3.Solver().add(term(sc.less(0, value)))
+    make_solver().add(term(sc.less(0, value)))
     names = {sc.flag(f"deep{n}"): False for n in range(5_000)}
     assert Replaced(Mentions(), names).of(value) == 0
 

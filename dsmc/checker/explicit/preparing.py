@@ -25,6 +25,7 @@ from dsmc.ir.system import System
 from dsmc.reduce.interface import Goal
 from dsmc.reduce.por.stubborn import NoOrderError
 from dsmc.reduce.proofs import Proofs
+from dsmc.smt.workspace import new_workspace
 from dsmc.traces.lift import build_machine
 
 #: The limit of a solver analysis that does not run in instalments, as under `--always-reduce`.
@@ -91,6 +92,7 @@ class Preparer:
         if self._solver is not None:
             self._solver[1].cancel()
 
+    @new_workspace()
     def _solve(self, request: Preparation, check_cancelled: Callable[[], None]) -> Prepared:
         check_time = half_of(self._seconds_left)
 

@@ -120,7 +120,7 @@ def _nearest(made: list[bool], clauses: Sequence[Clause], budget: Budget) -> lis
     """
     import z3
 
-    solver = z3.SolverFor("QF_FD")
+    solver = _make_solver()
     solver.from_string(_text(clauses, lambda n, way: f"c{n}" if way == made[n] else f"(not c{n})"))
     if _check(solver, budget) == z3.unsat:
         return None
@@ -133,12 +133,23 @@ def _core(clauses: Sequence[Clause], budget: Budget) -> list[Clause]:
     """Few of the clauses, which together leave no choice."""
     import z3
 
-    solver = z3.SolverFor("QF_FD")
+    solver = _make_solver()
     named = "".join(f"(declare-const k{at} Bool)" for at in range(len(clauses)))
     told = _text(clauses, lambda n, way: f"(not c{n})" if way else f"c{n}", "(not k{})")
     solver.from_string(named + told)
-    _check(solver, budget, *(z3.Bool(f"k{at}") for at in range(len(clauses))))
-    return [clauses[int(str(name)[1:])] for name in solver.unsat_core()]
+    _check(solver, budget, *(z3.Bool(f"k{at}", solver.ctx) for at in range(len(clauses))))
+    return [clauses[int(name.decl().name()[1:])] for name in solver.unsat_core()]
+
+
+def _make_solver() -> Any:
+    """Return a solver with a context of its own, because Z3 allows only one thread in a context."""
+    import z3
+
+    context = z3.Context()
+    z3.Z3_enable_concurrent_dec_ref(context.ref())  # any thread may collect garbage
+    solver = z3.SolverFor("QF_FD", ctx=context)
+    solver.set("ctrl_c", False)  # Z3 would replace the signal handler of the whole process
+    return solver
 
 
 def _check(solver: Any, budget: Budget, *assumed: Any) -> Any:
@@ -146,7 +157,6 @@ def _check(solver: Any, budget: Budget, *assumed: Any) -> Any:
 
     budget.spend()
     solver.set("timeout", max(1, int(min(budget.left, 10**6) * 1000)))
-    z3.Z3_enable_concurrent_dec_ref(solver.ctx.ref())  # the timer thread may collect garbage
     with Interrupts(solver.interrupt):
         answer = solver.check(*assumed)
     if answer == z3.unknown:

@@ -1,0 +1,65 @@
+"""The terms, the Z3 context and the cached answers of one check.
+
+Z3 allows one thread in a context, and its answers depend on what the context has seen before. So each
+check has a workspace of its own, and so has each thread outside a check. A term must not be used outside
+the workspace that made it.
+"""
+
+from __future__ import annotations
+
+import functools
+import threading
+from collections.abc import Callable, Hashable, Iterator, MutableMapping
+from contextlib import contextmanager
+from typing import Any, ParamSpec, TypeVar
+from weakref import WeakValueDictionary
+
+P = ParamSpec("P")
+T = TypeVar("T")
+
+
+class _Workspace(threading.local):
+    def __init__(self) -> None:
+        #: Each term by its key. The workspace of a thread never ends, so it must not keep them alive.
+        self.terms: MutableMapping[Hashable, Any] = WeakValueDictionary()
+        self.caches: dict[object, Any] = {}
+
+
+current = _Workspace()
+
+
+@contextmanager
+def new_workspace() -> Iterator[None]:
+    """Give a block an empty workspace, and free it afterwards.
+
+    It keeps all its terms, so that their order does not depend on when garbage is collected.
+    """
+    outer = current.terms, current.caches
+    try:
+        current.terms, current.caches = {}, {}
+        yield
+    finally:
+        terms, caches = current.terms, current.caches
+        current.terms, current.caches = outer
+        for term in terms.values():  # terms form cycles, which would keep the context alive
+            term.formula = None
+            if term.opposite is not None:
+                term.opposite.formula = None
+        caches.clear()
+
+
+def cache_in_workspace(size: int | None = None) -> Callable[[Callable[P, T]], Callable[P, T]]:
+    """Like `functools.lru_cache`, with a cache for each workspace."""
+
+    def decorate(function: Callable[P, T]) -> Callable[P, T]:
+        @functools.wraps(function)
+        def call(*args: P.args, **kwargs: P.kwargs) -> T:
+            cached: Callable[P, T] | None = current.caches.get(function)
+            if cached is None:
+                current.caches[function] = functools.lru_cache(size)(function)
+                return call(*args, **kwargs)
+            return cached(*args, **kwargs)
+
+        return call
+
+    return decorate
