@@ -202,8 +202,7 @@ class _Turn:
                 return False
             tests = x.conjuncts(st.condition)
             last = max(n for n, test in enumerate(tests) if self._reads_powers(test))
-            test, prover = conj(*tests[: last + 1]), self._prover
-            if not (prover.proves_defined(test) and prover.proves_after(test, [turn], test)):
+            if not self._prover.proves_stable(conj(*tests[: last + 1]), [turn]):
                 return False
         return True
 

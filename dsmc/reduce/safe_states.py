@@ -91,8 +91,7 @@ class _Analysis:
         return x.FALSE
 
     def _find_stable(self, goal: x.Expr, tests: list[x.Expr]) -> x.Expr:
-        usable = filter(self._prover.proves_defined, tests)
-        predicates = list(dict.fromkeys(p for test in usable for p in _refine(test)))
+        predicates = list(dict.fromkeys(p for test in tests for p in _refine(test)))
         steps = blocks(self._network.writers(*predicates))
         region = self._prover.stable_region(goal, predicates, steps)
         return any_of(express(cube, predicates) for cube in region or ())

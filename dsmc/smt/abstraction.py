@@ -1,7 +1,8 @@
 """Proofs about all states and steps of a system, of which only a part has an encoding.
 
-Whatever cannot be encoded (channels, observers, unbounded loops) takes an arbitrary value. The steps are
-therefore over-approximated: a proof is valid for the system, and a failed proof says nothing.
+Whatever cannot be encoded (channels, observers, unbounded loops) takes an arbitrary value or has a range
+error, anew at every evaluation: only exact encodings are ever reused. The steps are therefore
+over-approximated: a proof is valid for the system, and a failed proof says nothing.
 """
 
 from __future__ import annotations
@@ -185,7 +186,8 @@ class _HavocSteps(Steps):
         leaves = dict.fromkeys(st.name for st in s.walk((statement,)) if isinstance(st, s.Leave))
         self._at.taken()
         state = {**way.state, **{name: self._encoder.havoc(self._types[name]) for name in written}}
-        names = {name: v for name, v in way.names.items() if name not in s.binds(statement)}
+        bound = {name for st in s.walk((statement,)) for name in s.binds(st)}
+        names = {name: v for name, v in way.names.items() if name not in bound}
         return [
             replace(way, state=state, names=names, leaving=leaving, choices=(*way.choices, number))
             for number, leaving in enumerate((None, *leaves))
@@ -226,8 +228,10 @@ class _RecordingSteps(_HavocSteps):
         return multiplies_ways or super()._is_costly(statement)
 
     def _havoc(self, statement: s.Statement, way: Way) -> list[Way]:
+        """Each part of it may run after any other. So may a `while` itself, which repeats its test."""
         ways = super()._havoc(statement, way)
-        self._reached += ((inner, ways[0]) for inner in list(s.walk((statement,)))[1:])
+        parts = list(s.walk((statement,)))[0 if isinstance(statement, s.While) else 1 :]
+        self._reached += ((part, ways[0]) for part in parts)
         return ways
 
 
@@ -273,7 +277,7 @@ class Prover:
         self._ways: dict[s.Block, list[Way]] = {}
         self._recorder = _RecordingSteps(system, self._encoder)
         self._reached: dict[s.Block, list[tuple[s.Statement, Way]]] = {}
-        self._encoded: dict[tuple[x.Expr, int, int], tuple[Truth, Truth]] = {}
+        self._locals: dict[x.Expr, State] = {}
         self._samples = Samples()
         self._solver = make_solver(z3.SimpleSolver)
         self._solver.set("rlimit", EFFORT)
@@ -303,13 +307,20 @@ class Prover:
                 return False
         return not self._possible(sc.both((before, sc.either(broken))))
 
+    def proves_stable(self, e: x.Expr, steps: Iterable[s.Block]) -> bool:
+        """Is the condition defined in every state, and falsified by no step?"""
+        return self.proves_defined(e) and self.proves_after(e, steps, e)
+
     @_reused
     def proves_within(self, step: s.Block, claims: Iterable[tuple[s.Statement, x.Expr]]) -> bool:
-        """Does each claim hold whenever a step is about to run the claim's statement?
+        """Does each claim hold whenever a step is about to run its statement, or to repeat a `while` test?
 
         A claim may use the names that are bound there. Its `old` variables are those before the step.
         """
-        wanted, broken = dict(claims), []
+        wanted: dict[s.Statement, x.Expr] = {}
+        for statement, e in claims:
+            wanted[statement] = x.conjunction([wanted.get(statement, x.TRUE), e])
+        broken = []
         if not wanted:
             return True
         if not wanted.keys() <= set(s.walk(step)):
@@ -331,7 +342,7 @@ class Prover:
     def proves_equivalent(self, first: s.Block, second: s.Block) -> bool:
         """Do two steps always lead to the same state, without a range error or anything unencoded?
 
-        They must begin with the same choices, and be deterministic after those.
+        That is proved only if they begin with the same choices, and are deterministic after those.
         """
         system, code = self._steps.system, (*first, *second)
         written, expressions = sorted(s.assigned(code)), list(s.all_exprs(code))
@@ -347,6 +358,8 @@ class Prover:
         except Unsupported:
             return False
         wrong = [way.error for way in (*ours, *theirs)]
+        can_run = (sc.either(way.path for way in ways) for ways in (ours, theirs))
+        wrong.append(sc.negated(sc.same(*can_run)))
         for a, b in itertools.product(ours, theirs):
             same = (equal(system.variable(v).type, a.state[v], b.state[v]) for v in written)
             wrong.append(sc.both((a.path, b.path, sc.negated(sc.both(same)))))
@@ -359,8 +372,15 @@ class Prover:
         """A weak combination of the predicates that implies `goal` and that no step falsifies.
 
         It is guessed from sampled states and steps, and refined until the solver has no counterexample.
-        The predicates must be defined everywhere. None if a limit was reached.
+        Predicates that may be undefined are not used. None if a limit was reached.
         """
+        usable = [n for n, predicate in enumerate(predicates) if self.proves_defined(predicate)]
+        cubes = self._find_region(goal, [predicates[n] for n in usable], steps)
+        return cubes and [{usable[n]: value for n, value in cube.items()} for cube in cubes]
+
+    def _find_region(
+        self, goal: x.Expr, predicates: Sequence[x.Expr], steps: Iterable[s.Block]
+    ) -> list[Cube] | None:
         wanted, *now = (self._holds(e, self._state) for e in (goal, *predicates))
         region, moves = Region(self._samples, wanted, now), []
         for way in self._ways_of(steps):
@@ -413,14 +433,11 @@ class Prover:
 
     def _encode(self, e: x.Expr, state: State, names: State | None = None) -> tuple[Truth, Truth]:
         """The value of a condition, and when it is undefined."""
-        key = (e, id(state), id(names))  # both live as long as the prover
-        if key not in self._encoded:
+        if e not in self._locals:
             typed = dict.fromkeys((p.name, p.type) for p in x.walk(e) if isinstance(p, x.Local))
-            world = World(
-                state, self._state, {**_arbitrary_values(typed, "local."), **(names or {})}
-            )
-            self._encoded[key] = (self._encoder.value(e, world), self._encoder.taken())
-        return self._encoded[key]
+            self._locals[e] = _arbitrary_values(typed, "local.")
+        world = World(state, self._state, {**self._locals[e], **(names or {})})
+        return self._encoder.value(e, world), self._encoder.taken()
 
     def _holds(self, e: x.Expr, state: State, names: State | None = None) -> Truth:
         parts = (self._encode(part, state, names) for part in x.conjuncts(e))

@@ -131,7 +131,8 @@ class Steps:
             case s.Let(name, value):
                 return [self._named(way, name, value)]
             case s.Pick(name, type, domain, where):
-                return [self._any(way, name, type, domain, where)]
+                others = {other: value for other, value in way.names.items() if other != name}
+                return [self._any(replace(way, names=others), name, type, domain, where)]
             case s.Choose(branches):
                 return self._chosen(way, branches)
             case s.If(condition, then, orelse):

@@ -99,7 +99,7 @@ def _keeps_decided(network: Network, prover: Prover, step: Step, prop: y.Propert
             pass
         case _:
             return False
-    return prover.proves_defined(decided) and prover.proves_after(decided, [step.block], decided)
+    return prover.proves_stable(decided, [step.block])
 
 
 def _ignores_order_and_repetition(prover: Prover, step: Step) -> bool:

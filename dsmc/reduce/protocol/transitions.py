@@ -255,7 +255,7 @@ def _stays_counted(
         return True
 
     def is_stable(e: x.Expr) -> bool:
-        return prover.proves_defined(e) and prover.proves_after(e, blocks(network.writers(e)), e)
+        return prover.proves_stable(e, blocks(network.writers(e)))
 
     needed = x.conjuncts(conj(quorum.ready, quorum.lasting[collector]))
     reasons = (x.FALSE, _idle_condition(network, quorum), *map(x.negation, needed))

@@ -409,11 +409,7 @@ class _Proof:
             if (
                 other.writes & used
                 or written & looked_at
-                or not all(
-                    prover.proves_defined(c)
-                    and prover.proves_after(x.negation(c), [step.block], x.negation(c))
-                    for c in tests
-                )
+                or not all(prover.proves_stable(x.negation(c), [step.block]) for c in tests)
             ):
                 return False
         return True
