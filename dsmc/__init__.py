@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import importlib
 import sys
+import threading
 from typing import TYPE_CHECKING
 
 from dsmc.base.aliases import MOVED, AliasImporter
@@ -59,13 +60,17 @@ __all__ = [  # noqa: RUF022 - in the order of `_WHERE`
     "UnknownPropertyError", "Configuration", "check_logs", "LogReport", "LogVerdict",
 ]  # fmt: skip
 
+#: Python's import locks can deadlock when threads enter one package through different modules.
+_importing = threading.RLock()
+
 
 def __getattr__(name: str) -> object:
     if name in MOVED:
         return importlib.import_module(f"dsmc.{name}")
     if name not in _WHERE:
         raise AttributeError(f"dsmc has no {name!r}")
-    return getattr(importlib.import_module(f"dsmc.{_WHERE[name]}"), name)
+    with _importing:
+        return getattr(importlib.import_module(f"dsmc.{_WHERE[name]}"), name)
 
 
 def __dir__() -> list[str]:

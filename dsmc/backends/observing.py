@@ -10,6 +10,7 @@ import functools
 import threading
 from collections.abc import Callable, Iterable, Sequence
 from typing import TYPE_CHECKING, Any
+from weakref import WeakValueDictionary
 
 from dsmc.backends.codec import Register, decode, encode
 from dsmc.backends.objects import Typed, declared
@@ -146,10 +147,17 @@ def happening(
     return Happening(kind, (node, thread), of, method, value)
 
 
+#: A numbering that a search still uses must be found again after other searches evict it from the cache.
+_in_use: WeakValueDictionary[Observer, Numbered] = WeakValueDictionary()
+_registering = threading.Lock()
+
+
 @functools.lru_cache(64)
 def numbered(observer: Observer) -> Numbered:
     """The numbers of what an observer remembers."""
-    return Numbered(observer)
+    found = _in_use.get(observer) or Numbered(observer)
+    with _registering:
+        return _in_use.setdefault(observer, found)
 
 
 def step(observer: Observer, event: int) -> Callable[..., int]:

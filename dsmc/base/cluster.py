@@ -42,6 +42,7 @@ _LEAST_BYTES = 256 << 20
 #: Marks the folder of a private instance, and is locked while its owner lives.
 _LOCK_FILE = "dsmc-ray.lock"
 _open: list[Cluster] = []
+_turn = threading.RLock()
 
 
 class PrivateInstance(Frozen):
@@ -128,9 +129,18 @@ def _measure_free() -> dict[str, Capacity]:
 def connect(address: str, workers: int = 0) -> Iterator[Cluster]:
     """Join the cluster at `HOST:PORT` or `auto`, or start a `local` one with room for this many workers.
 
-    Nested blocks share one connection, as does a program that has called `ray.init` itself.
-    Raises `Mistakes`.
+    Nested blocks share one connection, as does a program that has called `ray.init` itself. Ray has
+    one connection per process, so threads take turns. Raises `Mistakes`.
     """
+    while not _turn.acquire(timeout=_POLL_SECONDS):
+        poll()
+    try:
+        yield from _hold_connection(address, workers)
+    finally:
+        _turn.release()
+
+
+def _hold_connection(address: str, workers: int) -> Iterator[Cluster]:
     if _open:
         yield _open[0]
         return

@@ -48,6 +48,12 @@ OPTIONS = Options(
 )
 
 
+def forget_numbers():
+    """Number the states of observers as a new process would."""
+    observing.numbered.cache_clear()
+    observing._in_use.clear()
+
+
 @pytest.fixture(autouse=True)
 def _in_a_folder(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
@@ -93,11 +99,11 @@ def test_a_resumed_check_equals_an_uninterrupted_one(spec, text, reductions, lim
     expected = summarise(run(path, checkpoint="", reductions=reductions))
     for states in limits:
         assert any("to resume" in note for note in run(path, states, reductions=reductions).notes)
-        observing.numbered.cache_clear()  # as in a new process
+        forget_numbers()
     resumed = run(path, reductions=reductions)
     assert any(note.startswith("resumed from") for note in resumed.notes)
     assert summarise(resumed) == expected
-    observing.numbered.cache_clear()
+    forget_numbers()
     recalled = run(path, reductions=reductions)
     assert any("phases that had finished" in note for note in recalled.notes)
     assert summarise(recalled) == expected

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import functools
 import re
 from collections.abc import Iterable, Iterator
 from importlib import resources
@@ -11,6 +10,7 @@ from typing import Any
 from lark import Lark, Token, Tree
 from lark.lexer import Lexer, LexerThread
 
+from dsmc.base.caching import compute_once
 from dsmc.base.diagnostics import Diagnostic, Problems
 from dsmc.base.frozen import Frozen, Node, replace
 from dsmc.base.limits import poll
@@ -149,7 +149,7 @@ class _KeepTrivia:
         return stream
 
 
-@functools.cache
+@compute_once
 def _lark() -> Lark:
     grammar = (
         resources.files("dsmc.frontend.syntax").joinpath("grammar.lark").read_text(encoding="utf-8")
@@ -164,7 +164,7 @@ def _lark() -> Lark:
     return load_parser(grammar, options)
 
 
-@functools.cache
+@compute_once
 def _lexer() -> Lexer:
     """The lexer alone; `Lark.lex` would make a new one for each text."""
     return _lark()._build_lexer()

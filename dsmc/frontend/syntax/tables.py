@@ -10,15 +10,15 @@ import hashlib
 import io
 import pickle
 import sys
-from collections.abc import Iterator
-from contextlib import contextmanager, suppress
+from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
 from lark import Lark, Token
 from lark import __version__ as lark_version
 from lark.grammar import Rule
-from lark.parsers.lalr_analysis import IntParseTable, Reduce, Shift
+from lark.parsers.lalr_analysis import Reduce, Shift
+from lark.parsers.lalr_parser import LALR_Parser
 
 from dsmc.base.files import home, write_file
 
@@ -34,10 +34,12 @@ def load_parser(grammar: str, options: dict[str, Any]) -> Lark:
     name = f"grammar-{key.hexdigest()[:16]}.tables"
     paths = [folder / name for folder in (home(), _BYTECODE) if folder is not None]
     for path in paths:
-        with suppress(OSError, pickle.UnpicklingError), load_lazily():
+        with suppress(OSError, pickle.UnpicklingError):
             checksum, _, body = path.read_bytes().partition(b"\n")
             if checksum == _checksum(body):
-                return Lark.load(_TableUnpickler(io.BytesIO(body)).load())
+                saved = _TableUnpickler(io.BytesIO(body)).load()
+                saved["data"]["options"]["_plugins"] = {"LALR_Parser": _LazyParser}
+                return Lark.load(saved)
     parser, buffer = Lark(grammar, **options), io.BytesIO()
     parser.save(buffer, exclude_options=("postlex",))  # it only affects which tokens are built
     body = buffer.getvalue()
@@ -95,16 +97,11 @@ class _States(dict[int, Any]):
         return actions
 
 
-@contextmanager
-def load_lazily() -> Iterator[None]:
-    """Make Lark load states on demand, within the block only: it breaks contextual lexers."""
+class _LazyParser(LALR_Parser):
+    """Loads its states on demand. It does not work with contextual lexers."""
 
-    def deserialize(cls: Any, data: Any, memo: Any) -> Any:
-        states = _States(data["states"], data["tokens"], memo)
-        return cls(states, data["start_states"], data["end_states"])
-
-    IntParseTable.deserialize = classmethod(deserialize)  # type: ignore[method-assign, assignment]
-    try:
-        yield
-    finally:
-        del IntParseTable.deserialize  # the original is inherited
+    @classmethod
+    def deserialize(cls, data: Any, memo: Any, callbacks: Any, debug: bool = False) -> Any:  # type: ignore[override]
+        parser = super().deserialize(data | {"states": {}}, memo, callbacks, debug)  # type: ignore[no-untyped-call]
+        parser._parse_table.states = _States(data["states"], data["tokens"], memo)
+        return parser

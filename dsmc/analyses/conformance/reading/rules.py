@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import re
 import tomllib
-import warnings
 from collections.abc import Collection
 from pathlib import Path
 from typing import Any, NoReturn
@@ -157,11 +156,14 @@ class _Loader:
 
     def _compile(self, written: object, path: tuple[str, ...]) -> re.Pattern[str]:
         pattern = self._expect(written, str, path)
+        for members in re.findall(r"\[(\^?\]?[^\]]*)", re.sub(r"\\.", "x", pattern)):
+            # `re` only warns of these, and a filter for its warning would affect all threads.
+            if found := re.search(r"^\[|(?<=.)([-&~|])\1", members):
+                problem = f"`{found[0]}` in a character class is ambiguous; escape it"
+                self._fail(f"invalid regular expression: {problem}", (*path, pattern))
         try:
-            with warnings.catch_warnings():
-                warnings.simplefilter("error", FutureWarning)  # such as a POSIX character class
-                return re.compile(re.sub(r"(?<!\\)\(\?<(?=\w)", "(?P<", pattern))
-        except (re.error, FutureWarning, OverflowError, RecursionError) as error:
+            return re.compile(re.sub(r"(?<!\\)\(\?<(?=\w)", "(?P<", pattern))
+        except (re.error, OverflowError, RecursionError) as error:
             self._fail(f"invalid regular expression: {error}", (*path, pattern))
 
     def _table(

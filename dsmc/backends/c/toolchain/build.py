@@ -17,6 +17,7 @@ import shlex
 import shutil
 import signal
 import subprocess
+import threading
 from contextlib import suppress
 from pathlib import Path
 
@@ -122,6 +123,9 @@ class Compiling:
 
     def __init__(self, text: str, flags: tuple[str, ...], key: str) -> None:
         self.key = key
+        #: The orders that were not given up.
+        self.orders = 0
+        self._loading = threading.Lock()
         self._library: ctypes.CDLL | None = None
         try:
             self._folder = objects.work_folder()
@@ -164,9 +168,10 @@ class Compiling:
             poll()
             with suppress(subprocess.TimeoutExpired):
                 self._process.wait(0.05)
-        if self._library is None:
-            self._library = self._made()
-        return self._library
+        with self._loading:
+            if self._library is None:
+                self._library = self._made()
+            return self._library
 
     def _made(self) -> ctypes.CDLL:
         """Load what was made, and keep it. It is done once: then the files are gone."""
@@ -199,15 +204,18 @@ class Compiling:
 # ---------------------------------------------------------------- those of this process
 
 _runs: dict[str, Compiling] = {}
+#: Guards changes of `_runs` and of the counts of orders.
+_ordering = threading.Lock()
 
 
 def order(text: str, flags: tuple[str, ...]) -> Compiling:
     """The run of the compiler on a text; begun now, if it was not before. Raises `CompileError`."""
     key = key_of(text, flags)
-    if key not in _runs:
-        with Interrupts():  # nobody would end a run that is not among these
+    with Interrupts(), _ordering:  # nobody would end a run that is not among these
+        if key not in _runs:
             _runs[key] = Compiling(text, flags, key)
-    return _runs[key]
+        _runs[key].orders += 1
+        return _runs[key]
 
 
 def prepare() -> bool:
@@ -223,8 +231,8 @@ def ready(text: str, flags: tuple[str, ...]) -> ctypes.CDLL | None:
     """The library of a text, if it need not be made."""
     try:
         key = key_of(text, flags)
-        if key in _runs:
-            return _runs[key].library() if _runs[key].is_done() else None
+        if run := _runs.get(key):
+            return run.library() if run.is_done() else None
         path = objects.find(key)
         return ctypes.CDLL(str(path)) if path is not None else None
     except (CompileError, OSError):
@@ -232,9 +240,13 @@ def ready(text: str, flags: tuple[str, ...]) -> ctypes.CDLL | None:
 
 
 def give_up(run: Compiling) -> None:
-    """Nobody waits for it any more."""
-    if not run.is_done():
-        _runs.pop(run.key, None)
+    """Withdraw one order. The run ends with the last."""
+    with _ordering:
+        run.orders -= 1
+        if run.orders > 0:
+            return
+        if not run.is_done():
+            _runs.pop(run.key, None)
     run.close()
 
 

@@ -5,10 +5,13 @@ from __future__ import annotations
 import ctypes
 import functools
 import sys
+import threading
 from pathlib import Path
 
 #: The platforms whose constants `runtime/platform.h` has.
 _LIBRARIES = {"linux": "libtcc.so", "darwin": "libtcc.dylib"}
+#: TinyCC keeps part of its state in global variables. The code that it has produced does not use them.
+_compiling = threading.Lock()
 
 
 class CompileError(Exception):
@@ -20,6 +23,10 @@ class InMemory:
 
     def __init__(self, text: str) -> None:
         self._tcc = _tcc()
+        with _compiling:
+            self._compile(text)
+
+    def _compile(self, text: str) -> None:
         self._state = ctypes.c_void_p(self._tcc.tcc_new())
         self._errors: list[str] = []
         self._said = _SAID(lambda _, message: self._errors.append(message.decode()))
