@@ -4,10 +4,11 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator, Sequence
-from functools import cached_property, partial
+from functools import partial
 from pathlib import Path
 from typing import NoReturn
 
+from dsmc.base.caching import cached_property
 from dsmc.base.frozen import replace
 from dsmc.base.limits import enforce
 from dsmc.histories import check

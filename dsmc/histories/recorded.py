@@ -9,6 +9,7 @@ from __future__ import annotations
 import functools
 from collections.abc import Callable, Iterable, Sequence
 
+from dsmc.base.caching import cached_property
 from dsmc.base.frozen import Frozen, replace
 from dsmc.histories.model import PENDING, Operation, Operations, Status, Value
 from dsmc.histories.observers import BROKEN, UNDECIDED, Happening, Memory, MisuseError
@@ -43,7 +44,7 @@ class Session(Frozen):
     calls: tuple[Call, ...]
     over: bool = False
 
-    @functools.cached_property
+    @cached_property
     def values_read(self) -> _Values:
         """The results of its reads, each with its object."""
         return frozenset((call.object, call.result) for call in self.calls if call.f == "read")

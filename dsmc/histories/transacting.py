@@ -10,6 +10,7 @@ import functools
 from collections.abc import Callable, Sequence
 from typing import NamedTuple
 
+from dsmc.base.caching import cached_property
 from dsmc.base.frozen import Frozen, replace
 from dsmc.histories.model import (
     Access,
@@ -49,7 +50,7 @@ class Tx(Frozen):
         """What tells it apart."""
         return self.client, self.number
 
-    @functools.cached_property
+    @cached_property
     def matters(self) -> bool:
         """Has it committed or written? The reads of other transactions are not checked."""
         return self.status is Status.OK or any(isinstance(a, Write) for a in self.accesses)

@@ -6,9 +6,9 @@ start. docs/design/fault-reductions.md has the conditions and the argument.
 
 from __future__ import annotations
 
-import functools
 from collections.abc import Iterator, Sequence
 
+from dsmc.base.caching import cached_property
 from dsmc.base.frozen import Frozen, replace
 from dsmc.base.source import Span
 from dsmc.ir import expr as x
@@ -95,13 +95,13 @@ class _Turn:
         """Is it a step that a node of the role takes while it is correct?"""
         return me(self.role) in step.locals and self._is_up in x.conjuncts(step.guard)
 
-    @functools.cached_property
+    @cached_property
     def _copies(self) -> dict[str, y.Variable]:
         """A variable of arbitrary value for each private one."""
         private = (v for v in self._network.system.variables if v.name in self._private)
         return {v.name: internal(own(f"any.{v.name}"), v.type) for v in private}
 
-    @functools.cached_property
+    @cached_property
     def _prover(self) -> Prover:
         system = self._network.system
         return Prover(replace(system, variables=(*system.variables, *self._copies.values())))

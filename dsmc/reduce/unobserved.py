@@ -6,9 +6,9 @@ docs/design/fault-reductions.md has the conditions and the arguments.
 
 from __future__ import annotations
 
-import functools
 from collections.abc import Callable, Iterator, Sequence
 
+from dsmc.base.caching import cached_property
 from dsmc.base.frozen import Frozen, replace
 from dsmc.base.source import Span
 from dsmc.ir import expr as x
@@ -221,7 +221,7 @@ class _Crash:
             is_ours and step.action.origin.kind is y.Kind.RECOVERY and self._up.name in step.writes
         )
 
-    @functools.cached_property
+    @cached_property
     def _private(self) -> set[str]:
         """The role's variables that only their own node uses, and only while it runs or restarts."""
         network, system = self._network, self._network.system

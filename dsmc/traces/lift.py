@@ -6,12 +6,12 @@ any record, and takes in the `Stepwise` ones after it.
 
 from __future__ import annotations
 
-import functools
 from collections.abc import Sequence
 from contextlib import suppress
 from itertools import islice
 
 from dsmc.backends.python.machine import PythonMachine
+from dsmc.base.caching import cached_property
 from dsmc.base.frozen import Frozen, replace
 from dsmc.engine.doubts import Doubt, DoubtKind, ReductionError
 from dsmc.engine.machine import State
@@ -53,7 +53,7 @@ class Lifter:
         self._original, self._part, self._searched = original, part, searched
         self._stages = _split(part.applied)
 
-    @functools.cached_property
+    @cached_property
     def _machines(self) -> list[PythonMachine]:
         """The source of each stage, and last the reduced system."""
         sources = (build_machine(self._original, stage[0].source) for stage in self._stages[1:])

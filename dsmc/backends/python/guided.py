@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-import functools
 from collections.abc import Callable
 from typing import Any
 
 from dsmc.backends.python.machine import ByAction, Facts, PythonMachine
+from dsmc.base.caching import cached_property
 from dsmc.engine.liveness.formula import may_be
 from dsmc.engine.machine import Partial
 from dsmc.reduce.por.stubborn import Stubborn
@@ -22,11 +22,11 @@ class GuidedMachine(PythonMachine):
         self._work = sum(1 << n for n, kind in enumerate(kinds) if kind.is_work)
         self._own = sum(1 << n for n, kind in enumerate(kinds) if kind.is_own)
 
-    @functools.cached_property
+    @cached_property
     def _actions(self) -> list[ByAction]:
         return self.apart()
 
-    @functools.cached_property
+    @cached_property
     def _facts(self) -> Facts:
         return self.facts(self.order.conditions)
 
@@ -55,7 +55,7 @@ class GuidedMachine(PythonMachine):
         """See `Partial`."""
         return self._taken(state, [], [])[:2]
 
-    @functools.cached_property
+    @cached_property
     def expand(self) -> Callable[[Any, list[Any], list[int]], tuple[int, int]]:
         """See `Machine`."""
         return lambda state, successors, violated: self._taken(state, successors, violated)[2]

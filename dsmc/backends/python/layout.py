@@ -6,6 +6,7 @@ import functools
 from collections.abc import Callable
 
 from dsmc.backends.codec import Register, decode, encode, low, mask, width
+from dsmc.base.caching import cached_property
 from dsmc.engine.machine import State
 from dsmc.ir import types as t
 from dsmc.ir.system import System
@@ -34,7 +35,7 @@ class Layout:
         self.width = offset
         self._plain = {v.name: _plain(v.type) for v in system.variables}
 
-    @functools.cached_property
+    @cached_property
     def _codes(self) -> list[tuple[str, int, int, int]]:
         """Of each fixed variable: where it is, the bits of its code, and what that is raised by."""
         return [(name, offset, mask(of), low(of)) for name, of, offset in self.packed]

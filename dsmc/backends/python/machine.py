@@ -25,6 +25,7 @@ from dsmc.backends.python.generate import (
     generate_traced,
 )
 from dsmc.backends.python.layout import Layout
+from dsmc.base.caching import cached_property
 from dsmc.base.diagnostics import Diagnostic, Mistakes
 from dsmc.base.frozen import Frozen
 from dsmc.base.limits import poll
@@ -86,7 +87,7 @@ class TracedStep(Frozen):
 
 def _of_run(name: str) -> Any:
     """What the generated source defines under a name."""
-    return functools.cached_property(lambda machine: machine._run[name])
+    return cached_property(lambda machine: machine._run[name])
 
 
 class PythonMachine:
@@ -110,12 +111,12 @@ class PythonMachine:
         self._pool = Pool(system.observers)
         self.error = next(n for n, p in enumerate(system.properties) if isinstance(p, NoError))
 
-    @functools.cached_property
+    @cached_property
     def source(self) -> str:
         """What is run by a search."""
         return generate(self.system, self.layout, self._pool)
 
-    @functools.cached_property
+    @cached_property
     def _run(self) -> dict[str, Any]:
         return self._compiled(self.source)
 
@@ -170,7 +171,7 @@ class PythonMachine:
 
     # ------------------------------------------------------------ the traces' side
 
-    @functools.cached_property
+    @cached_property
     def _traced(self) -> dict[str, Any]:
         return self._compiled(generate_traced(self.system, self.layout, self._pool))
 
@@ -218,19 +219,19 @@ class PythonMachine:
         first, place = self._actors[number]
         return first if place is None else first + labels[place]
 
-    @functools.cached_property
+    @cached_property
     def _actors(self) -> list[tuple[int, int | None]]:
         """For each action the first of the nodes that may act, and which label says which it is."""
         return [_actors_of(number, action) for number, action in enumerate(self.system.actions)]
 
-    @functools.cached_property
+    @cached_property
     def _numbers(self) -> dict[str, int]:
         return {action.name: number for number, action in enumerate(self.system.actions)}
 
     def _number(self, action: Action) -> int:
         return self._numbers[action.name]
 
-    @functools.cached_property
+    @cached_property
     def _initialisation(self) -> tuple[list[tuple[State, tuple[Any, ...]]], RangeError | None]:
         found: list[tuple[State, tuple[Any, ...]]] = []
         try:
@@ -244,7 +245,7 @@ class PythonMachine:
         """Every way to initialise the system: the state and its encoded events."""
         return self._initialisation[0]
 
-    @functools.cached_property
+    @cached_property
     def starts(self) -> Starts:
         """The states of `initial`, each with the events of its initialisation."""
         return Starts(self.raw_starts)
@@ -277,7 +278,7 @@ class PythonMachine:
 
     # ------------------------------------------------------------ growth
 
-    @functools.cached_property
+    @cached_property
     def _channels(self) -> list[tuple[int, bool]]:
         """The places of the channels in a state, and whether each is a bag."""
         boxed = list(enumerate(self.layout.boxed, start=1))

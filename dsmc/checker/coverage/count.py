@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-import functools
 from collections import Counter
 from collections.abc import Callable
 from typing import Any
 
 from dsmc.backends.python.machine import PythonMachine
+from dsmc.base.caching import cached_property
 from dsmc.base.frozen import Frozen
 from dsmc.base.source import Span
 from dsmc.checker.coverage.instrument import Guard, instrumented
@@ -71,7 +71,7 @@ class _Counting(PythonMachine):
         super().__init__(system)
         self.counts = Counter(self.initial()[1])
 
-    @functools.cached_property
+    @cached_property
     def expand(self) -> Callable[[Any, list[Any], list[int]], tuple[int, int]]:
         """See `Machine`."""
         run = self._run["expand"]

@@ -7,9 +7,9 @@ Whether a condition of a guard is ever true, or false, are questions about state
 
 from __future__ import annotations
 
-import functools
 from collections.abc import Container, Iterable, Iterator
 
+from dsmc.base.caching import cached_property
 from dsmc.base.frozen import Frozen, replace
 from dsmc.base.source import Span
 from dsmc.checker.coverage.faults import describe_fault, list_committed, list_marked
@@ -104,7 +104,7 @@ class Instrument:
                 )
         return [point for point in found if point]
 
-    @functools.cached_property
+    @cached_property
     def _whole(self) -> dict[str, Point | None]:
         return {action.name: self._point_of(action) for action in self._system.actions}
 

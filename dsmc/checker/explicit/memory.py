@@ -2,9 +2,8 @@
 
 from __future__ import annotations
 
-import functools
-
 from dsmc.backends.python.machine import TracedStep
+from dsmc.base.caching import cached_property
 from dsmc.base.frozen import replace
 from dsmc.checker.cache.findings import as_data, from_data
 from dsmc.checker.cache.last import remember, still_violated
@@ -24,7 +23,7 @@ class Memory:
         self._subject = subject
         self._options = options
 
-    @functools.cached_property
+    @cached_property
     def _key(self) -> str:
         """What was asked. What ends a search early has no part in it: such an answer is not kept."""
         from dsmc.checker.cache.key import key_of

@@ -7,12 +7,12 @@ slice of the deadlines' guards, which stays small however much else the system d
 
 from __future__ import annotations
 
-import functools
 from collections.abc import Collection, Iterator
 from itertools import groupby
 from typing import Any
 
 from dsmc.backends.python.machine import Facts, PythonMachine
+from dsmc.base.caching import cached_property
 from dsmc.base.diagnostics import Diagnostic, Note
 from dsmc.base.frozen import replace
 from dsmc.checker.hazards.enabled import inline_guard, quantify
@@ -120,7 +120,7 @@ class _Group:
     def _list_enabled(self, facts: int) -> list[int]:
         return [number for number in range(len(self._guards)) if is_true(facts, number)]
 
-    @functools.cached_property
+    @cached_property
     def _slice(self) -> tuple[PythonMachine, Facts]:
         """Deadlines come first, so that a depth-first search soon finds a state without one."""
         system = self._sample.machine.system

@@ -2,8 +2,7 @@
 
 from __future__ import annotations
 
-from functools import cached_property
-
+from dsmc.base.caching import cached_property
 from dsmc.base.frozen import Frozen
 from dsmc.checker.results import Result, Surprise
 from dsmc.checker.tolerance.inference import is_witness, list_implied

@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-import functools
 from collections.abc import Callable
 from typing import Protocol
 
+from dsmc.base.caching import cached_property
 from dsmc.base.frozen import Frozen
 from dsmc.engine.liveness.automaton import automaton
 from dsmc.engine.liveness.formula import Normal, alternatives
@@ -55,15 +55,15 @@ class Decider:
         self._tick = tick
         self._breaking = breaking or self._broken
 
-    @functools.cached_property
+    @cached_property
     def _graph(self) -> Graph:
         return self._make()
 
-    @functools.cached_property
+    @cached_property
     def _reached(self) -> Tree:
         return _reached(self._graph)
 
-    @functools.cached_property
+    @cached_property
     def _near(self) -> list[tuple[Part, Tree]]:
         """What is near the start, with what is reached there."""
         parts = [near(self._graph, most) for most in sizes(self._graph.size)]

@@ -7,8 +7,8 @@ before was there before (Kingsbury and Alvaro, Elle, VLDB 2020). Of a key with o
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
-from functools import cached_property
 
+from dsmc.base.caching import cached_property
 from dsmc.histories import words
 from dsmc.histories.isolation.facts import (
     INITIAL,

@@ -9,8 +9,8 @@ has is had without it.
 from __future__ import annotations
 
 from collections.abc import Iterator
-from functools import cached_property
 
+from dsmc.base.caching import cached_property
 from dsmc.base.frozen import Frozen
 from dsmc.histories import words
 from dsmc.histories.model import (

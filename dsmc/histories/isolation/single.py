@@ -8,9 +8,9 @@ known order, snapshot isolation tells mostly; for the rest all orders are tried,
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
-from functools import cached_property
 from itertools import combinations
 
+from dsmc.base.caching import cached_property
 from dsmc.histories.budget import Budget
 from dsmc.histories.isolation import axioms, deciders
 from dsmc.histories.isolation import graph as edges

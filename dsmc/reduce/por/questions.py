@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-import functools
 import math
 from collections.abc import Callable, Iterator, Sequence
 from typing import TYPE_CHECKING
 
+from dsmc.base.caching import cached_property
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
@@ -37,11 +37,11 @@ class Questions:
         self._written = [s.assigned(action.body) for action in system.actions]
         self._read: dict[x.Expr, set[str]] = {}
 
-    @functools.cached_property
+    @cached_property
     def _effects(self) -> Effects:
         return Effects(self._system, self._tick)
 
-    @functools.cached_property
+    @cached_property
     def _relations(self) -> Relations:
         from dsmc.smt.relations import Relations  # what is known needs no solver
 

@@ -7,10 +7,10 @@ value. The analysis of dead messages learns that from an invariant on the messag
 
 from __future__ import annotations
 
-import functools
 import math
 from collections.abc import Iterator, Sequence
 
+from dsmc.base.caching import cached_property
 from dsmc.base.frozen import Frozen, replace
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
@@ -154,7 +154,7 @@ class Decisions:
         found = conj(*links)
         return x.TRUE if found == x.TRUE else conj(decision.is_made, found)
 
-    @functools.cached_property
+    @cached_property
     def _flagging_prover(self) -> Prover:
         system = self.network.system
         return Prover(replace(system, variables=(*system.variables, _SENT)))

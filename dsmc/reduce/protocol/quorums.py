@@ -10,10 +10,10 @@ collectors.
 
 from __future__ import annotations
 
-import functools
 from collections.abc import Callable, Iterator, Sequence
 from typing import TYPE_CHECKING
 
+from dsmc.base.caching import cached_property
 from dsmc.base.frozen import Frozen, replace
 from dsmc.base.source import Span
 from dsmc.ir import expr as x
@@ -350,7 +350,7 @@ class Quorum:
             unusable = x.negation(usable.get(step, x.FALSE))
             yield step, quantify(x.Quantifier.FORALL, step.params, unusable)
 
-    @functools.cached_property
+    @cached_property
     def _invariant(self) -> x.Expr:
         """The inductive ones of two candidates: no entry unless ready; none of a future round."""
         candidates = [implies(x.negation(self.ready), x.equal(self.held, default(self.held.type)))]
@@ -370,7 +370,7 @@ class Quorum:
             conj(given, condition), steps, condition
         )
 
-    @functools.cached_property
+    @cached_property
     def fires_at_threshold(self) -> bool:
         """Does it always fire as the last needed message arrives, never with more?"""
         below = implies(self.ready, apply(Op.LT, self.number, self.needed))
@@ -379,7 +379,7 @@ class Quorum:
     def _is_stale(self, sender: x.Expr) -> x.Expr:
         return conj(x.IsCase(self.entry(sender), 1), x.negation(self.counts(sender)))
 
-    @functools.cached_property
+    @cached_property
     def stale_is_final(self) -> bool:
         """Does an entry that has stopped counting never count again?"""
         sender = x.Local(own("stale"), self._voter.type)

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import ctypes
-import functools
 from collections.abc import Callable, Sequence
 from typing import Any, assert_never
 
@@ -12,6 +11,7 @@ from dsmc.backends.c.liveness.graphs import LABEL, BuiltGraph
 from dsmc.backends.c.liveness.inside import NONE64, Until, is_narrow, is_whole, steps_inside
 from dsmc.backends.c.search.driver import Driver
 from dsmc.backends.owed import Labelled
+from dsmc.base.caching import cached_property
 from dsmc.engine.liveness.decide import Broken
 from dsmc.engine.liveness.graph import NOBODY, Stuttering, many
 from dsmc.engine.liveness.lasso import Avoid, Fulfil, Lasso, Need, Path, Return, Visit, lasso_from
@@ -133,7 +133,7 @@ class WholeRuns:
                 return Found(Lasso(_of(most, found.stem), _of(most, found.cycle)))
         return None
 
-    @functools.cached_property
+    @cached_property
     def _states(self) -> int:
         return self._driver.stats()[0]
 
@@ -207,7 +207,7 @@ class Breaking:
             raise MemoryError
         return Path(tuple(nodes[: steps + 1]), tuple(labels[:steps]))
 
-    @functools.cached_property
+    @cached_property
     def _room(self) -> tuple[Any, Any]:
         """Where C writes a path: none is longer than there are states."""
         room = self._view.size + 1

@@ -10,8 +10,7 @@ receivers, and then the node stopped.
 
 from __future__ import annotations
 
-import functools
-
+from dsmc.base.caching import cached_property
 from dsmc.base.frozen import Frozen, replace
 from dsmc.frontend.lower.build import (
     Budget,
@@ -286,7 +285,7 @@ class _Crashing:
                 found += [made] if made is not None else []
         return found
 
-    @functools.cached_property
+    @cached_property
     def _told(self) -> set[str]:
         """The variables of which something is left after a crash, that its hooks or condition read, or whose
         values on the way somebody notices. That a node is up is none: a restart that a crash cuts is none.
