@@ -9,6 +9,7 @@ from __future__ import annotations
 import argparse
 import math
 from collections.abc import Iterable
+from contextlib import AbstractContextManager, suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -65,12 +66,20 @@ def pytest_collect_file(file_path: Path, parent: pytest.Collector) -> pytest.Col
     """Collect the `.dsm` files that declare models."""
     if file_path.suffix != ".dsm":
         return None
+    from dsmc.base.limits import LimitReached
     from dsmc.frontend.project import has_models
 
-    if not has_models(file_path):
-        return None
+    with suppress(LimitReached, MemoryError), _enforce_limits(parent.config):  # see `collect`
+        if not has_models(file_path):
+            return None
     collector: pytest.Collector = ModelFile.from_parent(parent, path=file_path)
     return collector
+
+
+def _enforce_limits(config: pytest.Config) -> AbstractContextManager[None]:
+    from dsmc.base.limits import enforce
+
+    return enforce(config.getoption("dsmc_max_time"))
 
 
 class NotAsExpected(Exception):
@@ -84,10 +93,15 @@ class ModelFile(pytest.File):
         """A test for each model; a collection error if the file cannot be loaded."""
         from dsmc.base.diagnostics import Mistakes
         from dsmc.base.diagnostics.render import render_all
+        from dsmc.base.limits import LimitReached
         from dsmc.checker.api import load
+        from dsmc.engine.stop import stop_of
 
         try:
-            jobs = load(_shown(self.path, self.config))
+            with _enforce_limits(self.config):
+                jobs = load(_shown(self.path, self.config))
+        except (LimitReached, MemoryError) as error:
+            raise self.CollectError(f"unknown: not loaded ({stop_of(error)})") from None
         except Mistakes as mistakes:
             raise self.CollectError(render_all(mistakes.diagnostics)) from None
         for job in jobs:

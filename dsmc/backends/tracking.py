@@ -6,11 +6,12 @@ closed under *internal* steps, which change only hidden variables.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Collection, Iterable, Sequence
 from typing import TypeAlias, cast
 
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.limits import poll
+from dsmc.engine.growing import EnoughError, Growing
 from dsmc.engine.machine import State
 from dsmc.histories.observers import BROKEN, UNDECIDED, Happening, Memory
 from dsmc.ir.system import Refinement
@@ -35,14 +36,17 @@ class Tracker:
         self.why = ""
         self._variables = refines.variables
         self._views: dict[State, View] = {}
-        self._successors: dict[State | None, dict[View, list[State]]] = {}
+        self._successors: dict[State | None, dict[View, Reached]] = {}
 
     def view(self, state: State) -> View:
         """Return the visible part of an abstract state."""
         if state not in self._views:
-            values = self.machine.decode(state)
-            self._views[state] = tuple(values[name] for name in self._variables)
+            self._views[state] = self._decode_view(state)
         return self._views[state]
+
+    def _decode_view(self, state: State) -> View:
+        values = self.machine.decode(state)
+        return tuple(values[name] for name in self._variables)
 
     def is_within(self, state: State) -> bool:
         """Does a state satisfy the abstract spec's `explore while`? If not, it takes no internal step."""
@@ -51,32 +55,50 @@ class Tracker:
     def advance(self, states: Iterable[State | None], view: View) -> Reached | None:
         """Take one step to a view, and then internal steps. Return None if there are too many states."""
         reached: Reached = {}
-        for source in states:
-            for state in self._list_successors(source, view):
-                reached.setdefault(state, source)
-        for source in (waiting := list(reached)):
-            for state in self._list_successors(source, view) if self.is_within(source) else ():
-                if state not in reached:
-                    reached[state] = source
-                    waiting.append(state)
+
+        def add_successors(source: State | None) -> list[State]:
+            new = [state for state in self._list_successors(source, view) if state not in reached]
+            reached.update(dict.fromkeys(new, source))
             if len(reached) > MOST_STATES:
-                return None
+                raise EnoughError
+            return new
+
+        try:
+            waiting = [state for source in states for state in add_successors(source)]
+            for source in filter(self.is_within, waiting):
+                waiting += add_successors(source)
+        except EnoughError:
+            return None
         return reached
 
-    def _list_successors(self, source: State | None, view: View) -> Sequence[State]:
-        """The successors of None are the initial states. A step with a range error has no successor."""
+    def _list_successors(self, source: State | None, view: View) -> Collection[State]:
+        """The successors of None are the initial states. A step with a range error has no successor.
+
+        Raises `EnoughError` as soon as too many have this view.
+        """
         poll()
-        if source not in self._successors:
-            found: list[State] = []
-            if source is None:
-                found = self.machine.initial()[0]
-            else:
-                self.machine.expand(source, found, [])
-            by_view: dict[View, list[State]] = {}
+        if source in self._successors:
+            return self._successors[source].get(view, ())
+        by_view: dict[View, Reached] = {}
+
+        def sort_by_view(found: list[State]) -> None:
             for state in found:
-                by_view.setdefault(self.view(state), []).append(state)
-            self._successors[source] = by_view
-        return self._successors[source].get(view, ())
+                seen = self._views.get(state) or self._decode_view(state)
+                group = by_view.setdefault(seen, {})
+                if len(group) <= MOST_STATES:  # one more shows that there are too many
+                    group[state], self._views[state] = source, seen
+            found.clear()
+            if len(by_view.get(view, ())) > MOST_STATES:
+                raise EnoughError
+
+        found = Growing(sort_by_view)
+        if source is None:
+            self.machine.initial(found)
+        else:
+            self.machine.expand(source, found, [])
+        sort_by_view(found)
+        self._successors[source] = by_view
+        return by_view.get(view, ())
 
     def after(self, memory: Memory, what: Happening) -> Memory:
         """See `Observer`."""

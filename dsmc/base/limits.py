@@ -15,10 +15,11 @@ import threading
 import time
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager, suppress
-from typing import Literal, Self
+from typing import Literal, Self, TypeVar
 
 from dsmc.base.resources import most_bytes, resident_bytes
 
+T = TypeVar("T")
 SIGNALS = (signal.SIGINT, signal.SIGTERM)
 #: Seconds between two looks at the limits.
 _TICK = 0.05
@@ -60,8 +61,11 @@ class LimitReached(KeyboardInterrupt):
 
 def poll() -> None:
     """Raise if this thread should stop. Cheap enough for inner loops."""
-    if due and (canceller := _local.canceller) in due:
-        canceller.check()
+    if due:
+        if (canceller := _local.canceller) in due:
+            canceller.check()
+        if _local.caller is not None and _local.caller.pending:
+            raise KeyboardInterrupt
 
 
 @contextmanager
@@ -121,6 +125,7 @@ def waiting_for_input() -> Iterator[None]:
         yield
     finally:
         canceller.scopes = scopes
+        canceller.beat()
 
 
 def make_interrupter() -> Callable[[KeyboardInterrupt], None]:
@@ -148,6 +153,20 @@ class Interrupts:
     def pending(self) -> bool:
         """Whether an interrupt is waiting for the end of the section. Any thread may ask."""
         return self._canceller.error is not None
+
+    def call_back(self, function: Callable[[], T]) -> T | None:
+        """Run a function for the section's native code, in any thread. Return None if it polls
+        while an interrupt is pending.
+        """
+        before, _local.caller = _local.caller, self
+        try:
+            return function()
+        except KeyboardInterrupt as error:
+            if not self.pending:
+                self._canceller.request(error)
+            return None
+        finally:
+            _local.caller = before
 
     def __enter__(self) -> Self:
         self._canceller = canceller = _local.canceller
@@ -340,6 +359,9 @@ def _observe_signals() -> Iterator[Callable[[], bool]]:
 
 
 class _Local(threading.local):
+    #: The section whose native code has called this thread back.
+    caller: Interrupts | None = None
+
     def __init__(self) -> None:
         self.canceller = _Canceller()
 

@@ -6,8 +6,12 @@ Places are pairs of offsets; lines and columns are computed only when something 
 from __future__ import annotations
 
 import bisect
+import errno
 from pathlib import Path
 from typing import NamedTuple
+
+#: The size of the largest source file. A device may be endless.
+MAX_BYTES = 64 << 20
 
 
 def decode(data: bytes) -> str:
@@ -44,7 +48,11 @@ class Source:
 
         Raises `OSError` if it cannot be read and `UnicodeDecodeError` if it is not UTF-8.
         """
-        return cls(shown_as or str(path), decode(path.read_bytes()))
+        with path.open("rb") as file:
+            data = file.read(MAX_BYTES + 1)
+        if len(data) > MAX_BYTES:
+            raise OSError(errno.EFBIG, f"it is larger than {MAX_BYTES >> 20} MiB")
+        return cls(shown_as or str(path), decode(data))
 
     def _line_starts(self) -> list[int]:
         if self._starts is None:

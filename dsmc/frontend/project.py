@@ -70,17 +70,19 @@ class Job(Frozen):
     @property
     def all_files(self) -> tuple[Parsed, ...]:
         """The files of the spec and of the abstract specs that it refines."""
-        return tuple(_list_files(self.files))
+        return tuple(_list_files(self.files, set()))
 
     def __repr__(self) -> str:
         return f"<Job {self.path}{'::' * bool(self.name)}{self.name}>"
 
 
-def _list_files(files: tuple[Parsed, ...]) -> Iterator[Parsed]:
+def _list_files(files: tuple[Parsed, ...], seen: set[str]) -> Iterator[Parsed]:
     for parsed in files:
-        for _, abstract in parsed.refined:
-            yield from _list_files(abstract)
-        yield parsed
+        if parsed.source.name not in seen:
+            seen.add(parsed.source.name)
+            for _, abstract in parsed.refined:
+                yield from _list_files(abstract, seen)
+            yield parsed
 
 
 def jobs_in(path: Path, overrides: Overrides = Overrides()) -> tuple[Job, ...]:  # noqa: B008
@@ -134,6 +136,7 @@ class _Loader:
         self._files: dict[Path, Parsed | None] = {}
         #: The files whose abstract specs are being loaded.
         self._refining: list[Path] = []
+        self._abstract: dict[Path, tuple[Parsed, ...]] = {}
 
     def jobs(self, path: Path, overrides: Overrides) -> tuple[Job, ...]:
         extra = _overridden(overrides, self._problems)
@@ -202,7 +205,7 @@ class _Loader:
     def _import(
         self, path: Path, parsed: Parsed, found: dict[Path, Parsed], open_: list[Path]
     ) -> None:
-        here, imports = path.resolve(), {}
+        here, imports = _identify(path), {}
         for item in parsed.file.items:
             if not isinstance(item, ast.ImportFile):
                 continue
@@ -210,26 +213,26 @@ class _Loader:
             if (
                 item.path.text in STANDARD_FILES
                 and wanted not in self._texts
-                and not wanted.exists()
+                and not os.path.exists(wanted)  # noqa: PTH110 - `Path.exists` may raise
             ):
                 wanted = Path("prelude", item.path.text)
-                found.setdefault(wanted.resolve(), _prelude(item.path.text))
-            if wanted.resolve() in (*open_, here):
+                found.setdefault(_identify(wanted), _prelude(item.path.text))
+            if _identify(wanted) in (*open_, here):
                 self._problems.add("D703", item.path.span, f"`{wanted}` imports itself")
-            elif wanted.resolve() not in found:
+            elif _identify(wanted) not in found:
                 other = self._load(wanted, item.path.span)
                 if other is not None:
                     self._import(wanted, other, found, [*open_, here])
-            if wanted.resolve() in found:
-                imports[item.path.text] = found[wanted.resolve()].source.name
+            if _identify(wanted) in found:
+                imports[item.path.text] = found[_identify(wanted)].source.name
         parsed = replace(parsed, imports=imports) if imports else parsed
         found[here] = self._with_refined(path, parsed)
 
     def _with_refined(self, path: Path, parsed: Parsed) -> Parsed:
         """The file with the abstract specs of its `refines` declarations."""
         refined = {}
-        is_cycle = path.resolve() in self._refining
-        self._refining.append(path.resolve())
+        is_cycle = _identify(path) in self._refining
+        self._refining.append(_identify(path))
         for item in (item for item in parsed.file.items if isinstance(item, ast.Refines)):
             wanted = Path(os.path.normpath(path.parent / item.path.text))
             if is_cycle:
@@ -237,9 +240,19 @@ class _Loader:
                 help = "move this `refines` to a new file that imports the concrete spec"
                 self._problems.add("D611", item.path.span, message, help=help)
             elif (other := self._load(wanted, item.path.span)) is not None:
-                refined[item.path.text] = self._with_imports(wanted, other)
+                if (key := _identify(wanted)) not in self._abstract:
+                    self._abstract[key] = self._with_imports(wanted, other)
+                refined[item.path.text] = self._abstract[key]
         self._refining.pop()
         return replace(parsed, refined=tuple(refined.items())) if refined else parsed
+
+
+def _identify(path: Path) -> Path:
+    """Resolve links. A loop or an invalid name is left for the reader to report."""
+    try:
+        return Path(os.path.realpath(path))
+    except (OSError, ValueError):
+        return path
 
 
 def _combined(model: Instance, extra: Instance) -> Instance:

@@ -56,10 +56,12 @@ def check_logs(
     seconds or a duration such as "50ms". None or "any" ignores them.
     """
     skew = parse_skew(skew)
-    job = spec if isinstance(spec, Job) else take_only(load(spec))
-    report = LogReport(job.name or job.path.stem, LogVerdict.UNKNOWN)
+    name = (spec.name or spec.path.stem) if isinstance(spec, Job) else Path(spec).stem
+    report = LogReport(name, LogVerdict.UNKNOWN)
     try:
         with enforce(limits.seconds, limits.memory):
+            job = spec if isinstance(spec, Job) else take_only(load(spec))
+            report = LogReport(job.name or name, LogVerdict.UNKNOWN)
             paths = [logs] if isinstance(logs, str | Path) else list(logs)
             report = LogChecker(job).check(paths, rules, skew, limits.states)
     except (LimitReached, MemoryError) as error:

@@ -33,6 +33,7 @@ class Statements(Assignments):
         self._traced = traced
         self._scopes: dict[str, Then] = {}
         self._end: Then = lambda: None
+        self._is_log_open = False
 
     def _reading(self, *parts: x.Expr) -> None:
         super()._reading(*parts)
@@ -74,6 +75,8 @@ class Statements(Assignments):
 
     def _plain(self, statement: s.Statement) -> None:
         match statement:
+            case s.For() | s.While() if self._needs_open_log(statement):
+                self._log_in_place(statement)
             case s.Assign(place, value):
                 self.assign(place, value)
             case s.Let(name, value):
@@ -94,6 +97,18 @@ class Statements(Assignments):
                 self._mark(kind, args, text)
             case _:
                 raise AssertionError(statement)
+
+    def _needs_open_log(self, loop: s.For | s.While) -> bool:
+        logged = (s.Assert, s.Mark) if self._traced else s.Assert
+        return not self._is_log_open and any(isinstance(st, logged) for st in s.walk(loop.body))
+
+    def _log_in_place(self, loop: s.For | s.While) -> None:
+        """Choices share `ev`, so it is a tuple. Copying that in each iteration would be quadratic."""
+        self._is_log_open = True
+        self.line("ev = [*ev]")
+        self._plain(loop)
+        self.line("ev = (*ev,)")
+        self._is_log_open = False
 
     def _whole(self, block: s.Block) -> None:
         """A block whose changes are all written at its end."""

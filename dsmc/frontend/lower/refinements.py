@@ -9,6 +9,8 @@ Needs: simplified actions, and the placeholders described at `Abstraction`. Leav
 
 from __future__ import annotations
 
+import functools
+
 from dsmc.base.frozen import replace
 from dsmc.frontend.lower.procs import append_to_exits
 from dsmc.frontend.lower.relation import InexpressibleError, Relation
@@ -33,6 +35,7 @@ def refinements(program: Program) -> Program:
     """Lower the abstract specs, and replace the placeholders."""
     from dsmc.frontend.lower import lower  # it imports this pass
 
+    lower_once = functools.cache(lower)
     abstractions = {one.property: one for one in program.abstractions}
     for prop in program.properties:
         if prop.name not in abstractions or not isinstance(prop, y.Transition):
@@ -43,7 +46,8 @@ def refinements(program: Program) -> Program:
         suffix = fresh.suffix(f"s{len(program.variables)}")
         both = x.renamed(both, {name: name + suffix for name in x.bound_in(both)})
         fits, *values = map(_simplify, x.children(both))
-        refines = y.Refinement(lower(one.program), one.variables, tuple(values), fits, one.roles)
+        abstract = lower_once(one.program)
+        refines = y.Refinement(abstract, one.variables, tuple(values), fits, one.roles)
         made: y.Property
         try:
             program, made = _relate(program, prop, refines, fresh)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import copy
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from pathlib import PurePath
 
 from dsmc.base.diagnostics import Note, Problems
@@ -35,25 +35,38 @@ from dsmc.ir.retype import retype
 _ALWAYS_HIDDEN = (y.Storage.INTERNAL, y.Storage.CONTROL, y.Storage.LOCAL)
 
 
-def check_refinement(
-    scope: Scope, node: ast.Refines, parsed: Parsed
-) -> tuple[y.Transition, Abstraction] | None:
-    """Return the placeholder of the property (see `Abstraction`), or None after an error."""
-    homes = parsed.files if isinstance(parsed, Expanded) else (parsed,)
-    home = next(one for one in homes if one.source is node.span.source)
-    files = dict(home.refined).get(node.path.text)
-    if files is None or any(isinstance(item, ast.Broken) for item in node.items):
-        return None  # already reported
-    with scope.unit():
-        return _Refines(scope, node, files).check(parsed.doc(node))
+def check_refinements(
+    scope: Scope, declared: Iterable[tuple[ast.Refines, Parsed]]
+) -> Iterator[tuple[y.Transition, Abstraction]]:
+    """Yield the placeholder of each property (see `Abstraction`) that has no error."""
+    specs: dict[str, _AbstractSpec] = {}
+    for node, parsed in declared:
+        homes = parsed.files if isinstance(parsed, Expanded) else (parsed,)
+        home = next(one for one in homes if one.source is node.span.source)
+        files = dict(home.refined).get(node.path.text)
+        if files is None or any(isinstance(item, ast.Broken) for item in node.items):
+            continue  # already reported
+        if (name := files[-1].source.name) not in specs:
+            specs[name] = _AbstractSpec(files)
+        with scope.unit():
+            checked = _Refines(scope, node, specs[name]).check(parsed.doc(node))
+        if checked:
+            yield checked
+
+
+class _AbstractSpec:
+    """An expanded spec, and its valid instances by their constants and types."""
+
+    def __init__(self, files: tuple[Parsed, ...]) -> None:
+        self.files, _, self.errors = expand(files)
+        self.instances: dict[object, tuple[Scope, Program]] = {}
 
 
 class _Refines:
-    def __init__(self, scope: Scope, node: ast.Refines, files: tuple[Parsed, ...]) -> None:
-        self._scope, self._node = scope, node
-        files, _, errors = expand(files)
-        self._abstract, self._items = program.scope_of(files, Instance(), Problems())
-        self._abstract.problems.extend(errors)
+    def __init__(self, scope: Scope, node: ast.Refines, spec: _AbstractSpec) -> None:
+        self._scope, self._node, self._instances = scope, node, spec.instances
+        self._abstract, self._items = program.scope_of(spec.files, Instance(), Problems())
+        self._abstract.problems.extend(spec.errors)
         #: In a file that is imported under a name, this qualifies the concrete names.
         self._prefix = node.name.text[: node.name.text.rfind(".") + 1]
         #: The concrete type for each role of the abstract spec that has one.
@@ -112,8 +125,15 @@ class _Refines:
             self._bind_types()
         if len(self._scope.problems) > errors:
             return None
-        items = [pair for pair in self._items if not isinstance(pair[0], ast.Refines)]
-        return program.check_items(self._abstract, items, Instance())
+        key = tuple(self._abstract.overrides.items()), tuple(self._abstract.types.items())
+        if key not in self._instances or self._abstract.problems:
+            items = [pair for pair in self._items if not isinstance(pair[0], ast.Refines)]
+            checked = program.check_items(self._abstract, items, Instance())
+            if self._abstract.problems:
+                return None
+            self._instances[key] = self._abstract, checked
+        self._abstract, checked = self._instances[key]
+        return checked
 
     def _bind_constants(self) -> None:
         scope, known = self._scope, self._list_declared(ast.Const)

@@ -3,16 +3,21 @@
 from __future__ import annotations
 
 import gzip
+import io
+import os
 import sys
 import zlib
 from codecs import BOM_UTF16_BE, BOM_UTF16_LE
+from contextlib import ExitStack
 from pathlib import Path
+from typing import BinaryIO
 
-from dsmc.base.limits import waiting_for_input
+from dsmc.base.limits import poll, waiting_for_input
 from dsmc.base.source import Source
 from dsmc.histories.formats.mistakes import UNREADABLE, refuse_all
 
 STDIN = Path("-")
+_CHUNK = 1 << 20
 _GZIP = b"\x1f\x8b"
 #: The files of a store folder that contain the history, the most complete first.
 _STORED = ("history.edn", "history.json", "history.txt", "jepsen.log")
@@ -25,7 +30,7 @@ def locate(path: Path) -> Path:
     for run in ("", "latest/", "*/", "*/*/"):
         for name in _STORED:
             found = sorted(path.glob(run + name)) or sorted(path.glob(f"{run}{name}.gz"))
-            if len({file.resolve() for file in found}) > 1:
+            if len(set(map(os.path.realpath, found))) > 1:
                 help = f"name one of them, such as `{found[-1]}`"
                 refuse_all(f"`{path}` contains several test runs", help, UNREADABLE)
             if found:
@@ -39,10 +44,12 @@ def locate(path: Path) -> Path:
 def load(path: Path, damaged: str = UNREADABLE) -> bytes:
     """Read a file once, so that pipes work. Decompresses gzip and converts UTF-16 to UTF-8."""
     try:
-        with waiting_for_input():
-            content = sys.stdin.buffer.read() if path == STDIN else path.read_bytes()
+        with ExitStack() as stack:
+            with waiting_for_input():  # opening a named pipe waits for its writer
+                stream = sys.stdin.buffer if path == STDIN else stack.enter_context(path.open("rb"))
+            content = _read_all(stream)
         if content.startswith(_GZIP):
-            content = gzip.decompress(content)
+            content = _read_all(gzip.GzipFile(fileobj=io.BytesIO(content)))
         if content.startswith((BOM_UTF16_LE, BOM_UTF16_BE)):
             content = content.decode("utf-16").encode()
     except (EOFError, gzip.BadGzipFile, zlib.error):
@@ -52,6 +59,17 @@ def load(path: Path, damaged: str = UNREADABLE) -> bytes:
     except OSError as error:
         refuse_all(f"cannot read `{path}`: {error.strerror}", "", "D701")
     return content
+
+
+def _read_all(stream: BinaryIO | gzip.GzipFile) -> bytes:
+    """Poll between chunks, because a stream may be endless."""
+    content = io.BytesIO()
+    while True:
+        with waiting_for_input():
+            size = content.write(stream.read(_CHUNK))
+        if size < _CHUNK:
+            return content.getvalue()
+        poll()
 
 
 def decode(path: Path, content: bytes) -> Source:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import heapq
+import os
 import re
 from collections import Counter, defaultdict
 from collections.abc import Sequence
@@ -38,7 +39,7 @@ def read_logs(
 ) -> Logs:
     """Read logs; `-` is standard input. With the `job`, errors name constants. Raises `Mistakes`."""
     rules = rules or make_default_rules(system)
-    for path, times in Counter(Path(path).resolve() for path in paths).items():
+    for path, times in Counter(Path(os.path.realpath(path)) for path in paths).items():
         if times > 1:
             raise Mistakes((Diagnostic(BAD_NODE, f"`{path.name}` is given twice", NOWHERE),))
     files = [MatchedFile(load_source(Path(path)), rules) for path in paths]

@@ -81,6 +81,8 @@ u32 observe(ctx *c, u32 which, u32 event, const u64 *words, u32 count)
 			return (u32)m->kept[found + count];
 	}
 	u32 answer = m->ask(which, event, words, count);
+	if (answer == NO_ANSWER)
+		c->abandon(c);
 	if (!has_room(m, count + 2))
 		return answer;
 	m->slot[slot_of(m, head, words, count)] = m->used + 1;

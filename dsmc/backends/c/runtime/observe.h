@@ -6,6 +6,8 @@
 
 /* Asks an observer: the number of what it remembers after an event; ~0: the event cannot be. */
 typedef u32 (*asked)(u32 which, u32 event, const u64 *words, u32 count);
+/* The observer was interrupted. The step is abandoned, as at a cancellation point. */
+#define NO_ANSWER (~(u32)1)
 
 struct memory {
 	asked ask;

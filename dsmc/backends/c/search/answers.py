@@ -9,6 +9,7 @@ from typing import Any, TypeAlias
 
 from dsmc.backends.c.codegen.layout import words
 from dsmc.backends.codec import Register
+from dsmc.base.limits import Interrupts
 from dsmc.ir import types as t
 from dsmc.ir.history import UNDECIDED, Observer
 from dsmc.ir.ops import RangeError
@@ -22,6 +23,8 @@ ASKED = ctypes.CFUNCTYPE(ctypes.c_uint32, ctypes.c_uint32, ctypes.c_uint32, _WOR
 OVER = ctypes.CFUNCTYPE(ctypes.c_int)
 #: The event cannot be.
 IMPOSSIBLE = (1 << 32) - 1
+#: As in `runtime/observe.h`: the observer was interrupted, so the step must be abandoned.
+_NO_ANSWER = IMPOSSIBLE - 1
 
 #: An observer, an event, and the words of the observer's state and of the event's arguments.
 Query: TypeAlias = tuple[int, ...]
@@ -30,9 +33,14 @@ Resolver: TypeAlias = Callable[[Query], int]
 
 
 class ObserverCallback:
-    """Observers as a C `function`. An exception cannot cross C, so the caller must `check`."""
+    """Observers as a C `function`. An exception cannot cross C, so the caller must `check`.
 
-    def __init__(self, observers: Sequence[Observer], resolver: Resolver | None = None) -> None:
+    C must be called inside `section`, whose interrupts also stop the observers.
+    """
+
+    def __init__(
+        self, observers: Sequence[Observer], section: Interrupts, resolver: Resolver | None = None
+    ) -> None:
         errors: list[Exception] = []
         self.function, self._errors = ASKED(), errors
         if not observers:
@@ -40,11 +48,14 @@ class ObserverCallback:
         resolve = resolver or make_resolver(observers)
 
         def ask(which: int, event: int, arguments: Any, count: int) -> int:
+            if errors:
+                return UNDECIDED
             try:
-                return UNDECIDED if errors else resolve((which, event, *arguments[:count]))
+                answer = section.call_back(lambda: resolve((which, event, *arguments[:count])))
             except Exception as error:  # noqa: BLE001 - raised by `check`
                 errors.append(error)
                 return UNDECIDED
+            return _NO_ANSWER if answer is None else answer
 
         self.function = ASKED(ask)
 

@@ -165,9 +165,9 @@ class Driver:
         self._s = self.call("dsmc_open", address, threads, words, most, growing, fingerprints)
         if not self._s:
             raise MemoryError
-        self._ask = ObserverCallback(system.observers, resolve)  # as long as the search
-        self.call("dsmc_observers", self._s, self._ask.function)
         self._interrupts = Interrupts(lambda: self.call("dsmc_cancel", self._s, 1))
+        self._ask = ObserverCallback(system.observers, self._interrupts, resolve)  # C refers to it
+        self.call("dsmc_observers", self._s, self._ask.function)
         self._over = OVER()  # as long as the search
         self._boxes: dict[int, list[int]] = {}
         self._at_start: frozenset[int] | None = None  # depth first: what initial states decided

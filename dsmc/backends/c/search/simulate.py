@@ -127,9 +127,9 @@ class _Walk:
         self._actions = len(system.actions)
         self._calls = _bind(self._code)
         numbers = _plan(plan, self._actions, nodes(system))
-        self._ask = ObserverCallback(system.observers)
-        shortest = (_U64 * len(best))(*best)
         self._interrupts = Interrupts()
+        self._ask = ObserverCallback(system.observers, self._interrupts)
+        shortest = (_U64 * len(best))(*best)
         self._over = OVER(lambda: self._interrupts.pending or bool(bounds.met()))
         with self._interrupts:
             self._w = self._call(
