@@ -13,6 +13,7 @@ from itertools import accumulate, groupby, islice
 from math import inf
 from typing import Any, NamedTuple
 
+from dsmc.base.frozen import replace
 from dsmc.histories.blocks import IMPOSSIBLE, Impossible
 from dsmc.histories.budget import Budget
 from dsmc.histories.model import Operation, Status, Value
@@ -28,6 +29,8 @@ def linearize_counter(
     initial: Value, operations: Sequence[Operation], budget: Budget
 ) -> tuple[Operation, ...] | Impossible | None:
     """Return a linearization, or that there is none; None if a search is needed. Raises `Exhausted`."""
+    if initial is None:
+        return _linearize_absent(operations, budget)
     live = sorted((o for o in operations if o.status is not Status.FAIL), key=lambda o: o.invoked)
     adds: list[Any] = [one for one in live if one.f == "add"]
     reads: list[Any] = [one for one in live if one.f == "read" and one.returned is not None]
@@ -52,6 +55,21 @@ def linearize_counter(
     zeros = [(one.invoked, one) for one in adds if not one.arg]  # they fit anywhere
     points = sorted([*zip(times, order, strict=True), *zeros], key=lambda point: point[0])
     return tuple(one for _, one in points)
+
+
+def _linearize_absent(
+    operations: Sequence[Operation], budget: Budget
+) -> tuple[Operation, ...] | Impossible | None:
+    """Read nil as 0. The order then counts if exactly the reads before the first addition are nil."""
+    original = {one.id: one for one in operations}
+    zeroed = [replace(o, result=0) if o.f == "read" and o.result is None else o for o in operations]
+    found = linearize_counter(0, zeroed, budget)
+    if not isinstance(found, tuple):
+        return found
+    order = tuple(original[one.id] for one in found)
+    first = next((n for n, one in enumerate(order) if one.f == "add"), len(order))
+    reads = ((n, one) for n, one in enumerate(order) if one.f == "read")
+    return order if all((one.result is None) == (n < first) for n, one in reads) else None
 
 
 class Bounds:

@@ -42,6 +42,9 @@ def specification(history: Operations, name: str | None, initial: str | None) ->
     if name == "kv" and initial is None:
         results = {one.result for one in history.operations if one.f == "get"}
         initial = "nil" if None in results and "" not in results else None
+    if name == "counter" and initial is None:
+        results = {o.result for o in history.operations if o.f == "read" and o.status is Status.OK}
+        initial = "nil" if None in results else None
     made = _made(name, initial)
     for one in history.operations:
         if one.f not in made.functions:

@@ -205,9 +205,10 @@ def kv(initial: Value = "") -> Specification:
 
 
 def counter(initial: Value = 0) -> Specification:
-    """A number that is added to and read."""
-    add = Function(lambda state, arg: (state + arg, None), takes=NUMBER, gives=NOTHING)
-    return Specification("counter", initial, {"add": add, "read": _READ}, "the counter is", NUMBER)
+    """A number that is added to and read. One that starts as nil is absent until its first addition."""
+    add = Function(lambda state, arg: ((state or 0) + arg, None), takes=NUMBER, gives=NOTHING)
+    holds = Kind("a number or nil", lambda value: value is None or NUMBER.has(value))
+    return Specification("counter", initial, {"add": add, "read": _READ}, "the counter is", holds)
 
 
 def grow_set(initial: Value = frozenset()) -> Specification:

@@ -74,11 +74,11 @@ def _adds(history: Operations) -> list[Operation]:
 @_accept("add", "read")
 @_each_object
 def counter_bounds(history: Operations) -> Verdict:
-    """Does each read lie between what was surely added and what may have been?"""
+    """Does each read lie between what was surely added and what may have been? Nil counts as 0."""
     bounds = Bounds([(add, _number(add, add.arg)) for add in _adds(history)])
     for read in _reads(history):
         low, high = bounds.find(read)
-        if not low <= _number(read, read.result) <= high:
+        if not low <= _number(read, 0 if read.result is None else read.result) <= high:
             says = f"{words.named(read)} should be at least {words.value(low)}"
             says += f" and at most {words.value(high)}."
             return Violated("out of bounds", (says,), (), (read.id,))
@@ -134,9 +134,9 @@ def _last(read: Operation) -> str:
 
 
 def _elements(read: Operation) -> Iterable[Value]:
-    if not isinstance(read.result, tuple | frozenset):
+    if not isinstance(read.result, tuple | frozenset | None):
         reject_operation(read, f"{words.named(read)} must return a collection")
-    return read.result
+    return read.result or ()
 
 
 # ---------------------------------------------------------------- bank

@@ -124,6 +124,7 @@ def _find_in_counter(
     last: Operation, others: Sequence[Operation], initial: Value, precedes: Precedes
 ) -> Iterator[Breach]:
     adds = {o: o.arg for o in others if isinstance(o.arg, int) and o.status is not Status.FAIL}
+    initial = initial or 0
     if not isinstance(last.result, int) or not isinstance(initial, int):
         return
     if last.f != "read" or any(amount < 0 for amount in adds.values()):
