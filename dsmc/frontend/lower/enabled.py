@@ -3,6 +3,8 @@
 Needs: actions with all their guards, and with core statements only. Leaves: no `enabled`. An action is
 enabled if its guard holds and some path through its body passes every `require` and `pick`. That
 condition is a weakest precondition, so engines and reductions see an ordinary expression.
+
+Earlier passes may have split an action. Both `enabled` and a property that names it cover all its parts.
 """
 
 from __future__ import annotations
@@ -23,7 +25,7 @@ from dsmc.ir.names import ENABLED, is_own, numbered, written
 from dsmc.ir.ops import Op
 from dsmc.ir.protocol import Program
 from dsmc.ir.simplify import simplify, simplify_block
-from dsmc.ir.system import Action, Param, map_property
+from dsmc.ir.system import Action, Fires, Param, Property, map_property
 
 #: The most nodes in the condition of one action.
 _MAX_SIZE = 10_000
@@ -35,18 +37,35 @@ def enabled(program: Program) -> Program:
     """Expand each `enabled`. Raises `Mistakes` if the body of its action has no such condition."""
     actions, numbers = {ENABLED + action.name: action for action in program.actions}, count(1)
 
+    def list_parts(name: str) -> list[Action]:
+        return [one for one in program.actions if _is_part(one, actions[name])]
+
+    def ask(action: Action, choice: x.Binder, span: Span, *, old: bool) -> x.Expr:
+        condition = Precondition(span, numbers).of_action(action)
+        return _select(x.before(condition) if old else condition, choice)
+
     def rewrite(e: x.Expr) -> x.Expr:
         e = x.map_children(rewrite, e)
         match e:
             case x.Fold(_, (x.Binder(domain=x.Global(name, _, old)) as choice,)) if name in actions:
-                condition = Precondition(e.span, numbers).of_action(actions[name])
-                return replace(_select(x.before(condition) if old else condition, choice)).at(
-                    e.span
-                )
+                parts = (ask(one, choice, e.span, old=old) for one in list_parts(name))
+                return replace(disj(*parts)).at(e.span)
         return e
 
-    properties = tuple(map_property(prop, rewrite) for prop in program.properties)
+    def expand(prop: Property) -> Property:
+        if not isinstance(prop, Fires):
+            return map_property(prop, rewrite)
+        parts = (one.name for name in prop.actions for one in list_parts(ENABLED + name))
+        return replace(prop, actions=tuple(parts))
+
+    properties = tuple(map(expand, program.properties))
     return replace(program, properties=properties, within=rewrite(program.within))
+
+
+def _is_part(action: Action, declared: Action) -> bool:
+    """Is it the declared action, or a copy that takes over some of its steps, as for a slow node?"""
+    origin = replace(action.origin, kind=declared.origin.kind)
+    return origin == declared.origin and origin.span == declared.origin.span
 
 
 def _select(condition: x.Expr, choice: x.Binder) -> x.Expr:
