@@ -15,6 +15,7 @@ from dsmc.base.source import Span
 from dsmc.ir import expr as x
 from dsmc.ir import temporal as f
 from dsmc.ir import types as t
+from dsmc.ir.build import disj
 from dsmc.ir.ops import Op
 from dsmc.ir.simplify import simplify
 from dsmc.traces.why import said
@@ -73,6 +74,12 @@ def claims(e: x.Expr) -> tuple[Claim, ...]:
 def of_formula(formula: f.Formula) -> tuple[Claim, ...]:
     """The claims on whole runs: `p leads to q` claims something behind `p`."""
     match formula:
+        case f.Both(
+            f.Always(f.Either(f.Not(f.Now() as one), _)),
+            f.Always(f.Either(f.Not(f.Now() as other), _)),
+        ) if not one.span.source.name and one.span.text and one.span.text == other.span.text:
+            # Lowering has split one condition into cases, which the user cannot tell apart.
+            return (_claim((_condition(disj(one.expr, other.expr).at(one.span)),)),)
         case f.Both(left, right):
             return (*of_formula(left), *of_formula(right))
         case f.Always(f.Both(left, right)):
