@@ -5,10 +5,18 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 
 from dsmc.base.frozen import Frozen, Node
+from dsmc.base.source import Span
 from dsmc.frontend.project import Job
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck.expansion import list_items
+from dsmc.frontend.typecheck.expansion.networks import (
+    UNORDERED,
+    get_imported_network,
+    resolve_network,
+)
 from dsmc.frontend.typecheck.program import check_spec
+from dsmc.frontend.typecheck.traffic import children
+from dsmc.ir.names import written
 from dsmc.ir.show import show
 
 #: A constant with a longer value is given by its definition.
@@ -61,7 +69,7 @@ def read_configuration(job: Job, values: Mapping[str, str] | None = None) -> Con
     detectors = [item for item in (*items, instance.detector) if isinstance(item, ast.Detector)]
     return Configuration(
         tuple({**constants, **(values or {})}.items()),
-        tuple(map(_quote, list_fault_clauses(job))),
+        tuple(map(describe_clause, list_fault_clauses(job))),
         "; ".join(_describe_network(job, items)),
         detectors[-1].kind if detectors else "",
         has_roles=any(isinstance(item, ast.Role) for item in items),
@@ -75,21 +83,51 @@ def list_fault_clauses(job: Job) -> list[ast.FaultClause]:
     return [c for block in blocks for c in block.clauses if isinstance(c, ast.FaultClause)]
 
 
+def describe_clause(clause: ast.FaultClause, limit: int | None = None) -> str:
+    """Return a fault line with the names that the outermost file uses, and maybe another `limit`."""
+    limits = (part.span for part in clause.parts if isinstance(part, ast.AtMost))
+    changes = {} if limit is None else dict.fromkeys(limits, f"at most {limit}")
+    parts = (part for part in (*clause.parts, clause.when) if part and part.span not in changes)
+    return _quote(clause, changes | dict(name for part in parts for name in _list_qualified(part)))
+
+
+def _list_qualified(node: Node) -> Iterator[tuple[Span, str]]:
+    """Yield the place and the full text of each name in a node that an import qualifies."""
+    match node:
+        case ast.Word(name, ast.Number(number)) | ast.Numbered(ast.Name(ast.Ident(name)), number):
+            yield node.span, f"{name}.{number}"
+        case ast.Word(name) | ast.Ident(name) if "." in name:
+            yield node.span, written(name)
+        case _:
+            for child in (node.of,) if isinstance(node, ast.Member) else children(node):
+                yield from _list_qualified(child)
+
+
 def _describe_network(job: Job, items: list[ast.Declaration]) -> Iterator[str]:
     """Yield the kind of network, and then the messages that have options of their own."""
     messages = [item for item in items if isinstance(item, ast.Message)]
     if not messages:
         return
     networks = [item for item in (*items, job.instance.network) if isinstance(item, ast.Network)]
-    yield _quote(networks[-1]).removeprefix("network ") if networks else "unordered"
+    common = networks[-1] if networks else UNORDERED
+    yield " ".join(filter(None, (common.kind.text, common.delay and _quote(common.delay))))
     by_options: dict[str, list[str]] = {}
     for message in messages:
-        if options := " ".join(_quote(one) for one in (*message.options, message.delay) if one):
+        words, delay = [option.text for option in message.options], message.delay
+        if (own := get_imported_network(message, job.instance.network)) and own != common:
+            kind, delay = resolve_network(message, own)
+            words += [] if kind in words else [kind]
+            words += ["without delay bound"] if common.delay and not delay else []
+        if options := " ".join([*words, _quote(delay)] if delay else words):
             by_options.setdefault(options, []).append(message.name.text)
     yield from (f"{options} for {', '.join(names)}" for options, names in by_options.items())
 
 
-def _quote(node: Node) -> str:
-    """Return the source of a node on one line, without comments."""
-    rows = node.span.text.splitlines()
+def _quote(node: Node, changes: Mapping[Span, str] | None = None) -> str:
+    """Return the source of a node on one line, without comments, with other text in some places."""
+    source, position, end = node.span
+    text = ""
+    for span, new in sorted((changes or {}).items(), key=lambda change: change[0].start):
+        text, position = text + source.text[position : span.start] + new, span.end
+    rows = (text + source.text[position:end]).splitlines()
     return " ".join(word for row in rows for word in row.partition("#")[0].split())

@@ -18,6 +18,7 @@ from dsmc.engine.stop import Cause, stop_of
 from dsmc.frontend.compile import unchosen
 from dsmc.frontend.hints import warn_of_comments
 from dsmc.frontend.project import Job
+from dsmc.frontend.typecheck.expansion.interference import warn_of_interference
 from dsmc.frontend.typecheck.warnings import warnings_of
 from dsmc.ir.system import System
 
@@ -49,6 +50,7 @@ def _generate(
     with suppress(Mistakes):  # the command reports the errors of a model itself
         program = unchosen(job)
         yield from warn_of_comments(job.files, job.instance)
+        yield from warn_of_interference(job.files, job.instance)
         yield from examine_lassos(program, results, searches if options else None)
         yield from examine_program(program, results if options else (), searches, cache)
         for system in variants:

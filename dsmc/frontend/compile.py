@@ -12,6 +12,7 @@ from dsmc.frontend.hints import improve_hints, warn_of_comments
 from dsmc.frontend.lower import lower
 from dsmc.frontend.pitfalls import find_pitfalls
 from dsmc.frontend.project import Job, Overrides, jobs_in
+from dsmc.frontend.typecheck.expansion.interference import warn_of_interference
 from dsmc.frontend.typecheck.program import Checked, check_spec
 from dsmc.frontend.typecheck.warnings import warnings_of
 from dsmc.ir.protocol import Program
@@ -57,6 +58,7 @@ def warnings(job: Job) -> tuple[Diagnostic, ...]:
     found = list(warnings_of(job.files))
     if program:
         found += (*find_pitfalls(program), *warn_of_comments(job.files, job.instance))
+        found += warn_of_interference(job.files, job.instance)
     return tuple(sorted(dict.fromkeys(found), key=lambda d: d.order))
 
 

@@ -936,6 +936,13 @@ CODES: dict[str, Page] = {
         "var done: bool\nprocess { done := true }",
         "var done: bool\nrole A { process { done := true } }",
     ),
+    "D818": Page(
+        "a declaration affects another file",
+        "A system has one failure detector and one deadlock check, a fault without a target strikes"
+        " all of it, and files that are imported without a name share one network. A file may"
+        " therefore get other verdicts here than alone. Set the `network`, `detector` or `faults` in"
+        " a model, or the `final` in the importing file, to confirm that this is intended.",
+    ),
     "D820": Page(
         "the audit of a reduced search failed",
         "A random run of the original system contradicted a reduced search, or the SMT encoding behind "

@@ -43,7 +43,10 @@ def list_marked(statement: s.Statement, faults: Sequence[Fault]) -> list[Fault]:
     """Return the faults that a mark records: those of a labelled statement, or of the initial state."""
     marked = (statement.kind, statement.text) if isinstance(statement, s.Mark) else None
     if marked == (BYZANTINE, FROM_START):
-        return [fault for fault in faults if fault.span == statement.span]
+        found = [fault for fault in faults if fault.span == statement.span]
+        # Two imports of one file share their spans.
+        types = {part.type for e in s.all_exprs((statement,)) for part in x.walk(e)}
+        return [fault for fault in found if fault.role in types] or found
     return [fault for fault in faults if fault.label and (fault.name, fault.label) == marked]
 
 

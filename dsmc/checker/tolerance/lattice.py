@@ -10,7 +10,7 @@ from typing import TypeAlias
 from dsmc.base.diagnostics import Diagnostic, Mistakes
 from dsmc.base.frozen import Frozen, replace
 from dsmc.base.source import COMMAND_LINE, NOWHERE, Source
-from dsmc.checker.configuration import list_fault_clauses
+from dsmc.checker.configuration import describe_clause, list_fault_clauses
 from dsmc.frontend.compile import program_of
 from dsmc.frontend.project import Job
 from dsmc.frontend.syntax import ast
@@ -56,12 +56,7 @@ class Axis(Frozen):
 
     def describe(self, level: int) -> str:
         """Return the line as written, with the budget of this level."""
-        line, text = self.clause.span, self.clause.span.text
-        for part in self.clause.parts:
-            if isinstance(part, ast.AtMost):
-                start, end = part.span.start - line.start, part.span.end - line.start
-                text = f"{text[:start]}at most {level}{text[end:]}"
-        return " ".join(word for row in text.splitlines() for word in row.split("#")[0].split())
+        return describe_clause(self.clause, level)
 
 
 class Lattice(Frozen):
@@ -128,9 +123,10 @@ def build_lattice(job: Job, program: Program, system: System) -> Lattice:
     observers = frozenset(p.name for p in program.properties if uses_enabled(of_property(p)))
     if uses_enabled([program.within]):
         observers = frozenset(prop.name for prop in system.properties)
+    rest = program.faults  # in the order of their lines
     for clause in list_fault_clauses(job):
-        start = clause.span.source, clause.span.start
-        faults = tuple(f for f in program.faults if (f.span.source, f.span.start) == start)
+        count = sum(fault.shared == rest[0].shared for fault in rest) if rest[0].shared else 1
+        faults, rest = rest[:count], rest[count:]
         is_branch = faults[0].name in branching
         axes.append(Axis(clause, faults, is_branch, observers if is_branch else frozenset()))
     if (size := math.prod(axis.top + 1 for axis in axes)) > MAX_POINTS:

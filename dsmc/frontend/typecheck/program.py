@@ -94,7 +94,7 @@ def check_items(scope: Scope, items: Items, instance: Instance) -> Program:
     """Check the declarations of `scope_of`. The program is valid only if no problem is reported."""
     protocol.roles(scope, items)
     network, delay = protocol.network(scope, items, instance)
-    messages = protocol.messages(scope, items, network, delay)
+    messages = protocol.messages(scope, items, network, delay, instance.network)
     misconfigured.declare(scope, _faults(items, instance))
     _everything_named(scope, items)
     codes = tuple(

@@ -10,6 +10,7 @@ from dsmc.base.frozen import Node
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.parser import Parsed
 from dsmc.frontend.typecheck import assumptions, constants, traffic, types
+from dsmc.frontend.typecheck.expansion.networks import UNORDERED, get_imported_network
 from dsmc.frontend.typecheck.instance import Instance
 from dsmc.frontend.typecheck.scope import Scope
 from dsmc.ir import types as t
@@ -53,9 +54,10 @@ def network(scope: Scope, items: Items, instance: Instance) -> tuple[NetworkKind
     for one, other in pairwise(written):
         if one.span.source is other.span.source:
             scope.problems.add("D202", other.kind.span, "the network is declared twice")
-    chosen = instance.network or (written[-1] if written else None)
-    if chosen is None:
-        return NetworkKind.UNORDERED, 0
+    return _check_network(scope, instance.network or (written[-1] if written else UNORDERED))
+
+
+def _check_network(scope: Scope, chosen: ast.Network) -> tuple[NetworkKind, int]:
     known = [kind.value for kind in NetworkKind]
     if chosen.kind.text not in known:
         scope.unknown(chosen.kind.text, chosen.kind.span, "network", known)
@@ -67,9 +69,9 @@ def network(scope: Scope, items: Items, instance: Instance) -> tuple[NetworkKind
 
 
 def messages(
-    scope: Scope, items: Items, network: NetworkKind, delay: int
+    scope: Scope, items: Items, network: NetworkKind, delay: int, chosen: ast.Network | None = None
 ) -> tuple[MessageDecl, ...]:
-    """The messages, and who sends and takes them."""
+    """The messages, and who sends and takes them. `chosen` is the network of the model."""
     nodes = [node for node, _ in declared_as(items, ast.Message)]
     procedures = {node.name.text: node for node, _ in declared_as(items, ast.Procedure)}
     sent = {node.name.text: _sent(node, procedures) for node, _ in declared_as(items, ast.Role)}
@@ -82,9 +84,10 @@ def messages(
         scope.sending_roles[name], scope.senders[name] = sending, _ends(scope, sending)
         scope.receivers[name] = _ends(scope, [r for r in scope.roles if name in handled[r.name]])
     scope.messages = tuple(_kind(scope, node) for node in nodes)
+    imported = (get_imported_network(node, chosen) for node in nodes)
     return tuple(
-        _message(scope, node, kind, network, delay)
-        for node, kind in zip(nodes, scope.messages, strict=True)
+        _message(scope, node, kind, *(_check_network(scope, own) if own else (network, delay)))
+        for node, kind, own in zip(nodes, scope.messages, imported, strict=True)
     )
 
 

@@ -12,18 +12,14 @@ from typing import Any
 
 from dsmc.base.diagnostics import Diagnostic, Note, Problems
 from dsmc.base.frozen import Node, replace
-from dsmc.base.source import Source, Span
+from dsmc.base.source import Span
 from dsmc.frontend.syntax import ast
-from dsmc.frontend.syntax.parser import Parsed, parse
+from dsmc.frontend.syntax.parser import Parsed
 from dsmc.frontend.typecheck.expansion.instances import RoleExpander, set_constants
 from dsmc.frontend.typecheck.expansion.namespaces import PER_NODE, Namespace, Project, kinds
+from dsmc.frontend.typecheck.expansion.networks import UNORDERED, assign_network, find_network
 from dsmc.frontend.typecheck.expansion.renaming import Renamer
 from dsmc.frontend.typecheck.instance import Instance
-from dsmc.frontend.typecheck.traffic import inside
-from dsmc.ir.names import written
-from dsmc.ir.protocol import NetworkKind
-
-_NETWORKS = {kind.value for kind in NetworkKind}
 
 
 class Expanded(Parsed):
@@ -47,12 +43,13 @@ def expand(
     problems = Problems()
     project = Project(files, problems)
     roles = RoleExpander(project)
-    items = _name_properties(_expand_items(project, roles, project.root, instance))
+    items = _name_properties(_expand_items(project, roles, project.root))
     root = Renamer(project, project.root)
     instance = replace(
         instance,
         constants=tuple((name, root.rewrite(value)) for name, value in instance.constants),
         faults=root.rewrite(instance.faults),
+        network=root.rewrite(instance.network),
         explore=root.rewrite(instance.explore),
     )
     expanded = Expanded(
@@ -90,9 +87,7 @@ def _needs_expansion(item: ast.Declaration) -> bool:
     return isinstance(item, ast.Component) or (isinstance(item, ast.ImportFile) and bool(item.name))
 
 
-def _expand_items(
-    project: Project, roles: RoleExpander, space: Namespace, instance: Instance
-) -> list[Any]:
+def _expand_items(project: Project, roles: RoleExpander, space: Namespace) -> list[Any]:
     renamer, items = Renamer(project, space), project.items[space]
     members = tuple(m for item in items if isinstance(item, ast.Role) for m in item.members)
     found: list[Any] = []
@@ -101,12 +96,11 @@ def _expand_items(
             case ast.ImportFile(_, name, constants) if name:
                 inner = space.find_namespace(name.text)
                 if inner in project.items and space.entries[name.text][-1].node is item:
-                    imported = _expand_items(project, roles, inner, instance)
-                    imported = _localise_network(imported, instance)
+                    imported = _expand_items(project, roles, inner)
                     found += set_constants(project, constants, renamer, inner, imported)
             case ast.ImportFile() | ast.Component() | ast.Model():
                 pass
-            case ast.SpecName() if space.prefix:
+            case ast.SpecName() | ast.Network() if space.prefix:
                 pass
             case ast.Role():
                 found += roles.expand(item, renamer)
@@ -117,9 +111,6 @@ def _expand_items(
                     if isinstance(m, PER_NODE) and m.name and m.name.text not in space.entries
                 )
                 found.append(renamer.enter(tuple(own)).rewrite(item))
-            case ast.Faults(clauses) if space.prefix:
-                restated = (_restate(project, renamer.rewrite(one), space) for one in clauses)
-                found.append(replace(item, clauses=tuple(restated)))
             case _:
                 found.append(renamer.rewrite(item))
     for text in space.list_names(kinds(ast.Function)) if space.prefix else ():
@@ -127,41 +118,8 @@ def _expand_items(
         overloaded = (e.node for e in space.list_visible(text) if e.home is not space)
         for node in (node for node in overloaded if isinstance(node, ast.Function)):
             found.append(replace(node, name=replace(node.name, text=space.prefix + text)))
-    return found
-
-
-def _localise_network(items: list[Any], instance: Instance) -> list[Any]:
-    """An imported spec's network applies to its own messages, unless the model has one."""
-    networks = [item for item in items if isinstance(item, ast.Network)]
-    found = []
-    for item in items:
-        if isinstance(item, ast.Message) and networks and instance.network is None:
-            network, own = networks[-1], [o.text for o in item.options if o.text in _NETWORKS]
-            delay = item.delay or (None if NetworkKind.SYNCHRONOUS.value in own else network.delay)
-            item = replace(
-                item, options=item.options + (() if own else (network.kind,)), delay=delay
-            )
-        found += [] if isinstance(item, ast.Network) else [item]
-    return found
-
-
-def _restate(project: Project, clause: Any, space: Namespace) -> Any:
-    """Return an imported fault with a text of its own, because reports quote and edit that text."""
-    if isinstance(clause, ast.Broken):
-        return clause
-    source, start, end = clause.span
-    text = source.text[:end]
-    names = [node for node in inside(clause) if isinstance(node, ast.Ident | ast.Word)]
-    for name in sorted(names, key=lambda name: -name.span.start):
-        if name.span.source is source and "." in name.text:
-            number = f".{name.node.value}" if isinstance(name, ast.Word) and name.node else ""
-            text = text[: name.span.start] + written(name.text) + number + text[name.span.end :]
-    lines = "\n" * (clause.span.line - 1)
-    restated = Source(
-        f"{source.name} as {space.prefix[:-1]}", f"{lines}faults {{ {text[start:]} }}"
-    )
-    (block,) = parse(restated).file.items
-    return Renamer(project, project.root).rewrite(block).clauses[0]
+    is_spec = space.prefix and any(isinstance(item, ast.Role) for item in items)
+    return assign_network(found, find_network(project, space) or (UNORDERED if is_spec else None))
 
 
 def _name_properties(items: list[Any]) -> list[Any]:

@@ -9,6 +9,7 @@ from dsmc.base.diagnostics import Note, did_you_mean
 from dsmc.base.frozen import Node, replace
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck.expansion.namespaces import PER_NODE, SHARED, Namespace, Project, kinds
+from dsmc.frontend.typecheck.expansion.networks import assign_network, find_network
 from dsmc.frontend.typecheck.expansion.renaming import Renamer
 from dsmc.ir.names import ON_START, numbered
 
@@ -98,15 +99,14 @@ class RoleExpander:
             return
         own = Renamer(self._project, inner, host=self._own)
         members = self._select_members(use, inner.component, inner)
-        variables = (own.rewrite(m) for m in members if isinstance(m, ast.Variable))
-        buffered = [variable.name for variable in variables if variable.storage == "buffered"]
+        code = list(self._expand_members(tuple(m for m in members if not _CALLBACKS(m)), own))
+        buffered = [m.name for m in code if isinstance(m, ast.Variable) and m.storage == "buffered"]
         for callback in (member for member in members if isinstance(member, ast.Callback)):
             handler = handlers.pop(f"{use.name.text}.{callback.name.text}", None)
             yield self._define(
                 self._restrict_sync(own.rewrite(callback), buffered), handler, use, user
             )
-        code = tuple(member for member in members if not _CALLBACKS(member))
-        for member in self._expand_members(code, own):
+        for member in code:
             if isinstance(member, ast.Process) and member.name is None:
                 member = replace(member, name=ast.Ident(inner.member_prefix[:-1]).at(use.name.span))
             yield self._restrict_sync(member, buffered)
@@ -142,6 +142,7 @@ class RoleExpander:
             arguments = zip(own.rewrite(parameters), types, strict=True)
             self._shared += [ast.TypeAlias_(name, (), of).at(name.span) for name, of in arguments]
             shared = [own.rewrite(m) for m in component.members if isinstance(m, SHARED)]
+            shared = assign_network(shared, find_network(self._project, inner))
             self._shared += set_constants(self._project, use.constants, user, inner, shared)
         return True
 
@@ -216,7 +217,7 @@ class RoleExpander:
         )
 
     def _restrict_sync(self, node: Any, buffered: list[ast.Ident]) -> Any:
-        """A bare `sync` in a component covers only the component's own variables."""
+        """A bare `sync` in a component covers its own variables and those of its nested instances."""
         if isinstance(node, tuple):
             return tuple(self._restrict_sync(part, buffered) for part in node)
         if isinstance(node, ast.Sync) and node.name is None:

@@ -166,6 +166,8 @@ class Renamer:
                 return {"items": self._rewrite_path(node, _STEPS)}
             case ast.FaultClause():
                 return self._rewrite_fault(node)
+            case ast.Group(items) if self.space.prefix:
+                return {"items": tuple(map(self._rewrite_group_member, items))}
         return {}
 
     # ------------------------------------------------------------ names
@@ -289,6 +291,15 @@ class Renamer:
         if member in self._project.node_members:
             rest = [*numbers, ast.Ident(member).at(rest[len(numbers)].span.to(path.span))]
         return head, *rest
+
+    def _rewrite_group_member(self, e: ast.Expr) -> Any:
+        """A bare number in a partition is a node of the imported file's only role."""
+        roles = self.space.list_names(kinds(ast.Role))
+        if isinstance(e, ast.Number) and len(roles) == 1:
+            return ast.Numbered(ast.Name(ast.Ident(self.space.prefix + roles[0])), e.value).at(
+                e.span
+            )
+        return self.rewrite(e)
 
     def _rewrite_fault(self, clause: ast.FaultClause) -> dict[str, Any]:
         """The condition sees the variables of a target role, or the fields of a target message."""

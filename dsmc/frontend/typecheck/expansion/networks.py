@@ -1,0 +1,50 @@
+"""Gives each message of a named import the network of that import."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from dsmc.frontend.syntax import ast
+from dsmc.frontend.typecheck.expansion.namespaces import Namespace, Project
+from dsmc.frontend.typecheck.expansion.renaming import Renamer
+from dsmc.ir.protocol import NetworkKind
+
+_KINDS = {kind.value for kind in NetworkKind}
+#: The network of a spec without a `network` line.
+UNORDERED = ast.Network(ast.Ident(NetworkKind.UNORDERED.value))
+
+
+class ImportedMessage(ast.Message):
+    """A message that uses `network` in place of the importer's."""
+
+    network: ast.Network = UNORDERED
+
+
+def find_network(project: Project, space: Namespace) -> ast.Network | None:
+    """Return the network that a named import declares, or the one that a component is declared in."""
+    while space.component and space.outer:
+        space = space.outer
+    declared = [item for item in project.items[space] if isinstance(item, ast.Network)]
+    return Renamer(project, space).rewrite(declared[-1]) if declared and space.prefix else None
+
+
+def assign_network(items: list[Any], network: ast.Network | None) -> list[Any]:
+    """Give a network to the messages that have none yet."""
+    return [
+        ImportedMessage(item.name, item.fields, item.options, item.delay, network).at(item.span)
+        if network and type(item) is ast.Message
+        else item
+        for item in items
+    ]
+
+
+def get_imported_network(message: ast.Message, chosen: ast.Network | None) -> ast.Network | None:
+    """Return the network of the message's import, unless a model has `chosen` one for all messages."""
+    return message.network if isinstance(message, ImportedMessage) and not chosen else None
+
+
+def resolve_network(message: ast.Message, network: ast.Network) -> tuple[str, ast.Delay | None]:
+    """Return the kind and the delay bound that a message has on a network, given its own options."""
+    own = (option.text for option in message.options if option.text in _KINDS)
+    kind = (network.kind.text, *own)[-1]
+    return kind, None if kind == NetworkKind.SYNCHRONOUS.value else message.delay or network.delay
