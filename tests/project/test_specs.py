@@ -68,11 +68,17 @@ def test_a_plain_check_of_a_guide_spec_passes_without_warnings(path) -> None:
     assert not report.unused_handlers
 
 
-#: Specs that state a property which is false by design.
+_RULED_OUT = ["both_ends_of_a_bridge", "promoted_without_catching_up"]
+#: The properties that are false by design, and the runs that a corrected design rules out.
 REFUTED = {
-    "ewd840": "termination",
-    "hybrid_clock_converse": "converse",
-    "op_based_set_reliable": "converges",
+    "ewd840": ["termination"],
+    "hybrid_clock_converse": ["converse"],
+    "op_based_set_reliable": ["converges"],
+    "ot_editor": ["tp2"],
+    "partition_handler": _RULED_OUT,
+    "partition_handler_ends": _RULED_OUT,
+    "sequential_store": ["linearizable"],
+    "task_reassignment": ["given_to_the_dead"],
 }
 #: Specs whose plain check takes more than a second.
 LARGE = re.compile(
@@ -90,10 +96,10 @@ PLAIN = [
 def test_a_plain_check_of_a_corrected_design_passes_without_warnings(path) -> None:
     (job,) = load(path)
     report = check(job)
-    assert len(report.unmet_expectations) == (path.stem in REFUTED)
-    violated = [result.name for result in report.results if result.verdict is Verdict.VIOLATED]
-    assert violated == ([REFUTED[path.stem]] if path.stem in REFUTED else [])
-    assert not report.warnings
+    failed = [one.expected.split()[0] for one in report.unmet_expectations]
+    assert failed == REFUTED.get(path.stem, [])
+    no_bridge = ["D812"] if failed == _RULED_OUT else []  # the default faults cannot form one
+    assert [warning.code for warning in report.warnings] == no_bridge
 
 
 @pytest.mark.slow
