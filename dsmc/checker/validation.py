@@ -15,7 +15,6 @@ _CHOICES = {
     "order": ("breadth", "depth"),
     "compiler": ("", "tcc", "cc"),
 }
-_LEAST = {"threads": 0, "workers": 0, "depth": 0, "rounds": 1, "fault_rounds": 0}
 
 
 def validate(options: Options) -> None:
@@ -23,12 +22,6 @@ def validate(options: Options) -> None:
     for field, choices in _CHOICES.items():
         if (value := getattr(options, field)) not in choices:
             raise ValueError(f"{field} must be one of {choices}, not {value!r}")
-    for field, least in _LEAST.items():
-        if (value := getattr(options, field)) is not None and value < least:
-            raise ValueError(f"{field} must be at least {least}, not {value!r}")
-    for field in ("states", "memory"):
-        if ((value := getattr(options.limits, field)) or 0) < 0:
-            raise ValueError(f"the limit of {field} must not be negative, but is {value!r}")
     if options.checkpoint and (options.store != "exact" or options.order != "breadth"):
         raise ValueError(
             "--checkpoint cannot be combined with --store fingerprint or --search depth"

@@ -184,15 +184,13 @@ _ALIASES = {"--no-late": ("--no-loss-as-delay",)}
 def reductions(command: Callable[..., Any]) -> Callable[..., Any]:
     """Gives a command options that say which reductions are used, and when; it gets `reductions`."""
 
-    @click.option(
-        "--no-schedules", is_flag=True, hidden=True, expose_value=False, help="Has no effect."
-    )
+    @click.option("--no-schedules", is_flag=True, hidden=True, help="Has no effect.")
     @functools.wraps(command)
     def with_reductions(*, always_reduce: bool, no_reductions: bool, **rest: Any) -> Any:
-        disabled = [
-            switch for switch in FLAGS.values() if rest.pop(f"no_{switch}") or no_reductions
-        ]
-        used = Reductions().without(disabled)
+        disabled: dict[str, Any] = {
+            name: False for name in (*FLAGS.values(), "schedules") if rest.pop(f"no_{name}")
+        }
+        used = Reductions.none() if no_reductions else Reductions(**disabled)
         return command(reductions=at_once(used) if always_reduce else used, **rest)
 
     found: Callable[..., Any] = with_reductions

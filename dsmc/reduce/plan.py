@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import enum
 from collections.abc import Iterable
+from typing import TYPE_CHECKING
 
 from dsmc.base.frozen import Frozen, replace
 
@@ -22,6 +23,12 @@ SORTING = 4.0
 #: Saturating requests takes as long and may prove nothing. It waits for a search of this many states.
 SATURATING = 1_000_000
 
+_FIRST = frozenset({"symmetry", "dead_values", "slices", "partial_order", "late", "dead_steps"})
+_SECOND = _FIRST | {"dead_messages", "quorums", "local_steps", "monitors", "safe_states"}
+_THIRD = _SECOND | {"quiescence", "subsystems"}
+#: For each release, the switches that together turned off all of its reductions.
+_RELEASED = (_FIRST | {"schedules"}, _SECOND, _THIRD)
+
 
 class Reductions(Frozen):
     """Which reductions may be used (see `SWITCHES`), and when.
@@ -30,6 +37,7 @@ class Reductions(Frozen):
     `patience` states more. `pays`, `sorting` and `saturating` are the thresholds of those names.
     With `led`, partial-order reduction is property-guided even for stable violations.
     `schedules` and `chosen` have no effect; they are accepted for compatibility.
+    Turning off all the reductions of a release also turns off the newer ones that are not named.
     """
 
     symmetry: bool = True
@@ -63,6 +71,21 @@ class Reductions(Frozen):
     subsystems: bool = True
     saturation: bool = True
     saturating: int = SATURATING
+
+    if not TYPE_CHECKING:  # type checkers derive the signature from the fields
+
+        def __init__(self, *args: object, **named: object) -> None:
+            given = dict(zip(self._fields, args, strict=False)) | named
+            parts = {name for name, row in SWITCHES.items() if row.needs}
+            off = {name for name in {*SWITCHES, "schedules"} - parts if not given.get(name, True)}
+            if off in _RELEASED or off - {"schedules"} in _RELEASED:
+                named |= {name: False for name in FLAGS.values() if name not in given}
+            super().__init__(*args, **named)
+
+    @staticmethod
+    def none() -> Reductions:
+        """Return the settings of `--no-reductions`, which also cover any future reduction."""
+        return NO_REDUCTIONS
 
     @property
     def any(self) -> bool:

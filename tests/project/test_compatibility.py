@@ -7,6 +7,7 @@ regenerate them with a later version.
 import importlib
 import json
 import shutil
+from collections import defaultdict
 from pathlib import Path
 
 import click
@@ -14,8 +15,9 @@ import pytest
 from click.testing import CliRunner
 
 import dsmc
-from dsmc.cli import main
+from dsmc.cli import main, options
 from tests.support.common import ROOT
+from tests.support.released_names import list_names
 
 GRID = ("grid.dsm", "-D", "N=5")
 
@@ -149,3 +151,81 @@ def test_a_damaged_checkpoint_is_rejected(name):
     path = Path("checkpoint/bags", name)
     path.write_bytes(path.read_bytes()[:-1])
     assert "D710" in resume("bags.dsm", "--all").stderr
+
+
+#: Names that release 246d402c replaced, and for which the language has no synonyms.
+REPLACED = {
+    *("air", "beside", "call_off"),
+    *("receive_what_stays", "receive_what_comes", "hear_what_stays", "hear_what_comes"),
+}
+
+
+@pytest.mark.slow
+def test_released_names_remain_in_the_shipped_specs():
+    released = defaultdict(set)
+    for listing in ROOT.glob("tests/data/release*/names.txt"):
+        for file, *names in map(str.split, listing.read_text().splitlines()):
+            released[file].update(names)
+    released["specs/two_phase_commit.dsm"].remove("obeys_the_old_one")  # declared with its models
+    assert len(released) > 200
+    for file, names in released.items():
+        visible = [ROOT / file, ROOT / file.replace("models/", "specs/")]
+        found = {name for path in visible for name in list_names(path)}
+        assert names - REPLACED <= found, file
+
+
+@pytest.mark.parametrize(
+    ("spec", "old", "new"),
+    [
+        ("saga", "VERSION=as_written", "VERSION=naive"),
+        ("causal_broadcast", "SENDINGS=2", "COPIES=2"),
+    ],
+)
+def test_synonyms_of_constants_give_the_same_system(spec, old, new):
+    default, *others = (
+        run("lower", str(ROOT / f"specs/{spec}.dsm"), "--to", "python", *given).stdout
+        for given in ((), ("-D", old), ("-D", new))
+    )
+    assert default != others[0] == others[1]
+
+
+FIRST = "symmetry dead_values slices partial_order schedules late dead_steps".split()
+SECOND = [*FIRST, *"monitors dead_messages rejections quorums local_steps safe_states".split()]
+THIRD = [*SECOND, *"rounds saturation quiescence subsystems".split()]
+
+
+@pytest.mark.parametrize("switches", [FIRST, SECOND, THIRD])
+def test_turning_off_the_reductions_of_a_release_turns_off_all(switches):
+    off = dict.fromkeys(switches, False)
+    assert not dsmc.Reductions(**off).any
+    assert dsmc.Reductions(**off | {"symmetry": True}).symmetry
+    assert dsmc.Reductions(**off | {"subsystems": True}).subsystems
+    flags = [f"--no-{name.replace('_', '-')}" for name in switches]
+    command = click.command()(options.reductions(lambda reductions: reductions))
+    assert not command(flags, standalone_mode=False).any
+    assert command(flags[:-1] if switches is not FIRST else flags[1:], standalone_mode=False).any
+
+
+def test_no_reductions_in_python():
+    assert not dsmc.Reductions.none().any
+
+
+@pytest.mark.parametrize(
+    ("fields", "verdict"),
+    [
+        ({"rounds": 0, "fault_rounds": -1, "depth": -1}, "holds"),
+        ({"rounds": 0, "strategy": "lineage"}, "unknown"),
+        ({"rounds": -1, "strategy": "lineage"}, "unknown"),
+        ({"fault_rounds": -1, "strategy": "lineage"}, "unknown"),
+        ({"depth": -1, "engine": "z3"}, "unknown"),
+        *(
+            ({"limits": dsmc.Limits(**{of: -1})}, "unknown")
+            for of in ("states", "seconds", "memory")
+        ),
+        ({"limits": dsmc.Limits(states=-1), "engine": "c"}, "holds"),
+        ({"limits": dsmc.Limits(memory=-1), "engine": "c"}, "unknown"),
+    ],
+)
+def test_numbers_out_of_range_give_the_released_verdict(fields, verdict):
+    (job,) = dsmc.load("forgetful_commit.dsm")
+    assert dsmc.check(job, dsmc.Options(**fields)).result("agreement").verdict.value == verdict
