@@ -10,7 +10,7 @@ from __future__ import annotations
 import copy
 import functools
 import itertools
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 
 from dsmc.base.frozen import Frozen, replace
 from dsmc.ir import expr as x
@@ -162,6 +162,11 @@ class Network:
         other = copy.copy(self)
         other.system, other.steps = system, steps
         return other
+
+    def with_actions(self, actions: Sequence[y.Action]) -> Network:
+        """The same routes in a system with more actions, which use no channel."""
+        system = replace(self.system, actions=(*self.system.actions, *actions))
+        return self.with_steps(system, [*self.steps, *map(_plain_step, actions)])
 
     def reads(self, *expressions: x.Expr) -> set[str]:
         """The variables that expressions read, directly or in the functions that they call."""

@@ -98,6 +98,12 @@ def find_rejections(network: Network, prover: Prover) -> Iterator[Rejection]:
             yield found
 
 
+def add_unsent(network: Network, rejections: Sequence[Rejection]) -> Network:
+    """Return the network with the steps that receive the rejections without a message."""
+    unsent = (action for rejection in rejections for _, action in rejection.actions)
+    return network.with_actions(tuple(unsent))
+
+
 def _is_flag(field: x.Expr) -> bool:
     return field.type == t.BOOL and not isinstance(field, x.Lit)
 

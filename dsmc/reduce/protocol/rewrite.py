@@ -1,4 +1,7 @@
-"""Decides which protocol reductions are sound for a system and its properties, and applies them."""
+"""Decides which protocol reductions are sound for a system and its properties, and applies them.
+
+docs/design/protocol-reductions.md gives their order, and the system on which each is analysed.
+"""
 
 from __future__ import annotations
 
@@ -14,7 +17,7 @@ from dsmc.reduce.protocol.local import Process, find_processes
 from dsmc.reduce.protocol.network import Network, Route
 from dsmc.reduce.protocol.notifications import deliver_at_once, find_notifications
 from dsmc.reduce.protocol.quorums import Quorum, find_quorums, keep_whole_groups
-from dsmc.reduce.protocol.rejections import find_rejections
+from dsmc.reduce.protocol.rejections import add_unsent, find_rejections
 from dsmc.reduce.protocol.result import NEED_IDLE_STEPS, Rewriting
 from dsmc.reduce.protocol.tallies import Tally, find_tallies, wait_for_locks
 from dsmc.reduce.protocol.transitions import (
@@ -66,12 +69,14 @@ class Rewriter:
         if quorums and is_preserved:
             self._network, self._unread = drop_unread_collections(self._network)
         self._prover = Prover(self._network.system)
-        self.decisions = Decisions(self._network, self._prover)
         found = find_rejections(self._network, self._prover) if dead_messages and rejections else ()
         self._rejections = list(found)
-        rejected = {rejection.route for rejection in self._rejections}
+        self._unstored = {rejection.route: rejection.condition for rejection in self._rejections}
+        # Only the proof of closure is about the runs in which each received message was sent.
+        self._sending, self._network = self._network, add_unsent(self._network, self._rejections)
+        self.decisions = Decisions(self._network, self._prover)
         steps = find_notifications(self._network, self._prover) if local_steps else ()
-        self._notifications = [step for step in steps if step.route not in rejected]
+        self._notifications = [step for step in steps if step.route not in self._unstored]
         self._tallies: list[Tally] = []
         self._blanks: list[Blank] = []
         #: None unless steps are sorted by round.
@@ -102,9 +107,8 @@ class Rewriter:
         network, prover = self._network, self._prover
         found = find_quorums(network, prover) if dead_messages or quorums else []
         whole = [quorum for quorum in found if quorums and can_postpone(network, prover, quorum)]
-        unstored = {rejection.route: rejection.condition for rejection in self._rejections}
         if tallies:
-            taken = [step for step in network.steps if step.route in unstored]
+            taken = [step for step in network.steps if step.route in self._unstored]
             taken += self._notifications
             taken += (step for quorum in found for step in quorum.steps)
             self._tallies = find_tallies(network, prover, taken)
@@ -118,7 +122,7 @@ class Rewriter:
                     network,
                     prover,
                     [*whole, *stepwise],
-                    unstored,
+                    self._unstored,
                     self._tallies,
                     decisions=self.decisions,
                 )
@@ -141,10 +145,17 @@ class Rewriter:
             return None
         unsent = {r.route: r.condition for r in self._rejections if not r.is_bounded}
         try:
-            closure = prove_closure(network, self._prover, whole, unsent)
+            closure = prove_closure(self._sending, self._prover, whole, unsent)
         except NotClosedError as error:
             decline("rounds", error.reason, error.span)
             return None
+        stamps = {
+            action.name: replace(closure.stamps[handler], limit=None)  # a limit names a message
+            for rejection in self._rejections
+            for handler, action in rejection.actions
+            if handler in closure.stamps
+        }
+        closure = replace(closure, stamps={**closure.stamps, **stamps})
         moved = [
             step for process in processes for steps in process.local.values() for step in steps
         ]
@@ -156,8 +167,8 @@ class Rewriter:
 
     def _outdate_messages(self, order: Order, quorums: list[Quorum]) -> None:
         """Find the messages that the order makes dead, and the fields that it makes irrelevant."""
-        unstored = {rejection.route: rejection.condition for rejection in self._rejections}
-        found = find_dead(self._network, self._prover, quorums, unstored, self._tallies, order)
+        network, unstored = self._network, self._unstored
+        found = find_dead(network, self._prover, quorums, unstored, self._tallies, order)
         for route, condition in found.items():
             if not order.prover.proves(implies(self.dead.get(route, x.FALSE), condition)):
                 names = {name: own(f"sorted.{name}") for name in x.bound_in(condition)}
@@ -166,7 +177,7 @@ class Rewriter:
         moved = [*self._notifications, *(step for quorum in quorums for step in quorum.steps)]
         moved += (step for tally in self._tallies for step in tally.steps)
         skipped = {step.route for step in moved if step.route} | self.decisions.assumed
-        self._blanks = list(find_blanks(self._network, order, self.dead, skipped))
+        self._blanks = list(find_blanks(network, order, self.dead, skipped))
 
     def _rewrite(
         self, whole: list[Quorum], stepwise: list[Quorum], processes: list[Process]
@@ -183,12 +194,10 @@ class Rewriter:
         actions, combined, merges = [], {}, False
         if order:
             self._outdate_messages(order, [*whole, *stepwise])
-        unsent = (pair for rejection in self._rejections for pair in rejection.actions)
-        named = ((action.name, action) for action in network.system.actions)
-        for handler, original in (*named, *unsent):
+        for original in network.system.actions:
             made, parts = replaced.get(original.name, ((original,), set()))
             for action in made:
-                action = order.constrain(handler, action) if order else action
+                action = order.constrain(original.name, action) if order else action
                 for tally in self._tallies:
                     action = tally.use_lock(action)
                 for process in processes:

@@ -1,0 +1,33 @@
+"""Specs on which a reduction could destroy what the argument for another one needs."""
+
+from dsmc.backends.python.machine import PythonMachine
+from dsmc.base.frozen import replace
+from dsmc.engine.search import explore
+from dsmc.reduce.interface import list_switches
+from dsmc.reduce.plan import Reductions, at_once
+from tests.support.common import ROOT, system_of
+from tests.support.rewritten import reduce_whole
+
+
+def read_case(name, *edits):
+    """Return a spec of `tests/data/soundness`, with some texts replaced to make it small."""
+    text = (ROOT / "tests/data/soundness" / f"{name}.dsm").read_text()
+    for old, new in edits:
+        assert old in text
+        text = text.replace(old, new)
+    return text
+
+
+def reduce_violated(text, name):
+    """Assert that a property is violated with and without the reductions, and return those."""
+    system = system_of(text)
+    part = reduce_whole(system, replace(at_once(Reductions()), slices=False, saturation=False))
+    for one in (system, replace(part.system, within=part.within)):
+        number = [prop.name for prop in one.properties].index(name)
+        assert number in explore(PythonMachine(one), frozenset({number})).decided
+    return list_switches(part.applied)
+
+
+def test_a_counter_that_bounds_an_unsent_rejection_is_no_tally():
+    text = read_case("refusal_reports_tally", ("EPOCHS = 9", "EPOCHS = 2"))
+    assert "rejections" in reduce_violated(text, "gap_is_small")
