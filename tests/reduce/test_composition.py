@@ -31,3 +31,12 @@ def reduce_violated(text, name):
 def test_a_counter_that_bounds_an_unsent_rejection_is_no_tally():
     text = read_case("refusal_reports_tally", ("EPOCHS = 9", "EPOCHS = 2"))
     assert "rejections" in reduce_violated(text, "gap_is_small")
+
+
+#: Two ballots and one acceptor.
+SMALL_PAXOS = (("BALLOTS = 5", "BALLOTS = 2"), ("Acceptor[3]", "Acceptor"))
+
+
+def test_an_old_grant_does_not_become_a_rejection():
+    text = read_case("old_grant_becomes_refusal", *SMALL_PAXOS, ("4 and b == 4", "1 and b == 1"))
+    assert {"rejections", "rounds"} <= {*reduce_violated(text, "quota_unused")}

@@ -177,7 +177,7 @@ class Rewriter:
         moved = [*self._notifications, *(step for quorum in quorums for step in quorum.steps)]
         moved += (step for tally in self._tallies for step in tally.steps)
         skipped = {step.route for step in moved if step.route} | self.decisions.assumed
-        self._blanks = list(find_blanks(network, order, self.dead, skipped))
+        self._blanks = list(find_blanks(network, order, self.dead, skipped, unstored))
 
     def _rewrite(
         self, whole: list[Quorum], stepwise: list[Quorum], processes: list[Process]

@@ -211,9 +211,16 @@ class Blank(Frozen):
 
 
 def find_blanks(
-    network: Network, order: Order, dead: Mapping[Route, x.Expr], skipped: Collection[Route]
+    network: Network,
+    order: Order,
+    dead: Mapping[Route, x.Expr],
+    skipped: Collection[Route],
+    unstored: Mapping[Route, x.Expr] | None = None,
 ) -> Iterator[Blank]:
-    """Find the fields that no handler reads of a message that outlives its round."""
+    """Find the fields that no handler reads of a message that outlives its round.
+
+    The `unstored` messages are discarded although they have an effect, so their test is a read too.
+    """
     faults = [step for step in network.steps if step.action.name in network.transport]
     for route, tags in order.closure.tags.items():
         channel, fields = route.channel.name, route.locals[2:]
@@ -226,11 +233,13 @@ def find_blanks(
         if order.prover.proves(implies(is_old, dead.get(route, x.FALSE))):
             continue
         values: list[x.Expr] = []
+        tested = x.free_names((unstored or {}).get(route, x.FALSE))
         for field in fields:
             is_tag = field.name in x.free_names(tag)
             lowest = x.Lit(field.type.low, field.type) if isinstance(field.type, t.Int) else None
             blank = lowest or default(field.type)
             may_reset = _is_resettable(field.type) and (lowest is not None or not is_tag)
+            may_reset &= field.name not in tested
             is_unread = may_reset and _ignores(network, order, route, is_old, {field.name: blank})
             values.append(blank if is_unread else field)
         if tuple(values) != fields:
