@@ -47,7 +47,7 @@ HISTORICAL = {
         Edit("reduce.passes", "if is_conditional else", "if False else"),
     ),
     "postponed crashes read a renamed local": (
-        Edit("reduce.passes", "return replace(record, within=renamed.within)", "return record"),
+        Edit("reduce.symmetry.local_names", "self._read(system.expanded)", "system.expanded"),
     ),
     "replay ignores a variable that is sometimes dead": (
         Edit("traces.expand", "[v for v in shown if v.name in forgotten]", "[]"),

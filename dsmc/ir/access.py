@@ -62,6 +62,12 @@ def of_property(prop: y.Property) -> Iterator[x.Expr]:
             yield from conditions(formula)
 
 
+def list_conditions(system: y.System) -> list[x.Expr]:
+    """The expressions that a search evaluates between steps."""
+    asked = (e for prop in system.properties for e in of_property(prop))
+    return [*asked, system.within, system.expanded]
+
+
 def find_observed_channels(system: y.System) -> set[str]:
     """The channels that a property or the state constraint reads."""
     conditions = (e for prop in system.properties for e in of_property(prop))

@@ -337,6 +337,9 @@ class System(Frozen):
     #: The channels in which one more message can disable a step, or whose length a guard tests.
     watched: tuple[str, ...] = ()
     events: tuple[EventDecl, ...] = ()
+    #: A search may leave the other states unexpanded, and still decides the same. Reductions set it.
+    #: Unlike `within`, it is no part of the spec's meaning, so a search may also ignore it.
+    expanded: Expr = TRUE
 
     def variable(self, name: str) -> Variable:
         """The variable of that name."""

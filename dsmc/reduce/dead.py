@@ -20,7 +20,7 @@ from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
 from dsmc.ir import types as t
-from dsmc.ir.access import Keys, Told, inline_names, of_property, reads, told, variables_in
+from dsmc.ir.access import Keys, Told, inline_names, list_conditions, reads, told, variables_in
 from dsmc.ir.names import own, shown
 from dsmc.ir.ops import Op
 from dsmc.ir.total import Functions, split_head, total
@@ -82,11 +82,8 @@ def _controls(system: y.System, actions: list[Told]) -> list[y.Variable]:
 
 
 def _candidates(system: y.System) -> list[y.Variable]:
-    """Properties, bound and functions read what they mention, always; and a default that names
-    somebody would tell names apart.
-    """
-    said = [e for prop in system.properties for e in of_property(prop)]
-    read = variables_in([*said, system.within, *(f.body for f in system.functions)])
+    """The variables that only steps read, and whose default keeps every symmetry."""
+    read = variables_in(list_conditions(system))
     return [v for v in system.variables if v.name not in read and _names_nobody(v.type)]
 
 

@@ -151,7 +151,7 @@ class Applied(Frozen):
     assumes: frozenset[str] = frozenset()
     #: A run for one of these ends the search, which then proves nothing.
     stop_at: frozenset[str] = frozenset()
-    #: Only the states that satisfy this need to be expanded. Partial-order reduction ignores it.
+    #: What it added to the `expanded` condition of the system, in the terms of its source.
     within: x.Expr = x.TRUE
     #: For the report's list of reductions.
     phrases: tuple[str, ...] = ()
@@ -225,12 +225,16 @@ class Reduced(Frozen):
 
     @property
     def within(self) -> x.Expr:
-        """The states to expand."""
-        return x.conjunction([self.system.within, *(record.within for record in self.in_effect)])
+        """The states to expand. Partial-order reduction expands all that the spec allows."""
+        system = self.system
+        return system.within if self.hints.led else x.conjunction([system.within, system.expanded])
 
     def add(self, record: Applied, system: y.System | None = None, **hints: object) -> Reduced:
         """Append a reduction, with the system that it produced and the hints that it sets."""
-        return Reduced(system or self.system, (*self.applied, record), replace(self.hints, **hints))
+        system = system or self.system
+        if record.within != x.TRUE:
+            system = replace(system, expanded=x.conjunction([system.expanded, record.within]))
+        return Reduced(system, (*self.applied, record), replace(self.hints, **hints))
 
     def without_order(self) -> Reduced:
         """Undo partial-order reduction."""

@@ -48,7 +48,6 @@ from dsmc.reduce.protocol.passes import (
 from dsmc.reduce.slice import Slice, slice_with_fairness, sliced, slices
 from dsmc.reduce.symmetry.choices import PRESERVED
 from dsmc.reduce.symmetry.detect import find_group, relax_order, restore_symmetry
-from dsmc.reduce.symmetry.local_names import make_locals_optional
 from dsmc.reduce.symmetry.permute import Symmetric, Values
 
 _SPURIOUS, _GROWTH = DoubtKind.SPURIOUS_RUN, DoubtKind.GROWTH
@@ -251,7 +250,7 @@ def _restore_symmetry(part: Reduced, _: Goal) -> Reduced:
     record = Applied(
         ("symmetry",), part.system, Stepwise(), proves=every, exact=every, shortest=every
     )
-    return _rename_locals(part).add(record, system)
+    return part.add(record, system)
 
 
 def _ignore_iteration_order(part: Reduced, goal: Goal) -> Reduced:
@@ -272,19 +271,7 @@ def _ignore_iteration_order(part: Reduced, goal: Goal) -> Reduced:
         shortest=proves,
         fallbacks=tuple(Fallback(on, 0, Disable(("any_order",)), _ORDER_MATTERS) for on in doubts),
     )
-    return _rename_locals(part).add(record, system)
-
-
-def _rename_locals(part: Reduced) -> Reduced:
-    """Make the conditions of earlier records read the optional variables that replace local names."""
-
-    def rename(record: Applied) -> Applied:
-        if record.within == x.TRUE:
-            return record
-        renamed = make_locals_optional(replace(part.system, within=record.within))
-        return replace(record, within=renamed.within)
-
-    return replace(part, applied=tuple(map(rename, part.applied)))
+    return part.add(record, system)
 
 
 def _skip_safe_states(part: Reduced, goal: Goal) -> Reduced:

@@ -15,7 +15,7 @@ from dsmc.base.frozen import Frozen, replace
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
-from dsmc.ir.access import head_of, of_property, variables_in
+from dsmc.ir.access import head_of, list_conditions, variables_in
 from dsmc.ir.ops import Op
 from dsmc.ir.total import total
 from dsmc.reduce.declined import decline
@@ -75,7 +75,7 @@ class _Slicer:
         self._system = system
         self._functions = {f.name: f for f in system.functions}
         self._taking = taking(system)
-        self._matter = self._asked()
+        self._matter = variables_in(list_conditions(system))
 
     def slice(self) -> Slice:
         """Everything that matters, however far away."""
@@ -87,10 +87,6 @@ class _Slicer:
                 self._matter |= variables_in(head_of(action)) | self._needed(action.body)
         names = [v.name for v in self._system.variables if v.name not in self._matter]
         return Slice(self._without() if names else self._system, tuple(names))
-
-    def _asked(self) -> set[str]:
-        said = [e for prop in self._system.properties for e in of_property(prop)]
-        return variables_in([*said, self._system.within, *(f.body for f in self._system.functions)])
 
     def _without(self) -> y.System:
         kept = tuple(v for v in self._system.variables if v.name in self._matter)

@@ -40,3 +40,8 @@ SMALL_PAXOS = (("BALLOTS = 5", "BALLOTS = 2"), ("Acceptor[3]", "Acceptor"))
 def test_an_old_grant_does_not_become_a_rejection():
     text = read_case("old_grant_becomes_refusal", *SMALL_PAXOS, ("4 and b == 4", "1 and b == 1"))
     assert {"rejections", "rounds"} <= {*reduce_violated(text, "quota_unused")}
+
+
+def test_a_budget_that_selects_the_states_to_expand_is_no_dead_value():
+    text = read_case("postponed_loss_dead_budget", ("ROUNDS = 100", "ROUNDS = 2"))
+    assert "unobserved_faults" in reduce_violated(text, "counted")

@@ -17,8 +17,8 @@ from typing import Any
 from dsmc.base.frozen import Frozen
 from dsmc.base.limits import poll
 
-#: Fields that a search does not look at.
-_QUOTED = frozenset({"doc", "shown", "file"})
+#: Fields that a search does not look at. It is given `expanded` as a part of `within`.
+_QUOTED = frozenset({"doc", "shown", "file", "expanded"})
 
 
 def key_of(*values: Any) -> str:

@@ -12,7 +12,7 @@ from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
 from dsmc.ir import types as t
-from dsmc.ir.access import reads, variables_in
+from dsmc.ir.access import list_conditions, reads, variables_in
 from dsmc.ir.build import (
     any_of,
     assign,
@@ -48,7 +48,7 @@ def forget_variables(
 ) -> tuple[y.System, tuple[str, ...]]:
     """Reset the variables of each node where no step can read them again. Also return their names."""
     network = order.network
-    hidden = network.observed.union(kept, variables_in(f.body for f in system.functions))
+    hidden = variables_in(list_conditions(system)).union(kept)
     hidden |= network.reads(*(stamp.clock for stamp in order.closure.stamps.values()))
     written = {name for action in system.actions for name in s.assigned(action.body)}
     candidates = [

@@ -161,6 +161,7 @@ class _Asked:
         for action in self._system.actions:
             self._action(action)
         self._expr(self._system.within)
+        self._expr(self._system.expanded)
         for prop in self._system.properties:
             self._property(prop)
         for observer in self._system.observers:

@@ -61,6 +61,7 @@ class _Optional:
             actions=tuple(map_action(action, self._read) for action in actions),
             properties=tuple(map_property(prop, self._read) for prop in system.properties),
             within=self._read(system.within),
+            expanded=self._read(system.expanded),
         )
 
     def _write(self, block: s.Block) -> s.Block:
