@@ -45,3 +45,8 @@ def test_an_old_grant_does_not_become_a_rejection():
 def test_a_budget_that_selects_the_states_to_expand_is_no_dead_value():
     text = read_case("postponed_loss_dead_budget", ("ROUNDS = 100", "ROUNDS = 2"))
     assert "unobserved_faults" in reduce_violated(text, "counted")
+
+
+def test_an_assertion_counts_in_the_round_in_which_its_step_ends():
+    text = read_case("dry_run_assertion", *SMALL_PAXOS, ("hops == 4", "hops == 1"), ("< 4", "< 2"))
+    reduce_violated(text.replace("Acceptor {", "Acceptor[3] {"), "assert_line_47")

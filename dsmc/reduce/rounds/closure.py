@@ -315,6 +315,9 @@ class _Proof:
         def sends(statement: s.Statement) -> bool:
             return network.sent_by(statement) is not None
 
+        def may_fail(statement: s.Statement) -> bool:
+            return isinstance(statement, s.Assert | s.While)
+
         is_timely = find_tags(x.before(clock)) is not None
         has_ticks = any(step.writes & counters for step in steps)
         if not has_ticks or any(may_follow(step.body, sends, ticks) for step in steps):
@@ -323,9 +326,11 @@ class _Proof:
         following = apply(Op.ADD, x.before(clock), x.number(1), type=widen(clock.type, 1, 1))
         if is_timely and all(self._proves_at_end(st, _at_most(clock, following)) for st in steps):
             return Stamp(clock, Timing.LEAVING)
-        used = find_tags(clock)
+        # An effect is tested with the clock at its statement, which must be the one at the end.
+        is_settled = not any(may_follow(step.body, may_fail, ticks) for step in steps)
+        used = find_tags(clock) if is_settled else None
         if used is None:
-            return Stamp(clock, Timing.LAST)
+            return Stamp(clock, Timing.BEFORE if is_timely else Timing.LAST)
         if len(set(used)) == 1 and all(
             st.route and used[0] in list_fields(st.route) for st in steps
         ):
