@@ -3,10 +3,10 @@
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
 from dsmc.engine.search import explore
-from dsmc.reduce.interface import list_switches
+from dsmc.reduce.interface import Goal, list_names, list_switches
+from dsmc.reduce.passes import reduce_system
 from dsmc.reduce.plan import Reductions, at_once
 from tests.support.common import ROOT, system_of
-from tests.support.rewritten import reduce_whole
 
 
 def read_case(name, *edits):
@@ -18,10 +18,13 @@ def read_case(name, *edits):
     return text
 
 
-def reduce_violated(text, name):
+def reduce_violated(text, name, false_alarms=0):
     """Assert that a property is violated with and without the reductions, and return those."""
     system = system_of(text)
-    part = reduce_whole(system, replace(at_once(Reductions()), slices=False, saturation=False))
+    names = list_names(system.properties)
+    allowed = replace(at_once(Reductions()), slices=False, saturation=False)
+    goal = Goal(names, names, allowed, lambda _: [], false_alarms=(name,) * false_alarms)
+    (part,) = reduce_system(system, goal)
     for one in (system, replace(part.system, within=part.within)):
         number = [prop.name for prop in one.properties].index(name)
         assert number in explore(PythonMachine(one), frozenset({number})).decided
@@ -50,3 +53,8 @@ def test_a_budget_that_selects_the_states_to_expand_is_no_dead_value():
 def test_an_assertion_counts_in_the_round_in_which_its_step_ends():
     text = read_case("dry_run_assertion", *SMALL_PAXOS, ("hops == 4", "hops == 1"), ("< 4", "< 2"))
     reduce_violated(text.replace("Acceptor {", "Acceptor[3] {"), "assert_line_47")
+
+
+def test_a_read_does_not_overtake_a_write_that_a_server_records_in_its_transaction():
+    text = read_case("early_read_server_write", ("N = 170", "N = 1"))
+    assert "monitors" in reduce_violated(text, "serializable", false_alarms=1)

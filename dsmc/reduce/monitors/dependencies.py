@@ -74,18 +74,19 @@ class DependencyMonitor(Monitor):
         parts = (*self.clients, *[t.Int(0, self._capacity - 1)] * (self._capacity > 1))
         self._slot = slot = t.Tuple(parts) if parts[1:] else parts[0]
         self._keys, self._slots = x.whole(key), x.whole(slot)
+        early = EARLY if self.is_sequential else ""
 
-        self._open = self.declare(f"open{EARLY}", t.BOOL, self.clients)
-        self._used = self.declare(f"used{EARLY}", t.Int(0, self._capacity), self.clients)
-        self._is_full = self.declare(f"full{EARLY}", t.BOOL)
-        self._committed = self.declare(f"committed{EARLY}", t.Set(slot))
+        self._open = self.declare(f"open{early}", t.BOOL, self.clients)
+        self._used = self.declare(f"used{early}", t.Int(0, self._capacity), self.clients)
+        self._is_full = self.declare(f"full{early}", t.BOOL)
+        self._committed = self.declare(f"committed{early}", t.Set(slot))
         #: Whether a read has no explanation, or is of a write that was aborted or overwritten.
-        self._doomed = self.declare(f"doomed{EARLY}", t.Set(slot))
-        self._writes = self.declare(f"writes{EARLY}", self._first.type, (slot, key))
+        self._doomed = self.declare(f"doomed{early}", t.Set(slot))
+        self._writes = self.declare(f"writes{early}", self._first.type, (slot, key))
         #: The keys whose first value was read, whose writes were read, and whose versions precede its own.
-        self._initial = self.declare(f"initial{EARLY}", t.Set(key), (slot,))
-        self._sources = self.declare(f"sources{EARLY}", t.Set(slot), (slot, key))
-        self._older = self.declare(f"older{EARLY}", t.Set(slot), (slot, key))
+        self._initial = self.declare(f"initial{early}", t.Set(key), (slot,))
+        self._sources = self.declare(f"sources{early}", t.Set(slot), (slot, key))
+        self._older = self.declare(f"older{early}", t.Set(slot), (slot, key))
 
     def translate(self, event: Event) -> s.Block:
         """See `Monitor`."""

@@ -43,8 +43,17 @@ class Monitor(abc.ABC):
     #: Completes the report that an alarm was false, if there is a usual cause.
     false_alarm = ""
 
-    def __init__(self, observer: Observer, checks: Checks, clients: tuple[t.Type, ...]) -> None:
+    def __init__(
+        self,
+        observer: Observer,
+        checks: Checks,
+        clients: tuple[t.Type, ...],
+        *,
+        is_sequential: bool = False,
+    ) -> None:
         self.observer, self.checks, self.clients = observer, checks, clients
+        #: Whether all events of a client are recorded by one process of its own node.
+        self.is_sequential = is_sequential
         self.variables: list[y.Variable] = []
         self.init: list[s.Statement] = []
         self._numbers = itertools.count()

@@ -9,9 +9,10 @@ from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
 from dsmc.ir import types as t
-from dsmc.ir.access import of_property, variables_in
-from dsmc.ir.build import disj
+from dsmc.ir.access import inline_names, of_property, variables_in
+from dsmc.ir.build import disj, me
 from dsmc.ir.history import Observer
+from dsmc.ir.names import PC
 from dsmc.ir.ops import Op
 from dsmc.ir.show import node_name
 from dsmc.ir.simplify import simplify, simplify_block
@@ -24,7 +25,7 @@ from dsmc.reduce.monitors.monitor import Checks, Event, Monitor
 from dsmc.reduce.monitors.replicas import ReplicaMonitor
 from dsmc.reduce.monitors.sessions import SessionMonitor
 from dsmc.reduce.monitors.transactions import TransactionMonitor
-from dsmc.reduce.symmetry.observed import NODE_EVENTS, find_all_events, narrow
+from dsmc.reduce.symmetry.observed import NODE_EVENTS, find_all_events, find_events, narrow
 
 #: Those that support a guarantee are tried in this order.
 _MONITORS: tuple[type[Monitor], ...] = (
@@ -102,10 +103,8 @@ def add_monitors(
             if failures and attempts[failures][0] is not kind:
                 kind, checks = attempts[failures]
             alarms |= own
-        monitor = shared.setdefault(
-            (observer.history.name, checks), kind(observer, checks, clients)
-        )
-        monitors[observer.variable] = monitor
+        monitor = kind(observer, checks, clients, is_sequential=_is_sequential(system, observer))
+        monitors[observer.variable] = shared.setdefault((observer.history.name, checks), monitor)
     if not monitors:
         return None
     return Monitored(_Rewriter(monitors).rewrite(system), frozenset(alarms), frozenset(removable))
@@ -125,6 +124,23 @@ def _find_clients(system: y.System, observer: Observer) -> tuple[t.Type, ...]:
     node = nodes.pop() if len(nodes) == 1 else t.NodeId(system.roles)
     threads = {n for event in events for n in t.values(event.args[2].type)}
     return (node,) if len(threads) == 1 else (node, t.Int(min(threads), max(threads)))
+
+
+def _is_sequential(system: y.System, observer: Observer) -> bool:
+    """Does each node record only its own events, and only in one process?"""
+    processes: dict[t.Role, set[str]] = {}
+    for action in system.actions:
+        for event in find_events(inline_names(action).body):
+            if event.observer != observer.variable:
+                continue
+            if observer.occasions[event.event].kind in NODE_EVENTS:
+                continue
+            role = next((role for role in system.roles if role.name == action.origin.role), None)
+            counters = {name for name in s.assigned(action.body) if name.endswith(f".{PC}")}
+            if role is None or narrow(event.args[1]) != simplify(me(role)) or not counters:
+                return False
+            processes.setdefault(role, set()).update(counters)
+    return all(len(counters) == 1 for counters in processes.values())
 
 
 class _Rewriter:
