@@ -94,8 +94,8 @@ class ModelFile(pytest.File):
         from dsmc.base.diagnostics import Mistakes
         from dsmc.base.diagnostics.render import render_all
         from dsmc.base.limits import LimitReached
-        from dsmc.checker.api import load
         from dsmc.engine.stop import stop_of
+        from dsmc.frontend.compile import load
 
         try:
             with _enforce_limits(self.config):

@@ -14,6 +14,7 @@ from hypothesis import HealthCheck, settings
 
 from dsmc.backends.c.toolchain import build
 from dsmc.backends.c.toolchain.build import CompileError
+from dsmc.base.interpreter import raise_interpreter_limits
 from dsmc.checker.api import Options, Report, check, compile_job, load
 from dsmc.engine.outcome import Limits
 from dsmc.frontend.project import Overrides
@@ -31,6 +32,7 @@ os.environ["DSMC_STRICT_REDUCTIONS"] = "1"  # no fallback may hide a defect, in 
 os.environ["DSMC_PROGRESS"] = "0"  # output must not depend on the load
 os.environ["DSMC_CACHE"] = ""  # collection and module fixtures must not use the user's cache either
 gc.set_threshold(100_000)  # most allocations are acyclic trees and states
+raise_interpreter_limits()  # as the command line does for the internal functions
 
 settings.register_profile(
     "dsmc",

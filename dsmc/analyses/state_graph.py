@@ -11,6 +11,7 @@ from dsmc.base.diagnostics import Diagnostic, Mistakes
 from dsmc.base.escaping import escape_dot as quoted
 from dsmc.base.files import write_file
 from dsmc.base.frozen import Frozen
+from dsmc.base.interpreter import raised_limits
 from dsmc.base.source import NOWHERE
 from dsmc.checker.api import Options, check, compile_job
 from dsmc.engine.machine import State
@@ -90,6 +91,7 @@ def _action(step: TracedStep) -> str:
     )
 
 
+@raised_limits()
 def state_graph(job: Job, max_states: int = MAX_STATES) -> nx.MultiDiGraph[Any]:
     """The states of a model as a networkx graph.
 

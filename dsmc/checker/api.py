@@ -8,9 +8,11 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from contextlib import ExitStack, suppress
+from pathlib import Path
 
 from dsmc.base.diagnostics import Diagnostic, Mistakes
 from dsmc.base.frozen import replace
+from dsmc.base.interpreter import raised_limits
 from dsmc.base.limits import LimitReached, enforce, no_overtime, overtime
 from dsmc.base.phases import phase
 from dsmc.checker.cache.proofs import KeptProofs
@@ -43,12 +45,11 @@ from dsmc.frontend.compile import (
     compile_job,
     compile_program,
     executable,
-    load,
     program_of,
     unchosen,
 )
 from dsmc.frontend.lower import lower
-from dsmc.frontend.project import Job
+from dsmc.frontend.project import Job, Overrides, jobs_in
 from dsmc.frontend.typecheck.models import ExpectCovered
 from dsmc.ir.protocol import Program
 from dsmc.ir.system import System
@@ -65,6 +66,13 @@ _EXPLAIN_SECONDS = 1.0
 _WARNING_STATES = 10_000
 
 
+@raised_limits()
+def load(path: Path | str, overrides: Overrides = Overrides()) -> tuple[Job, ...]:  # noqa: B008
+    """Return the jobs of a file. Raises `Mistakes`."""
+    return jobs_in(Path(path), overrides)
+
+
+@raised_limits()
 @new_workspace()
 def check(
     job: Job,

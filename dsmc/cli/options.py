@@ -298,7 +298,7 @@ def chosen(file: Path, names: Sequence[str], overrides: Any) -> tuple[Any, ...]:
     """Return the jobs of the named models, or all jobs of the file. Raises `Mistakes`."""
     from dsmc.base.diagnostics import Diagnostic, Mistakes, did_you_mean
     from dsmc.base.source import NOWHERE
-    from dsmc.checker.api import load
+    from dsmc.frontend.compile import load
 
     began = time.monotonic()
     jobs = load(file, overrides)

@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any
 
 from dsmc.base.frozen import Frozen
+from dsmc.base.interpreter import raised_limits
 
 if TYPE_CHECKING:
     from dsmc.backends.python.machine import TracedStep
@@ -289,6 +290,7 @@ class Trace(Frozen):
             for state in self.states
         )
 
+    @raised_limits()
     def render(self, format: str = "text") -> str:
         """Return the trace in a textual format of `--trace-format`. Raises `ValueError` for another."""
         from dsmc.traces.formats import FORMATS

@@ -22,6 +22,7 @@ from dsmc.analyses.conformance.timeline import Positions, Timeline
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.diagnostics import Diagnostic, Mistakes
 from dsmc.base.frozen import replace
+from dsmc.base.interpreter import raised_limits
 from dsmc.base.limits import LimitReached, enforce, overtime
 from dsmc.base.source import NOWHERE
 from dsmc.checker.results import refuse_no_start
@@ -42,6 +43,7 @@ BASE_STATES, STATES_PER_EVENT = 100_000, 20
 _DRAWN_STEPS = 30
 
 
+@raised_limits()
 def check_logs(
     spec: Job | Path | str,
     logs: Iterable[Path | str] | Path | str,

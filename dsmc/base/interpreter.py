@@ -1,0 +1,39 @@
+"""The limits of the Python interpreter that large specs exceed. All threads share them."""
+
+from __future__ import annotations
+
+import sys
+import threading
+from collections.abc import Iterator
+from contextlib import contextmanager
+
+#: Expressions, and calls of functions, may be nested deeper than Python's limit for accidents.
+_NESTING = 20_000
+
+_lock = threading.Lock()
+#: One entry for each open block of `raised_limits`: the limits before the first of them.
+_saved: list[tuple[int, int]] = []
+
+
+def raise_interpreter_limits() -> None:
+    """Let Python handle deeply nested specs and very large numbers from now on."""
+    sys.setrecursionlimit(max(sys.getrecursionlimit(), _NESTING))
+    sys.set_int_max_str_digits(0)  # generated code has bit masks as wide as a state
+
+
+@contextmanager
+def raised_limits() -> Iterator[None]:
+    """Raise the limits in a block. The last block to end, in any thread, restores them."""
+    with _lock:
+        _saved.append(
+            _saved[0] if _saved else (sys.getrecursionlimit(), sys.get_int_max_str_digits())
+        )
+    try:
+        raise_interpreter_limits()
+        yield
+    finally:
+        with _lock:
+            depth, digits = _saved.pop()
+            if not _saved:
+                sys.setrecursionlimit(depth)
+                sys.set_int_max_str_digits(digits)
