@@ -137,7 +137,7 @@ def main() -> None:
 
 
 def _measure(system: System, reductions: Reductions) -> tuple[dict[str, Verdict], list[str]]:
-    """Check in a new process, because a process remembers what the solver has proved."""
+    """Check in a new process, because a process keeps compiled code and the states of observers."""
     with ProcessPoolExecutor(1) as pool:
         return pool.submit(_check, system, reductions).result()
 

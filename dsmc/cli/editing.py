@@ -48,8 +48,8 @@ def serve_lsp() -> None:
     It speaks the Language Server Protocol on standard input and output, and needs the `lsp` extra.
     """
     or_mistakes(_require_pygls)
+    from dsmc.base.interpreter import raise_interpreter_limits
     from dsmc.cli.lsp.server import server
-    from dsmc.frontend.compile import raise_interpreter_limits
 
     raise_interpreter_limits()
     with os.fdopen(os.dup(sys.stdout.fileno()), "wb") as output:  # pygls closes it at `exit`

@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-import sys
 from pathlib import Path
 
 from dsmc.base.diagnostics import Diagnostic, Mistakes, did_you_mean
 from dsmc.base.frozen import replace
+from dsmc.base.interpreter import raise_interpreter_limits
 from dsmc.base.source import NOWHERE
 from dsmc.frontend.hints import improve_hints, warn_of_comments
 from dsmc.frontend.lower import lower
@@ -18,20 +18,11 @@ from dsmc.frontend.typecheck.warnings import warnings_of
 from dsmc.ir.protocol import Program
 from dsmc.ir.system import System
 
-#: Expressions, and calls of functions, may be nested deeper than Python's limit for accidents.
-_NESTING = 20_000
-
 
 def load(path: Path | str, overrides: Overrides = Overrides()) -> tuple[Job, ...]:  # noqa: B008
-    """The jobs of a file. Raises `Mistakes`."""
+    """Like `dsmc.load`, but the interpreter's limits stay raised for the later stages."""
     raise_interpreter_limits()
     return jobs_in(Path(path), overrides)
-
-
-def raise_interpreter_limits() -> None:
-    """Let Python handle deeply nested specs and very large numbers."""
-    sys.setrecursionlimit(max(sys.getrecursionlimit(), _NESTING))
-    sys.set_int_max_str_digits(0)  # generated code has bit masks as wide as a state
 
 
 def compile_job(job: Job, properties: tuple[str, ...] = (), alike: int = 1) -> System:

@@ -8,10 +8,10 @@ reduction touches it.
 from __future__ import annotations
 
 import copy
-import functools
 import itertools
 from collections.abc import Iterable, Iterator, Sequence
 
+from dsmc.base.caching import cached_property
 from dsmc.base.frozen import Frozen, replace
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
@@ -118,12 +118,12 @@ class Step(Frozen):
         """Chooses any node, message and parameters that satisfy the guard."""
         return (*picks((*map(ranging, self.locals), *self.params)), s.Require(self.guard))
 
-    @functools.cached_property
+    @cached_property
     def block(self) -> s.Block:
         """The whole step, without free names."""
         return (*self.head, *self.body)
 
-    @functools.cached_property
+    @cached_property
     def writes(self) -> frozenset[str]:
         """The variables that it may assign."""
         return s.assigned(self.body)
