@@ -44,7 +44,7 @@ class Overrides(Frozen):
 
         def __init__(self, *args: object, **named: object) -> None:
             super().__init__(*args, **named)
-            if isinstance(self.constants, str | Mapping):
+            if self.constants and isinstance(self.constants, str | Mapping):
                 raise TypeError(f"constants must be like ('N=3', 'W=2'), not {self.constants!r}")
             if not isinstance(self.faults, str | None):
                 raise TypeError(f"faults must be like 'lose; duplicate', not {self.faults!r}")

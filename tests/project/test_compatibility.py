@@ -206,6 +206,12 @@ def test_turning_off_the_reductions_of_a_release_turns_off_all(switches):
     assert command(flags[:-1] if switches is not FIRST else flags[1:], standalone_mode=False).any
 
 
+@pytest.mark.parametrize("nothing", [{}, "", []])
+def test_empty_overrides(nothing):
+    (job,) = dsmc.load("forgetful_commit.dsm", dsmc.Overrides(nothing))
+    assert dsmc.check(job).statistics.states == 51
+
+
 def test_no_reductions_in_python():
     assert not dsmc.Reductions.none().any
 
