@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 from dsmc.backends.python.machine import PythonMachine, TracedStep
 from dsmc.base.diagnostics import Diagnostic, Mistakes
 from dsmc.base.escaping import escape_dot as quoted
-from dsmc.base.files import write_file
+from dsmc.base.files import write_named_file, write_new_file
 from dsmc.base.frozen import Frozen
 from dsmc.base.interpreter import raised_limits
 from dsmc.base.source import NOWHERE
@@ -169,7 +169,7 @@ def write_drawing(drawing: Drawing, path: Path) -> str:
     Pictures need the program `dot`; without it the DOT text is written beside.
     """
     if path.suffix == ".dot":
-        write_file(path, drawing.dot)
+        write_named_file(path, drawing.dot)
         return f"wrote {path}"
     import graphviz
 
@@ -179,15 +179,10 @@ def write_drawing(drawing: Drawing, path: Path) -> str:
         return f"The program `dot` is not installed: wrote {_write_source(drawing, path)} instead."
     except (graphviz.CalledProcessError, ValueError) as error:
         return f"`dot` could not draw it ({error}): wrote {_write_source(drawing, path)} instead."
-    path.write_bytes(picture)
+    write_named_file(path, picture)
     return f"wrote {path}"
 
 
 def _write_source(drawing: Drawing, picture: Path) -> Path:
     """Write the DOT text beside the picture, without overwriting a file the user did not name."""
-    path, number = picture.with_suffix(".dot"), 1
-    while path.exists() and path.read_bytes() != drawing.dot.encode():
-        number += 1
-        path = picture.with_name(f"{picture.stem}-{number}.dot")
-    write_file(path, drawing.dot)
-    return path
+    return write_new_file(picture.with_suffix(".dot"), drawing.dot)

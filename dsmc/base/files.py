@@ -1,12 +1,16 @@
-"""Atomic file writes, the search for specs in a folder, and the location of the cache."""
+"""Safe file writes, the search for specs in a folder, and the location of the cache.
+
+dsmc replaces a file only if an option names it (`write_named_file`) or `may_replace` allows it.
+"""
 
 from __future__ import annotations
 
 import io
 import os
 import stat
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from contextlib import suppress
+from itertools import count
 from pathlib import Path
 
 from dsmc.base.limits import poll
@@ -31,18 +35,51 @@ def home() -> Path | None:
 
 def write_file(path: Path, text: str | bytes) -> None:
     """Write a file atomically, keeping its mode and owner. Raises `OSError`, which names it."""
-    data = text.encode(errors="backslashreplace") if isinstance(text, str) else text
     temporary = path.parent / f".{path.name[:80]}.{os.urandom(4).hex()}"
     try:
         with os.fdopen(os.open(temporary, _CREATE, 0o666), "wb") as file:
             _copy_permissions(path, temporary)
-            file.write(data)
+            file.write(_encode(text))
         temporary.replace(path)
     except OSError as error:
         raise OSError(error.errno, error.strerror, str(path)) from error
     finally:
         with suppress(OSError):
             temporary.unlink()
+
+
+def write_named_file(path: Path, text: str | bytes) -> None:
+    """Write a file that an option names, through a link and to a device too. Raises `OSError`."""
+    if path.is_symlink() or (path.exists() and not path.is_file()):
+        path.write_bytes(_encode(text))
+    else:
+        write_file(path, text)
+
+
+def may_replace(path: Path, is_own: Callable[[bytes], object]) -> bool:
+    """Whether nothing is there, or a file whose content dsmc wrote. It never writes links."""
+    try:
+        return stat.S_ISREG(path.lstat().st_mode) and bool(is_own(path.read_bytes()))
+    except OSError:
+        return not os.path.lexists(path)
+
+
+def number_names(name: str, separator: str = "-") -> Iterator[str]:
+    """Yield the names to try for a file or folder: `name`, `name-2`, `name-3`, …"""
+    yield name
+    yield from (f"{name}{separator}{number}" for number in count(2))
+
+
+def write_new_file(path: Path, text: str, separator: str = "-") -> Path:
+    """Write under the first numbered name that is free or has this text. Raises `OSError`."""
+    paths = (path.with_stem(stem) for stem in number_names(path.stem, separator))
+    free = next(one for one in paths if may_replace(one, _encode(text).__eq__))
+    write_file(free, text)
+    return free
+
+
+def _encode(text: str | bytes) -> bytes:
+    return text.encode(errors="backslashreplace") if isinstance(text, str) else text
 
 
 def format_json(data: object) -> str:

@@ -7,7 +7,7 @@ import gc
 import os
 import signal
 import sys
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import contextmanager, suppress
 
 import click
@@ -31,6 +31,7 @@ from dsmc.cli.selfchecking import selfcheck
 from dsmc.cli.showing import explain, graph, lower
 from dsmc.cli.simulating import simulate
 from dsmc.cli.solving import solve
+from dsmc.cli.streams import flush_output, guard_streams
 from dsmc.cli.supervisor import supervise
 from dsmc.cli.testing import test
 from dsmc.cli.tolerating import tolerate
@@ -53,7 +54,6 @@ def _exit_on_closed_pipe() -> Iterator[None]:
     try:
         yield
     except BrokenPipeError:
-        _discard_output()
         sys.exit(CLOSED_PIPE)
 
 
@@ -110,6 +110,8 @@ _SUPERVISED = {
     for name, command in main.commands.items()
     if command in (history, log) or any(option.name == "max_time" for option in command.params)
 } - {explore.name}
+#: The options that write files, besides those that take a path.
+_WRITING_OPTIONS = ("checkpoint", "update", "open", "github")
 
 
 def entry() -> None:
@@ -117,7 +119,7 @@ def entry() -> None:
     signal.signal(signal.SIGTERM, signal.default_int_handler)  # the same as Ctrl-C
     gc.set_threshold(500_000)  # trees have no cycles, and collection took a tenth of a small check
     atexit.register(gc.freeze)  # or the interpreter would scan everything once more as it exits
-    _open_closed_streams()
+    guard_streams(only_prints=_only_prints(sys.argv[1:]))
     tolerate_encoding()
     code = BUG
     try:
@@ -125,15 +127,13 @@ def entry() -> None:
             # It runs last. Freeing the modules would copy the pages shared with the supervisor.
             atexit.register(lambda: _exit_at_once(code))
         code = _exit_code()
-        sys.stdout.flush()
+        flush_output()
     except BrokenPipeError:
-        _discard_output()
         code = CLOSED_PIPE
     except (KeyboardInterrupt, MemoryError) as error:
         click.echo(describe_stop(error), err=True)
         code = LIMIT
     except OSError as error:
-        _discard_output()
         click.echo(describe_os_error(error), err=True)
         code = MISTAKE
     except Exception as error:  # noqa: BLE001 - the last line of defence
@@ -150,13 +150,19 @@ def _exit_at_once(code: int) -> None:
     os._exit(code)
 
 
-def _open_closed_streams() -> None:
-    """Treat a closed standard stream as the null device. A file would otherwise get its descriptor."""
-    for name, mode in (("stdin", "r"), ("stdout", "w"), ("stderr", "w")):
-        if getattr(sys, name) is None:
-            stream = open(os.devnull, mode, encoding="utf-8")  # noqa: PTH123, SIM115 - stays open
-            setattr(sys, name, stream)
-            setattr(sys, f"__{name}__", stream)
+def _only_prints(args: Sequence[str]) -> bool:
+    """Whether this is a long command whose work is of no use once nobody reads its output."""
+    if not args or args[0] not in _SUPERVISED:
+        return False
+    command = main.commands[args[0]]
+    flags = tuple(
+        flag
+        for one in (command, *getattr(command, "commands", {}).values())
+        for option in one.params
+        if isinstance(option.type, click.Path) or option.name in _WRITING_OPTIONS
+        for flag in option.opts
+    )
+    return not any(arg.startswith("-") and arg.startswith(flags) for arg in args)
 
 
 def _exit_code() -> int:
@@ -171,8 +177,3 @@ def _exit_code() -> int:
     except click.Abort as abort:
         raise KeyboardInterrupt from abort
     return code if isinstance(code, int) else OK
-
-
-def _discard_output() -> None:
-    """What could not be written is not tried again when the interpreter ends."""
-    os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())

@@ -24,7 +24,7 @@ from dsmc.cli.options import (
     single_option,
     worst,
 )
-from dsmc.cli.pictures import HISTORY_TRACE_FORMAT, Pictures, write_cycle
+from dsmc.cli.pictures import HISTORY_TRACE_FORMAT, Pictures, find_free_stem, write_cycle
 from dsmc.cli.supervisor import keep
 from dsmc.cli.viewing import Page, page_options
 
@@ -268,7 +268,7 @@ class _Report:
             return ""
         folder.mkdir(parents=True, exist_ok=True)
         name = "stdin" if str(self._file) == "-" else self._file.name or "history"
-        to = folder / f"{name}.{one.guarantee}"
+        to = find_free_stem(folder / f"{name}.{one.guarantee}", self.pictures.extensions)
         told = name, one.guarantee, _happened(recorded, asked), one.verdict
         renderers = {
             "txt": partial(history_text.one, one),

@@ -9,7 +9,7 @@ from types import SimpleNamespace
 from dsmc.analyses.conformance.report import LogReport, LogVerdict
 from dsmc.base.diagnostics import Mistakes
 from dsmc.base.escaping import show_controls
-from dsmc.base.files import format_json, write_file
+from dsmc.base.files import format_json, write_named_file
 from dsmc.base.source import NOWHERE
 from dsmc.cli.basis import Basis
 from dsmc.cli.pictures import write_traces
@@ -71,7 +71,7 @@ def write_junit(
         finding = Finding(UNDECIDED, f"unknown: {stop_of(result)}", NOWHERE)
         case = Case(job.path, job.name, Status.UNKNOWN, (finding,), stopped=stop_of(result))
     path.parent.mkdir(parents=True, exist_ok=True)
-    write_file(path, render_junit([case]))
+    write_named_file(path, render_junit([case]))
 
 
 def build_section(report: LogReport, basis: Basis) -> Section:

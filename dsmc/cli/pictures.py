@@ -3,14 +3,15 @@
 from __future__ import annotations
 
 import errno
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Sequence
 from functools import partial
-from itertools import count, takewhile
+from itertools import takewhile
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import click
 
+from dsmc.base.files import number_names, write_file
 from dsmc.cli.writing import within_memory
 from dsmc.traces.formats import FORMATS
 
@@ -108,11 +109,10 @@ def write_traces(
 ) -> str:
     """Write every trace of a report as `folder/model/property.extension`.
 
-    The folder becomes `model-2`, `model-3`, … rather than overwrite a trace of another spec, or one
-    that this command has `written` (one file per trace, to which the new ones are added).
+    The folder becomes `model-2`, `model-3`, … rather than overwrite a user's file, a trace of another
+    spec, or one that this command has `written` (one file per trace; the new ones are added).
     Returns the file names in one line, which is empty if there is no trace.
     """
-    from dsmc.base.files import write_file
     from dsmc.traces.render import OPTIONAL, RENDERERS
 
     written = set() if written is None else written
@@ -123,14 +123,15 @@ def write_traces(
     def is_free(base: Path, name: str) -> bool:
         if _is_among(base / f"{name}.{extensions[0]}", written):
             return False
-        return _may_overwrite(base / f"{name}.json", traces[0].spec)
+        is_same_spec = _may_overwrite(base / f"{name}.json", traces[0].spec)
+        return is_same_spec and _are_replaceable(base / name, extensions)
 
-    folders = (folder / name for name in _number(report.job.name or report.system.name))
+    folders = (folder / name for name in number_names(report.job.name or report.system.name))
     base = next(one for one in folders if all(is_free(one, trace.name) for trace in traces))
     base.mkdir(parents=True, exist_ok=True)
     names, cycles, made = [], [], set()
     for trace in traces:  # `safe` and `Safe` collide on a case-insensitive file system
-        name = next(one for one in _number(trace.name) if is_free(base, one))
+        name = next(one for one in number_names(trace.name) if is_free(base, one))
         for extension in extensions:
             path = base / f"{name}.{extension}"
             render = (RENDERERS | OPTIONAL)["dot" if extension in _IMAGES else extension]
@@ -152,7 +153,7 @@ def _remove_stale(out: Path, settled: Settled, written: set[Path]) -> str:
 
     fresh = {(path.parent, strip_extension(path)) for path in written}
     removed = []
-    for folder in takewhile(Path.is_dir, (out / name for name in _number(settled.folder))):
+    for folder in takewhile(Path.is_dir, (out / name for name in number_names(settled.folder))):
         for name in sorted(list_stems(folder, settled)):
             if (folder, name) in fresh or not _may_overwrite(folder / f"{name}.json", settled.spec):
                 continue
@@ -174,16 +175,27 @@ def write_cycle(
 
 def _write_graph(stem: Path, source: str, extensions: Sequence[str]) -> str:
     """Write `stem.extension` in the graphical formats, or as DOT if Graphviz is missing."""
-    from dsmc.base.files import write_file
-
     stem.parent.mkdir(parents=True, exist_ok=True)
     wanted = [extension for extension in extensions if extension in ("dot", "svg", *_IMAGES)]
     if wanted and not _has_graphviz():
         wanted = ["dot"]
+    stem = find_free_stem(stem, wanted)
     for extension in wanted:
         write = write_file if extension == "dot" else _write_image
         write(Path(f"{stem}.{extension}"), source)
     return f"{stem}.{_brace(wanted)}" if wanted else ""
+
+
+def find_free_stem(stem: Path, extensions: Sequence[str]) -> Path:
+    """Return the first of `stem`, `stem-2`, … whose files would replace none of the user's."""
+    stems = map(stem.with_name, number_names(stem.name))
+    return next(one for one in stems if _are_replaceable(one, extensions))
+
+
+def _are_replaceable(stem: Path, extensions: Sequence[str]) -> bool:
+    from dsmc.cli.stale_traces import is_replaceable
+
+    return all(is_replaceable(Path(f"{stem}.{extension}")) for extension in extensions)
 
 
 def draw_svg(source: str) -> str:
@@ -206,7 +218,6 @@ def _write_image(path: Path, source: str) -> None:
     """Draw DOT source in the format of the file's extension. Raises `OSError`."""
     import graphviz
 
-    from dsmc.base.files import write_file
     from dsmc.cli.stale_traces import mark_image
 
     extension = path.suffix[1:]
@@ -218,11 +229,6 @@ def _write_image(path: Path, source: str) -> None:
 
 def _brace(words: Sequence[str]) -> str:
     return f"{{{','.join(words)}}}" if len(words) > 1 else words[0]
-
-
-def _number(name: str) -> Iterator[str]:
-    yield name
-    yield from (f"{name}-{number}" for number in count(2))
 
 
 def _is_among(path: Path, written: set[Path]) -> bool:

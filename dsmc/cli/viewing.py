@@ -5,7 +5,6 @@ from __future__ import annotations
 import os
 from collections.abc import Callable
 from functools import partial
-from itertools import count
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -99,7 +98,7 @@ class Page:
             return
         import tempfile
 
-        from dsmc.base.files import write_file
+        from dsmc.base.files import write_named_file
         from dsmc.traces.page.document import render_page
 
         path = self._path or Path(tempfile.mkdtemp(prefix="dsmc-")) / "report.html"
@@ -107,7 +106,7 @@ class Page:
         title = self.sections[0].title if len(self.sections) == 1 else "Results"
         if (text := within_memory(path, partial(render_page, title, self.sections))) is None:
             return
-        write_file(path, text)
+        write_named_file(path, text)
         click.echo(f"page: {path}", err=True)
         if self._opens:
             open_browser(path.resolve().as_uri())
@@ -165,7 +164,7 @@ class WithPage:
 
 def _save_scenarios(report: Report, folder: Path) -> None:
     """Write a file for each counterexample, never replacing one with other contents."""
-    from dsmc.base.files import write_file
+    from dsmc.base.files import write_new_file
     from dsmc.traces.scenario_export import export_scenario, reproduces
 
     spec = Path(os.path.relpath(report.system.file, folder)).as_posix()
@@ -179,8 +178,6 @@ def _save_scenarios(report: Report, folder: Path) -> None:
             click.echo(f"warning: {trace.name} was not saved: no scenario reproduces it", err=True)
             continue
         stem = "_".join(filter(None, (trace.spec, trace.model, trace.name)))
-        paths = (folder / f"{stem}{f'_{n}' * (n > 1)}.dsm" for n in count(1))
-        path = next(p for p in paths if not p.exists() or p.read_bytes() == text.encode())
         folder.mkdir(parents=True, exist_ok=True)
-        write_file(path, text)
+        path = write_new_file(folder / f"{stem}.dsm", text, "_")
         click.echo(f"scenario: {path}", err=True)

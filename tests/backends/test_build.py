@@ -252,7 +252,7 @@ def test_what_was_not_used_for_longest_is_removed(
 
 
 def test_what_was_ended_by_force_is_removed(kept: Path) -> None:
-    old, new = (kept / f"compiling-{name}" for name in ("old", "new"))
+    old, new = (kept / f"compiling-{name}" for name in ("old_1234", "new_1234"))
     for folder in (old, new):
         folder.mkdir(parents=True)
     os.utime(old, (0, 0))

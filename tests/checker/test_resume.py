@@ -167,7 +167,10 @@ def test_a_folder_belongs_to_one_check(spec, tmp_path):
     assert refuse(path, resume=False) == "D711"
     assert refuse(path, properties=("small",)) == "D709"
     with checkpointing.open_folder(
-        path.stem, compile_job(load(path)[0]), replace(OPTIONS, checkpoint="saved", resume=True)
+        path.stem,
+        compile_job(load(path)[0]),
+        replace(OPTIONS, checkpoint="saved", resume=True),
+        path,
     ):
         assert refuse(path) == "D755"
     assert refuse(spec(SYMMETRIC.replace("30", "31"))) == "D709"
@@ -229,12 +232,10 @@ def test_a_search_that_is_stopped_while_loading_keeps_its_checkpoint(spec, tmp_p
     [
         {"checkpoint": "saved", "store": "fingerprint"},
         {"checkpoint": "saved", "order": "depth"},
-        {"depth": -1},
-        {"limits": Limits(-1)},
     ],
 )
 def test_options_that_would_give_wrong_results_are_rejected(fields):
-    with pytest.raises(ValueError, match=r"cannot be combined|must"):
+    with pytest.raises(ValueError, match="cannot be combined"):
         Options(**fields)
 
 

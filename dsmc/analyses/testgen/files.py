@@ -4,12 +4,13 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator, Sequence
+from itertools import count, islice
 from pathlib import Path
 from typing import Any
 
 from dsmc.analyses.testgen.choose import PassingRun, Suite
 from dsmc.backends.python.machine import Event, PythonMachine
-from dsmc.base.files import write_file
+from dsmc.base.files import may_replace, write_file
 from dsmc.base.frozen import replace
 from dsmc.ir import types as t
 from dsmc.ir.names import DUE, is_own, written
@@ -27,14 +28,18 @@ _MESSAGE_EVENTS = ("send", "receive", "lose", "drop", "duplicate")
 def write_suite(suite: Suite, folder: Path) -> tuple[Path, ...]:
     """Write the runs, and remove those of an earlier suite that are left. Raises `OSError`."""
     folder.mkdir(parents=True, exist_ok=True)
-    paths = tuple(folder / f"run_{n:03}.itf.json" for n in range(1, len(suite.runs) + 1))
+    numbered = (folder / f"run_{n:03}.itf.json" for n in count(1))
+    paths = tuple(islice((p for p in numbered if may_replace(p, _is_run)), len(suite.runs)))
     for path, run in zip(paths, suite.runs, strict=True):
         write_file(path, _render(suite.machine, run))
     for path in set(folder.iterdir()).difference(paths):
-        is_run = re.fullmatch(r"run_\d+\.itf\.json", path.name) and path.is_file()
-        if is_run and _HEADLINE.encode() in path.read_bytes():
+        if re.fullmatch(r"run_\d+\.itf\.json", path.name) and may_replace(path, _is_run):
             path.unlink()
     return paths
+
+
+def _is_run(data: bytes) -> bool:
+    return f'"description": "{_HEADLINE}"'.encode() in data
 
 
 def _render(machine: PythonMachine, run: PassingRun) -> str:

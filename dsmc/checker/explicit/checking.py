@@ -63,7 +63,8 @@ def decide(check: Check, variant: Variant) -> Report:
     from dsmc.checker.explicit.checkpointing import open_folder
 
     name = "-".join(filter(None, (check.job.path.stem, check.job.name)))
-    with open_folder(name, variant.system or lower(variant.program), check.options) as folder:
+    system = variant.system or lower(variant.program)
+    with open_folder(name, system, check.options, check.job.path) as folder:
         check.runner.folder = folder
         try:
             return folder.add_notes(follow(plan, run))

@@ -10,16 +10,20 @@ a result is recalled only for the same system, request and version of dsmc.
 
 from __future__ import annotations
 
+import glob
+import os
 import re
 import shlex
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress
+from itertools import chain
 from pathlib import Path
 
 import filelock
 
 from dsmc.backends.c.search.checkpoint import (
     MANIFEST,
+    has_foreign_files,
     hash_package,
     hash_text,
     make_error,
@@ -27,6 +31,7 @@ from dsmc.backends.c.search.checkpoint import (
     report_mismatch,
 )
 from dsmc.backends.python.machine import PythonMachine
+from dsmc.base.files import may_replace, number_names, write_file
 from dsmc.base.frozen import replace
 from dsmc.base.limits import overtime
 from dsmc.checker.cache.key import write_out
@@ -42,23 +47,66 @@ from dsmc.reduce.interface import Reduced, describe
 
 _NO_REDUCTIONS = "the checkpoint was written without reductions; to use them, start a new search"
 _LIVENESS = "the liveness analysis started again, on the saved states"
+#: Precedes the path of the spec, relative to the directory of checkpoints.
+_OWNER = b"dsmc checkpoint of "
 #: The causes with which a hunt ends by itself.
 _HUNT_ENDS = (None, Cause.ABANDONED, Cause.FIRST_FOUND)
 
 
 @contextmanager
-def open_folder(name: str, system: System, options: Options) -> Iterator[CheckFolder]:
-    """Lock the subfolder of a model while it is checked. Raises `Mistakes`, `OSError`."""
-    path = Path(options.checkpoint, name)
-    path.parent.mkdir(parents=True, exist_ok=True)
+def open_folder(name: str, system: System, options: Options, spec: Path) -> Iterator[CheckFolder]:
+    """Lock the subfolder of a model in the file `spec` while it is checked.
+
+    Raises `Mistakes`, `OSError`.
+    """
+    root = Path(options.checkpoint)
+    root.mkdir(parents=True, exist_ok=True)
+    spec = spec.resolve()
+    path = _choose_folder(root, name, spec)
     try:
-        lock = filelock.FileLock(path.with_name(f".{name}.lock")).acquire(blocking=False)
+        lock = filelock.FileLock(_locate_beside(path, "lock")).acquire(blocking=False)
     except filelock.Timeout:
         message = f"another check is using the checkpoint in `{path}`"
         raise make_error("D755", message, "wait for it, or choose another directory") from None
     with lock:
         path.mkdir(exist_ok=True)
-        yield CheckFolder(path, system, options)
+        folder = CheckFolder(path, system, options)
+        relative = os.fsencode(os.path.relpath(spec, root.resolve()))
+        with suppress(OSError):  # a full disk does not stop the check
+            write_file(_locate_beside(path, "owner"), _OWNER + relative)
+        yield folder
+
+
+def _choose_folder(root: Path, name: str, spec: Path) -> Path:
+    """Return the folder that the spec used before, or else the first free one of `name`, `name-2`, …"""
+    used = sorted(root.glob(f"{glob.escape(name)}-[0-9]*"))
+    numbered = [path for path in used if path.name.removeprefix(f"{name}-").isdecimal()]
+    own = (path for path in (root / name, *numbered) if _read_owner(path) == spec)
+    paths = chain(own, (root / one for one in number_names(name)))
+    return next(p for p in paths if _read_owner(p) in (spec, None) and not _is_foreign(p))
+
+
+def _read_owner(folder: Path) -> Path | None:
+    """Return the file whose checkpoint a folder holds, unless either has been moved or deleted."""
+    with suppress(OSError, ValueError):
+        relative = _locate_beside(folder, "owner").read_bytes().removeprefix(_OWNER)
+        if folder.is_dir():
+            return (folder.parent / os.fsdecode(relative)).resolve(strict=True)
+    return None
+
+
+def _is_foreign(folder: Path) -> bool:
+    """Whether using a folder would replace something that dsmc did not write."""
+    return (
+        (os.path.lexists(folder) and not folder.is_dir())
+        or has_foreign_files(folder)
+        or not may_replace(_locate_beside(folder, "lock"), lambda data: not data)
+        or not may_replace(_locate_beside(folder, "owner"), lambda data: data.startswith(_OWNER))
+    )
+
+
+def _locate_beside(folder: Path, extension: str) -> Path:
+    return folder.with_name(f".{folder.name}.{extension}")
 
 
 class CheckFolder:
@@ -90,9 +138,8 @@ class CheckFolder:
         self._is_new = not self._has_progress()
 
     def _list_searches(self) -> list[Path]:
-        return [
-            folder for folder in (self.path, *self.path.glob("*/")) if (folder / MANIFEST).exists()
-        ]
+        folders = (self.path, *self.path.glob("search-*/"), *self.path.glob("migrated-*/"))
+        return [folder for folder in folders if (folder / MANIFEST).exists()]
 
     def _has_progress(self) -> bool:
         return bool(self._list_searches() or any(self.path.glob("results/*.json")))

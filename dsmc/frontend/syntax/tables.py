@@ -25,6 +25,7 @@ from dsmc.base.files import home, write_file
 #: Without a writable cache directory the tables are stored with the bytecode. Like it, they depend
 #: only on the installed sources.
 _BYTECODE = Path(__file__).parent / "__pycache__"
+_NAMES = ("grammar.tables", f"grammar-{'[0-9a-f]' * 16}.tables")
 
 
 def load_parser(grammar: str, options: dict[str, Any]) -> Lark:
@@ -64,7 +65,7 @@ def clear() -> None:
 
 def _list_files() -> list[Path]:
     folder = home()
-    return [] if folder is None else list(folder.glob("grammar*.tables"))
+    return [] if folder is None else [p for name in _NAMES for p in folder.glob(name)]
 
 
 def _checksum(body: bytes) -> bytes:

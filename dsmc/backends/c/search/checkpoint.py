@@ -8,6 +8,7 @@ So a process that is killed at any moment leaves a valid checkpoint, and damage 
 
 from __future__ import annotations
 
+import errno
 import functools
 import hashlib
 import json
@@ -30,6 +31,8 @@ MANIFEST = "checkpoint.json"
 #: Raise it when the manifest, `Mark` or the event and kind numbers of `runtime/search.h` change.
 _FORMAT = 3
 _FILES = {"states", "levels", "nodes"}
+#: The next manifest. It is created before the first data, which shows that the data is dsmc's.
+_PENDING = f".{MANIFEST}.new"
 
 
 class Mark(Frozen):
@@ -107,6 +110,13 @@ def hash_text(text: str) -> str:
     return hashlib.sha256(text.encode()).hexdigest()
 
 
+def has_foreign_files(folder: Path) -> bool:
+    """Whether saving a search in a folder would replace a file that dsmc did not write."""
+    is_begun = (folder / MANIFEST).exists() or (folder / _PENDING).exists()
+    names = (*_FILES, "observers", MANIFEST)
+    return not is_begun and any(os.path.lexists(folder / name) for name in names)
+
+
 class Folder:
     """A folder with a checkpoint, or for one."""
 
@@ -127,6 +137,9 @@ class Folder:
     ) -> None:
         """Write what has come, then that it counts. Raises `OSError`: then all is as it was."""
         self._path.mkdir(parents=True, exist_ok=True)
+        if has_foreign_files(self._path):
+            raise FileExistsError(errno.EEXIST, f"`{self._path}` has files that dsmc did not write")
+        (self._path / _PENDING).touch()
         sums = {name: self._append(name, data) for name, data in arrays.items()}
         manifest = {
             "whose": self._whose,

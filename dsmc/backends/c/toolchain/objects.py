@@ -121,7 +121,7 @@ def _prune(place: Path) -> None:
             break
         _remove(entry.path)
         total -= entry.size
-    for left in place.glob(f"{_WORK}*"):
+    for left in place.glob(f"{_WORK}{'[a-z0-9_]' * 8}"):
         if time.time() - left.stat().st_mtime > _ABANDONED:
             shutil.rmtree(left, ignore_errors=True)
 
