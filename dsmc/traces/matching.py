@@ -10,6 +10,7 @@ from collections.abc import Iterator
 from typing import NamedTuple
 
 from dsmc.backends.python.machine import Event, PythonMachine, TracedStep
+from dsmc.base.frozen import replace
 from dsmc.engine.machine import State
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
@@ -93,6 +94,39 @@ def continue_step(system: y.System, remainder: Remainder, line: y.Take) -> Itera
             rest = remainder.parts[index + 1 :]
             crashes = any(event.kind in STOPPING for event in rest)
             yield Remainder(rest, remainder.is_interrupted and crashes)
+
+
+def can_be_copied(machine: PythonMachine, state: State, line: y.Take) -> bool:
+    """Is a message that the line names in flight, and subject to `duplicate` without a budget?
+
+    It then stands for any number of copies: that fault makes them only as they are received.
+    """
+    system, wanted = machine.system, dict(line.labels)
+    copying = (a for a in system.actions if a.origin.fault == "duplicate" and a.origin.role)
+    if not any(_may_commit(system, replace(line, name="duplicate"), a) for a in copying):
+        return False
+    values = machine.decode(state)
+    events = (
+        event
+        for name in system.channels
+        for event in _list_in_flight(system.variable(name).type, values[name])
+    )
+    return any(wanted.items() <= _message_labels(event).items() for event in events)
+
+
+def _list_in_flight(of: t.Type, channel: Value) -> Iterator[Event]:
+    """Yield the messages of a channel in the form of their events."""
+    match of:
+        case t.Bag(t.Record(name, ((_, senders), (_, receivers), *fields))):
+            kind = t.Message((t.MessageKind(name.removesuffix("InFlight"), tuple(fields)),))
+            first, second = (e.first if isinstance(e, t.Role) else 0 for e in (senders, receivers))
+            for _, sender, to, *content in channel:
+                values = (first + sender, second + to, (0, *content))
+                yield Event("", values, (senders, receivers, kind))
+        case t.Map(nodes, t.Map(_, t.Seq(messages))):
+            for sender, row in enumerate(channel):
+                for to, queue in enumerate(row):
+                    yield from (Event("", (sender, to, m), (nodes, nodes, messages)) for m in queue)
 
 
 def find_unmatchable(system: y.System, scenario: y.Scenario) -> Iterator[y.Take]:

@@ -15,8 +15,10 @@ from dsmc.base.limits import poll
 from dsmc.engine.machine import State
 from dsmc.ir import system as y
 from dsmc.ir.evaluate import World, evaluate
+from dsmc.ir.names import BUDGET
 from dsmc.ir.ops import RangeError
-from dsmc.traces.matching import Remainder, continue_step, find_matches
+from dsmc.ir.stmt import assigned
+from dsmc.traces.matching import Remainder, can_be_copied, continue_step, find_matches
 
 _CUT_SHORT = "a range error ends some runs that might follow the scenario"
 
@@ -43,6 +45,8 @@ class _Position(NamedTuple):
 
     state: State
     remainder: Remainder = Remainder()
+    #: One budget for each loss of a copy that the state does not show (see `can_be_copied`).
+    spent: tuple[str, ...] = ()
 
 
 class _Stage(Frozen):
@@ -51,13 +55,13 @@ class _Stage(Frozen):
     """
 
     came_from: dict[_Position, tuple[_Position, TracedStep | None]]
-    inside: dict[State, _Position]
+    inside: dict[_Position, _Position]
     #: Is it the stage of a `...`, which can stand for the first part of the next step?
     is_open: bool = False
 
     def positions(self) -> Iterator[_Position]:
         yield from self.came_from
-        yield from map(_Position, self.inside)
+        yield from self.inside
 
 
 def match_steps(machine: PythonMachine, state: State, line: y.Take) -> list[TracedStep]:
@@ -87,6 +91,8 @@ class _Play:
         self._undefined: tuple[str, ...] = ()
         self._vacuous = False
         self._has_error = False
+        #: Can an earlier line have duplicated a message?
+        self._has_copies = False
 
     def enact(self, scenario: y.Scenario) -> Enacted:
         initial, _ = self._machine.initial()
@@ -97,6 +103,7 @@ class _Play:
             if all(is_last and one.remainder.is_interrupted for one in stage.came_from):
                 return self._result(stages, number)
             stages.append(stage)
+            self._has_copies |= stage.is_open or _is_fault(line, "duplicate")
         return self._result(stages, None)
 
     def _result(self, stages: list[_Stage], stuck: int | None) -> Enacted:
@@ -105,7 +112,7 @@ class _Play:
         steps: list[TracedStep] = []
         for stage in reversed(stages):
             while position not in stage.came_from:
-                after, position = position.state, stage.inside[position.state]
+                after, position = position.state, stage.inside[position]
                 candidates = self._machine.steps_from(position.state)
                 steps.append(next(step for step in candidates if step.target == after))
             position, taken = stage.came_from[position]
@@ -122,7 +129,7 @@ class _Play:
         positions = list(stage.positions())
         match line:
             case y.AnySteps():
-                kept = {_Position(p.state, Remainder(p.remainder.parts)): p for p in positions}
+                kept = {p._replace(remainder=Remainder(p.remainder.parts)): p for p in positions}
                 inside = self._closure(list(kept))
                 return _Stage({new: (old, None) for new, old in kept.items()}, inside, is_open=True)
             case y.Expectation():
@@ -134,25 +141,37 @@ class _Play:
         self, positions: list[_Position], line: y.Take, *, after_gap: bool, loosely: bool
     ) -> _Stage:
         found: dict[_Position, tuple[_Position, TracedStep | None]] = {}
+        is_duplicate = _is_fault(line, "duplicate")
+        may_strike_copy = is_duplicate or (self._has_copies and _is_fault(line, "lose"))
         for position in positions:
             if not self._may_go_on():
                 break
-            state, remainder = position
+            state, remainder, spent = position
             for rest in continue_step(self._machine.system, remainder, line):
-                found.setdefault(_Position(state, rest), (position, None))
+                found.setdefault(_Position(state, rest, spent), (position, None))
             if remainder.is_interrupted:
                 continue
-            matches = find_matches(self._machine, state, line, after_gap=after_gap, loosely=loosely)
+            matches = list(
+                find_matches(self._machine, state, line, after_gap=after_gap, loosely=loosely)
+            )
             for step, rest in matches:
                 if step.target is None:
                     self._has_error = True
                 else:
-                    found.setdefault(_Position(step.target, rest), (position, step))
-        return _Stage(found, {})
+                    found.setdefault(_Position(step.target, rest, spent), (position, step))
+            if may_strike_copy and can_be_copied(self._machine, state, line):
+                losses = (step for step, _ in matches if step.target is not None)
+                for cost in [()] if is_duplicate else map(_list_budgets, losses):
+                    found.setdefault(_Position(state, spent=spent + cost), (position, None))
+        return _Stage({new: old for new, old in found.items() if self._is_within_budget(new)}, {})
 
-    def _closure(self, level: list[_Position]) -> dict[State, _Position]:
-        """What any steps lead to, breadth-first: each further state and the position before it."""
-        known, found = {position.state for position in level}, {}
+    def _is_within_budget(self, position: _Position) -> bool:
+        state, _, spent = position
+        return all(spent.count(name) <= self._machine.decode(state)[name] for name in spent)
+
+    def _closure(self, level: list[_Position]) -> dict[_Position, _Position]:
+        """What any steps lead to, breadth-first: each further position and the position before it."""
+        known, found = {_Position(p.state, spent=p.spent) for p in level}, {}
         while level:
             reached: list[_Position] = []
             for position in level:
@@ -162,11 +181,11 @@ class _Play:
                 if self._may_go_on():
                     self._machine.expand(position.state, successors, violated)
                 self._has_error |= self._machine.error in violated
-                for target in successors:
-                    if target not in known:
+                for target in (_Position(state, spent=position.spent) for state in successors):
+                    if target not in known and self._is_within_budget(target):
                         known.add(target)
                         found[target] = position
-                        reached.append(_Position(target))
+                        reached.append(target)
             level = reached
         return found
 
@@ -192,3 +211,12 @@ class _Play:
                 f"the `expect` on line {line.span.line} is undefined{where} ({errors[0]})",
             )
         return _Stage({position: (position, None) for position in good}, {})
+
+
+def _is_fault(line: y.ScriptStep, name: str) -> bool:
+    return isinstance(line, y.Take) and (line.sort, line.name) == ("fault", name)
+
+
+def _list_budgets(step: TracedStep) -> tuple[str, ...]:
+    """Return the variables of the budgets that a step spends."""
+    return tuple(sorted(name for name in assigned(step.action.body) if name.startswith(BUDGET)))

@@ -180,3 +180,36 @@ def test_a_fault_line_matches_the_node_at_fault(checked, faults, node, verdict):
         role Log {{ on Note {{ skip }} }}
         scenario struck impossible {{ ...; fault {node} }}"""
     assert words(checked(text, faults))["struck"] == verdict
+
+
+COPIES = """message M(a: 0..1) {}
+role A {{ start {{ send M(0) to B.1 }} }}
+role B {{
+  var n: 0..3
+  var open: bool
+  action wake {{ open := true }}
+  on M(_) when open and n < 3 {{ n += 1 }}
+}}
+scenario s impossible {{ {} }}"""
+
+
+@pytest.mark.parametrize("network", ["unordered", "fifo"])
+@pytest.mark.parametrize(
+    ("script", "is_possible"),
+    [
+        ("duplicate M(0) from A to B; expect not B.1.open", True),
+        ("duplicate M; B.wake; B on M; B on M; expect B.1.n == 2", True),
+        ("duplicate M; lose M; B.wake; B on M", True),
+        ("...; lose M; ...; expect B.1.n == 1; expect B.1.open", True),
+        ("duplicate M(1)", False),
+        ("duplicate M from B", False),
+        ("lose M; duplicate M", False),
+        ("lose M; B.wake; B on M", False),
+        ("duplicate M; duplicate M; lose M; lose M", False),
+    ],
+)
+def test_unlimited_duplication_allows_what_a_budget_allows(checked, network, script, is_possible):
+    text = COPIES.format(network, script)
+    for budget in ("", "at most 2"):
+        found = words(checked(text, f"duplicate {budget}; lose at most 1"))
+        assert found["s"] == ("violated" if is_possible else "holds")
