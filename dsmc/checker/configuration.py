@@ -17,6 +17,7 @@ from dsmc.frontend.typecheck.expansion.networks import (
 from dsmc.frontend.typecheck.program import check_spec
 from dsmc.frontend.typecheck.traffic import children
 from dsmc.ir.names import written
+from dsmc.ir.protocol import NetworkKind
 from dsmc.ir.show import show
 
 #: A constant with a longer value is given by its definition.
@@ -117,7 +118,8 @@ def _describe_network(job: Job, items: list[ast.Declaration]) -> Iterator[str]:
         if (own := get_imported_network(message, job.instance.network)) and own != common:
             kind, delay = resolve_network(message, own)
             words += [] if kind in words else [kind]
-            words += ["without delay bound"] if common.delay and not delay else []
+            if common.delay and not delay and kind != NetworkKind.SYNCHRONOUS.value:
+                words.append("without delay bound")
         if options := " ".join([*words, _quote(delay)] if delay else words):
             by_options.setdefault(options, []).append(message.name.text)
     yield from (f"{options} for {', '.join(names)}" for options, names in by_options.items())

@@ -603,3 +603,20 @@ guarantee convergent(c)"""
 def test_blocking_is_a_loss_of_availability(spec, text, summary):
     (job,) = load(spec(text))
     assert cap(job, Options()).summary.startswith(summary)
+
+
+@pytest.mark.parametrize(("guard", "is_vacuous"), [("not used", False), ("used", True)])
+def test_availability_is_vacuous_only_without_a_request(spec, guard, is_vacuous):
+    text = f"""message Put synchronous
+    message Done
+    history x: register<0..1> = 0
+    role Client {{
+      var busy: bool = false
+      var used: bool = false
+      action write when {guard} {{ used := true; busy := true; begin x.write(1); send Put to Server.1 }}
+      on Done when busy {{ busy := false; end x.write }}
+    }}
+    role Server {{ on Put {{ reply Done }} }}
+    guarantee available(x)"""
+    result = check(*load(spec(text))).result("available")
+    assert (result.verdict, result.vacuity is not None) == (Verdict.HOLDS, is_vacuous)

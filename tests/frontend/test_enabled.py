@@ -8,6 +8,7 @@ import pytest
 
 from dsmc.base.diagnostics import Mistakes
 from dsmc.checker.api import compile_job
+from dsmc.ir.faults import FAULTS, MUTATE, Takes
 from dsmc.ir.ops import RangeError
 from tests.support.agreement import assert_c_agrees
 from tests.support.common import is_evening, system_of, words
@@ -179,3 +180,46 @@ def test_misuse(lowered, line, code):
     with pytest.raises(Mistakes) as caught:
         lowered(HOST.format(body="skip", faults="") + line)
     assert code in [problem.code for problem in caught.value.diagnostics]
+
+
+FAULTY = """const N = 1
+network fifo delay at most 1
+message Ask synchronous
+message Tell(b: bool)
+ghost steps: map<0..3, 0..2>
+role R[2] {
+  timer wait: 0..1 = 0
+  stable n: 0..3 = 0
+  action ask when n == 0 and self == R.1 { steps[0] += 1; n := N; send Tell(true) to R.2 }
+  timeout call when n == 1 { n := 2; steps[1] += 1; try { asking: send Ask to R.2 } catch { skip } }
+  fair action pass when n == 2 { n := 3; require R.2 != self; steps[2] += 1 }
+  deadline due when n == 3 and wait == 0 and not done { done := true; steps[3] += 1 }
+  stable done: bool = false
+  on Ask { skip }
+  on Tell(_) { skip }
+}
+""" + "".join(
+    f"transition {a}_was_enabled {{ steps[{n}] != old(steps[{n}]) implies old(enabled(R.1.{a})) }}\n"
+    f"reachable {a}_runs {{ steps[{n}] > 0 }}\n"
+    for n, a in enumerate(("ask", "call", "pass", "due"))
+)
+TARGETS = {Takes.ROLE: "R", Takes.LABEL: "asking", Takes.CONSTANT: "N in 1..2", Takes.CODE: "call"}
+
+
+@pytest.mark.sampled
+@pytest.mark.parametrize("name", FAULTS)
+def test_every_step_was_enabled_unless_it_ignored_its_guard(checked, name):
+    clause = f"{name} {TARGETS.get(FAULTS[name].takes, '')} {'over 0' * (name == 'cascade')}"
+    found = words(checked(FAULTY, f"{clause} at most 1"))
+    wrong = {prop for prop, word in found.items() if word not in ("holds", "reachable")}
+    assert wrong == ({"call_was_enabled"} if name == MUTATE else set())
+
+
+def test_the_action_of_a_slow_node_can_fire(checked):
+    text = """role R { var n: 0..1; timeout finish when n == 0 { n := 1 } }
+    faults { slow R at most 1 }
+    eventually always idle { not enabled(R.1.finish) }
+    reachable finishes by action finish"""
+    report = checked(text)
+    assert words(report) == {"idle": "violated", "finishes": "reachable"}
+    assert len(report.result("finishes").prop.actions) == 2

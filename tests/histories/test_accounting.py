@@ -91,6 +91,14 @@ CASES = [
     ("txn [[:w 1 1] [:w 2 1]]; txn [[:r 1 nil] [:r 2 1]]", "consistent-view", 1, "G-single"),
     ("txn [[:w 1 1] [:w 2 1]]; txn [[:r 1 nil] [:r 2 1]]", "cursor-stability", 3, "unknown"),
     ("txn [[:r 1 1]]; txn [[:w 1 1]]", "strong-session-read-committed", 1, "G1c-session"),
+    ("read nil; add 2; read nil > 2", LIN, 0, "holds"),
+    ("read nil; add 2; read nil > 2", f"{LIN} --initial 0", 1, "violated"),
+    ("read nil; add 2; read nil > 2", "counter_bounds", 0, "holds"),
+    ("add 2; read nil", "counter_bounds", 1, "at least 2"),
+    ("add 2; add -2; read nil", LIN, 1, "violated"),
+    ("add 0; read nil", LIN, 1, "violated"),
+    ("read nil > 0; add 2", f"{LIN} --initial nil", 1, "violated"),
+    ("add 2; read nil", "no_lost_adds", 1, "lacks"),
 ]
 
 

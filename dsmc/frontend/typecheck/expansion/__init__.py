@@ -17,7 +17,12 @@ from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.parser import Parsed
 from dsmc.frontend.typecheck.expansion.instances import RoleExpander, set_constants
 from dsmc.frontend.typecheck.expansion.namespaces import PER_NODE, Namespace, Project, kinds
-from dsmc.frontend.typecheck.expansion.networks import UNORDERED, assign_network, find_network
+from dsmc.frontend.typecheck.expansion.networks import (
+    UNORDERED,
+    assign_network,
+    find_network,
+    has_code,
+)
 from dsmc.frontend.typecheck.expansion.renaming import Renamer
 from dsmc.frontend.typecheck.instance import Instance
 
@@ -118,7 +123,7 @@ def _expand_items(project: Project, roles: RoleExpander, space: Namespace) -> li
         overloaded = (e.node for e in space.list_visible(text) if e.home is not space)
         for node in (node for node in overloaded if isinstance(node, ast.Function)):
             found.append(replace(node, name=replace(node.name, text=space.prefix + text)))
-    is_spec = space.prefix and any(isinstance(item, ast.Role) for item in items)
+    is_spec = space.prefix and has_code(items)
     return assign_network(found, find_network(project, space) or (UNORDERED if is_spec else None))
 
 

@@ -16,6 +16,7 @@ from dsmc.frontend.typecheck.expansion.namespaces import Project
 from dsmc.frontend.typecheck.expansion.networks import (
     UNORDERED,
     get_imported_network,
+    has_code,
     resolve_network,
 )
 from dsmc.frontend.typecheck.instance import Instance
@@ -41,11 +42,10 @@ def warn_of_interference(files: tuple[Parsed, ...], instance: Instance) -> Itera
 
 
 def _check_networks(files: tuple[Parsed, ...], items: Sequence[Node]) -> Iterator[Diagnostic]:
-    """A file with neither roles nor a `network` line is a library, and has no network of its own."""
     common = (UNORDERED, *_select(items, ast.Network))[-1]
     for parsed in files:
         declared = _select(parsed.file.items, ast.Network)
-        if not declared and not _select(parsed.file.items, ast.Role):
+        if not declared and not has_code(parsed.file.items):
             continue
         own = (UNORDERED, *declared)[-1]
         for message in _select(items, ast.Message, parsed.source):

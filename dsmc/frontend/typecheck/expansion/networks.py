@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from typing import Any
 
+from dsmc.base.frozen import Node
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck.expansion.namespaces import Namespace, Project
 from dsmc.frontend.typecheck.expansion.renaming import Renamer
@@ -18,6 +20,11 @@ class ImportedMessage(ast.Message):
     """A message that uses `network` in place of the importer's."""
 
     network: ast.Network = UNORDERED
+
+
+def has_code(items: Iterable[Node]) -> bool:
+    """Do the declarations take steps? If not they are a library, which implies no network."""
+    return any(isinstance(item, ast.Role | ast.Action) for item in items)
 
 
 def find_network(project: Project, space: Namespace) -> ast.Network | None:
