@@ -114,11 +114,31 @@ class Encoding(enum.Enum):
     EXACT = enum.auto()
 
 
+class Check(enum.Enum):
+    """How the audit tests a reduction (see `checker.audit.reductions`)."""
+
+    #: The result must follow runs of the source from initial states with random values.
+    RUNS = enum.auto()
+    #: Likewise, from random states with messages in flight and processes under way.
+    BUSY_RUNS = enum.auto()
+    #: Likewise, from the real initial states, because the argument covers only reachable states.
+    REAL_RUNS = enum.auto()
+    #: As `RUNS`, but the result need only decide the same properties.
+    VERDICTS = enum.auto()
+    #: As `RUNS`. Each run must end, and its last state must tell whether it violates a formula.
+    ENDINGS = enum.auto()
+    #: Permutations must commute with the steps and preserve the properties.
+    PERMUTATIONS = enum.auto()
+    #: The steps of a stubborn set must commute with the runs outside it.
+    STUBBORN_SETS = enum.auto()
+
+
 class Switch(Frozen):
     """A Boolean field of `Reductions` that enables one reduction."""
 
     #: The reduction's name in warnings and in `dsmc selfcheck`.
     title: str
+    check: Check
     #: The help for its flag, `--no-FIELD`. Without one, only the switch that it `needs` has a flag.
     help: str = ""
     needs: str = ""
@@ -129,73 +149,99 @@ class Switch(Frozen):
 SWITCHES = {
     "quiescence": Switch(
         "liveness as quiescence",
+        Check.ENDINGS,
         "Search for fair cycles even where every run is proved to end.",
         encoding=Encoding.PARTIAL,
     ),
     "monitors": Switch(
-        "monitors", "Check named guarantees on full histories, not with compact monitors."
+        "monitors",
+        Check.RUNS,
+        "Check named guarantees on full histories, not with compact monitors.",
     ),
     "subsystems": Switch(
-        "independent subsystems", "Interleave subsystems that share nothing but fault budgets."
+        "independent subsystems",
+        Check.VERDICTS,
+        "Interleave subsystems that share nothing but fault budgets.",
     ),
-    "symmetry": Switch("symmetry", "Disable symmetry reduction."),
-    "any_order": Switch("iteration in any order", needs="symmetry"),
+    "symmetry": Switch("symmetry", Check.PERMUTATIONS, "Disable symmetry reduction."),
+    "any_order": Switch("iteration in any order", Check.RUNS, needs="symmetry"),
     "dead_values": Switch(
-        "dead values", "Do not reset dead variables, whose values are never read again."
+        "dead values",
+        Check.BUSY_RUNS,
+        "Do not reset dead variables, whose values are never read again.",
     ),
     "dead_messages": Switch(
         "dead messages",
+        Check.BUSY_RUNS,
         "Keep messages whose delivery can no longer have an effect.",
         encoding=Encoding.PARTIAL,
     ),
     "quorums": Switch(
         "quorum transitions",
+        Check.BUSY_RUNS,
         "Receive a quorum message by message, not in one step.",
         encoding=Encoding.PARTIAL,
     ),
-    "tallies": Switch("tallies", needs="quorums", encoding=Encoding.PARTIAL),
+    "tallies": Switch("tallies", Check.BUSY_RUNS, needs="quorums", encoding=Encoding.PARTIAL),
     "rejections": Switch(
         "rejections",
+        Check.BUSY_RUNS,
         "Store the rejections of stale requests like any other message.",
         needs="dead_messages",
         encoding=Encoding.PARTIAL,
     ),
     "rounds": Switch(
         "rounds",
+        Check.BUSY_RUNS,
         "Interleave the steps of different rounds, and remember finished rounds.",
         needs="dead_messages",
         encoding=Encoding.PARTIAL,
     ),
     "saturation": Switch(
         "saturated requests",
+        Check.RUNS,
         "Do not try a proof in which every possible request is in flight for good.",
         needs="dead_messages",
     ),
     "local_steps": Switch(
         "local steps",
+        Check.BUSY_RUNS,
         "Do not merge invisible local steps or deliver notifications at once.",
         encoding=Encoding.PARTIAL,
     ),
     "partial_order": Switch(
-        "partial order", "Disable partial-order reduction.", encoding=Encoding.EXACT
+        "partial order",
+        Check.STUBBORN_SETS,
+        "Disable partial-order reduction.",
+        encoding=Encoding.EXACT,
     ),
     "late": Switch(
-        "loss as delay", "Explore loss, partitions and crashes even where they look like delay."
+        "loss as delay",
+        Check.RUNS,
+        "Explore loss, partitions and crashes even where they look like delay.",
     ),
-    "unobserved_faults": Switch("unobserved faults", needs="late", encoding=Encoding.PARTIAL),
-    "early_byzantine": Switch("Byzantine from the start", needs="late", encoding=Encoding.PARTIAL),
+    "unobserved_faults": Switch(
+        "unobserved faults", Check.RUNS, needs="late", encoding=Encoding.PARTIAL
+    ),
+    "early_byzantine": Switch(
+        "Byzantine from the start", Check.RUNS, needs="late", encoding=Encoding.PARTIAL
+    ),
     "safe_states": Switch(
         "safe states",
+        Check.RUNS,
         "Expand states from which no violation is possible.",
         encoding=Encoding.PARTIAL,
     ),
     "dead_steps": Switch(
         "dead steps",
+        Check.REAL_RUNS,
         "Keep actions that are never enabled and guards that are always true.",
         encoding=Encoding.EXACT,
     ),
-    "nonblocking": Switch("non-blocking processes", needs="dead_steps", encoding=Encoding.PARTIAL),
-    "slices": Switch("slices", "Disable slicing (cone-of-influence reduction)."),
+    "nonblocking": Switch(
+        "non-blocking processes", Check.RUNS, needs="dead_steps", encoding=Encoding.PARTIAL
+    ),
+    "slices": Switch("slices", Check.RUNS, "Disable slicing (cone-of-influence reduction)."),
 }
 #: The switches that have a flag, by that flag.
 FLAGS = {f"--no-{name.replace('_', '-')}": name for name, row in SWITCHES.items() if row.help}

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Collection
+
 from dsmc.engine.growing import EnoughError
 from dsmc.ir.system import System
 
@@ -11,11 +13,19 @@ _LEAST = 4_000
 _PER_ACTION = 400
 #: A step of the audit costs as much as 10 to 20 transitions of the C engine, which may have several threads.
 _TRANSITIONS_PER_STEP = 1_000
+#: The analysis of rounds takes about a second, which pays for up to this many more steps.
+_SORTED = 50_000
 
 
 def scale_effort(system: System, transitions: int = 0) -> int:
     """Return the steps for auditing a check whose searches took some transitions."""
     return _LEAST + _PER_ACTION * len(system.actions) + transitions // _TRANSITIONS_PER_STEP
+
+
+def scale_tests(system: System, transitions: int, switches: Collection[str]) -> int:
+    """Return the steps for testing the reductions of such a check."""
+    extra = min(transitions, _SORTED) if "rounds" in switches else 0
+    return scale_effort(system, transitions) + extra
 
 
 class Effort:

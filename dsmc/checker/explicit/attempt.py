@@ -43,8 +43,8 @@ class Query(Frozen):
     false_alarms: tuple[str, ...] = ()
     #: Why the searches are repeated, if the log should say so.
     reason: Reason | None = None
-    #: Whether to audit what reduced systems prove.
-    audit: bool = False
+    #: A factor for the effort of auditing what reduced systems prove. With 0 there is no audit.
+    audit: int = 0
     #: Whether to look for shorter traces where a reduction may have lengthened them.
     shorten: bool = True
     #: Whether the system is an abstraction or refinement of the model.
@@ -109,6 +109,9 @@ class Auditing(Frozen):
     claims: frozenset[int]
     switches: tuple[str, ...]
     transitions: int
+    #: The reduced systems whose reductions are tested, and a factor for the effort.
+    parts: tuple[Reduced, ...] = ()
+    length: int = 1
 
 
 class Incident(Frozen):

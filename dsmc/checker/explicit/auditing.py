@@ -23,7 +23,9 @@ def audit_round(query: Query, found: Explored, parts: Sequence[Reduced]) -> Step
     claims = _list_claims(query, found)
     if not (query.audit and switches and claims):
         return found
-    audited: Explored = yield Auditing(claims, switches, found.statistics.transitions)
+    audited: Explored = yield Auditing(
+        claims, switches, found.statistics.transitions, tuple(parts), query.audit
+    )
     stopped = audited.statistics.stopped
     if not (audited.doubts or stopped):
         return found
@@ -53,16 +55,22 @@ def _list_claims(query: Query, found: Explored) -> frozenset[int]:
 def run_audit(machine: PythonMachine, request: Auditing, seed: int) -> tuple[Explored, str]:
     """Return the runs and the doubt that an audit finds, and its outcome for the log."""
     from dsmc.checker.audit import audit_system
-    from dsmc.checker.audit.effort import scale_effort
+    from dsmc.checker.audit.effort import scale_effort, scale_tests
+    from dsmc.checker.audit.reductions import audit_reductions
 
     solved = tuple(switch for switch in request.switches if SWITCHES[switch].encoding)
     encodings = dict.fromkeys(filter(None, (SWITCHES[switch].encoding for switch in solved)))
-    steps = scale_effort(machine.system, request.transitions)
+    steps = scale_effort(machine.system, request.transitions) * request.length
+    tests = scale_tests(machine.system, request.transitions, request.switches) * request.length
+    tested = audit_reductions(request.parts, tests, seed)
     with blame(*request.switches):
         audit = audit_system(machine, request.claims, steps, tuple(encodings), seed=seed)
     found = replace(merge.nothing_explored(""), decided=audit.runs)
-    if not audit.failure:
-        return found, f"passed: {audit.steps:,} random steps, {audit.compared:,} SMT comparisons"
-    suspects = solved if audit.mismatch else request.switches
-    doubt = Doubt(DoubtKind.FAILED_AUDIT, suspects, audit.failure)
-    return replace(found, doubts=(doubt,)), f"failed: {audit.failure}"
+    if not (failure := audit.failure or tested.failure):
+        return (
+            found,
+            f"passed: {tested}, {audit.steps:,} random steps, {audit.compared:,} SMT comparisons",
+        )
+    suspects = solved if audit.mismatch else tested.suspects or request.switches
+    doubt = Doubt(DoubtKind.FAILED_AUDIT, suspects, failure)
+    return replace(found, doubts=(doubt,)), f"failed: {failure}"

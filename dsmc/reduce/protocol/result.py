@@ -34,6 +34,8 @@ class Rewriting(Frozen):
     clocks: tuple[str, ...] | None = None
     #: The kinds of message that lose some fields when their round is over.
     blanked: tuple[str, ...] = ()
+    #: The kinds of message that are assumed to agree with a variable of their sender while in flight.
+    decisions: tuple[str, ...] = ()
 
     def keeps_length(self, prop: y.Property) -> bool:
         """Is a shortest reduced run that decides the property a shortest run of the source?"""

@@ -241,6 +241,7 @@ class Rewriter:
             tallies=tuple(sorted(name for tally in self._tallies for name in tally.variables)),
             clocks=order.closure.list_variables() if order else None,
             blanked=tuple(sorted({blank.route.kind for blank in self._blanks})),
+            decisions=tuple(sorted({route.kind for route in self.decisions.assumed})),
             combined=tuple(combined.items()),
             notifications=tuple(
                 (st.action.name, st.route.kind)

@@ -1,0 +1,148 @@
+"""Every reduction has a check in the audit, which runs, passes, and fails if the reduction is corrupted."""
+
+import functools
+
+import pytest
+
+from dsmc.backends.python.machine import PythonMachine
+from dsmc.base.frozen import replace
+from dsmc.checker.audit.reductions import audit_reductions
+from dsmc.checker.explicit.reduced.ordering import Ordering, first_states
+from dsmc.ir import expr as x
+from dsmc.ir import system as y
+from dsmc.reduce import passes, quiescence
+from dsmc.reduce.interface import Goal, list_names, list_switches
+from dsmc.reduce.plan import SWITCHES, Check, Reductions, at_once
+from tests.reduce.test_contract import SPECS, allow
+from tests.support.common import system_of
+
+STEPS = 10_000
+ENDING = """var n: 0..3 = 0
+var m: 0..3 = 0
+fair action up when n < 3 and m != 2 { n += 1 }
+action other when m < 3 { m += 1 }
+eventually full { n == 3 }
+"""
+FAVOURITE = """role Peer[3] { var n: 0..3; action up when n < 3 and self != Peer.2 { n += 1 } }
+invariant small { forall p in Peer: p.n <= 3 }
+"""
+
+
+def make_goal(system, allowed):
+    names = list_names(system.properties)
+    return Goal(names, names, allowed, lambda one: first_states(PythonMachine(one)))
+
+
+def reduce(text, allowed):
+    system = system_of(text)
+    goal = make_goal(system, allowed)
+    ordering = Ordering(goal.undecided, allowed, False, lambda: None, None)
+    return [ordering.less(part) for part in passes.reduce_system(system, goal)]
+
+
+def restate(text):
+    system = system_of(text)
+    return quiescence.restate_as_quiescence(system, make_goal(system, Reductions()))
+
+
+@functools.cache
+def apply_alone(switch):
+    """Return a system to which a reduction has been applied."""
+    if switch == "quiescence":
+        return restate(ENDING)
+    text = next(text for text, switches in SPECS.values() if switch in switches.split())
+    parts = reduce(text, allow(switch))
+    return next(part for part in parts if switch in list_switches(part.applied))
+
+
+def list_corruptions(switch, part):
+    """Yield versions of a reduced system that lose some runs."""
+    system, check = part.system, SWITCHES[switch].check
+    if check is Check.STUBBORN_SETS:
+        led = part.hints.led
+        order = replace(led.order, makers=(0,) * len(led.order.makers))
+        yield replace(part, hints=replace(part.hints, led=replace(led, order=order)))
+    elif check is Check.PERMUTATIONS:
+        yield from reduce(FAVOURITE, allow(switch))
+    elif part.settled:
+        records = tuple(replace(record, settled=part.names) for record in part.applied)
+        yield replace(part, applied=records)
+    else:
+        for action in system.actions:
+            actions = tuple(other for other in system.actions if other is not action)
+            yield replace(part, system=replace(system, actions=actions))
+
+
+@pytest.mark.parametrize("switch", SWITCHES)
+def test_every_reduction_is_tested(switch):
+    tested = audit_reductions([apply_alone(switch)], STEPS)
+    assert not tested.failure
+    assert tested.by_switch[switch] >= 5
+
+
+@pytest.mark.parametrize("switch", SWITCHES)
+def test_a_corrupted_reduction_fails_its_test(switch, monkeypatch):
+    part = apply_alone(switch)
+    monkeypatch.setattr(passes, "find_group", lambda system: system.roles)
+    corrupted = list_corruptions(switch, part)
+    assert any(switch in audit_reductions([one], STEPS).suspects for one in corrupted)
+
+
+@pytest.mark.parametrize("name", SPECS)
+def test_reductions_pass_in_combination(name):
+    allowed = at_once(Reductions()).without(["partial_order", "dead_steps"])
+    tested = audit_reductions(reduce(SPECS[name][0], allowed), STEPS)
+    assert not tested.failure
+    assert tested.passed > tested.inconclusive
+
+
+def test_the_tests_are_repeatable_and_follow_their_effort():
+    short, again, long = (
+        audit_reductions([apply_alone("quorums")], n) for n in (4000, 4000, 16000)
+    )
+    assert short == again
+    assert long.passed > 2 * short.passed
+
+
+def test_a_fault_is_found_where_no_real_run_goes():
+    """It takes 90,000 steps to enable `jump`, and no property is violated then."""
+    (part,) = reduce(
+        """var n: 0..90000 = 0
+        var m: 0..1 = 0
+        var unread: bool
+        action up when n < 90000 { n += 1; unread := true }
+        action jump when n == 90000 { m := 1 }
+        invariant small { m <= n }""",
+        allow("slices"),
+    )
+    corrupted = replace(part, system=replace(part.system, actions=part.system.actions[:1]))
+    assert audit_reductions([corrupted], STEPS).suspects == ("slices",)
+
+
+def test_a_wrong_proof_of_termination_is_found(monkeypatch):
+    monkeypatch.setattr(quiescence, "prove_termination", lambda _: True)
+    part = restate(f"{ENDING}fair action back when m == 3 {{ m := 0 }}")
+    assert "has a cycle" in audit_reductions([part], STEPS).failure
+
+
+def test_a_wrong_restatement_is_found():
+    part = apply_alone("quiescence")
+    weaker = tuple(y.map_property(prop, lambda _: x.TRUE) for prop in part.system.properties)
+    corrupted = replace(part, system=replace(part.system, properties=weaker))
+    assert "verdict on `full`" in audit_reductions([corrupted], STEPS).failure
+
+
+def test_steps_that_are_wrongly_independent_are_found():
+    (part,) = reduce(
+        """var n: 0..9 = 1
+        var a: bool
+        var b: bool
+        action double when not a { a := true; n := min(9, 2 * n) }
+        action add when not b { b := true; n := min(9, n + 1) }
+        invariant late { not a or n != 7 }""",
+        allow("partial_order"),
+    )
+    led = part.hints.led
+    order = replace(led.order, depends=(0,) * len(led.order.depends))
+    corrupted = replace(part, hints=replace(part.hints, led=replace(led, order=order)))
+    assert "does not commute" in audit_reductions([corrupted], STEPS).failure
