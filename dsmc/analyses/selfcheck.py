@@ -29,6 +29,8 @@ from dsmc.traces.replay import ReplayError
 COUNTS = ("states", "transitions", "initial")
 #: How many threads show whether it matters that there are several.
 _THREADS = 4
+#: The audit of each reduction takes this many times its usual effort.
+_AUDIT_LENGTH = 5
 
 
 class Way(Frozen):
@@ -60,7 +62,8 @@ def _engine(name: str, **options: str | int) -> Way:
 def _reduced(name: str, reductions: Reductions, engine: str = "c") -> Way:
     """Reductions begin with the first state."""
     used = at_once(reductions)
-    return Way(name, Options(reductions=used, threads=1, engine=engine, minimise=False))
+    options = Options(reductions=used, threads=1, engine=engine, minimise=False)
+    return Way(name, replace(options, audit_length=_AUDIT_LENGTH))
 
 
 #: Each engine, and each reduction that has a flag.

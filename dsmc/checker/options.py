@@ -57,6 +57,8 @@ class Options(Frozen):
     #: How many independent checks run at a time, or how many workers share one search on a cluster.
     #: 0 uses all of the cluster, and without one only this process.
     workers: int = 0
+    #: A factor for the effort of the audit of a reduced search.
+    audit_length: int = 1
 
     if not TYPE_CHECKING:  # type checkers derive the signature from the fields
 

@@ -169,7 +169,8 @@ def _search(
     announcer: Announcer | None,
 ) -> Findings:
     """Search, unless any counterexample is enough and a `previous` one still replays."""
-    query, note = replace(_make_query(target, check.options), audit=not check.optional), ""
+    audit = 0 if check.optional else check.options.audit_length
+    query, note = replace(_make_query(target, check.options), audit=audit), ""
     if (folder := check.runner.folder) and not check.optional:
         config = replace(query.config, checkpoint=str(folder.path), resume=check.options.resume)
         query = replace(query, config=config, is_variant=bool(variant.label))
