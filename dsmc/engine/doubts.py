@@ -5,6 +5,7 @@ from __future__ import annotations
 import enum
 from collections.abc import Iterator
 from contextlib import contextmanager
+from contextvars import ContextVar
 
 from dsmc.base.diagnostics import Mistakes
 from dsmc.base.frozen import Frozen
@@ -57,12 +58,21 @@ class ReductionError(Exception):
         return f"{', '.join(doubt.suspects)}: {doubt.detail}\n{doubt.traceback}".rstrip()
 
 
+_SUSPECTS: ContextVar[tuple[str, ...]] = ContextVar("suspects", default=())
+
+
+def get_suspects() -> tuple[str, ...]:
+    """Return the switches that the innermost `blame` names."""
+    return _SUSPECTS.get()
+
+
 @contextmanager
 def blame(*suspects: str) -> Iterator[None]:
     """Turn an exception into a `ReductionError`.
 
     Limits and Ctrl-C pass, as do errors in the input and failures of the operating system.
     """
+    token = _SUSPECTS.set(suspects)
     try:
         yield
     except (ReductionError, Mistakes, MemoryError, OSError):
@@ -73,3 +83,5 @@ def blame(*suspects: str) -> Iterator[None]:
         detail = f"{type(error).__name__}: {error}".partition("\n")[0]
         doubt = Doubt(DoubtKind.EXCEPTION, suspects, detail, traceback=traceback.format_exc())
         raise ReductionError(doubt) from error
+    finally:
+        _SUSPECTS.reset(token)

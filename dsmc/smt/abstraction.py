@@ -7,11 +7,10 @@ over-approximated: a proof is valid for the system, and a failed proof says noth
 
 from __future__ import annotations
 
-import functools
 import itertools
 from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from contextlib import contextmanager, suppress
-from typing import Any, ParamSpec, TypeVar, cast
+from typing import Any, TypeVar
 
 import z3
 
@@ -20,6 +19,8 @@ from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
 from dsmc.ir import types as t
+from dsmc.ir.build import disj
+from dsmc.smt import claims as c
 from dsmc.smt import scalar as sc
 from dsmc.smt import terms
 from dsmc.smt.expressions import Encoder, World
@@ -31,7 +32,6 @@ from dsmc.smt.translation import check, make_solver, term
 from dsmc.smt.values import Fresh, Symbolic, Unsupported, equal
 from dsmc.smt.workspace import cache_in_workspace
 
-P = ParamSpec("P")
 T = TypeVar("T")
 
 #: Z3's resource limit for one query. Unlike a timeout, it does not depend on the machine.
@@ -247,24 +247,11 @@ def _answers(*_question: Hashable) -> list[Any]:
     return []
 
 
-def _reused(method: Callable[P, T]) -> Callable[P, T]:
-    """Share a method's answers among provers: a check analyses several variants of one system."""
-
-    @functools.wraps(method)
-    def answer(prover: Prover, *args: Any) -> Any:
-        args = tuple(tuple(arg) if isinstance(arg, Iterable) else arg for arg in args)
-        known = _answers(method, EFFORT, prover.functions, *args)
-        if not known:
-            known.append(cast("Any", method)(prover, *args))
-        return known[0]
-
-    return cast("Callable[P, T]", answer)
-
-
 class Prover:
     """Answers questions about conditions whose free local names are universally quantified.
 
-    A step is given as a block without free names.
+    A step is given as a block without free names. Each question is a claim (see `claims`), and those that
+    are proved are reported to the audit.
     """
 
     def __init__(self, system: y.System) -> None:
@@ -282,36 +269,27 @@ class Prover:
         self._solver = make_solver(z3.SimpleSolver)
         self._solver.set("rlimit", EFFORT)
 
-    @_reused
     def proves(self, e: x.Expr) -> bool:
         """Is it defined and true in every state? `old` variables are those of any other state."""
-        return not self._possible(sc.negated(self._holds(e, self._other)))
+        return self._decide(c.Always(c.Evaluates(e)))
 
-    @_reused
     def refutes(self, e: x.Expr) -> bool:
         """Is it false or undefined in every state?"""
-        return not self._possible(self._holds(e, self._other))
+        return self._decide(c.Always(c.Evaluates(e, c.Outcome.NOT_TRUE)))
 
-    @_reused
     def proves_defined(self, e: x.Expr) -> bool:
         """Is the condition free of range errors in every state?"""
-        return not self._possible(self._encode(e, self._other)[1])
+        return self._decide(c.Always(c.Evaluates(e, c.Outcome.DEFINED)))
 
-    @_reused
     def proves_after(self, pre: x.Expr, steps: Iterable[s.Block], post: x.Expr) -> bool:
         """Does `post` hold after each step from `pre`? Its `old` variables are those before the step."""
-        before, broken = self._holds(pre, self._state), []
-        for way in self._ways_of(steps):
-            broken.append(sc.both((before, way.taken, sc.negated(self._holds(post, way.state)))))
-            if self._samples.satisfying(broken[-1]):
-                return False
-        return not self._possible(sc.both((before, sc.either(broken))))
+        steps = tuple(steps)
+        return not steps or self._decide(c.After(c.Evaluates(pre), steps, c.Evaluates(post)))
 
     def proves_stable(self, e: x.Expr, steps: Iterable[s.Block]) -> bool:
         """Is the condition defined in every state, and falsified by no step?"""
         return self.proves_defined(e) and self.proves_after(e, steps, e)
 
-    @_reused
     def proves_within(self, step: s.Block, claims: Iterable[tuple[s.Statement, x.Expr]]) -> bool:
         """Does each claim hold whenever a step is about to run its statement, or to repeat a `while` test?
 
@@ -320,9 +298,81 @@ class Prover:
         wanted: dict[s.Statement, x.Expr] = {}
         for statement, e in claims:
             wanted[statement] = x.conjunction([wanted.get(statement, x.TRUE), e])
-        broken = []
-        if not wanted:
-            return True
+        return not wanted or self._decide(c.Within(step, tuple(wanted.items())))
+
+    def proves_equivalent(self, first: s.Block, second: s.Block) -> bool:
+        """Do two steps always lead to the same state, without a range error or anything unencoded?
+
+        That is proved only if they begin with the same choices, and are deterministic after those.
+        """
+        return self._decide(c.Equivalent(first, second))
+
+    def stable_region(
+        self, goal: x.Expr, predicates: Sequence[x.Expr], steps: Iterable[s.Block]
+    ) -> list[Cube] | None:
+        """A weak combination of the predicates that implies `goal` and that no step falsifies.
+
+        It is guessed from sampled states and steps, and refined until the solver has no counterexample.
+        Predicates that may be undefined are not used. None if a limit was reached.
+        """
+        usable = [n for n, predicate in enumerate(predicates) if self.proves_defined(predicate)]
+        tests, steps = tuple(predicates[n] for n in usable), tuple(steps)
+        cubes = self._reuse(Prover._find_region, goal, tests, steps)
+        if cubes:
+            inside = c.Evaluates(disj(*(_express(cube, tests) for cube in cubes)))
+            self._report(c.After(inside, ((),), c.Evaluates(goal)))
+            if steps:
+                self._report(c.After(inside, steps, inside))
+        return cubes and [{usable[n]: value for n, value in cube.items()} for cube in cubes]
+
+    # ------------------------------------------------------------ claims
+
+    def _decide(self, claim: c.Claim) -> bool:
+        proved = self._reuse(Prover._prove, claim)
+        if proved:
+            self._report(proved)
+        return bool(proved)
+
+    def _report(self, claim: c.Claim) -> None:
+        c.report_proved(c.Proved(claim, self._steps.system))
+
+    def _reuse(self, method: Callable[..., T], *args: Hashable) -> T:
+        """Share a method's answers among provers: a check analyses several variants of one system."""
+        known: list[T] = _answers(method, EFFORT, self.functions, *args)
+        if not known:
+            known.append(method(self, *args))
+        return known[0]
+
+    def _prove(self, claim: c.Claim) -> c.Claim | None:
+        """Return the claim if it is proved. Equal claims thus reach the audit as one object."""
+        match claim:
+            case c.Always(c.Evaluates(e, c.Outcome.TRUE)):
+                is_proved = not self._possible(sc.negated(self._holds(e, self._other)))
+            case c.Always(c.Evaluates(e, c.Outcome.NOT_TRUE)):
+                is_proved = not self._possible(self._holds(e, self._other))
+            case c.Always(c.Evaluates(e, c.Outcome.DEFINED)):
+                is_proved = not self._possible(self._encode(e, self._other)[1])
+            case c.After(
+                c.Evaluates(pre, c.Outcome.TRUE), steps, c.Evaluates(post, c.Outcome.TRUE)
+            ):
+                is_proved = self._prove_after(pre, steps, post)
+            case c.Within(step, conditions):
+                is_proved = self._prove_within(step, dict(conditions))
+            case c.Equivalent(first, second):
+                is_proved = self._prove_equivalent(first, second)
+            case _:
+                raise AssertionError(claim)
+        return claim if is_proved else None
+
+    def _prove_after(self, pre: x.Expr, steps: Iterable[s.Block], post: x.Expr) -> bool:
+        before, broken = self._holds(pre, self._state), []
+        for way in self._ways_of(steps):
+            broken.append(sc.both((before, way.taken, sc.negated(self._holds(post, way.state)))))
+            if self._samples.satisfying(broken[-1]):
+                return False
+        return not self._possible(sc.both((before, sc.either(broken))))
+
+    def _prove_within(self, step: s.Block, wanted: dict[s.Statement, x.Expr]) -> bool:
         if not wanted.keys() <= set(s.walk(step)):
             raise ValueError("a claim is about a statement that the step lacks")
         if step not in self._reached:
@@ -330,6 +380,7 @@ class Prover:
                 self._reached[step] = self._recorder.record(step, self._state)
             except Unsupported:
                 self._reached[step] = [(st, Way(self._other, {})) for st in s.walk(step)]
+        broken = []
         for statement, way in self._reached[step]:
             if claim := wanted.get(statement):
                 fails = sc.negated(self._holds(claim, way.state, way.names))
@@ -338,12 +389,7 @@ class Prover:
                     return False
         return not self._possible(sc.either(broken))
 
-    @_reused
-    def proves_equivalent(self, first: s.Block, second: s.Block) -> bool:
-        """Do two steps always lead to the same state, without a range error or anything unencoded?
-
-        That is proved only if they begin with the same choices, and are deterministic after those.
-        """
+    def _prove_equivalent(self, first: s.Block, second: s.Block) -> bool:
         system, code = self._steps.system, (*first, *second)
         written, expressions = sorted(s.assigned(code)), list(s.all_exprs(code))
         read = {
@@ -364,19 +410,6 @@ class Prover:
             same = (equal(system.variable(v).type, a.state[v], b.state[v]) for v in written)
             wrong.append(sc.both((a.path, b.path, sc.negated(sc.both(same)))))
         return not self._possible(sc.either(wrong))
-
-    @_reused
-    def stable_region(
-        self, goal: x.Expr, predicates: Sequence[x.Expr], steps: Iterable[s.Block]
-    ) -> list[Cube] | None:
-        """A weak combination of the predicates that implies `goal` and that no step falsifies.
-
-        It is guessed from sampled states and steps, and refined until the solver has no counterexample.
-        Predicates that may be undefined are not used. None if a limit was reached.
-        """
-        usable = [n for n, predicate in enumerate(predicates) if self.proves_defined(predicate)]
-        cubes = self._find_region(goal, [predicates[n] for n in usable], steps)
-        return cubes and [{usable[n]: value for n, value in cube.items()} for cube in cubes]
 
     def _find_region(
         self, goal: x.Expr, predicates: Sequence[x.Expr], steps: Iterable[s.Block]
@@ -488,4 +521,10 @@ def _formula(cubes: Sequence[Cube], predicates: Sequence[Truth]) -> Truth:
     return sc.either(
         sc.both(predicates[n] if value else sc.negated(predicates[n]) for n, value in cube.items())
         for cube in cubes
+    )
+
+
+def _express(cube: Cube, predicates: Sequence[x.Expr]) -> x.Expr:
+    return x.conjunction(
+        [predicates[n] if v else x.negation(predicates[n]) for n, v in cube.items()]
     )

@@ -201,7 +201,7 @@ def test_only_reduced_checks_are_audited(spec):
 
 def test_a_check_continues_without_a_wrong_encoding(spec, widened_none, monkeypatch):
     (job,) = load(spec(RESIGN))
-    with pytest.raises(ReductionError, match="excludes a step"):
+    with pytest.raises(ReductionError, match="a random state refutes"):
         check(job, REDUCED)
     monkeypatch.delenv(STRICT)
     report = check(job, REDUCED)

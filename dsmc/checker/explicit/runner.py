@@ -374,7 +374,10 @@ class _Execution:
     def _audit(self, request: Auditing) -> Explored:
         began = time.perf_counter()
         try:
-            found, outcome = run_audit(self._machine, request, seed=next(self._audits))
+            seed = next(self._audits)
+            claims = self.preparer.ledger.audit(request, seed)
+            found, outcome = run_audit(self._machine, request, seed)
+            outcome += f"; {claims}"
         except (KeyboardInterrupt, MemoryError) as error:
             found, outcome = nothing_explored(stop_of(error)), stop_of(error)
         except ReductionError as error:

@@ -11,7 +11,7 @@ from dsmc.ir import system as y
 from dsmc.reduce.por.cases import told_apart
 from dsmc.reduce.por.goals import broken, reached
 from dsmc.reduce.por.instances import Instances, unfolded
-from dsmc.reduce.por.questions import NEVER, Answers, Questions
+from dsmc.reduce.por.questions import NEVER, Answers, Question, Questions
 from dsmc.reduce.por.queues import QueueQuestions, find_queues
 from dsmc.reduce.por.stubborn import Forced, Goal, NoOrderError, Rest, Stubborn
 from dsmc.reduce.proofs import Proofs
@@ -24,7 +24,7 @@ _TOO_MANY = "there are too many action instances"
 
 
 #: Asks a question; gives its answer, also one that was given before.
-_Ask: TypeAlias = Callable[[Callable[[Questions], int]], int]
+_Ask: TypeAlias = Callable[[Question], int]
 
 
 def ordered(

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import math
 from collections.abc import Callable, Iterator, Sequence
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, TypeAlias
 
 from dsmc.base.caching import cached_property
 from dsmc.ir import expr as x
@@ -12,6 +12,7 @@ from dsmc.ir import stmt as s
 from dsmc.ir import system as y
 from dsmc.ir.access import variables_in
 from dsmc.reduce.por.alike import Alike
+from dsmc.reduce.por.claims import Claims
 from dsmc.reduce.por.instances import Instances
 from dsmc.reduce.proofs import Proofs
 from dsmc.smt import scalar as sc
@@ -36,6 +37,10 @@ class Questions:
         self._tick = tick
         self._written = [s.assigned(action.body) for action in system.actions]
         self._read: dict[x.Expr, set[str]] = {}
+
+    def make_claims(self) -> Claims:
+        """Return what restates the answers for the audit."""
+        return Claims(self._instances, is_live_inductive=True)
 
     @cached_property
     def _effects(self) -> Effects:
@@ -119,23 +124,30 @@ class Questions:
                     return
 
 
+#: Calls one method of its argument.
+Question: TypeAlias = Callable[[Questions | Claims], int]
+
+
 class Answers:
-    """The answers to some questions, or what they were when these were asked `about` the same before."""
+    """The answers to some questions, or what they were when these were asked `about` the same before.
+
+    Either way, each answer is reported to the audit.
+    """
 
     def __init__(self, questions: Questions, proofs: Proofs | None, *about: object) -> None:
         known = proofs.get(*about) if proofs is not None else None
         self._questions = questions
+        self._claims = questions.make_claims()
         self._proofs = proofs
         self._about = about
         self._known = iter(known) if known is not None else None
         self._given: list[int] = []
 
-    def ask(self, ask: Callable[[Questions], int]) -> int:
+    def ask(self, ask: Question) -> int:
         """The answer to the next question."""
-        if self._known is not None:
-            return next(self._known)
-        self._given.append(ask(self._questions))
-        return self._given[-1]
+        self._given.append(ask(self._questions) if self._known is None else next(self._known))
+        self._claims.answer = self._given[-1]
+        return ask(self._claims)
 
     def keep(self) -> None:
         """Remember the answers: no question is left."""

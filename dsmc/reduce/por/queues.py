@@ -22,6 +22,7 @@ from dsmc.ir.names import own
 from dsmc.ir.ops import Op
 from dsmc.ir.simplify import simplify
 from dsmc.ir.total import can_head_fail
+from dsmc.reduce.por.claims import Claims
 from dsmc.reduce.por.instances import Instances
 from dsmc.reduce.por.questions import NEVER, Questions
 from dsmc.reduce.por.stubborn import NoOrderError
@@ -60,6 +61,10 @@ class QueueQuestions(Questions):
             _Footprint(system, told(action).body, [*head_of(action), *guard], guard)
             for action, guard in zip(instances.system.actions, instances.guards, strict=True)
         ]
+
+    def make_claims(self) -> Claims:
+        """See `Questions`."""
+        return Claims(self._instances, is_live_inductive=False)
 
     def live(self, most: float = math.inf) -> int:
         """All steps but those that receive from a queue to which nothing is ever sent."""
