@@ -1,0 +1,114 @@
+"""A check that is killed resumes with the result of an uninterrupted one.
+
+A kill leaves what is on the disk. So the directory is copied after every save, which here happens at
+each milestone and never by the clock, and the check is resumed from those copies.
+"""
+
+import os
+import shutil
+from pathlib import Path
+
+import pytest
+
+from dsmc import Options, Reductions, check, load
+from dsmc.backends import observing
+from dsmc.backends.c.search import checkpoint, explore, keeping
+from dsmc.base.frozen import replace
+from dsmc.checker.explicit import supervisors
+from dsmc.engine import milestones
+from tests.checker.test_repeatable import INDEPENDENT
+from tests.checker.test_resume import SYMMETRIC, summarise
+from tests.reduce import test_rounds, test_saturation
+
+OPTIONS = Options(
+    engine="c", compiler="tcc", threads=1, handler_coverage=False, hunt=False, minimise=False
+)
+LATE = Reductions(after=20, partial_order=False, subsystems=False)
+SATURATING = replace(test_saturation.SATURATED, slices=True, after=5, saturating=10)
+#: Only a search that is reduced already is saturated later.
+UNREAD = "var noise: bool\naction flip { noise := true }"
+COUNTER = """var total: 0..18 = 0
+action add when total < 18 { total += 1 }
+"""
+HALVES = """var low: 0..9 = 0
+var high: 0..9 = 0
+action up when low < 9 { low += 1 }
+action on_top when high < 9 { high += 1 }
+"""
+REFINING = """var steps: 0..18 = 0
+role A[3] {{
+  var n: 0..6 = 0
+  action count when n < 6 {{ n += if steps == {jump} and n < 5 then 2 else 1; steps += 1 }}
+}}
+refines mapped of "counter.dsm" {{ total = sum(a.n for a in A) }}
+refines hidden of "halves.dsm" {{ low = min(9, sum(a.n for a in A)); hide high }}
+"""
+CASES = {
+    "after": (SYMMETRIC, LATE, "symmetry"),
+    "patience": (INDEPENDENT, replace(LATE, partial_order=True, patience=100), "partial"),
+    "sorting": (
+        test_rounds.TERMS.format(**test_rounds.USUAL).replace("N[2]", "N[3]"),
+        replace(LATE, sorting=1e-9),
+        "round",
+    ),
+    "saturating": (
+        test_saturation.log(member=UNREAD, rest="invariant p { F.1.seen <= L.1.log.len }"),
+        SATURATING,
+        "saturated",
+    ),
+    "saturating in vain": (
+        test_saturation.log(member=UNREAD, rest="invariant p { L.1.got <= F.1.seen }"),
+        SATURATING,
+        "saturated",
+    ),
+    "refines": (REFINING.format(jump=18), LATE, "symmetry"),
+    "refines violated": (REFINING.format(jump=7), LATE, "symmetry"),
+}
+
+
+@pytest.fixture
+def copies(tmp_path, monkeypatch):
+    """The copies of the directory `saved`, each with its states, by the search that was saved last."""
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr(os, "fsync", lambda _: None)
+    for module, values in {
+        keeping: {"LEAST": 0, "MOST": 0},
+        explore: {"_SLICE": 1e4, "_FIRST_SLICE": 1e4},
+        milestones: {"_LEAST": 16, "_FRACTION": 2},
+        supervisors: {"GROWING_SYMMETRIC_STATES": 50},
+    }.items():
+        for name, value in values.items():
+            monkeypatch.setattr(module, name, value)
+    found, save = {}, checkpoint.Folder.save
+
+    def save_and_copy(folder, mark, *data):
+        save(folder, mark, *data)
+        if folder._path.parts[0] == "saved":
+            copy = shutil.copytree("saved", f"copy{sum(map(len, found.values()))}")
+            found.setdefault(folder._path, []).append((copy, mark.states))
+
+    monkeypatch.setattr(checkpoint.Folder, "save", save_and_copy)
+    return found
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("text", "reductions", "used"), CASES.values(), ids=CASES)
+def test_a_killed_check_resumes_with_the_same_result(copies, text, reductions, used):
+    for name, content in {"spec": text, "counter": COUNTER, "halves": HALVES}.items():
+        Path(f"{name}.dsm").write_text(content)
+
+    def run(**changes):
+        observing.numbered.cache_clear()  # as in a new process
+        return check(*load("spec.dsm"), replace(OPTIONS, reductions=reductions, **changes))
+
+    whole = run()
+    assert summarise(run(checkpoint="saved")) == summarise(whole)
+    first, *later = (checkpoint.read_manifest(folder).whose["reductions"] for folder in copies)
+    assert used not in first
+    assert any(used in one for one in later)
+    for of_search in copies.values():
+        copy, states = of_search[len(of_search) // 2]
+        resumed = run(checkpoint=copy, resume=True)
+        assert f"resumed from the checkpoint of {states:,} states" in resumed.notes
+        assert summarise(resumed) == summarise(whole)
+        assert [a.reason for a in resumed.attempts] == [a.reason for a in whole.attempts]
