@@ -7,7 +7,7 @@ between a check that answers in a fraction of a second and one that does not (se
 docs/adr/0002-frozen-nodes.md).
 
 Making, hashing and comparing a record are polling points (see `limits`), so a pass over trees, types or
-events rarely needs one of its own.
+events rarely needs one of its own. Making one is also a step of the `budget`.
 """
 
 from __future__ import annotations
@@ -16,6 +16,7 @@ import operator
 from collections.abc import Callable
 from typing import Any, Self, TypeVar, dataclass_transform
 
+from dsmc.base.budget import counting, spend
 from dsmc.base.limits import due, poll
 from dsmc.base.source import NOWHERE, Span
 
@@ -50,8 +51,8 @@ class Frozen:
         cls._key = _getter(cls._fields)
 
     def __init__(self, *args: Any, **named: Any) -> None:
-        if due:
-            poll()
+        if due or counting:
+            spend()
         fields = self._fields
         if named or len(args) != len(fields):
             args = self._all(args, named)

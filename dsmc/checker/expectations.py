@@ -11,6 +11,7 @@ from dsmc.checker.results import Result, Surprise
 from dsmc.engine.outcome import Statistics, Verdict
 from dsmc.engine.stop import Cause, cause_of
 from dsmc.frontend.project import Job
+from dsmc.frontend.sizes import TOO_LARGE
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck.expansion import list_items
 from dsmc.frontend.typecheck.models import ExpectAll, ExpectCount, ExpectProperty, ExpectTolerance
@@ -28,6 +29,8 @@ def refuse_unknown(job: Job, system: System, chosen: tuple[str, ...]) -> None:
 
 def with_unknown(job: Job, mistakes: tuple[Diagnostic, ...]) -> tuple[Diagnostic, ...]:
     """The mistakes of a spec, and the expectations of properties that its text does not declare."""
+    if any(one.code == TOO_LARGE for one in mistakes):
+        return mistakes
     items = list_items(job.files)
     known = [item.name.text for item in items if isinstance(item, PropertyNode)]
     made = tuple(n for item in items for n in _promised(item))

@@ -9,6 +9,7 @@ from collections.abc import Callable
 from contextlib import AbstractContextManager
 from typing import ParamSpec
 
+from dsmc.base.budget import hurry
 from dsmc.base.frozen import replace
 from dsmc.base.limits import enforce
 from dsmc.checker.options import Options, Report
@@ -66,6 +67,7 @@ def limited(check: Callable[P, Report]) -> Callable[P, Report]:
     return run
 
 
+@hurry()
 def _list_properties(job: Job, program: Program | None) -> tuple[str, ...]:
     """Return the property names that are known without compiling. Never empty, because a report
     without results would look as if everything held.

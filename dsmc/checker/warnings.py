@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
 
+from dsmc.base.budget import hurry
 from dsmc.base.diagnostics import Diagnostic, Mistakes
 from dsmc.base.frozen import replace
 from dsmc.base.limits import SHORT_OVERTIME, overtime
@@ -66,10 +67,11 @@ def _sort(found: Iterable[Diagnostic]) -> tuple[Diagnostic, ...]:
 @phase("looking for warnings")
 def add_basis(report: Report, options: Options, cache: Cache | None) -> Report:
     """Record the configuration, and add the model's warnings to those of the check."""
-    configuration, found = read_configuration(report.job), list(report.warnings)
+    configuration, found = None, list(report.warnings)
     try:
         if not report.interrupted:
             with enforce_limits(options.limits):
+                configuration = read_configuration(report.job)
                 if configuration.constants:
                     configuration = evaluate_configuration(report.job)
                 with overtime(SHORT_OVERTIME):  # `extend` keeps the warnings that precede a limit
@@ -78,6 +80,8 @@ def add_basis(report: Report, options: Options, cache: Cache | None) -> Report:
         stop = stop_of(error)
         notes = (*report.notes, f"not checked for warnings ({stop})")
         report = replace(report, notes=notes, interrupted=stop.cause is Cause.INTERRUPTED)
+    with hurry():
+        configuration = configuration or read_configuration(report.job)
     return replace(
         report,
         warnings=_sort(found),

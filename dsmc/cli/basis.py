@@ -8,6 +8,7 @@ from typing import Any
 
 import click
 
+from dsmc.base.budget import hurry
 from dsmc.base.diagnostics import Diagnostic
 from dsmc.base.frozen import Frozen
 from dsmc.base.limits import LimitReached
@@ -76,7 +77,8 @@ def find_basis(job: Job, results: Iterable[Result] = (), reports: Iterable[Repor
         return Basis(evaluate_configuration(job), tuple(dict.fromkeys((*found, *added))))
     except (LimitReached, MemoryError) as error:
         click.echo(f"{job.path}: not checked for warnings ({stop_of(error)})", err=True)
-        return Basis(read_configuration(job), added)
+        with hurry():
+            return Basis(read_configuration(job), added)
 
 
 def name_warning(warning: Diagnostic) -> str:

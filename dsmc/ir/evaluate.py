@@ -10,7 +10,7 @@ from collections.abc import Callable, Iterator, Mapping
 from itertools import islice
 from typing import Protocol, assert_never
 
-from dsmc.base.limits import poll
+from dsmc.base.budget import ELEMENT, OPERATION, spend
 from dsmc.ir import types as t
 from dsmc.ir.expr import (
     Apply,
@@ -113,8 +113,10 @@ def _value(e: Expr, world: World, names: Mapping[str, Value]) -> Value:
 
 
 def _apply(e: Apply, world: World, names: Mapping[str, Value]) -> Value:
+    spend(OPERATION)
     if e.op is Op.ALL:
         assert isinstance(e.type, t.Set)
+        spend((t.size(e.type.of) or 0) * ELEMENT)
         return frozenset(t.values(e.type.of))
     if e.op is Op.IN and isinstance(among := e.args[1], Apply) and among.op is Op.RANGE:
         element, low, high = (_value(a, world, names) for a in (e.args[0], *among.args))
@@ -173,7 +175,7 @@ def field(value: Value, case: int, index: int) -> Value:
 
 
 def _call(function: str, args: list[Value], world: World) -> Value:
-    poll()
+    spend(OPERATION)
     definition = world.functions[function]
     if world.depth >= MAX_DEPTH:
         raise RangeError(f"calls nested deeper than {MAX_DEPTH}")
@@ -220,7 +222,7 @@ def _bindings(
         return
     first, *rest = binders
     for value in members(first.domain.type, _value(first.domain, world, names)):
-        poll()
+        spend(OPERATION)
         inner = {**names, first.name: value}
         if _value(first.where, world, inner):
             yield from _bindings(tuple(rest), world, inner)

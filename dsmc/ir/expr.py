@@ -12,8 +12,9 @@ import operator
 from collections.abc import Callable, Iterator, Mapping
 from typing import TypeAlias, assert_never
 
+from dsmc.base.budget import counting, spend
 from dsmc.base.frozen import Node, replace
-from dsmc.base.limits import due, poll
+from dsmc.base.limits import due
 from dsmc.ir import types as t
 from dsmc.ir.names import own
 from dsmc.ir.ops import Op
@@ -171,8 +172,8 @@ _LEAVES = frozenset({Lit, Local, Global})
 
 def children(e: Expr) -> tuple[Expr, ...]:
     """The expressions directly inside one."""
-    if due:
-        poll()
+    if due or counting:
+        spend()
     match e:
         case Apply() | Make() | Call() | Observe():
             return e.args

@@ -12,6 +12,7 @@ import operator
 from collections.abc import Callable
 from typing import Any, TypeAlias
 
+from dsmc.base.budget import ELEMENT, spend
 from dsmc.base.frozen import Frozen
 from dsmc.ir import signatures as s
 from dsmc.ir import types as t
@@ -194,7 +195,13 @@ def _take(bag: tuple[Any, ...], x: Any) -> tuple[Any, ...]:
     return bag[:i] + bag[i + 1 :]
 
 
+def _interval(low: int, high: int) -> frozenset[int]:
+    spend(max(0, high - low) * ELEMENT)
+    return frozenset(range(low, high + 1))
+
+
 def _subsets(s: frozenset[Any]) -> frozenset[frozenset[Any]]:
+    spend(1 << min(len(s), 64))
     members = sorted(s)
     return frozenset(
         frozenset(m for i, m in enumerate(members) if bits >> i & 1)
@@ -373,7 +380,7 @@ OPS: dict[Op, OpInfo] = {
     Op.RANGE: OpInfo(
         _infix(".."),
         s.interval_set,
-        lambda a, b: frozenset(range(a, b + 1)),
+        _interval,
         "The integers between two inclusive bounds. The range is empty if the first exceeds the second.",
         ("1..3 == {1, 2, 3}", "2..1 == {}", "-1..1 == {-1, 0, 1}"),
         can_fail=_never,

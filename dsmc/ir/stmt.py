@@ -10,6 +10,7 @@ import operator
 from collections.abc import Callable, Iterator, Mapping
 from typing import Any, TypeAlias, TypeGuard, cast
 
+from dsmc.base.budget import spend
 from dsmc.base.frozen import Node, replace
 from dsmc.ir import expr
 from dsmc.ir import types as t
@@ -363,6 +364,7 @@ def map_parts(
     """The statement with each expression and each block directly inside it replaced: itself where nothing
     changes.
     """
+    spend()
 
     def mapped(value: Any) -> Any:
         kind = type(value)

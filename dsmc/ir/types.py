@@ -18,6 +18,7 @@ from collections.abc import Iterator
 from itertools import chain, combinations, product
 from typing import Any, TypeAlias, TypeGuard
 
+from dsmc.base.budget import spend
 from dsmc.base.frozen import Frozen
 
 Value: TypeAlias = Any
@@ -217,13 +218,15 @@ def size(type: Type) -> int | None:
         case Enum() | Symbols() | Role() | NodeId():
             return names_count(type)
         case Option() | Tuple() | Record() | Message():
+            spend()
             return _sum(_product(size(of) for _, of in fields) for _, fields in cases(type))
         case Set(of):
             return _power(2, size(of))
         case Map(key, value):
             return _power(size(value), size(key))
         case Seq(of, bound):
-            return None if bound is None else _sum(_power(size(of), n) for n in range(bound + 1))
+            lengths = range(min(bound or 0, MAX_DENSE + 1) + 1)  # `_power` cuts longer ones
+            return None if bound is None else _sum(_power(size(of), n) for n in lengths)
         case Bag(of, bound):
             return None if bound is None else _power(bound + 1, size(of))
         case Unknown() | Empty():
@@ -302,9 +305,9 @@ def values(type: Type) -> Iterator[Value]:
             return
 
 
-@functools.cache
 def parts(type: Type) -> tuple[Type, ...]:
     """The types that a type is made of."""
+    spend()
     match type:
         case Option(of) | Set(of) | Seq(of) | Bag(of):
             return (of,)
@@ -345,6 +348,7 @@ def show(type: Type) -> str:
         case Option(of):
             return f"option<{show(of)}>"
         case Tuple(items):
+            spend()
             return f"({', '.join(map(show, items))})"
         case Message():
             return type.name or "message"
@@ -382,6 +386,7 @@ def default(type: Type) -> Value:
         case Option():
             return (0,)
         case Tuple() | Record() | Message():
+            spend()
             return (0, *map(default, field_types(type, 0)))
         case Set():
             return frozenset()

@@ -399,6 +399,14 @@ CODES: dict[str, Page] = {
         "The generated program supports about 90 nested blocks and 200 nested parentheses. Use"
         " functions or `match` to reduce the nesting.",
     ),
+    "D419": Page(
+        "spec too large",
+        "A file is too long, or the spec grows too large when its imports, components, types, constants"
+        " and procedures are expanded. The usual causes are a huge range or count, and a chain of"
+        " definitions that each use the previous one twice. `docs/limits.md` lists the sizes.",
+        "const S = 0..1000000000\n" + _VAR,
+        "const S = 0..1000\n" + _VAR,
+    ),
     "D420": Page(
         "invalid search setting",
         "In a model, `explore` is followed by `while` and a condition, by a strategy (`breadth first`,"

@@ -8,6 +8,7 @@ from collections.abc import Iterable
 from dsmc.base.diagnostics import Diagnostic, Mistakes
 from dsmc.base.frozen import replace
 from dsmc.checker.expectations import list_pins, refuse_unknown
+from dsmc.checker.limited import enforce_limits
 from dsmc.checker.options import Options, Report
 from dsmc.checker.results import Surprise
 from dsmc.checker.tolerance.inference import is_witness
@@ -34,7 +35,8 @@ def add_pins(report: Report, options: Options, check: Checker, watch: Watcher | 
     try:
         if report.interrupted:
             raise KeyboardInterrupt
-        found = compare_pins(find_tolerance(report.job, options, check, watch), names)
+        with enforce_limits(options.limits):
+            found = compare_pins(find_tolerance(report.job, options, check, watch), names)
         unmet, interrupted = found.surprises, found.interrupted
     except (KeyboardInterrupt, MemoryError) as error:
         stop = stop_of(error)

@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 
-from dsmc.base.frozen import replace
-from dsmc.base.source import Span
+from dsmc.base.frozen import Node, replace
+from dsmc.base.source import Source, Span
 from dsmc.frontend.lower.build import names_of
 from dsmc.frontend.lower.clocks import clocks
 from dsmc.frontend.lower.deadlines import deadlines, describe_deadline
@@ -37,6 +37,7 @@ from dsmc.frontend.lower.scratch import scratch
 from dsmc.frontend.lower.signatures import signatures
 from dsmc.frontend.lower.simplify import simplified
 from dsmc.frontend.lower.timers import timers
+from dsmc.frontend.sizes import limit_size
 from dsmc.ir import stmt as s
 from dsmc.ir.protocol import Program
 from dsmc.ir.system import Assertion, NoError, Property, System, order_actions
@@ -53,10 +54,19 @@ PASSES: tuple[Pass, ...] = (
 
 
 def lower(program: Program, passes: tuple[Pass, ...] | None = None) -> System:
-    """The system of a checked spec: variables, actions and properties, nothing else."""
-    for one in passes or PASSES:
-        program = one(program)
-    return _system(program)
+    """The system of a checked spec: variables, actions and properties, nothing else. Raises `Mistakes`."""
+    with limit_size("lowering it", _list_sources(program)):
+        for one in passes or PASSES:
+            program = one(program)
+        return _system(program)
+
+
+def _list_sources(program: Program) -> Iterator[Source]:
+    code = (*program.functions, *program.procs, *program.codes, *program.actions)
+    parts = (*code, *program.variables, *program.properties)
+    yield from (part.span.source for part in parts if isinstance(part, Node))
+    for one in program.abstractions:
+        yield from _list_sources(one.program)
 
 
 def _system(program: Program) -> System:

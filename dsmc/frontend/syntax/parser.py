@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable, Iterator
 from importlib import resources
+from itertools import islice
 from typing import Any
 
 from lark import Lark, Token, Tree
@@ -15,6 +16,7 @@ from dsmc.base.diagnostics import Diagnostic, Problems
 from dsmc.base.frozen import Frozen, Node, replace
 from dsmc.base.limits import poll
 from dsmc.base.source import Source, Span
+from dsmc.frontend.sizes import TOO_LARGE
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.braces import mended
 from dsmc.frontend.syntax.build import build
@@ -24,7 +26,7 @@ from dsmc.frontend.syntax.inequality import as_inequality, find_candidates
 from dsmc.frontend.syntax.layout import Layout
 from dsmc.frontend.syntax.recognize import Recognizer
 from dsmc.frontend.syntax.repair import parse_tokens, unknown_text
-from dsmc.frontend.syntax.sizes import find_oversized
+from dsmc.frontend.syntax.sizes import MAX_TOKENS, find_oversized, report_length
 from dsmc.frontend.syntax.tables import load_parser
 
 #: Tokens that the parser never sees but the formatter and the layout need.
@@ -55,10 +57,21 @@ class Parsed(Frozen):
         return self.docs.get(node.span.start, "")
 
 
+def list_files(files: tuple[Parsed, ...], seen: set[str] | None = None) -> Iterator[Parsed]:
+    """Yield the files of a spec and of the abstract specs that it refines, each once."""
+    seen = set() if seen is None else seen
+    for parsed in files:
+        if parsed.source.name not in seen:
+            seen.add(parsed.source.name)
+            for _, abstract in parsed.refined:
+                yield from list_files(abstract, seen)
+            yield parsed
+
+
 def parse(source: Source) -> Parsed:
     """The syntax tree of a file, and every syntax error in it."""
     parsed = _parse(source, source.text)
-    if not parsed.problems:
+    if all(problem.code == TOO_LARGE for problem in parsed.problems):
         return parsed
     text, comments = blank_foreign_comments(source)
     parsed = _parse(source, text) if comments else parsed
@@ -75,11 +88,11 @@ def _count_unexplained(parsed: Parsed) -> int:
     return sum(problem.code != "D107" for problem in parsed.problems)
 
 
-def tokenize(source: Source) -> list[Token]:
-    """All tokens of a text, with comments, newlines and spaces."""
+def tokenize(source: Source, most: int | None = None) -> list[Token]:
+    """All tokens of a text, or the first `most`, with comments, newlines and spaces."""
     lexing = LexerThread.from_text(_lexer(), source.text)
     tokens = []
-    for token in lexing.lex(None):  # type: ignore[no-untyped-call]
+    for token in islice(lexing.lex(None), most):  # type: ignore[no-untyped-call]
         poll()
         tokens.append(token)
         if token.type == "OTHER" and token.isspace():  # such as a pasted no-break space
@@ -105,7 +118,9 @@ def _parse(source: Source, text: str) -> Parsed:
     """Parse `text`, which is the source with some characters replaced by as many others."""
     problems = Problems()
     layout = Layout()
-    every = tokenize(Source(source.name, text))
+    every = tokenize(Source(source.name, text), MAX_TOKENS + 1)
+    if len(every) > MAX_TOKENS:
+        return Parsed(ast.File(()), source, {}, (report_length(source),), frozenset())
     known = list(_known(every, source, problems))
     balanced, unclosed = mended(known, source)
     problems.extend(unclosed)

@@ -1,16 +1,25 @@
-"""Rejects input on which later phases would spend quadratic time."""
+"""Rejects input on which later phases would spend too much time."""
 
 from __future__ import annotations
 
 from lark import Token, Tree
 
 from dsmc.base.diagnostics import Diagnostic
-from dsmc.base.source import Source, Span
+from dsmc.base.source import NOWHERE, Source, Span
+from dsmc.frontend.sizes import TOO_LARGE
 
 #: Python's own default for converting text to an integer, which cannot be interrupted.
 MAX_DIGITS = 4300
 #: Nested blocks and `if` statements; each `else if` is one level.
 MAX_NESTING = 1000
+#: The tokens of one file, including comments, spaces and line ends.
+MAX_TOKENS = 500_000
+
+
+def report_length(source: Source) -> Diagnostic:
+    """Return the error for a file with too many tokens."""
+    message = f"`{source.name}` is too large: it has more than {MAX_TOKENS:,} tokens"
+    return Diagnostic(TOO_LARGE, message, NOWHERE, "", "replace repeated code with parameters")
 
 
 def find_oversized(tree: Tree[Token], source: Source) -> Diagnostic | None:

@@ -4,6 +4,7 @@ field in a variable that is given no first value.
 
 from __future__ import annotations
 
+from dsmc.base.budget import spend
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck import constants, expressions, traffic
 from dsmc.frontend.typecheck.scope import CONSTANT, NO_FIELDS, Env, Fields, Mode, Scope
@@ -51,6 +52,7 @@ def first(scope: Scope, of: Type, env: Env) -> x.Expr | None:
 
 
 def _first_case(scope: Scope, of: t.Variant, env: Env) -> x.Expr | None:
+    spend()
     name, kinds = t.cases(of)[0]
     if isinstance(of, t.Message) and of.name:
         name = f"{of.name}.{name}"

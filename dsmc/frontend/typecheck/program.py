@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
-from dsmc.base.diagnostics import Diagnostic, Problems
+from dsmc.base.diagnostics import Diagnostic, Mistakes, Problems
 from dsmc.base.frozen import Frozen, replace
 from dsmc.base.source import NOWHERE
+from dsmc.frontend.sizes import limit_size
 from dsmc.frontend.syntax import ast
-from dsmc.frontend.syntax.parser import Parsed
+from dsmc.frontend.syntax.parser import Parsed, list_files
 from dsmc.frontend.typecheck import (
     assumptions,
     binding,
@@ -52,6 +53,14 @@ class Checked(Frozen):
 
 def check_spec(files: tuple[Parsed, ...], instance: Instance) -> Checked:
     """Check a spec, given as its files in order (those it imports first)."""
+    try:
+        with limit_size("expanding and checking it", (one.source for one in list_files(files))):
+            return _check_spec(files, instance)
+    except Mistakes as too_large:
+        return Checked(None, too_large.diagnostics)
+
+
+def _check_spec(files: tuple[Parsed, ...], instance: Instance) -> Checked:
     files, instance, errors = expand(files, instance)
     problems = Problems()
     scope, items = scope_of(files, instance, problems)

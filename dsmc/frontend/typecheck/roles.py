@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from dsmc.base.budget import spend
 from dsmc.base.frozen import replace
 from dsmc.base.source import Span
 from dsmc.frontend.syntax import ast
@@ -208,6 +209,7 @@ def _process(scope: Scope, member: ast.Process, env: Env, before: int) -> Proces
     """A process of a role that has so many threads of other ones `before`."""
     name = member.name.text if member.name else ""
     count = constants.count(scope, member.count, "process", 1) if member.count else 1
+    spend(count)  # lowering makes a value for each thread
     thread = scope.fresh(name or "thread")
     if member.name is not None:
         names.check_unused(scope, member.name, env)

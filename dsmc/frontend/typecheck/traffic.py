@@ -8,8 +8,8 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 
+from dsmc.base.budget import spend
 from dsmc.base.frozen import Node
-from dsmc.base.limits import poll
 from dsmc.frontend.syntax import ast
 
 #: Stands for every message: a message that is held in a variable was sent.
@@ -87,7 +87,7 @@ def inside(node: Node) -> Iterator[Node]:
 
 def children(node: Node) -> Iterator[Node]:
     """Yield the nodes directly in a node of the syntax tree."""
-    poll()
+    spend()
     for field in node._fields:
         value = getattr(node, field)
         for child in value if isinstance(value, tuple) else (value,):

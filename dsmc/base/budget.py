@@ -1,0 +1,80 @@
+"""A counted limit on the work of the front end, for input that expands exponentially.
+
+A *step* is making or visiting one node of a tree or type. Unlike a time limit, the count is the same
+in every run. `frontend.sizes` reports a budget that is used up.
+"""
+
+from __future__ import annotations
+
+import threading
+from collections.abc import Iterator
+from contextlib import contextmanager
+
+from dsmc.base.limits import due, poll
+
+#: The budget of each phase, and what a character of source adds, so that a spec is never too large
+#: only for being long.
+BASE_STEPS, STEPS_PER_CHARACTER = 500_000, 10
+#: The steps for evaluating one operation of a constant, and for making one element of a set. They
+#: are cheaper than a node, which every later pass visits again.
+OPERATION, ELEMENT = 1 / 5, 1 / 16
+#: The base in a `hurry`, which lasts less than the slack of a time limit.
+_HURRIED_STEPS = 20_000
+
+#: The threads that have a budget. Hot code tests it to save the call of `spend`.
+counting: set[int] = set()
+
+
+class BudgetError(Exception):
+    """The steps of `count_steps` are used up."""
+
+
+class _Local(threading.local):
+    is_hurried = False
+    #: The steps that are left, in a list because that is faster to update.
+    left: list[float] | None = None
+
+
+_local = _Local()
+
+
+def spend(steps: float = 1) -> None:
+    """Count steps, if this thread has a budget, and poll. Call it before the work that it counts."""
+    if counting and (left := _local.left) is not None:
+        left[0] -= steps
+        if left[0] < 0:
+            raise BudgetError
+    if due:
+        poll()
+
+
+def is_counting() -> bool:
+    """Return whether this thread is inside `count_steps`."""
+    return _local.left is not None
+
+
+def find_budget(characters: int) -> int:
+    """Return the steps of one phase for source of this length."""
+    return (_HURRIED_STEPS if _local.is_hurried else BASE_STEPS) + STEPS_PER_CHARACTER * characters
+
+
+@contextmanager
+def count_steps(steps: int) -> Iterator[None]:
+    """Make `spend` raise once the block has used these steps. Blocks must not be nested."""
+    try:
+        _local.left = [steps]
+        counting.add(threading.get_ident())
+        yield
+    finally:
+        counting.discard(threading.get_ident())
+        _local.left = None
+
+
+@contextmanager
+def hurry() -> Iterator[None]:
+    """Make the budgets in the block small, for work that has to be done after a limit."""
+    before, _local.is_hurried = _local.is_hurried, True
+    try:
+        yield
+    finally:
+        _local.is_hurried = before

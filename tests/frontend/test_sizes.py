@@ -1,0 +1,137 @@
+"""Input that expands beyond the front end's budget is rejected, and shared files are handled once."""
+
+import pytest
+
+import dsmc
+from dsmc.base import budget
+from dsmc.frontend import lower, project
+from dsmc.frontend.compile import compile_job
+from dsmc.frontend.syntax import parser
+from dsmc.frontend.typecheck import program
+
+COUNTER = "var n: 0..2 = 0\naction up when n < 2 { n += 1 }\ninvariant ok { n <= 2 }\n"
+
+
+def chain(first: str, step: str, last: str, depth: int) -> str:
+    """In `step` and `last`, `@` is the number of a definition and `%` that of the one before."""
+    lines = [step.replace("@", str(i)).replace("%", str(i - 1)) for i in range(1, depth + 1)]
+    return "\n".join([COUNTER, first, *lines, last.replace("@", str(depth))])
+
+
+CHAINS = {
+    "components": (
+        "component C0 { var x: bool = false }",
+        "component C@ { use a: C%; use b: C% }",
+        "role R { use c: C@ }",
+    ),
+    "procedures": ("proc p0() { n := 1 }", "proc p@() { p%(); p%() }", "action a { p@() }"),
+    "functions": ("fun f0(): bool = true", "fun f@(): bool = f%() == f%()", "const K = f@()"),
+    "generic functions": (
+        "fun f0<T>(a: T): bool = a == a",
+        "fun f@<T>(a: T): bool = f%((a, a))",
+        "invariant p { f@(n) }",
+    ),
+    "aliases": ("type T0 = bool", "type T@ = (T%, T%)", "var v: T@"),
+    "generic aliases": ("type T0<X> = (X, X)", "type T@<X> = T%<T%<X>>", "var v: T@<bool>"),
+    "messages": ("record T0 { a: bool }", "record T@ { a: T%, b: T% }", "message M(a: T@)"),
+}
+#: `@` is a size.
+COUNTS = {
+    "range": "const S = 0..@",
+    "subsets": "const S = subsets(0..@ mod 61)",
+    "quantifier": "assume forall a in 0..@ mod 999, b in 0..@ mod 999: a + b >= 0",
+    "formula": "ltl l { forall a in 0..@ mod 999, b in 0..@ mod 999: always (n == a until n == b) }",
+    "threads": "role R { process m[@] { n := 1 } }",
+}
+
+
+@pytest.fixture(autouse=True)
+def small_budget(monkeypatch):
+    monkeypatch.setattr(budget, "BASE_STEPS", 4000)
+    monkeypatch.setattr(budget, "STEPS_PER_CHARACTER", 0)
+
+
+@pytest.fixture
+def load(tmp_path):
+    def load(text, name="spec"):
+        path = tmp_path / f"{name}.dsm"
+        path.write_text(text, encoding="utf-8")
+        return dsmc.load(path)[0]
+
+    return load
+
+
+def expect_refusal(job):
+    with pytest.raises(dsmc.SpecError) as raised:
+        dsmc.check(job)
+    (error,) = raised.value.diagnostics
+    assert error.code == "D419"
+    assert error.span.source.name.endswith(".dsm")
+
+
+@pytest.mark.parametrize("name", CHAINS)
+def test_doubling_definitions_are_rejected(name, load):
+    assert compile_job(load(chain(*CHAINS[name], 1))).actions
+    expect_refusal(load(chain(*CHAINS[name], 40)))
+
+
+@pytest.mark.parametrize("name", COUNTS)
+def test_huge_counts_are_rejected(name, load):
+    assert compile_job(load(COUNTER + COUNTS[name].replace("@", "2"))).actions
+    expect_refusal(load(COUNTER + COUNTS[name].replace("@", "1000000555")))
+
+
+def test_doubling_imports_are_rejected(load):
+    job = load(COUNTER, "f0")
+    for i in range(30):
+        job = load(f'import "f{i}.dsm" as a\nimport "f{i}.dsm" as b', f"f{i + 1}")
+    expect_refusal(job)
+
+
+def test_a_long_spec_has_a_larger_budget(load, monkeypatch):
+    job = load(COUNTER + "".join(f"action a{i} when n == 1 {{ n := 0 }}\n" for i in range(150)))
+    expect_refusal(job)
+    monkeypatch.undo()
+    monkeypatch.setattr(budget, "BASE_STEPS", 0)
+    assert len(compile_job(job).actions) == 151
+
+
+def test_a_file_with_too_many_tokens_is_rejected(load, monkeypatch):
+    monkeypatch.setattr(parser, "MAX_TOKENS", 20)
+    with pytest.raises(dsmc.SpecError, match="D419"):
+        load(COUNTER)
+
+
+def count_calls(monkeypatch, owner, name):
+    original, calls = getattr(owner, name), []
+    monkeypatch.setattr(owner, name, lambda *args: calls.append(args) or original(*args))
+    return calls
+
+
+def test_a_spec_that_is_refined_twice_is_handled_once(load, monkeypatch):
+    loaded, job = count_calls(monkeypatch, project, "_mentions"), load(COUNTER, "f0")
+    for i in range(12):
+        loaded.clear()
+        refines = f'refines a of "f{i}.dsm" {{}}\nrefines b of "f{i}.dsm" {{}}'
+        job = load(COUNTER + refines, f"f{i + 1}")
+    assert len(loaded) == len(job.all_files) == 13
+    checked = count_calls(monkeypatch, program, "check_items")
+    lowered = count_calls(monkeypatch, lower, "_system")
+    compile_job(job)
+    assert len(checked) == len(lowered) == 2
+
+
+def test_other_constants_give_another_abstract_spec(load):
+    load("const N = 0\nvar n: 0..2 = 0\naction up when n < N { n += 1 }", "abstract")
+    refines = (f'refines r{n} of "abstract.dsm" {{ const N = {n} }}' for n in (2, 1))
+    report = dsmc.check(load(COUNTER + "\n".join(refines)))
+    assert [report[name].word for name in ("r2", "r1")] == ["holds", "violated"]
+
+
+@pytest.mark.parametrize("line", ['import "@"', 'import "@" as a', 'refines r of "@" {}'])
+@pytest.mark.parametrize("name", ["loop.dsm", "loop.dsm/inner.dsm", "long" * 99, "/dev/zero"])
+def test_an_unreadable_file_is_a_coded_error(line, name, load, tmp_path, monkeypatch):
+    monkeypatch.setattr("dsmc.base.source.MAX_BYTES", 1000)
+    (tmp_path / "loop.dsm").symlink_to("loop.dsm")
+    with pytest.raises(dsmc.SpecError, match="D701"):
+        load(COUNTER + line.replace("@", name))
