@@ -15,7 +15,7 @@ from dsmc.base.diagnostics import Diagnostic, Mistakes, Problems, did_you_mean
 from dsmc.base.frozen import Frozen, replace
 from dsmc.base.source import COMMAND_LINE, NOWHERE, Source, Span
 from dsmc.frontend.syntax import ast
-from dsmc.frontend.syntax.parser import Parsed, parse
+from dsmc.frontend.syntax.parser import Parsed, list_files, parse
 from dsmc.frontend.typecheck.instance import Instance
 from dsmc.frontend.typecheck.models import Expectation, Model, Settings, models_of
 from dsmc.frontend.typecheck.program import check_spec
@@ -70,19 +70,10 @@ class Job(Frozen):
     @property
     def all_files(self) -> tuple[Parsed, ...]:
         """The files of the spec and of the abstract specs that it refines."""
-        return tuple(_list_files(self.files, set()))
+        return tuple(list_files(self.files))
 
     def __repr__(self) -> str:
         return f"<Job {self.path}{'::' * bool(self.name)}{self.name}>"
-
-
-def _list_files(files: tuple[Parsed, ...], seen: set[str]) -> Iterator[Parsed]:
-    for parsed in files:
-        if parsed.source.name not in seen:
-            seen.add(parsed.source.name)
-            for _, abstract in parsed.refined:
-                yield from _list_files(abstract, seen)
-            yield parsed
 
 
 def jobs_in(path: Path, overrides: Overrides = Overrides()) -> tuple[Job, ...]:  # noqa: B008

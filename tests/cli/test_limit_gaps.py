@@ -20,20 +20,19 @@ from tests.frontend.test_sizes import CHAINS, COUNTER, chain
 SPEC = """
 const N: 1..2 = 1
 event done
+history reg: register<bool> = false
 component Flag { var set_: bool = false }
 role R[N] {
   use flag: Flag
   var x: bool = false
+  action w when not x { begin reg.write(true); end reg.write; x := true }
   action a when not x { x := true; emit done }
 }
 faults { crash R at most 1 }
 invariant ok { forall r in R: r.x or not r.x }
 model m { expect ok tolerates { crash R at most 1 } }
 """
-COMMANDS = (
-    "check", "test", "simulate", "prove", "cap", "classify", "selfcheck", "mutate", "tolerate",
-    "solve --vary N", "graph", "log check R.1.jsonl", "testgen",
-)  # fmt: skip
+COMMANDS = "check test simulate prove cap classify mutate tolerate graph".split()
 LIMITS = dsmc.Limits(seconds=1000)
 
 
@@ -86,7 +85,7 @@ def expire_in(monkeypatch):
 
 
 @pytest.mark.sampled
-@pytest.mark.parametrize("command", COMMANDS)
+@pytest.mark.parametrize("command", [*COMMANDS, "solve --for N -p ok", "log check R.1.jsonl"])
 def test_commands_compile_only_under_their_limit(command, write, has_limit):
     words = command.split()
     words.insert(2 if words[0] == "log" else 1, write(SPEC))
@@ -98,7 +97,7 @@ def test_commands_compile_only_under_their_limit(command, write, has_limit):
 def test_functions_compile_only_under_their_limit(write, has_limit):
     (job,) = dsmc.load(write(SPEC))
     has_limit.clear()
-    assert dsmc.check(job, dsmc.Options(limits=LIMITS)).as_expected
+    assert not dsmc.check(job, dsmc.Options(limits=LIMITS)).surprises
     assert dsmc.check_logs("spec.dsm", "R.1.jsonl", limits=LIMITS).conforms
     assert set(has_limit) == {True}
 
@@ -107,9 +106,10 @@ def test_components_are_not_expanded_again_after_a_limit(write, has_limit, expir
     (job,) = dsmc.load(write(chain(*CHAINS["components"], 30)))
     has_limit.clear()
     monkeypatch.setattr(budget, "BASE_STEPS", 10**12)
+    monkeypatch.setattr(budget, "STEPS_PER_CHARACTER", 0)
     expire_in(budget, "find_budget")
     report = dsmc.check(job, dsmc.Options(limits=LIMITS))
-    assert report["ok"].word == "unknown"
+    assert report.result("ok").word == "unknown"
     assert set(has_limit) == {True}
 
 
@@ -145,14 +145,16 @@ def refine(write, hidden):
 def test_abstract_states_are_limited_while_they_are_generated(hidden, write, monkeypatch):
     monkeypatch.setattr(tracking, "MOST_STATES", 20)
     report = dsmc.check(dsmc.load(refine(write, hidden))[0])
-    assert report["ok"].word == "holds"
-    assert "more than 20 abstract states" in report["r"].note
+    assert report.result("ok").word == "holds"
+    assert "more than 20 abstract states" in report.result("r").note
 
 
 @pytest.mark.parametrize("command", ["check --threads 1", "check --threads 2", "simulate"])
 def test_an_observer_polls_under_the_c_engine(command, write, expire_in):
     """The abstract spec has no end of work after the first concrete step."""
-    loops = "action t(i in 0..1000000, j in 0..1000000) when n == 1 and i * j mod 7 == 9 + n { h := i }"
+    loops = (
+        "action t(i in 0..1000000, j in 0..1000000) when n == 1 and i * j mod 7 == 9 + n { h := i }"
+    )
     expire_in(tracking.Tracker, "after")
     words = [*command.split(), refine(write, f" = 0\n{loops}"), "--engine", "c"]
     result = CliRunner().invoke(main, [*words, "--max-time", "1000"])

@@ -125,7 +125,7 @@ def test_other_constants_give_another_abstract_spec(load):
     load("const N = 0\nvar n: 0..2 = 0\naction up when n < N { n += 1 }", "abstract")
     refines = (f'refines r{n} of "abstract.dsm" {{ const N = {n} }}' for n in (2, 1))
     report = dsmc.check(load(COUNTER + "\n".join(refines)))
-    assert [report[name].word for name in ("r2", "r1")] == ["holds", "violated"]
+    assert [report.result(name).word for name in ("r2", "r1")] == ["holds", "violated"]
 
 
 @pytest.mark.parametrize("line", ['import "@"', 'import "@" as a', 'refines r of "@" {}'])

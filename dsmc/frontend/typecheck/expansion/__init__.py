@@ -8,11 +8,13 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterable, Iterator
+from contextlib import suppress
 from typing import Any
 
-from dsmc.base.diagnostics import Diagnostic, Note, Problems
+from dsmc.base.diagnostics import Diagnostic, Mistakes, Note, Problems
 from dsmc.base.frozen import Node, replace
 from dsmc.base.source import Span
+from dsmc.frontend.sizes import limit_size
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.parser import Parsed
 from dsmc.frontend.typecheck.expansion.instances import RoleExpander, set_constants
@@ -82,8 +84,10 @@ def annotate(errors: Iterable[Diagnostic], files: tuple[Parsed, ...]) -> tuple[D
 
 
 def list_items(files: tuple[Parsed, ...], instance: Instance = Instance()) -> list[ast.Declaration]:  # noqa: B008
-    """Return the expanded declarations of a spec."""
-    return [item for parsed in expand(files, instance)[0] for item in parsed.file.items]
+    """Return the expanded declarations of a spec, or those as written if it is too large."""
+    with suppress(Mistakes), limit_size("expanding it", (parsed.source for parsed in files)):
+        files = expand(files, instance)[0]
+    return [item for parsed in files for item in parsed.file.items]
 
 
 def _needs_expansion(item: ast.Declaration) -> bool:
