@@ -10,19 +10,24 @@ from bench.planted.faults import Edit
 from bench.planted.planting import StaleFault, edit_source, plant
 from dsmc.base.diagnostics import Mistakes
 from dsmc.checker.api import program_of
+from dsmc.frontend.syntax import ast
+from dsmc.frontend.typecheck.traffic import inside
 from dsmc.ir.faults import FAULTS
 from tests.support.common import is_evening
 from tests.support.fuzz import __main__ as command
-from tests.support.fuzz.compare import Way
-from tests.support.fuzz.coverage import find_constructs, list_constructs
+from tests.support.fuzz.compare import Comparison, Way
+from tests.support.fuzz.coverage import find_constructs, find_reductions, list_constructs
 from tests.support.fuzz.shrink import shrink
 from tests.support.fuzz.trial import find_failure, run_trial
-from tests.support.generator import forms, generate, load_text
+from tests.support.generator import apply_edit, forms, generate, load_text
 from tests.support.generator.code import Code
 from tests.support.generator.constructs import CONSTRUCTS
 from tests.support.generator.draft import Draft, Unavailable
-from tests.support.generator.faults import add_fault
+from tests.support.generator.faults import add_fault, add_fault_condition
+from tests.support.generator.grafts import GRAFTS, add_refusal
+from tests.support.generator.mutations import MUTATIONS
 from tests.support.generator.properties import MIXES
+from tests.support.generator.rewrites import REWRITES, count_in_loops, hold_field, hold_variables
 from tests.support.generator.shapes import SHAPES
 
 HOST = """spec host
@@ -33,6 +38,24 @@ role R[2] {
   on M(v) { n := v }
 }
 """
+
+
+#: It has a place for every mutation, graft and rewrite.
+BUSY = """spec busy
+message M(v: 0..2)
+event got(v: 0..2)
+role R[2] {
+  stable n: 0..2 = 0
+  action go when n == 0 and self == R.1 { n += 1; broadcast M(n) to R }
+  on M(v) when n < 2 {
+    if v > n { n := max(n, v); emit got(n) } else { n += 1 }
+    assert n != 2 or v == 1
+  }
+}
+faults { lose at most 1 when R.1.n == 1 }
+invariant low { R.1.n < 2 }
+"""
+ALL_REWRITES = tuple(dict.fromkeys(sum(REWRITES, ())))
 
 
 def expand_every_form():
@@ -81,6 +104,84 @@ def test_every_construct_and_fault_is_generated():
         if not missing:
             break
     assert not missing
+
+
+def summarise(text):
+    """Return what a rewrite preserves. An assertion is named after its line, which may change."""
+    report = Comparison(text).reference
+    return report.statistics.states, [(result.word, result.steps) for result in report.results]
+
+
+@pytest.mark.parametrize("rewrite", ALL_REWRITES)
+def test_a_rewrite_keeps_states_and_verdicts(rewrite):
+    texts = {apply_edit(Random(seed), BUSY, [rewrite]) for seed in range(4)}
+    assert BUSY not in texts
+    assert [summarise(text) for text in texts] == [summarise(BUSY)] * len(texts)
+
+
+@pytest.mark.parametrize("edit", dict.fromkeys((*MUTATIONS, *GRAFTS)))
+def test_mutations_and_grafts_give_other_valid_specs(edit):
+    text = apply_edit(Random(0), BUSY, [edit])
+    assert text != BUSY
+    program_of(load_text(text))
+
+
+def list_nodes(text, kind):
+    return [node for node in inside(load_text(text).files[-1].file) if isinstance(node, kind)]
+
+
+@pytest.mark.parametrize("of", ["bag<0..2>", "bag<0..2, 1>", "seq<0..2>", "set<(0..2, 0..9999)>"])
+def test_collections_reach_the_places_that_reductions_analyse(of):
+    texts = (apply_edit(Random(seed), BUSY, [hold_variables]) for seed in range(50))
+    text = next(text for text in texts if f"n: {of}" in text and " in n then" in text)
+    for kind in (ast.Action, ast.Handler, ast.FaultClause):
+        assert all("else 0" in node.when.span.text for node in list_nodes(text, kind))
+    for kind in (ast.AssertStatement, ast.Emit, ast.Broadcast, ast.Formula):
+        assert all("else 0" in node.span.text for node in list_nodes(text, kind))
+    assert summarise(text) == summarise(BUSY)
+
+
+def test_collections_reach_messages():
+    texts = (apply_edit(Random(seed), BUSY, [hold_field]) for seed in range(20))
+    types = {list_nodes(text, ast.Message)[0].fields[0].type.span.text[:3] for text in texts}
+    assert types >= {"bag", "seq", "set"}
+
+
+def test_some_values_are_read_only_by_loop_conditions():
+    def is_only_in_loops(text):
+        uses = [node for node in list_nodes(text, ast.Name) if node.ident.text == "v"]
+        tests = [loop.condition.span.text.split() for loop in list_nodes(text, ast.WhileStatement)]
+        return len(uses) == 1 + sum("v" in words for words in tests)  # the pattern binds it
+
+    assert not is_only_in_loops(BUSY)
+    texts = (apply_edit(Random(seed), BUSY, [count_in_loops]) for seed in range(20))
+    assert any(map(is_only_in_loops, texts))
+
+
+def test_faults_depend_on_variables_and_on_settings():
+    host = HOST + "faults { lose at most 1 }\n"
+    texts = [apply_edit(Random(seed), host, [add_fault_condition]) for seed in range(8)]
+    conditions = [list_nodes(text, ast.FaultClause)[0].when.span.text for text in texts]
+    assert any("R.1.n" in condition for condition in conditions)
+    assert any(condition.startswith("setting") for condition in conditions)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("shape", "role", "grafts", "reductions"),
+    [
+        ("tallies", "L", [add_refusal], {"tallies", "rejections"}),
+        ("epochs", "C", [], {"rounds", "rejections", "dead_messages"}),
+    ],
+)
+def test_several_reductions_apply_at_once(shape, role, grafts, reductions):
+    def find_applied(rng):
+        text = apply_edit(rng, SHAPES[shape].write(rng), grafts)
+        goal = f"invariant bounded {{ {role}.1.got <= 3 }}"
+        report = Comparison(text + goal).compare(Way("reduced", ("python", "no-slices")))
+        return find_reductions(report)
+
+    assert any(reductions <= find_applied(Random(seed)) for seed in range(40))
 
 
 @pytest.mark.parametrize("seed", range(1_000 if is_evening() else 12))

@@ -16,6 +16,7 @@ from dsmc.engine.doubts import ReductionError
 from dsmc.engine.outcome import Limits, Verdict
 from dsmc.engine.stop import Cause, cause_of
 from dsmc.ir import system as y
+from dsmc.reduce.monitors.rewrite import add_monitors
 from dsmc.reduce.plan import NO_REDUCTIONS, SWITCHES, Reductions, at_once
 from tests.support.fuzz import independent
 from tests.support.generator import load_text
@@ -40,6 +41,7 @@ _REFERENCE = Options(
 _OPTIONS = {
     "solver": "start the reductions that need a solver at once, too",
     "unordered": "try the unordered network in place of FIFO links at once",
+    "finer": "start each guarantee with the monitor that follows a false alarm",
     "python": "use the reference engine",
     "full": "also minimise traces, analyse faults and look for warnings",
 }
@@ -104,6 +106,9 @@ class Comparison:
         elif "unordered" in way.options:
             with mock.patch("dsmc.checker.explicit.variants.STATES_IN_QUEUES", 2):
                 report = _run(check_program, self.job, self._program, _configure(way))
+        elif "finer" in way.options:
+            with mock.patch("dsmc.reduce.monitors.rewrite.add_monitors", _add_finer_monitors):
+                report = _run(check_program, self.job, self._program, _configure(way))
         elif "full" in way.options:
             report = _run(check, self.job, _configure(way))
         else:
@@ -117,6 +122,12 @@ def is_out_of_time(report):
     stops = [report.statistics.stopped, *(result.note for result in report.results)]
     stops += (a.statistics.stopped if a.statistics else a.prepared for a in report.attempts)
     return Cause.TIME_LIMIT in map(cause_of, stops)
+
+
+def _add_finer_monitors(system, wanted, false_alarms):
+    names = [prop.name for prop in system.properties]
+    first = [names.index(observer.properties[0]) for observer in system.observers]
+    return add_monitors(system, wanted, [*first, *false_alarms])
 
 
 def _configure(way):

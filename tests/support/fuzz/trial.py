@@ -7,12 +7,14 @@ import os
 import time
 from collections import Counter
 from dataclasses import dataclass, field
+from itertools import chain, islice
 from random import Random
 
 from dsmc.base.diagnostics import Mistakes
 from dsmc.frontend.compile import raise_interpreter_limits
 from dsmc.ir import system as y
 from dsmc.ir import types as t
+from dsmc.reduce.monitors.dependencies import DependencyMonitor
 from dsmc.reduce.plan import SWITCHES
 from tests.support import protocols
 from tests.support.fuzz import independent
@@ -81,23 +83,28 @@ def find_failure(text, way):
 def _compare_all(trial, spec, only):
     trial.count("shapes", [spec.shape])
     trial.count("rejected drafts", spec.rejected.elements())
-    way = Way("oracle")
-    try:
-        comparison = Comparison(spec.text)
-        trial.count("constructs", find_constructs(comparison.job))
-        reference = comparison.reference
-        trial.count("verdicts", (f"{type(r.prop).__name__} {r.word}" for r in reference.results))
-        _compare_model(trial, spec, reference)
-        drawn = _draw_ways(Random(f"ways {trial.seed}"), SHAPES[spec.shape], reference)
-        for way in [only] if only else drawn:
-            report = comparison.compare(way)
-            is_late = report and is_out_of_time(report)
-            trial.count("comparisons", [way.name + " (out of time)" * bool(is_late)])
-            trial.count("reductions", find_reductions(report) if way.name == "reduced" else ())
-    except Disagreement as error:
-        trial.failure = Failure(spec.text, way, error.kind, str(error))
-    except Mistakes as mistakes:
-        trial.count("rejected drafts", [mistakes.diagnostics[0].code])
+    rng = Random(f"ways {trial.seed}")
+    for text in chain([spec.text], spec.draw_variants(Random(f"variants {trial.seed}"))):
+        way, is_variant = Way("oracle"), text != spec.text
+        try:
+            comparison = Comparison(text)
+            trial.count("constructs", find_constructs(comparison.job))
+            reference = comparison.reference
+            verdicts = (f"{type(r.prop).__name__} {r.word}" for r in reference.results)
+            trial.count("verdicts", () if is_variant else verdicts)
+            trial.count("shapes", ["(variants)"] * is_variant)
+            _compare_model(trial, spec, reference)
+            drawn = _draw_ways(rng, SHAPES[spec.shape], reference)
+            for way in [only] if only else islice(drawn, 1 if is_variant else None):
+                report = comparison.compare(way)
+                is_late = report and is_out_of_time(report)
+                trial.count("comparisons", [way.name + " (out of time)" * bool(is_late)])
+                trial.count("reductions", find_reductions(report) if way.name == "reduced" else ())
+        except Disagreement as error:
+            trial.failure = Failure(text, way, error.kind, str(error))
+            return
+        except Mistakes as mistakes:
+            trial.count("rejected drafts", [mistakes.diagnostics[0].code])
 
 
 def _compare_model(trial, spec, reference):
@@ -126,6 +133,8 @@ def _draw_ways(rng, shape, reference):
     yield Way("reduced", tuple(sorted(options)))
     if any(isinstance(system.variable(name).type, t.Map) for name in system.channels):
         yield Way("reduced", ("unordered",))
+    if any(map(DependencyMonitor.supports, system.observers)):
+        yield Way("reduced", ("finer", *sorted(options & {"python"})))
     if independent.applies(reference) and (shape.is_unbounded or rng.random() < 0.5):
         yield Way("oracle")
     if rng.random() < 0.1:

@@ -1,8 +1,9 @@
 """The generator of random protocol specs. CONTRIBUTING.md says how to extend it.
 
-A spec starts as a *shape* (`shapes/`): the text of a small protocol, in one of many variations. Random
-`constructs` and `faults` are added to it, whose code comes from the templates in `forms`. The result is
-explored, and gets `properties` that only a few of its states decide.
+A spec starts as a *shape* (`shapes/`): the text of a small protocol, in one of many variations, perhaps
+with one of the `mutations`. Random `constructs`, `grafts` and `faults` are added to it, whose code comes from
+the templates in `forms`. The result is explored, and gets `properties` that only a few of its states decide.
+Its *variants* express the same behaviour with other constructs (`rewrites`).
 """
 
 from __future__ import annotations
@@ -21,13 +22,18 @@ from dsmc.frontend.project import load_draft
 from tests.support.common import TooLarge
 from tests.support.generator.constructs import CONSTRUCTS, add_hazard
 from tests.support.generator.draft import Draft, Unavailable
-from tests.support.generator.faults import add_fault
+from tests.support.generator.faults import add_fault, add_fault_condition
+from tests.support.generator.grafts import GRAFTS
+from tests.support.generator.mutations import MUTATIONS
 from tests.support.generator.properties import MIXES, Properties, Sample, list_conditions
+from tests.support.generator.rewrites import REWRITES
 from tests.support.generator.shapes import SHAPES
 from tests.support.protocols import Protocol
 
 #: How often a spec gets the faults and properties that its shape asks for.
 _BIAS = 0.85
+#: How often a spec gets a mutation, a graft, and a condition on a fault of its shape.
+_MUTATED, _GRAFTED, _CONDITIONAL = 0.25, 0.45, 0.5
 
 
 @dataclass(frozen=True)
@@ -42,6 +48,13 @@ class Spec:
     @property
     def system(self):
         return compile_job(load_text(self.text))
+
+    def draw_variants(self, rng):
+        """Yield some rewritten texts. Rewrites do not resolve names, so a few of them are invalid."""
+        for rewrites in () if self.model else REWRITES:
+            is_drawn = rng.random() < SHAPES[self.shape].variants
+            if is_drawn and (text := apply_edit(rng, self.text, rewrites)) != self.text:
+                yield text
 
 
 class GenerationError(Exception):
@@ -77,9 +90,13 @@ def draw_draft(rng, shape, shrink=0):
     written = SHAPES[shape].write(rng)
     if isinstance(written, Protocol):
         return Draft(rng, written.text(), model=written)
+    if rng.random() < _MUTATED and not SHAPES[shape].is_unbounded:
+        written = apply_edit(rng, written, MUTATIONS)
     draft = Draft(rng, written)
     draft.is_unbounded = SHAPES[shape].is_unbounded
-    additions = [rng.choice(CONSTRUCTS) for _ in range(rng.choice((0, 0, 1, 1, 2, 3)) - shrink)]
+    additions = [functools.partial(_apply_one, GRAFTS)] * (shrink < 2 and rng.random() < _GRAFTED)
+    count = rng.choice((0, 0, 0, 1, 1, 2, 3)) - shrink - len(additions)
+    additions += [rng.choice(CONSTRUCTS) for _ in range(count)]
     additions += [add_hazard] * bool(draft.risk and rng.random() < 0.5)
     if SHAPES[shape].faults and rng.random() < _BIAS:
         additions.append(functools.partial(add_fault, name=rng.choice(SHAPES[shape].faults)))
@@ -87,10 +104,24 @@ def draw_draft(rng, shape, shrink=0):
     additions += [add_fault] * (rng.choice((0, 0, 0, 1, 1, 1, 1, 2)) - shrink)
     if SHAPES[shape].additions < 1 and rng.random() >= SHAPES[shape].additions:
         additions.clear()
-    for add in additions:
+    for add in additions + [add_fault_condition] * (rng.random() < _CONDITIONAL):
         with suppress(Unavailable):
             add(draft)
     return draft
+
+
+def apply_edit(rng, text, edits):
+    """Return a text after one of the edits that fit it, or unchanged if none does."""
+    draft = Draft(rng, text)
+    _apply_one(edits, draft)
+    return draft.text
+
+
+def _apply_one(edits, draft):
+    for edit in draft.rng.sample(edits, len(edits)):
+        with suppress(Unavailable):
+            edit(draft)
+            return
 
 
 def load_text(text):

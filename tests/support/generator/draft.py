@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from dataclasses import dataclass, field
 from itertools import count
 
@@ -23,6 +24,8 @@ class Owner:
     size: int
     end: int
     variables: dict[str, str] = field(default_factory=dict)
+    #: The variables whose type has a name. No property is derived for them.
+    hidden: set[str] = field(default_factory=set)
     #: The messages that it handles, and its guarded actions and timeouts.
     handles: list[str] = field(default_factory=list)
     guarded: list[str] = field(default_factory=list)
@@ -40,8 +43,15 @@ class Site:
     names: dict[str, str]
 
 
+def list_values(of):
+    """Return the literals of `bool` or of a short range, and nothing for another type."""
+    if bounds := re.fullmatch(r"(\d)\.\.(\d)", of):
+        return [str(n) for n in range(int(bounds[1]), int(bounds[2]) + 1)]
+    return ["false", "true"] * (of == "bool")
+
+
 class Draft:
-    """Edits are insertions at offsets of the shape's text, so its outline stays valid."""
+    """Edits refer to offsets of the shape's text, so its outline stays valid. They must not overlap."""
 
     def __init__(self, rng, text, model=None):
         self.rng, self._text = rng, text
@@ -59,10 +69,13 @@ class Draft:
         self.is_unbounded = False
         self.top = Owner("", 1, len(text))
         self.roles, self.sites, self.messages = [], [], {}
-        self._insertions, self._numbers = [], count(1)
+        self._edits = []
+        self._numbers = count(1 + max(map(int, re.findall(r"[a-z](\d+)\b", text)), default=0))
         parsed = parse(Source("shape", text))
         assert not parsed.problems, f"{parsed.problems[0].message} in\n{text}"
         self.declarations = parsed.file.items
+        aliases = (node for node in self.declarations if isinstance(node, ast.TypeAlias_))
+        self._aliases = {node.name.text: node.type.span.text for node in aliases}
         for node in self.declarations:
             if isinstance(node, ast.Message):
                 self.messages[node.name.text] = {f.name.text: f.type.span.text for f in node.fields}
@@ -78,11 +91,13 @@ class Draft:
     def _outline(self, owner, node):
         match node:
             case ast.Variable(storage, name, of) if storage != "ghost":
-                owner.variables[name.text] = of.span.text
+                owner.variables[name.text] = self._aliases.get(of.span.text, of.span.text)
+                if of.span.text in self._aliases:
+                    owner.hidden.add(name.text)
             case ast.Clock(name):
                 owner.observations += [f"p.{name.text} == {n}" for n in range(3)]
             case ast.Handler(pattern):
-                fields = zip(pattern.arguments, self.messages[pattern.message].values())  # noqa: B905
+                fields = zip(pattern.arguments, self.messages.get(pattern.message, {}).values())  # noqa: B905
                 names = {a.span.text: of for a, of in fields if a.span.text.isalpha()}
                 self.sites.append(Site(owner, node, names))
             case ast.QuorumHandler() | ast.Hook() | ast.Process():
@@ -99,9 +114,13 @@ class Draft:
     @property
     def text(self):
         text = self._text
-        for offset, addition in sorted(self._insertions, key=lambda one: one[0])[::-1]:
-            text = text[:offset] + addition + text[offset:]
+        for start, end, new in sorted(self._edits, key=lambda edit: edit[:2])[::-1]:
+            text = text[:start] + new + text[end:]
         return text
+
+    def list_nodes(self, kind):
+        """Return the nodes of some classes in the syntax tree of the shape."""
+        return [n for node in self.declarations for n in inside(node) if isinstance(n, kind)]
 
     def list_actions(self, owner):
         """Return the names of an owner's actions and timeouts, including those that were added."""
@@ -111,7 +130,13 @@ class Draft:
         return [node.name.text for node in members if isinstance(node, ast.Action | ast.Timeout)]
 
     def insert(self, offset, text):
-        self._insertions.append((offset, text))
+        self.splice(offset, offset, text)
+
+    def splice(self, start, end, text):
+        self._edits.append((start, end, text))
+
+    def replace(self, node, text):
+        self.splice(node.span.start, node.span.end, text)
 
     def add(self, owner, member):
         """Add a member to a role, or a declaration to the top level."""

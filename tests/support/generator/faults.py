@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dsmc.frontend.syntax import ast
 from dsmc.ir.faults import FAULTS, Takes
 from tests.support.generator import constructs
 from tests.support.generator.code import Code
@@ -50,17 +51,40 @@ def add_fault(draft, name=None):
     if name != "drift" and not is_unlimited:
         if draft.risk and draft.chance(0.4):
             clause.append(f"when {code.write_hazard()}")
-        elif draft.chance(0.15):
-            clause.append(f"when {code.expand('$bool')}")
+        elif draft.chance(0.3):
+            clause.append(f"when {_write_condition(draft, code)}")
     draft.declare(f"faults {{ {' '.join(filter(None, clause))} }}")
+
+
+def add_fault_condition(draft):
+    """Make one of the shape's own faults conditional. Raises `Unavailable`."""
+    clauses = draft.list_nodes(ast.FaultClause)
+    clause = draft.choose(c for c in clauses if "at most" in c.span.text and not c.when)
+    draft.insert(clause.span.end, f" when {_write_condition(draft, _look_from_outside(draft))}")
+
+
+def _write_condition(draft, code):
+    """A test of the protocol's variables, or of a setting that is fixed for the whole run."""
+    if draft.chance(0.5):
+        return code.expand("$bool")
+    name = draft.name("setting")
+    draft.declare(f"var {name}: bool in bool")
+    draft.top.observations.append(name)
+    return name
+
+
+def _look_from_outside(draft, role=None, fields=None):
+    """Return code that reads the top-level variables and those of a role's first node."""
+    role = role or draft.choose(draft.roles)
+    variables = {f"{role.name}.1.{name}": of for name, of in role.variables.items()}
+    return Code(draft, draft.top, readable=variables | draft.top.variables | (fields or {}))
 
 
 def _choose_target(draft, name, form):
     """Return the argument of a fault, and the scope of its condition."""
     role = draft.choose(draft.roles)
     node = f"{role.name}.1"
-    outside = {f"{node}.{name}": of for name, of in role.variables.items()} | draft.top.variables
-    code = Code(draft, draft.top, readable=outside)
+    code = _look_from_outside(draft, role)
     match form.takes:
         case Takes.ROLE:
             everyone = ", ".join(r.name for r in draft.roles)
@@ -70,7 +94,7 @@ def _choose_target(draft, name, form):
             return target, code if name == "outage" else Code(draft, role, readable=role.variables)
         case Takes.MESSAGE if draft.chance(0.4):
             kind = draft.choose(draft.messages)
-            return kind, Code(draft, draft.top, readable=outside | draft.messages[kind])
+            return kind, _look_from_outside(draft, role, draft.messages[kind])
         case Takes.LABEL:
             labels = (label for r in (draft.top, *draft.roles) for label in r.labels)
             return draft.choose(label for label in labels if label.startswith("call")), code

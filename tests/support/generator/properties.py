@@ -17,11 +17,13 @@ from dsmc.engine.liveness.formula import may_be
 from tests.support.common import TooLarge
 from tests.support.generator import forms
 from tests.support.generator.code import Code
-from tests.support.generator.draft import Unavailable
+from tests.support.generator.draft import Unavailable, list_values
 
 #: The most states of a generated spec. Of an unbounded one, only the first are sampled.
 STATES, _UNBOUNDED_STATES = 600, 100
 _CANDIDATES = 100
+#: The most properties that cover the reachable states, and the quiescent ones.
+_COVER, _QUIESCENT_COVER = 12, 6
 _CONTROL = re.compile(r"\.(at\(|finished|now)")
 _TEMPORAL = (
     "eventually {name} {{ {0} }}",
@@ -58,10 +60,12 @@ def list_conditions(draft):
     for owner in (draft.top, *draft.roles):
         prefix = "p." * bool(owner.name)
         for name, of in owner.variables.items():
-            if tests := _list_tests(prefix + name, of, owner):
+            if name not in owner.hidden and (tests := _list_tests(prefix + name, of, owner)):
                 (preferred if name in draft.added else groups).append((owner, tests))
-        if owner.name and draft.chance(0.3):
-            groups.append((owner, ["p.up"]))
+        if owner.name and re.search(
+            rf"(crash|restart|outage|byzantine) {owner.name}\b", draft.text
+        ):
+            (preferred if draft.chance(0.5) else groups).append((owner, ["p.up"]))
         labels = [f"p.at({label})" for label in owner.labels if not label.startswith("call")]
         preferred += [(owner, some) for some in (owner.observations, labels) if some]
         if draft.chance(0.2) and (actions := draft.list_actions(owner)):
@@ -87,9 +91,8 @@ def list_conditions(draft):
 
 
 def _list_tests(variable, text, owner):
-    if bounds := re.fullmatch(r"(\d)\.\.(\d)", text):
-        low, high = map(int, bounds.groups())
-        return [f"{variable} == {n}" for n in range(low, high + 1)] + [f"{variable} > {low}"]
+    if text != "bool" and (values := list_values(text)):
+        return [f"{variable} == {n}" for n in values] + [f"{variable} > {values[0]}"]
     for of in forms.TYPES.values():
         if of.text.replace("$role", owner.name) == text:
             tests = of.tests or [f"V == {value}" for value in of.values]
@@ -188,10 +191,28 @@ class Properties:
             missed, key=len, default=f"{one} and not {one}"
         )
 
+    def _find_cover(self, among, size):
+        """Return a conjunction for each class of states that no literal separates, or for some rare ones."""
+        literals, classes = self._sample.literals, [among] * bool(among)
+        for mask in literals.values():
+            classes = [part for one in classes for part in (one & mask, one & ~mask) if part]
+        classes.sort(key=lambda states: states.bit_count() ** 0.5 * self._draft.rng.random())
+        texts = []
+        for states in classes[:size]:
+            fitting = [text for text, mask in literals.items() if mask & states]
+            parts, left = [], among
+            while left != states or not parts:
+                parts.append(min(fitting, key=lambda text: (literals[text] & left).bit_count()))
+                left &= literals[parts[-1]]
+            texts.append(" and ".join(parts))
+        return texts
+
     def _write_safety(self, literals=None, witnesses=(0, 1, 2, 4, 4)):
         draft = self._draft
         rare, missed = self._find_sharp(self._sample.all, literals)
         texts = rare[: draft.choose(witnesses)]
+        if literals is None and draft.chance(0.65):
+            texts = self._find_cover(self._sample.all, _COVER)
         for text in texts + [missed] * (not texts or draft.chance(0.5)):
             if draft.chance(0.3):
                 yield f"reachable {draft.name('p')} {{ {text} }}"
@@ -227,8 +248,10 @@ class Properties:
         text = draft.choose((rare[0], rare[0], missed))
         if draft.chance(0.3):
             yield f"no deadlock\nfinal {{ not ({text}) }}"
-        else:
-            yield f"quiescent {draft.name('p')} {{ not ({text}) }}"
+            return
+        cover = self._find_cover(self._sample.quiescent, _QUIESCENT_COVER * draft.chance(0.8))
+        for one in (text, *cover):
+            yield f"quiescent {draft.name('p')} {{ not ({one}) }}"
 
     def _write_each(self):
         """Properties of a single condition, which one node alone can often decide."""

@@ -12,6 +12,7 @@ from tests.support.generator.shapes import (
     closure,
     decisions,
     elections,
+    epochs,
     histories,
     jobs,
     memory,
@@ -44,13 +45,15 @@ class Shape:
     is_unbounded: bool = False
     #: How often it may get random constructs and faults, most of which would rule out its reduction.
     additions: float = 1.0
+    #: How often each kind of variant is checked too. That matters most where reductions prove much.
+    variants: float = 0.12
 
 
 _SAFETY = (("safety",),)
 _IN_QUEUES = ("lose", "duplicate", "reorder", "omit send")
 SHAPES = {
     "rounds": Shape(quorums.write_rounds, 3),
-    "voting": Shape(quorums.write_voting, 8),
+    "voting": Shape(quorums.write_voting, 10),
     "queued voting": Shape(partial(quorums.write_voting, fifo=1), 2, mixes=_SAFETY),
     "refusals": Shape(notifications.write_refusals, 7, ("restart", "duplicate", "lose"), _SAFETY),
     "nacks": Shape(notifications.write_nacks, 3, mixes=_SAFETY),
@@ -62,12 +65,13 @@ SHAPES = {
         (*_SAFETY, ("rest",), ("ending",)),
         additions=0.5,
     ),
-    "closure": Shape(closure.write_closure, 4, mixes=_SAFETY),
+    "closure": Shape(closure.write_closure, 5, mixes=_SAFETY, variants=0.6),
     "faulty closure": Shape(
         closure.write_closure, 4, ("restart", "restart", "duplicate", "crash", "byzantine"), _SAFETY
     ),
-    "replication": Shape(replication.write_replication, 4, mixes=_SAFETY, additions=0.6),
-    "tallies": Shape(tallies.write_tallies, 6, mixes=_SAFETY),
+    "epochs": Shape(epochs.write_epochs, 16, mixes=_SAFETY, additions=0.8, variants=0.6),
+    "replication": Shape(replication.write_replication, 6, mixes=_SAFETY, additions=0.6),
+    "tallies": Shape(tallies.write_tallies, 12, mixes=_SAFETY, variants=0.6),
     "notifications": Shape(
         notifications.write_notifications, 8, mixes=(("lasting",),) * 3 + _SAFETY
     ),
@@ -83,27 +87,28 @@ SHAPES = {
     "queues": Shape(partial(calls.write_pipeline, fifo=1), 5, _IN_QUEUES, _SAFETY, 1.0),
     "rendezvous": Shape(calls.write_rendezvous, 3, mixes=(("temporal",), ("safety", "rest"))),
     "throws": Shape(throws.write_throws, 3, mixes=(("temporal",), ("rest",)), additions=0.5),
-    "jobs": Shape(jobs.write_jobs, 5, mixes=(("each",),), additions=0.25),
+    "jobs": Shape(jobs.write_jobs, 7, mixes=(("each",),), additions=0.25),
     "bounded retries": Shape(jobs.write_bounded_retries, 6, mixes=(("ending",),), additions=0.35),
-    "late faults": Shape(jobs.write_bounded_retries, 3, mixes=(("rest",),), additions=0.35),
+    "late faults": Shape(jobs.write_bounded_retries, 7, mixes=(("rest",),), additions=0.35),
     "gossip": Shape(calls.write_gossip, 1),
     "lock": Shape(
         memory.write_lock, 5, mixes=(("temporal",), ("temporal",), ("safety",)), solver=0.2
     ),
-    "stages": Shape(memory.write_stages, 8, solver=0.4),
+    "stages": Shape(memory.write_stages, 6, solver=0.4),
     "threads": Shape(memory.write_threads, 7, solver=0.2),
-    "latches": Shape(memory.write_latches, 7, mixes=(("lasting",),), solver=1.0),
+    "latches": Shape(memory.write_latches, 5, mixes=(("lasting",),), solver=1.0),
     "phases": Shape(memory.write_phases, 7, mixes=(("control",),)),
     "choices": Shape(elections.write_choices, 3, mixes=_SAFETY),
-    "witnesses": Shape(elections.write_witnesses, 3, mixes=_SAFETY),
+    "witnesses": Shape(elections.write_witnesses, 7, mixes=_SAFETY, additions=0.5, variants=0.6),
     "leases": Shape(timing.write_leases, 2, mixes=(("control",),)),
     "heartbeats": Shape(timing.write_heartbeats, 2, ("delay", "drift", "pause")),
     "retries": Shape(
         timing.write_retries, 3, mixes=(("safety", "rest", "temporal"),), is_unbounded=True
     ),
-    "history": Shape(histories.write_history, 6),
+    "history": Shape(histories.write_history, 12),
     "late commits": Shape(transactions.write_late_commits, 2),
-    "near misses": Shape(near_misses.write_near_miss, 20, mixes=(("true",), *_SAFETY), solver=0.3),
+    "shared sessions": Shape(transactions.write_shared_sessions, 4, additions=0.4),
+    "near misses": Shape(near_misses.write_near_miss, 14, mixes=(("true",), *_SAFETY), solver=0.3),
     "plain": Shape(modelled.draw_plain, 1),
     "modelled voting": Shape(modelled.draw_voting, 1),
 }

@@ -72,7 +72,7 @@ message Claim(v: bool) signed
 {"var heard: bool = false" * shared}
 {rng.choice(("", "", "", "network fifo"))}
 role Witness[{size}] {{
-{rng.choice(("volatile",) * 6 + ("var", "stable"))} spoke: bool = false
+{rng.choice(("volatile",) * 3 + ("stable",) * 2)} spoke: bool = false
 action speak(v in {rng.choice(("bool", "{true}", "{true}"))}) when not spoke {{
 spoke := true; {"heard := true; " * shared}{to}
 }}

@@ -40,8 +40,11 @@ def write_tallies(rng):
     guard = rng.choice(GUARDS).format(size=size)
     if "frozen" in extra:  # one learner can then disable the handler of another
         guard = "when not frozen"
+    elif "shut := true" in extra and rng.random() < 0.5:
+        guard = "when not shut"
     decide = f"got := {result}" + rng.choice(("", "", f"; tally := {empty}", "; send Done to S.1"))
     threshold = f"got == 0 and {size} {rng.choice(('>= 2', '>= 2', '== 2', '>= 3'))}"
+    threshold += " and shut" * ("shut := true" in extra and rng.random() < 0.4)
     if rng.random() < 0.3:
         update = rng.choice(
             (f"if not shut {{ {update} }}", f"if v == 0 {{ assert got < 2 }}; {update}")

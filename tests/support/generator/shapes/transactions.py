@@ -51,3 +51,35 @@ role Tx[2] {{
 }}
 {"guarantee " * (" " not in level)}{level}(h)
 """
+
+
+def write_shared_sessions(rng):
+    """A client records some operations of its transaction, and a server records the others."""
+
+    def operate(session, store, *kinds):
+        key = rng.choice(("false", "false", "true"))
+        return {
+            "read": f"{session}.read({key}, {store}[{key}])",
+            "write": f"{session}.write({key}, c.index + 1); store[{key}] := c.index + 1",
+        }[rng.choice(kinds)]
+
+    def own():
+        source = rng.choice(("seen", "seen", "store"))
+        return operate("h", source, "read", "read", "write").replace("c.index", "self.index")
+
+    steps = ["send Do to Server.1", "receive { Done { skip } }"]
+    for place in rng.sample((0, 1, 1, 1, 2), rng.choice((1, 1, 2))):
+        steps.insert(place, own())
+    level = rng.choice(("serializable", "snapshot_isolation", rng.choice(list(LEVELS))))
+    return f"""spec shared_sessions
+history h: transactions<bool, 0..2> = 0
+message Do
+message Done
+var store: map<bool, 0..2>
+role Tx[{rng.choice("112")}] {{
+  var seen: map<bool, 0..2>
+  process {{ atomic {{ h.begin; seen := store }}; {"; ".join(steps)}; h.commit }}
+}}
+role Server {{ on Do from c {{ {operate("h[c]", "store", "write", "write", "read")}; reply Done }} }}
+guarantee {level}(h)
+"""
