@@ -62,6 +62,40 @@ HISTORICAL = {
     ),
 }
 
+#: Faults of release 246d402c. Each gave a false "holds" with default options.
+FALSE_PROOFS = {
+    "false proof: a condition on a bag is stable": (
+        Edit(
+            "smt.abstraction",
+            "return self._encoder.value(e, world), self._encoder.taken()",
+            "found = self._encoder.value(e, world), self._encoder.taken(); "
+            "return vars(self).setdefault('_seen', {}).setdefault((e, id(state), id(names)), found)",
+        ),
+    ),
+    "false proof: a loop's condition is read only on entry": (
+        Edit("smt.abstraction", "0 if isinstance(statement, s.While) else 1 :", "1:"),
+    ),
+    "false proof: a refusal reports a tally": (
+        Edit("reduce.protocol.rewrite", "find_tallies(network,", "find_tallies(self._sending,"),
+    ),
+    "false proof: an old grant becomes a refusal": (
+        Edit("reduce.rounds.forget", "may_reset &= field.name not in tested", "pass"),
+    ),
+    "false proof: an assertion sees a clock that is raised for a moment": (
+        Edit("reduce.rounds.closure", " if is_settled else None", ""),
+    ),
+    "false proof: the budget of a postponed loss is dead": (
+        Edit(
+            "reduce.dead",
+            "list_conditions(system)",
+            "list_conditions(replace(system, expanded=x.TRUE))",
+        ),
+    ),
+    "false proof: an early read overtakes a server's write": (
+        Edit("reduce.monitors.dependencies", ' if self.is_sequential else ""', ""),
+    ),
+}
+
 #: A side condition removed from each of the other reductions.
 SIDE_CONDITIONS = {
     "symmetry: the order of a loop": (
@@ -108,4 +142,4 @@ SIDE_CONDITIONS = {
         Edit("reduce.monitors.broadcast", '"once": has(delivered, message),', '"once": x.FALSE,'),
     ),
 }
-FAULTS = HISTORICAL | SIDE_CONDITIONS
+FAULTS = HISTORICAL | FALSE_PROOFS | SIDE_CONDITIONS
