@@ -70,7 +70,8 @@ def test_a_lost_message_is_still_found(spec):
 
 def draw(seed):
     specs = (generate(f"{seed} {n}", ["pipeline", "notifications"], SAFETY_MIXES) for n in count())
-    return next(spec.text for spec in specs if "network fifo" in spec.text)
+    texts = (spec.text for spec in specs)  # a refinement would need a second file
+    return next(text for text in texts if "network fifo" in text and "refines" not in text)
 
 
 @pytest.mark.slow
