@@ -106,7 +106,7 @@ def rewrite_protocol(part: Reduced, goal: Goal) -> Reduced:
     if allowed.dead_values:
         decided = rewriter.decisions.variables
         with blame("dead_values"):
-            part = _forget(part, {*rewriter.emptied, *decided})
+            part = _forget(part, {*rewriter.emptied, *rewriter.added, *decided})
         if rewriter.order:
             with blame("rounds"):
                 part = _forget_rounds(part, rewriter.order, decided)

@@ -43,7 +43,8 @@ class Rewriter:
     """Rewrites a system in two phases, between which dead values may be reset.
 
     `system` has quorum transitions and merged local steps. `discard_dead` comes last, because its tests
-    would make variables look live.
+    would make variables look live. It also makes the steps wait for locks: a message that is dead because
+    of a reset must be dead without the locks, or it might be the only one that releases a lock.
     """
 
     @heeded()
@@ -62,6 +63,8 @@ class Rewriter:
         self.dead: dict[Route, x.Expr] = {}
         #: The collections that are empty between steps.
         self.emptied: list[str] = []
+        #: The locks and the position among the rounds. The second phase reads them.
+        self.added: list[str] = []
         #: None if no reduction applies.
         self.rewriting: Rewriting | None = None
         self._network, self._unread = Network(source), list[str]()
@@ -89,6 +92,8 @@ class Rewriter:
 
     def discard_dead(self, system: y.System) -> y.System:
         """The second phase."""
+        waiting = (wait_for_locks(self._tallies, action) for action in system.actions)
+        system = replace(system, actions=tuple(waiting))
         system = blank_fields(system, self.order, self._blanks) if self.order else system
         return discard_dead(system, self._network, self.dead) if self.dead else system
 
@@ -209,7 +214,7 @@ class Rewriter:
                     action = quorum.discard_stale(action)
                 if parts:
                     combined[action.name] = frozenset({original.name, *parts})
-                actions.append(wait_for_locks(self._tallies, action))
+                actions.append(action)
         if not (self.dead or combined or self._tallies or order):
             return
         actions = list(y.order_actions(actions))
@@ -220,6 +225,7 @@ class Rewriter:
         locks = [tally.lock for tally in self._tallies]
         if order:
             init, locks = (order.init, *init), [*locks, order.variable]
+        self.added = [variable.name for variable in locks]
         self.system = replace(
             source,
             variables=(*source.variables, *locks),
