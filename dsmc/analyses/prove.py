@@ -25,7 +25,6 @@ from dsmc.ir import system as y
 from dsmc.ir import types as t
 from dsmc.ir.system import Property, System
 from dsmc.ir.width import most_choices
-from dsmc.reduce.plan import Encoding
 from dsmc.smt.candidates import Candidate, guessed
 from dsmc.smt.proving import Proven, Prover
 from dsmc.smt.solving import Clock
@@ -113,7 +112,6 @@ class _Auditor:
                     self.machine,
                     frozenset(prover.proved),
                     steps,
-                    (Encoding.EXACT,),
                     encoded=system,
                     undecided=frozenset(prover.open_),
                 )

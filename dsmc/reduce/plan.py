@@ -106,14 +106,6 @@ class Reductions(Frozen):
         return replace(self, **dict.fromkeys(switches, False))
 
 
-class Encoding(enum.Enum):
-    """An SMT encoding of a system."""
-
-    #: Channels and other unbounded values are arbitrary (`smt.abstraction`).
-    PARTIAL = enum.auto()
-    EXACT = enum.auto()
-
-
 class Check(enum.Enum):
     """How the audit tests a reduction (see `checker.audit.reductions`)."""
 
@@ -142,8 +134,6 @@ class Switch(Frozen):
     #: The help for its flag, `--no-FIELD`. Without one, only the switch that it `needs` has a flag.
     help: str = ""
     needs: str = ""
-    #: The encoding that its proofs rest on, which the audit then checks.
-    encoding: Encoding | None = None
 
 
 SWITCHES = {
@@ -151,7 +141,6 @@ SWITCHES = {
         "liveness as quiescence",
         Check.ENDINGS,
         "Search for fair cycles even where every run is proved to end.",
-        encoding=Encoding.PARTIAL,
     ),
     "monitors": Switch(
         "monitors",
@@ -174,28 +163,24 @@ SWITCHES = {
         "dead messages",
         Check.BUSY_RUNS,
         "Keep messages whose delivery can no longer have an effect.",
-        encoding=Encoding.PARTIAL,
     ),
     "quorums": Switch(
         "quorum transitions",
         Check.BUSY_RUNS,
         "Receive a quorum message by message, not in one step.",
-        encoding=Encoding.PARTIAL,
     ),
-    "tallies": Switch("tallies", Check.BUSY_RUNS, needs="quorums", encoding=Encoding.PARTIAL),
+    "tallies": Switch("tallies", Check.BUSY_RUNS, needs="quorums"),
     "rejections": Switch(
         "rejections",
         Check.BUSY_RUNS,
         "Store the rejections of stale requests like any other message.",
         needs="dead_messages",
-        encoding=Encoding.PARTIAL,
     ),
     "rounds": Switch(
         "rounds",
         Check.BUSY_RUNS,
         "Interleave the steps of different rounds, and remember finished rounds.",
         needs="dead_messages",
-        encoding=Encoding.PARTIAL,
     ),
     "saturation": Switch(
         "saturated requests",
@@ -207,40 +192,26 @@ SWITCHES = {
         "local steps",
         Check.BUSY_RUNS,
         "Do not merge invisible local steps or deliver notifications at once.",
-        encoding=Encoding.PARTIAL,
     ),
     "partial_order": Switch(
-        "partial order",
-        Check.STUBBORN_SETS,
-        "Disable partial-order reduction.",
-        encoding=Encoding.EXACT,
+        "partial order", Check.STUBBORN_SETS, "Disable partial-order reduction."
     ),
     "late": Switch(
         "loss as delay",
         Check.RUNS,
         "Explore loss, partitions and crashes even where they look like delay.",
     ),
-    "unobserved_faults": Switch(
-        "unobserved faults", Check.RUNS, needs="late", encoding=Encoding.PARTIAL
-    ),
-    "early_byzantine": Switch(
-        "Byzantine from the start", Check.RUNS, needs="late", encoding=Encoding.PARTIAL
-    ),
+    "unobserved_faults": Switch("unobserved faults", Check.RUNS, needs="late"),
+    "early_byzantine": Switch("Byzantine from the start", Check.RUNS, needs="late"),
     "safe_states": Switch(
-        "safe states",
-        Check.RUNS,
-        "Expand states from which no violation is possible.",
-        encoding=Encoding.PARTIAL,
+        "safe states", Check.RUNS, "Expand states from which no violation is possible."
     ),
     "dead_steps": Switch(
         "dead steps",
         Check.REAL_RUNS,
         "Keep actions that are never enabled and guards that are always true.",
-        encoding=Encoding.EXACT,
     ),
-    "nonblocking": Switch(
-        "non-blocking processes", Check.RUNS, needs="dead_steps", encoding=Encoding.PARTIAL
-    ),
+    "nonblocking": Switch("non-blocking processes", Check.RUNS, needs="dead_steps"),
     "slices": Switch("slices", Check.RUNS, "Disable slicing (cone-of-influence reduction)."),
 }
 #: The switches that have a flag, by that flag.

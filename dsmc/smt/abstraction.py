@@ -67,10 +67,8 @@ def _arbitrary_values(typed: Iterable[tuple[str, t.Type]], prefix: str) -> State
 class _HavocEncoder(Encoder):
     """An expression without an encoding has any value, or a range error."""
 
-    def __init__(
-        self, functions: tuple[y.Function, ...], tick: Callable[[], object] = lambda: None
-    ) -> None:
-        super().__init__(functions, tick)
+    def __init__(self, functions: tuple[y.Function, ...]) -> None:
+        super().__init__(functions)
         self._havocs = 0
         self._unrolled: int | None = None
         self._too_large: set[x.Expr] = set()
@@ -233,12 +231,6 @@ class _RecordingSteps(_HavocSteps):
         parts = list(s.walk((statement,)))[0 if isinstance(statement, s.While) else 1 :]
         self._reached += ((part, ways[0]) for part in parts)
         return ways
-
-
-def make_havoc_encoding(system: y.System, tick: Callable[[], object]) -> tuple[Steps, Encoder]:
-    """Return the encoders that a `Prover` uses."""
-    encoder = _HavocEncoder(system.functions, tick)
-    return _HavocSteps(system, encoder), encoder
 
 
 @cache_in_workspace(4096)

@@ -38,19 +38,18 @@ _QUERY_COST = 300
 
 
 class Agreement:
-    """Compares with the `exact` encoding if the system has one, and otherwise with the one in which unencoded
-    values are arbitrary. What has no encoding at all agrees: no proof rests on it.
+    """Compares with the exact encoding. What has none agrees: no proof rests on it.
 
     `spend` is given the work done, in terms, and may end it by an exception.
     """
 
-    def __init__(self, system: y.System, spend: Callable[[int], None], *, exact: bool) -> None:
+    def __init__(self, system: y.System, spend: Callable[[int], None]) -> None:
         self._spend = spend
         self._types = {variable.name: variable.type for variable in system.variables}
-        self._state = _make_symbols(self._types.items(), "now.", fixed_only=not exact)
+        self._state = _make_symbols(self._types.items(), "now.")
         self._old = _make_symbols(((name, self._types[name]) for name in self._state), "old.")
         self._system = system
-        self._exact = exact and len(self._state) == len(self._types)
+        self._has_states = len(self._state) == len(self._types)
         self._mentions = Mentions()
         self._encoded: dict[Hashable, Any] = {}
         self._names: dict[int, int] = {}
@@ -88,15 +87,10 @@ class Agreement:
 
     def _encode(self, key: Hashable, encode: Callable[[Steps, Encoder], T]) -> T | None:
         """Encode something once, with new encoders: a failure leaves them in disorder."""
-        if key not in self._encoded and self._exact:
+        if key not in self._encoded and self._has_states:
             with suppress(Unsupported):
                 steps = Steps(self._system, Fresh(), self._tick)
                 self._encoded[key] = encode(steps, Encoder(self._system.functions, self._tick))
-        if key not in self._encoded:
-            with suppress(Unsupported):
-                from dsmc.smt.abstraction import make_havoc_encoding
-
-                self._encoded[key] = encode(*make_havoc_encoding(self._system, self._tick))
         encoded: T | None = self._encoded.setdefault(key)
         return encoded
 
@@ -136,7 +130,7 @@ class Agreement:
         return replaced.all(scalars)
 
     def _is_possible(self, formula: Truth) -> bool:
-        """The names that remain stand for choices within a step, and for unencoded values."""
+        """The names that remain stand for choices within a step."""
         if sc.known(formula):
             return bool(formula)
         parts = terms.inside((formula,), lambda _: False)
@@ -160,14 +154,11 @@ def _is_bounded(term: terms.Term) -> bool:
     return not isinstance(term, terms.Applied) and all(map(isfinite, term.ends or ()))
 
 
-def _make_symbols(
-    typed: Iterable[tuple[str, t.Type]], prefix: str, *, fixed_only: bool = False
-) -> State:
+def _make_symbols(typed: Iterable[tuple[str, t.Type]], prefix: str) -> State:
     symbols = {}
     for name, of in typed:
-        if t.fixed(of) or not fixed_only:
-            with suppress(Unsupported):
-                symbols[name] = Fresh().value(of, f"{prefix}{name}")
+        with suppress(Unsupported):
+            symbols[name] = Fresh().value(of, f"{prefix}{name}")
     return symbols
 
 

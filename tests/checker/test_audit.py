@@ -17,7 +17,7 @@ from dsmc.engine.doubts import ReductionError
 from dsmc.ir import types as t
 from dsmc.ir.random_values import draw_value
 from dsmc.reduce import passes
-from dsmc.reduce.plan import Encoding, Reductions, at_once, only
+from dsmc.reduce.plan import Reductions, at_once, only
 from dsmc.smt import expressions, folds, laws, operators, proving, steps
 from dsmc.smt import scalar as sc
 from dsmc.smt import values as v
@@ -44,23 +44,21 @@ role Server {
 invariant quiet { not Server.1.alarm }
 """
 MIXED = """spec mixed
-{network}
 message Put(v: 0..2)
-role A[2] {{
+role A[2] {
   var log: seq<0..2, 2> = []
   var sent: 0..2 = 0
-  action put when sent < 2 {{
+  action put when sent < 2 {
     pick v in 0..2 where v != sent
     sent += 1
-    either {{ broadcast Put(v) to A }} or {{ skip }}
-  }}
-  on Put(v) when log.len < 2 {{ log += v }}
-}}
-faults {{ crash A at most 1 }}
-invariant short {{ forall a in A: a.log.len <= 2 }}
-transition grows {{ forall a in A: a.sent <= 2 }}
+    either { broadcast Put(v) to A } or { skip }
+  }
+  on Put(v) when log.len < 2 { log += v }
+}
+faults { crash A at most 1 }
+invariant short { forall a in A: a.log.len <= 2 }
+transition grows { forall a in A: a.sent <= 2 }
 """
-ENCODINGS = [Encoding.PARTIAL, Encoding.EXACT]
 
 
 @pytest.fixture
@@ -79,26 +77,21 @@ def widened_none(monkeypatch):
         yield
 
 
-def audited(system, encoding=None, effort=3_000):
+def audited(system, effort=3_000):
     machine = PythonMachine(system)
     claims = frozenset(range(len(system.properties)))
-    return audit_system(machine, claims, effort, [encoding] if encoding else [])
+    return audit_system(machine, claims, effort, encoded=system)
 
 
-@pytest.mark.parametrize("encoding", ENCODINGS)
-@pytest.mark.parametrize("network", ["network unordered", "network fifo"])
-def test_a_correct_encoding_passes(lowered, network, encoding):
-    audit = audited(lowered(MIXED.format(network=network)), encoding, 20_000)
+def test_a_correct_encoding_passes(lowered):
+    audit = audited(lowered(MIXED), 20_000)
     assert (audit.runs, audit.mismatch) == ({}, "")
     assert audit.compared > 10
 
 
-@pytest.mark.parametrize("encoding", ENCODINGS)
 @pytest.mark.parametrize(("text", "action"), [(ABSTAIN, "abstain"), (RESIGN, "Server.resign")])
-def test_a_step_that_the_encoding_excludes_is_found(lowered, widened_none, text, action, encoding):
-    assert (
-        audited(lowered(text), encoding).mismatch == f"the encoding excludes a step of `{action}`"
-    )
+def test_a_step_that_the_encoding_excludes_is_found(lowered, widened_none, text, action):
+    assert audited(lowered(text)).mismatch == f"the encoding excludes a step of `{action}`"
 
 
 @pytest.mark.parametrize(
@@ -113,7 +106,7 @@ def test_a_step_that_the_encoding_excludes_is_found(lowered, widened_none, text,
 )
 def test_a_condition_that_is_encoded_as_true_is_found(lowered, monkeypatch, text, mismatch):
     monkeypatch.setattr(expressions.Encoder, "_lazy", lambda *_: True)
-    assert mismatch in audited(lowered(f"var n: 0..3 = 0\n{text}"), Encoding.EXACT).mismatch
+    assert mismatch in audited(lowered(f"var n: 0..3 = 0\n{text}")).mismatch
 
 
 @pytest.mark.parametrize(
@@ -130,8 +123,8 @@ def test_runs_are_real_and_respect_the_constraint(lowered, bound, decided):
 
 
 def test_the_audit_is_repeatable_and_follows_its_effort(lowered):
-    system = lowered(MIXED.format(network=""))
-    short, again, long = (audited(system, Encoding.PARTIAL, n) for n in (2_000, 2_000, 8_000))
+    system = lowered(MIXED)
+    short, again, long = (audited(system, n) for n in (2_000, 2_000, 8_000))
     assert short == again
     assert long.steps > 2 * short.steps
     assert long.compared > short.compared

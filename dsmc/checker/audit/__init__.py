@@ -1,13 +1,11 @@
 """The audit of a verdict that rests on reductions or on the SMT encoding.
 
 It takes seeded random runs of the original system in the reference engine. No run may decide a property
-that is claimed to have no such run, and the encoding must admit the steps. Its effort is counted, never
-timed, so the same check always gets the same audit. Passing it proves nothing.
+that is claimed to have no such run, and the encoding of a proof must admit the steps. Its effort is
+counted, never timed, so the same check always gets the same audit. Passing it proves nothing.
 """
 
 from __future__ import annotations
-
-from collections.abc import Sequence
 
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import Frozen
@@ -15,7 +13,6 @@ from dsmc.checker.audit.effort import Effort
 from dsmc.checker.audit.runs import take_runs
 from dsmc.engine.outcome import Run
 from dsmc.ir.system import System
-from dsmc.reduce.plan import Encoding
 
 
 class Audit(Frozen):
@@ -35,7 +32,6 @@ def audit_system(
     machine: PythonMachine,
     claims: frozenset[int],
     steps: int,
-    encodings: Sequence[Encoding] = (),
     *,
     seed: int = 0,
     encoded: System | None = None,
@@ -43,20 +39,17 @@ def audit_system(
 ) -> Audit:
     """Look for runs that decide the `claims`, with the effort of about that many `steps`.
 
-    Runs for the `undecided` properties are returned too, but are no failure. If the machine takes only
-    some steps of the system that was `encoded`, that system is given.
+    Runs for the `undecided` properties are returned too, but are no failure. If a system was `encoded`
+    for a proof, the runs are compared with that encoding. The machine may take only some of its steps.
     """
-    walking = steps // 3 if encodings else steps
+    walking = steps // 3 if encoded else steps
     sample = take_runs(machine, claims | undecided, Effort(walking), seed)
     mismatch, compared = "", 0
-    for encoding in encodings:
+    if encoded:
         from dsmc.checker.audit.encoding import Comparison
 
-        effort = Effort((steps - walking) // len(encodings))
-        exact = encoding is Encoding.EXACT
-        comparison = Comparison(machine, encoded or machine.system, effort, seed, exact=exact)
-        mismatch = mismatch or comparison.find_mismatch(sample)
-        compared += comparison.count
+        comparison = Comparison(machine, encoded, Effort(steps - walking), seed)
+        mismatch, compared = comparison.find_mismatch(sample), comparison.count
     names = (machine.system.properties[n].name for n in sorted(claims.intersection(sample.decided)))
     refuted = next((f"a random run contradicts the verdict on `{name}`" for name in names), "")
     return Audit(mismatch or refuted, sample.decided, mismatch, sample.steps, compared)

@@ -1,4 +1,4 @@
-"""Compares the steps, guards and properties seen in random runs with their SMT encoding.
+"""Compares the steps, guards and properties seen in random runs with the encoding that `dsmc prove` uses.
 
 The comparisons take turns among the actions and properties, so that a small effort still covers rare steps.
 """
@@ -33,15 +33,12 @@ _Step = tuple[State, RawStep]
 class Comparison:
     """Compares a machine with the encoding of a system, until the effort is spent."""
 
-    def __init__(
-        self, machine: PythonMachine, system: y.System, effort: Effort, seed: int, *, exact: bool
-    ) -> None:
+    def __init__(self, machine: PythonMachine, system: y.System, effort: Effort, seed: int) -> None:
         self._machine, self._system, self._effort = machine, system, effort
-        self._agreement = Agreement(system, effort.spend, exact=exact)
+        self._agreement = Agreement(system, effort.spend)
         self._functions = {function.name: function for function in system.functions}
         self._decode = functools.cache(machine.decode)
         self._random = random.Random(seed)  # noqa: S311
-        self._exact = exact
         self.count = 0
 
     def find_mismatch(self, sample: Sample) -> str:
@@ -56,8 +53,7 @@ class Comparison:
         turns = [self._compare_steps(number, some, states) for number, some in steps.items()]
         self._random.shuffle(turns)
         turns += [self._compare_property(prop, every) for prop in self._system.properties]
-        if self._exact:
-            turns.append(self._compare_starts(sample.initial))
+        turns.append(self._compare_starts(sample.initial))
         with suppress(EnoughError):
             while turns:
                 for turn in list(turns):

@@ -8,10 +8,10 @@ from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
 from dsmc.checker.explicit import merge
 from dsmc.checker.explicit.attempt import Auditing, Query, Steps
+from dsmc.checker.explicit.proved import Ledger
 from dsmc.engine.doubts import Doubt, DoubtKind, blame
 from dsmc.engine.outcome import Explored, Verdict
 from dsmc.reduce.interface import Reduced, list_switches
-from dsmc.reduce.plan import SWITCHES
 
 
 def audit_round(query: Query, found: Explored, parts: Sequence[Reduced]) -> Steps[Explored]:
@@ -52,25 +52,27 @@ def _list_claims(query: Query, found: Explored) -> frozenset[int]:
     return claims.difference(found.decided, *filter(None, doubted))
 
 
-def run_audit(machine: PythonMachine, request: Auditing, seed: int) -> tuple[Explored, str]:
-    """Return the runs and the doubt that an audit finds, and its outcome for the log."""
+def run_audit(
+    machine: PythonMachine, request: Auditing, ledger: Ledger, seed: int
+) -> tuple[Explored, str]:
+    """Return the runs and the doubt that an audit finds, and its outcome for the log.
+
+    Raises `ReductionError` if a claim in the ledger is refuted.
+    """
     from dsmc.checker.audit import audit_system
     from dsmc.checker.audit.effort import scale_effort, scale_tests
     from dsmc.checker.audit.reductions import audit_reductions
 
-    solved = tuple(switch for switch in request.switches if SWITCHES[switch].encoding)
-    encodings = dict.fromkeys(filter(None, (SWITCHES[switch].encoding for switch in solved)))
+    solved = ledger.audit(request, seed)
     steps = scale_effort(machine.system, request.transitions) * request.length
+    steps //= 3 if solved else 1  # the claims take the rest
     tests = scale_tests(machine.system, request.transitions, request.switches) * request.length
     tested = audit_reductions(request.parts, tests, seed)
     with blame(*request.switches):
-        audit = audit_system(machine, request.claims, steps, tuple(encodings), seed=seed)
+        audit = audit_system(machine, request.claims, steps, seed=seed)
     found = replace(merge.nothing_explored(""), decided=audit.runs)
     if not (failure := audit.failure or tested.failure):
-        return (
-            found,
-            f"passed: {tested}, {audit.steps:,} random steps, {audit.compared:,} SMT comparisons",
-        )
-    suspects = solved if audit.mismatch else tested.suspects or request.switches
-    doubt = Doubt(DoubtKind.FAILED_AUDIT, suspects, failure)
+        done = filter(None, (str(tested), f"{audit.steps:,} random steps", solved))
+        return found, f"passed: {', '.join(done)}"
+    doubt = Doubt(DoubtKind.FAILED_AUDIT, tested.suspects or request.switches, failure)
     return replace(found, doubts=(doubt,)), f"failed: {failure}"

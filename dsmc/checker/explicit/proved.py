@@ -28,13 +28,13 @@ class Ledger:
         self._entries.setdefault(id(proved.claim), (proved, get_suspects()))
 
     def audit(self, request: Auditing, seed: int) -> str:
-        """Test the claims, and describe that for the log. Raises `ReductionError` if one is refuted."""
+        """Test the claims, if any, and describe that for the log. Raises `ReductionError` for a false one."""
         entries = list(self._entries.values())
         if not entries:
-            return "no solver claims"
+            return ""
         from dsmc.checker.audit.claims import describe_claim, refute_claims, scale_work
 
-        work = scale_work(len(entries), request.transitions)
+        work = scale_work(len(entries), request.transitions) * request.length
         with blame(*request.switches):
             tested = refute_claims([proved for proved, _ in entries], work, seed)
         if tested.refuted is None:

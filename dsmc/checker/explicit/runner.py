@@ -374,10 +374,8 @@ class _Execution:
     def _audit(self, request: Auditing) -> Explored:
         began = time.perf_counter()
         try:
-            seed = next(self._audits)
-            claims = self.preparer.ledger.audit(request, seed)
-            found, outcome = run_audit(self._machine, request, seed)
-            outcome += f"; {claims}"
+            ledger, seed = self.preparer.ledger, next(self._audits)
+            found, outcome = run_audit(self._machine, request, ledger, seed)
         except (KeyboardInterrupt, MemoryError) as error:
             found, outcome = nothing_explored(stop_of(error)), stop_of(error)
         except ReductionError as error:
