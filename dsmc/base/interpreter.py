@@ -7,8 +7,15 @@ import threading
 from collections.abc import Iterator
 from contextlib import contextmanager
 
+from dsmc.base.diagnostics import Diagnostic, Mistakes
+from dsmc.base.source import NOWHERE
+
 #: Expressions, and calls of functions, may be nested deeper than Python's limit for accidents.
 _NESTING = 20_000
+_TOO_DEEP = Diagnostic(
+    "D409", "a statement or expression is nested too deeply to compile", NOWHERE, "",
+    "move part of it into a `fun`, or use `match` for a long `else if` chain",
+)  # fmt: skip
 
 _lock = threading.Lock()
 #: One entry for each open block of `raised_limits`: the limits before the first of them.
@@ -37,3 +44,16 @@ def raised_limits() -> Iterator[None]:
             if not _saved:
                 sys.setrecursionlimit(depth)
                 sys.set_int_max_str_digits(digits)
+
+
+@contextmanager
+def refusing_deep_nesting() -> Iterator[None]:
+    """Raise `Mistakes` if a block exceeds a limit that cannot be raised.
+
+    Since Python 3.12, recursion through C has a fixed limit. The limits of `compile` give a
+    `SyntaxError`, which generated code does not cause otherwise.
+    """
+    try:
+        yield
+    except (RecursionError, SyntaxError) as error:
+        raise Mistakes((_TOO_DEEP,)) from error

@@ -21,7 +21,7 @@ T = TypeVar("T")
 class _Workspace(threading.local):
     def __init__(self) -> None:
         #: Each term by its key. The workspace of a thread never ends, so it must not keep them alive.
-        self.terms: MutableMapping[Hashable, Any] = WeakValueDictionary()
+        self.terms: MutableMapping[tuple[type[Any], Hashable], Any] = WeakValueDictionary()
         self.caches: dict[object, Any] = {}
 
 

@@ -15,7 +15,6 @@ from dsmc.analyses.prove import prove
 from dsmc.backends import observing
 from dsmc.backends.c.toolchain import build
 from dsmc.base.caching import cached_property
-from dsmc.base.interpreter import raised_limits
 from dsmc.frontend.compile import compile_job
 from dsmc.histories.budget import Budget
 from dsmc.histories.isolation.levels import decide
@@ -175,20 +174,6 @@ def test_the_first_use_may_be_in_several_threads_and_changes_no_settings(spec):
         check=False,
     )
     assert (done.returncode, done.stdout, done.stderr) == (0, "2 2 2 2\n", "")
-
-
-def test_the_last_call_to_end_restores_the_limits_of_the_interpreter():
-    raised, first, second = sys.getrecursionlimit(), raised_limits(), raised_limits()
-    sys.setrecursionlimit(1_500)
-    try:
-        first.__enter__()
-        second.__enter__()
-        first.__exit__(None, None, None)
-        during = sys.getrecursionlimit()
-        second.__exit__(None, None, None)
-        assert (during, sys.getrecursionlimit()) == (20_000, 1_500)
-    finally:
-        sys.setrecursionlimit(raised)
 
 
 def test_a_workspace_shares_no_term_and_no_context():

@@ -26,10 +26,9 @@ from dsmc.backends.python.generate import (
 )
 from dsmc.backends.python.layout import Layout
 from dsmc.base.caching import cached_property
-from dsmc.base.diagnostics import Diagnostic, Mistakes
 from dsmc.base.frozen import Frozen
+from dsmc.base.interpreter import refusing_deep_nesting
 from dsmc.base.limits import poll
-from dsmc.base.source import NOWHERE
 from dsmc.engine.machine import Partial, State
 from dsmc.engine.simulate import Choice
 from dsmc.ir import expr as x
@@ -47,11 +46,6 @@ ByAction: TypeAlias = Callable[[Any, list[Any], list[int]], None]
 #: The number of an action, the encoded labels and events of one of its steps, and the target.
 RawStep: TypeAlias = tuple[int, tuple[Any, ...], tuple[Any, ...], State]
 Facts: TypeAlias = Callable[[Any], int]
-
-_TOO_DEEP = Diagnostic(
-    "D409", "a statement or expression is nested too deeply to compile", NOWHERE, "",
-    "move part of it into a `fun`, or use `match` for a long `else if` chain",
-)  # fmt: skip
 
 
 class Event(Frozen):
@@ -112,6 +106,7 @@ class PythonMachine:
         self.error = next(n for n, p in enumerate(system.properties) if isinstance(p, NoError))
 
     @cached_property
+    @refusing_deep_nesting()
     def source(self) -> str:
         """What is run by a search."""
         return generate(self.system, self.layout, self._pool)
@@ -126,12 +121,8 @@ class PythonMachine:
 
     def _compiled(self, source: str) -> dict[str, Any]:
         namespace: dict[str, Any] = dict(self._pool.objects)
-        try:
+        with refusing_deep_nesting():
             code = compile(source, f"<{self.system.name}>", "exec")
-        except (
-            SyntaxError
-        ) as error:  # Python's limits of nesting; what we write is Python otherwise
-            raise Mistakes((_TOO_DEEP,)) from error
         exec(code, namespace)  # noqa: S102
         return namespace
 

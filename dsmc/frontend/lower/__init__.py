@@ -53,6 +53,7 @@ PASSES: tuple[Pass, ...] = (
 )  # fmt: skip
 
 
+@refusing_deep_nesting()
 def lower(program: Program, passes: tuple[Pass, ...] | None = None) -> System:
     """The system of a checked spec: variables, actions and properties, nothing else. Raises `Mistakes`."""
     with limit_size("lowering it", _list_sources(program)):
