@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 
 from dsmc.base.frozen import Node, replace
+from dsmc.base.interpreter import refusing_deep_nesting
 from dsmc.base.source import Source, Span
 from dsmc.frontend.lower.build import names_of
 from dsmc.frontend.lower.clocks import clocks
