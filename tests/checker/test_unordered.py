@@ -4,7 +4,11 @@ import pytest
 
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.checker.api import program_of
+from dsmc.checker.explicit.incidents import STRICT
+from dsmc.checker.explicit.runner import Runner
 from dsmc.checker.explicit.unordered import without_order
+from dsmc.checker.explicit.unordered_audit import audit_unordered
+from dsmc.engine.outcome import Limits
 from dsmc.frontend.lower import lower
 from dsmc.ir.system import Storage
 from tests.support.common import is_evening, words
@@ -41,6 +45,15 @@ def test_only_proofs_carry_over(properties, expected, is_unordered):
     assert any("unordered network" in note for note in report.notes) == is_unordered
 
 
+@pytest.mark.parametrize(("handler", "warnings"), [("done += p", []), ("done -= p", ["D820"])])
+def test_the_unordered_network_is_audited(monkeypatch, handler, warnings):
+    monkeypatch.delenv(STRICT)
+    system, runner = lower(program_of(load_text(SPEC + SAFE))), Runner(Limits())
+    program = program_of(load_text(SPEC.replace("done += p", handler) + SAFE))
+    assert audit_unordered(runner, 1, system, without_order(program, system)) == (not warnings)
+    assert [warning.code for warning in runner.warnings] == warnings
+
+
 def list_visible_states(system, limit):
     """The reachable values of the declared variables; None if there are too many states."""
     machine = PythonMachine(system)
@@ -66,6 +79,7 @@ def compare_states(text):
     queued = other and list_visible_states(system, 5_000)
     unordered = queued and list_visible_states(lower(other), 20_000)
     assert not unordered or queued <= unordered, text
+    assert not other or audit_unordered(Runner(Limits()), 1, system, other), text
     return bool(unordered)
 
 

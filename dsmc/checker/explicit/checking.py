@@ -17,6 +17,7 @@ from dsmc.checker.explicit.hunts import count_most_faults
 from dsmc.checker.explicit.memory import Memory
 from dsmc.checker.explicit.runner import Runner
 from dsmc.checker.explicit.subject import Subject, subject
+from dsmc.checker.explicit.unordered_audit import audit_unordered
 from dsmc.checker.explicit.variants import Checked, Variant, plan_variants
 from dsmc.checker.explicit.verdicts import NOTHING, Verdicts
 from dsmc.checker.fault_analysis import settled, violations
@@ -56,7 +57,8 @@ def decide(check: Check, variant: Variant) -> Report:
     The time limit interrupts only the phases marked `no_overtime`. Between them it would discard the
     results of earlier searches.
     """
-    plan = plan_variants(variant, may_unorder=_may_unorder(check, variant))
+    confirm = functools.partial(audit_unordered, check.runner, check.options.audit_length)
+    plan = plan_variants(variant, confirm=confirm if _may_unorder(check, variant) else None)
     run = functools.partial(_check_variant, check)
     if variant.label or not check.options.checkpoint:
         return follow(plan, run)

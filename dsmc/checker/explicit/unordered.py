@@ -13,6 +13,7 @@ from dsmc.ir.expr import TRUE
 from dsmc.ir.fresh import code_of
 from dsmc.ir.protocol import NetworkKind, Program
 
+LABEL = "unordered network"
 #: Additional runs can only make it easier to violate or reach one of these.
 PRESERVED = (y.Invariant, y.Reachable, y.Assertion, y.NoError)
 

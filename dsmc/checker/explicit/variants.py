@@ -16,7 +16,7 @@ Order. If a search on FIFO links turns out large, the unordered network is tried
 
 from __future__ import annotations
 
-from collections.abc import Generator, Iterable, Iterator
+from collections.abc import Callable, Generator, Iterable, Iterator
 from typing import TypeAlias
 
 from dsmc.base.frozen import Frozen, replace
@@ -73,13 +73,18 @@ class Checked(Frozen):
 
 
 Plan: TypeAlias = Generator[Variant, Checked, Report]
+#: Audits that a program has every run of a system.
+Confirm: TypeAlias = Callable[[System, Program], bool]
 
 
-def plan_variants(original: Variant, *, may_unorder: bool = False) -> Plan:
-    """Check a program, and then as many variants as it takes to decide its properties."""
+def plan_variants(original: Variant, *, confirm: Confirm | None = None) -> Plan:
+    """Check a program, and then as many variants as it takes to decide its properties.
+
+    The unordered network is tried only if there is a way to `confirm` it.
+    """
     notes: list[str] = []
-    if may_unorder and unordered.collects_from_queues(original.program):
-        report = yield from _decide_on_queues(original, notes)
+    if confirm and unordered.collects_from_queues(original.program):
+        report = yield from _decide_on_queues(original, notes, confirm)
     else:
         report = yield from _decide(original, notes)
     return replace(report, notes=(*report.notes, *dict.fromkeys(notes)))
@@ -90,7 +95,7 @@ def believed(result: Result) -> Result:
     return _give_up(result) if result.artefacts & _SUSPECT else result
 
 
-def _decide_on_queues(original: Variant, notes: list[str]) -> Plan:
+def _decide_on_queues(original: Variant, notes: list[str], confirm: Confirm) -> Plan:
     """Begin the search, prove what the unordered network can, and search again for the rest."""
     checked = yield replace(original, states=STATES_IN_QUEUES)
     report = checked.report
@@ -105,8 +110,9 @@ def _decide_on_queues(original: Variant, notes: list[str]) -> Plan:
         r.prop for r in report.results if r.name not in known and not isinstance(r.prop, NoError)
     ]
     claims = tuple(prop.name for prop in rest if isinstance(prop, unordered.PRESERVED))
-    if claims and (program := unordered.without_order(original.program, report.system)):
-        variant = Variant(executable(program, claims), "unordered network", states=STATES_UNORDERED)
+    program = unordered.without_order(original.program, report.system) if claims else None
+    if program and confirm(report.system, program := executable(program, claims)):
+        variant = Variant(program, unordered.LABEL, states=STATES_UNORDERED)
         last = (yield replace(variant, only_proves=True)).report
         proved = {r.name: r for r in last.results if r.name in claims}
         is_complete = all(
