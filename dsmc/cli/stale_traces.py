@@ -29,7 +29,7 @@ _SIGNATURES = {
     ".dot": rb'\Adigraph ((cycle|lattice) \{|".*" \{\n  graph \[layout=(nop2|neato, splines=line),)',
     ".json": rb'\A\{\n ("format": "dsmc-trace|"#meta": \{\n  "format": "ITF",\n.*\n  "description")',
     ".mmd": rb"\AsequenceDiagram\n  participant n0 as ",
-    ".html": " · dsmc</title>".encode(),
+    ".html": " · dsmc</title>|<title>\\S+: \\S+ is violated: ".encode(),
     ".png": _IMAGE_MARK,
     ".pdf": _IMAGE_MARK,
 }
