@@ -13,8 +13,9 @@ _LEAST = 4_000
 _PER_ACTION = 400
 #: A step of the audit costs as much as 10 to 20 transitions of the C engine, which may have several threads.
 _TRANSITIONS_PER_STEP = 1_000
-#: The analysis of rounds takes about a second, which pays for up to this many more steps.
-_SORTED = 50_000
+#: A check that began without reductions has spent about a second. That pays for this many more steps,
+#: less the cost of compiling each action for the tests. The analysis of rounds takes another second.
+_ESCALATED, _COMPILING, _SORTED = 40_000, 2_000, 50_000
 
 
 def scale_effort(system: System, transitions: int = 0) -> int:
@@ -22,10 +23,9 @@ def scale_effort(system: System, transitions: int = 0) -> int:
     return _LEAST + _PER_ACTION * len(system.actions) + transitions // _TRANSITIONS_PER_STEP
 
 
-def scale_tests(system: System, transitions: int, switches: Collection[str]) -> int:
-    """Return the steps for testing the reductions of such a check."""
-    extra = min(transitions, _SORTED) if "rounds" in switches else 0
-    return scale_effort(system, transitions) + extra
+def scale_extra_effort(system: System, switches: Collection[str]) -> int:
+    """Return the further steps for testing the reductions of a check that began without them."""
+    return max(0, _ESCALATED - _COMPILING * len(system.actions)) + _SORTED * ("rounds" in switches)
 
 
 class Effort:

@@ -112,6 +112,8 @@ class Auditing(Frozen):
     #: The reduced systems whose reductions are tested, and a factor for the effort.
     parts: tuple[Reduced, ...] = ()
     length: int = 1
+    #: Whether the check began without reductions.
+    is_escalated: bool = False
 
 
 class Incident(Frozen):

@@ -23,8 +23,9 @@ def audit_round(query: Query, found: Explored, parts: Sequence[Reduced]) -> Step
     claims = _list_claims(query, found)
     if not (query.audit and switches and claims):
         return found
+    transitions, is_escalated = found.statistics.transitions, query.reductions.after > 0
     audited: Explored = yield Auditing(
-        claims, switches, found.statistics.transitions, tuple(parts), query.audit
+        claims, switches, transitions, tuple(parts), query.audit, is_escalated
     )
     stopped = audited.statistics.stopped
     if not (audited.doubts or stopped):
@@ -60,16 +61,15 @@ def run_audit(
     Raises `ReductionError` if a claim in the ledger is refuted.
     """
     from dsmc.checker.audit import audit_system
-    from dsmc.checker.audit.effort import scale_effort, scale_tests
+    from dsmc.checker.audit.effort import scale_effort, scale_extra_effort
     from dsmc.checker.audit.reductions import audit_reductions
 
     solved = ledger.audit(request, seed)
     steps = scale_effort(machine.system, request.transitions) * request.length
-    steps //= 3 if solved else 1  # the claims take the rest
-    tests = scale_tests(machine.system, request.transitions, request.switches) * request.length
-    tested = audit_reductions(request.parts, tests, seed)
+    extra = scale_extra_effort(machine.system, request.switches) if request.is_escalated else 0
+    tested = audit_reductions(request.parts, steps + extra, seed)
     with blame(*request.switches):
-        audit = audit_system(machine, request.claims, steps, seed=seed)
+        audit = audit_system(machine, request.claims, steps // 4, seed=seed)
     found = replace(merge.nothing_explored(""), decided=audit.runs)
     if not (failure := audit.failure or tested.failure):
         done = filter(None, (str(tested), f"{audit.steps:,} random steps", solved))
