@@ -111,7 +111,7 @@ def _describe_network(job: Job, items: list[ast.Declaration]) -> Iterator[str]:
         return
     networks = [item for item in (*items, job.instance.network) if isinstance(item, ast.Network)]
     common = networks[-1] if networks else UNORDERED
-    yield " ".join(filter(None, (common.kind.text, common.delay and _quote(common.delay))))
+    yield f"{common.kind.text} {_quote(common.delay)}" if common.delay else common.kind.text
     by_options: dict[str, list[str]] = {}
     for message in messages:
         words, delay = [option.text for option in message.options], message.delay
