@@ -17,7 +17,7 @@ from dsmc.base.limits import due, poll
 BASE_STEPS, STEPS_PER_CHARACTER = 500_000, 10
 #: The steps for evaluating one operation of a constant, and for making one element of a set. They
 #: are cheaper than a node, which every later pass visits again.
-OPERATION, ELEMENT = 1 / 5, 1 / 16
+OPERATION, ELEMENT = 1 / 8, 1 / 16
 #: The base in a `hurry`, which lasts less than the slack of a time limit.
 _HURRIED_STEPS = 20_000
 

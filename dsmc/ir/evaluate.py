@@ -175,7 +175,7 @@ def field(value: Value, case: int, index: int) -> Value:
 
 
 def _call(function: str, args: list[Value], world: World) -> Value:
-    spend(OPERATION)
+    spend()
     definition = world.functions[function]
     if world.depth >= MAX_DEPTH:
         raise RangeError(f"calls nested deeper than {MAX_DEPTH}")
