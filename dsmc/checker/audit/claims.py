@@ -26,7 +26,7 @@ from dsmc.ir.ops import RangeError
 from dsmc.smt import claims as c
 
 #: The work of every audit, and its growth with the claims and searches. See `trial` for the unit.
-_LEAST_WORK = 10_000
+_LEAST_WORK = 15_000
 _WORK_PER_CLAIM = 100
 _TRANSITIONS_PER_WORK = 200
 #: How often a trial is steered. The first trial of each claim is made whatever the effort, so it is short.
