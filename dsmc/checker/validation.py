@@ -15,6 +15,7 @@ _CHOICES = {
     "order": ("breadth", "depth"),
     "compiler": ("", "tcc", "cc"),
 }
+_DEFAULT_SEARCH = ("auto", "explicit")
 
 
 def validate(options: Options) -> None:
@@ -22,6 +23,11 @@ def validate(options: Options) -> None:
     for field, choices in _CHOICES.items():
         if (value := getattr(options, field)) not in choices:
             raise ValueError(f"{field} must be one of {choices}, not {value!r}")
+    # Other engines have always given a result with such a limit, so they still accept it.
+    if (options.limits.states or 0) < 0 and (options.engine, options.strategy) == _DEFAULT_SEARCH:
+        raise ValueError(
+            f"the limit of states must not be negative, but is {options.limits.states}"
+        )
     if options.checkpoint and (options.store != "exact" or options.order != "breadth"):
         raise ValueError(
             "--checkpoint cannot be combined with --store fingerprint or --search depth"

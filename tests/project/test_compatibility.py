@@ -224,10 +224,8 @@ def test_no_reductions_in_python():
         ({"rounds": -1, "strategy": "lineage"}, "unknown"),
         ({"fault_rounds": -1, "strategy": "lineage"}, "unknown"),
         ({"depth": -1, "engine": "z3"}, "unknown"),
-        *(
-            ({"limits": dsmc.Limits(**{of: -1})}, "unknown")
-            for of in ("states", "seconds", "memory")
-        ),
+        *(({"limits": dsmc.Limits(**{of: -1})}, "unknown") for of in ("seconds", "memory")),
+        ({"limits": dsmc.Limits(states=-1), "engine": "python"}, "unknown"),
         ({"limits": dsmc.Limits(states=-1), "engine": "c"}, "holds"),
         ({"limits": dsmc.Limits(memory=-1), "engine": "c"}, "unknown"),
     ],
