@@ -15,7 +15,7 @@ _CHOICES = {
     "order": ("breadth", "depth"),
     "compiler": ("", "tcc", "cc"),
 }
-_DEFAULT_SEARCH = ("auto", "explicit")
+_DEFAULT_SEARCH = ("auto", "states")
 
 
 def validate(options: Options) -> None:
