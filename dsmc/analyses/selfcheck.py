@@ -77,7 +77,7 @@ WAYS = (
     _engine("depth first", engine="c", order="depth"),
     _engine("depth first, fingerprints", engine="c", order="depth", store="fingerprint"),
     *(_reduced(SWITCHES[switch].title, only(switch)) for switch in FLAGS.values()),
-    _reduced("partial order, property-guided", replace(only("partial_order"), led=True)),
+    _reduced("partial order, Python", only("partial_order"), engine="python"),
     _reduced("all reductions", Reductions()),
     _reduced("all reductions, Python", Reductions(), engine="python"),
     Way("bounded model checking", Options(engine="z3"), "runs"),

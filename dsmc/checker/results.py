@@ -6,12 +6,11 @@ from dsmc.base.diagnostics import Diagnostic, Mistakes
 from dsmc.base.frozen import Frozen
 from dsmc.base.source import NOWHERE
 from dsmc.checker.coverage.vacuity import Vacuity
-from dsmc.engine.outcome import Explored, Lives, Run, Statistics, Verdict
+from dsmc.engine.outcome import Run, Statistics, Verdict
 from dsmc.ir import system as y
 from dsmc.ir.system import Property
 from dsmc.reduce.declined import Declined
-from dsmc.traces.model import Need, Trace
-from dsmc.traces.scenario import Enacted
+from dsmc.traces.model import Trace
 from dsmc.traces.validate import Artefact
 
 
@@ -73,45 +72,6 @@ class Surprise(Frozen):
     found: str
     property: str = ""
     unknown: bool = False
-
-
-class Tried(Frozen):
-    """What came of the values of a law."""
-
-    verdict: Verdict
-    note: str = ""
-
-
-class Settled(Frozen):
-    """What violations need, by the numbers of the properties; those whose runs may not be the smallest,
-    because a budget was `spent`.
-    """
-
-    needs: dict[int, tuple[Need, ...]]
-    spent: frozenset[int] = frozenset()
-
-
-class Findings(Frozen):
-    """What the search found, and what came of laws, scenarios and properties of whole runs, by the
-    numbers of the properties; what is known of the violations.
-    """
-
-    explored: Explored
-    tried: dict[int, Tried]
-    enacted: dict[int, Enacted]
-    lives: Lives = Lives({})
-    settled: Settled = Settled({})
-
-    @property
-    def is_final(self) -> bool:
-        """Would the same be found again, with more time and memory, too?"""
-        explored = self.explored
-        return (
-            (not explored.statistics.stopped or explored.pump is not None)
-            and all(tried.verdict is not Verdict.UNKNOWN for tried in self.tried.values())
-            and all(enacted.complete for enacted in self.enacted.values())
-            and all(lived.verdict is not Verdict.UNKNOWN for lived in self.lives.found.values())
-        )
 
 
 class LogEntry(Frozen):

@@ -4,11 +4,9 @@ from __future__ import annotations
 
 import enum
 from collections.abc import Callable
-from collections.abc import Set as AbstractSet
 from typing import Any, TypeAlias
 
 from dsmc.base.frozen import Frozen, replace
-from dsmc.engine.doubts import Doubt
 from dsmc.engine.machine import State
 from dsmc.engine.stop import Cause, cause_of
 
@@ -25,8 +23,7 @@ class Limits(Frozen):
     """When to stop early: distinct states, seconds, bytes of memory (of the whole process); properties
     of which any that is decided is `enough`; those that no search goes on for (`aside`), and those
     whose runs nobody wants to see (`untold`). The seconds may be what is left of those that were `given`.
-    So many states are enough where they are `growing`: a level has half as many again as the one before.
-    So many of the seconds are `kept` for what follows, once something is decided that is not `aside`.
+    `growing` and `kept` have no effect; they are accepted for compatibility.
     """
 
     states: int | None = None
@@ -43,10 +40,6 @@ class Limits(Frozen):
     def all_seconds(self) -> float:
         """Those for everything."""
         return self.given or self.seconds or 0.0
-
-    def kept_of(self, decided: AbstractSet[int]) -> float:
-        """How many seconds are not for the search itself, once some properties are decided."""
-        return self.kept if self.kept and decided - self.aside else 0.0
 
     def with_left(self, seconds: float | None) -> Limits:
         """The same, with so many seconds left."""
@@ -201,21 +194,12 @@ class Rounds(Frozen):
 
 
 class Explored(Frozen):
-    """The runs that decided properties, by number, and what was covered; what else is worth saying.
+    """The result of one search by an engine. `checker.ledger` says what it proves."""
 
-    No run decides those that are `proven`; if all states were seen, these are all that are not decided.
-    Of properties of whole runs a search may know as well what `lives`.
-    """
-
+    #: The runs that decide properties, by number.
     decided: dict[int, Run]
     statistics: Statistics
     pump: Pump | None = None
-    proven: frozenset[int] = frozenset()
     notes: tuple[str, ...] = ()
+    #: The results of the temporal properties, if the engine checked them on its state graph.
     lives: Lives | None = None
-    #: Why the result of a reduced search is not final. The search plan resolves them all.
-    doubts: tuple[Doubt, ...] = ()
-    #: Properties whose runs may not be the shortest.
-    not_shortest: frozenset[int] = frozenset()
-    #: Undecided properties, each with a scope in which it has no violation ("without faults").
-    verified: tuple[tuple[int, str], ...] = ()

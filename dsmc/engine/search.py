@@ -13,7 +13,6 @@ from dsmc.base.frozen import Frozen, replace
 from dsmc.base.limits import poll
 from dsmc.base.resources import resident_bytes
 from dsmc.engine.growing import EnoughError, Growing
-from dsmc.engine.ignored import Ignored
 from dsmc.engine.machine import Machine, State
 from dsmc.engine.outcome import NOT_TOLD, Explored, Limits, Pump, Run, Statistics
 from dsmc.engine.pumps import Pumps
@@ -46,8 +45,6 @@ class Progress(Frozen):
 
 
 Watcher: TypeAlias = Callable[[Progress], None]
-#: Appends the successors of a state: see `Machine`.
-Expand: TypeAlias = Callable[[Any, list[Any], list[int]], tuple[int, int]]
 #: What states have in common that count as one.
 Form: TypeAlias = Callable[[Any], Hashable]
 
@@ -134,9 +131,6 @@ class _Search:
         self._pumps = Pumps(machine)
         self._initial = 0
         self._levels = 0
-        self._level_at: list[int] = []
-        partial = machine.partial
-        self._ignored = Ignored(machine, partial, canonical) if partial is not None else None
         self._complete = 0
         self._transitions = 0
         self._decided: dict[int, Run] = {}
@@ -151,16 +145,14 @@ class _Search:
 
     def run(self) -> None:
         """Go through the levels."""
-        before, frontier = 0, self._start()
+        frontier = self._start()
         while frontier and not self.stopped:
             self._levels += 1
-            self._level_at.append(len(self.parents) - len(frontier))
             self._look(frontier)
-            if self.stopped or self._satisfied() or self._grows_fast(before, len(frontier)):
+            if self.stopped or self._satisfied():
                 break
-            before, frontier = len(frontier), self._level(frontier)
+            frontier = self._level(frontier)
             self._complete += not self.stopped
-            frontier = frontier or self._put_off()
         self._finished = not frontier and not self.stopped
         self._tell(len(frontier))
 
@@ -184,23 +176,13 @@ class _Search:
         """Expand all states of a level; the new states, in order."""
         found: list[State] = []
         for start in range(0, len(frontier), _BATCH):
-            self._expand(frontier[start : start + _BATCH], found, self._machine.expand)
+            self._expand(frontier[start : start + _BATCH], found)
             self._check_limits(len(frontier))
             if self.stopped:
                 break
         return found
 
-    def _put_off(self) -> list[State]:
-        """What is found by steps that were put off for ever; all else was seen."""
-        if self._ignored is None or self.stopped:
-            return []
-        found: list[State] = []
-        states = self._ignored.among(list(self.parents), self._level_at)
-        self._expand(states, found, self._ignored.lead)
-        self._check_limits(len(found))
-        return found
-
-    def _expand(self, batch: list[State], found: list[State], expand: Expand) -> None:
+    def _expand(self, batch: list[State], found: list[State]) -> None:
         """The hot loop."""
         parents = self.parents
         machine, canonical = self._machine, self._canonical
@@ -212,7 +194,7 @@ class _Search:
         for state in batch:
             poll()
             successors: list[Any] = Growing(self._look_at_made)
-            counts = expand(state, successors, violated)
+            counts = machine.expand(state, successors, violated)
             self._transitions += len(successors)
             cut_off = machine.error in violated
             if violated:
@@ -335,21 +317,10 @@ class _Search:
         limits = self._limits
         if limits.states is not None and len(self.parents) + new >= limits.states:
             self.stopped = states_limit(limits.states)
-        elif self._is_late():
+        elif limits.seconds is not None and self._seconds >= limits.seconds:
             self.stopped = time_limit(limits.all_seconds)
         elif is_full(limits):
             self.stopped = memory_limit(limits.memory or 0)
-
-    def _is_late(self) -> bool:
-        seconds, kept = self._limits.seconds, self._limits.kept_of(self._decided.keys())
-        return seconds is not None and self._seconds >= seconds - kept
-
-    def _grows_fast(self, before: int, now: int) -> bool:
-        """Are there enough states, and in this level half as many again as in the one before?"""
-        enough = self._limits.growing
-        if enough is not None and len(self.parents) >= enough and 2 * now > 3 * before:
-            self.stopped = states_limit(self._limits.states or 0)
-        return bool(self.stopped)
 
     @property
     def _seconds(self) -> float:

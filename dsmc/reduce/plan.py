@@ -35,8 +35,7 @@ class Reductions(Frozen):
 
     They start `after` this many states of the unreduced system, and those that need a solver after
     `patience` states more. `pays`, `sorting` and `saturating` are the thresholds of those names.
-    With `led`, partial-order reduction is property-guided even for stable violations.
-    `schedules` and `chosen` have no effect; they are accepted for compatibility.
+    `led`, `schedules` and `chosen` have no effect; they are accepted for compatibility.
     Turning off all the reductions of a release also turns off the newer ones that are not named.
     """
 

@@ -4,11 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from dsmc.backends.c.search.explore import explore as explore_in_c
-from dsmc.backends.python.machine import PythonMachine
 from dsmc.checker.api import compile_job
-from dsmc.engine.outcome import Limits, SearchConfig
-from dsmc.engine.search import explore
 from dsmc.frontend.project import Job
 from tests.support import agreement, random_systems
 from tests.support.common import small_jobs, system_of
@@ -32,21 +28,6 @@ def test_hard(name: str) -> None:
 test_random = random_systems.test_of(
     lambda system: agreement.assert_c_agrees(system, most=2_000), random_systems.all_kinds()
 )
-
-
-@pytest.mark.parametrize("growing", [10, 100, 2_500])
-def test_where_levels_grow_fast_fewer_states_are_enough(growing: int) -> None:
-    """Both stop at the same level, and go on where the levels grow slowly."""
-    system = system_of(
-        "spec bits\nvar bits: set<0..11> = {}\nvar n: 0..400 = 0\n"
-        "action add(k in 0..11) when n == 0 and k not in bits { bits += k }\n"
-        "action up when bits == {} and n < 400 { n += 1 }\ninvariant few { bits.len < 13 }"
-    )
-    machine, limits = PythonMachine(system), Limits(states=30_000, growing=growing)
-    slow = explore(machine, frozenset([0]), limits=limits)
-    fast = explore_in_c(machine, frozenset([0]), manner=SearchConfig(1), limits=limits)
-    assert agreement.all_of(slow) == agreement.all_of(fast)
-    assert slow.statistics.complete == (growing == 2_500)
 
 
 def test_both_engines_stop_at_once_if_no_property_is_wanted():

@@ -250,7 +250,7 @@ def test_a_run_that_cannot_be_taken_is_searched_for(
     (file,) = (folder / "answers").iterdir()
     store = Store(folder / "answers")
     data = store.get(file.stem)
-    data["decided"][0][1].reverse()
+    next(entry for entry in data["ledger"] if entry[1] == "RunFound")[2][0].reverse()
     store.put(file.stem, data)
     report = asked(path)
     assert not report.cached

@@ -41,8 +41,10 @@ def find_lengths(machine, reductions, states=None, only=None):
         shortest=every,
     )
     found = Runner(limits).decide(machine, query)
-    assert all(decides(machine, number, run) for number, run in found.decided.items())
-    lengths = {machine.system.properties[n].name: run.length for n, run in found.decided.items()}
+    assert all(decides(machine, number, run) for number, run in found.ledger.runs.items())
+    lengths = {
+        machine.system.properties[n].name: run.length for n, run in found.ledger.runs.items()
+    }
     return None if found.statistics.stopped else lengths
 
 

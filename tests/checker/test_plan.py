@@ -8,8 +8,10 @@ from dsmc.base.frozen import replace
 from dsmc.checker.explicit.attempt import Preparation, Prepared, Query, Reason, Snapshot, follow
 from dsmc.checker.explicit.plan import PYTHON_STATES, plan_searches
 from dsmc.checker.explicit.supervisors import Deadline, OrderFinder, RoundFinder, SaturationFinder
+from dsmc.checker.findings import Outcome
+from dsmc.checker.ledger import Ledger, Proved, RunFound
 from dsmc.engine.doubts import Doubt, DoubtKind
-from dsmc.engine.outcome import NOT_TOLD, Engine, Explored, Limits, Run, SearchConfig, Statistics
+from dsmc.engine.outcome import NOT_TOLD, Engine, Limits, Run, SearchConfig, Statistics
 from dsmc.engine.pumps import ENOUGH
 from dsmc.engine.stop import Cause, Stop
 from dsmc.reduce.interface import KEEP_ORDER, Applied, Identity, Led, Reduced
@@ -42,14 +44,15 @@ def follow_log(query, *log):
     return request
 
 
-def searched(cause=None, decided=None, *, depth=5, engine="c", proven=()):
+def searched(cause=None, decided=None, *, depth=5, engine="c", proven=(), shortest=True):
     stop = Stop(cause, 100) if cause else ""
     statistics = Statistics(10 * depth, 0, 1, depth, depth, 1.0, not cause, stop, Engine(engine))
-    return Explored(decided or {}, statistics, proven=frozenset(proven))
+    runs = {number: RunFound(run, shortest) for number, run in (decided or {}).items()}
+    return Outcome(Ledger(dict.fromkeys(proven, Proved()) | runs), statistics)
 
 
-def ordered(*, staying=False):
-    led = Led(SimpleNamespace(staying=staying), 0.5)
+def ordered():
+    led = Led(None, 0.5)
     return Prepared((PART.add(record("partial_order", KEEP_ORDER), led=led),))
 
 
@@ -89,7 +92,7 @@ def test_decided_properties_stay_decided_and_are_not_searched_again():
     log = (searched(Cause.STATE_BUDGET, {0: RUN}, depth=9), STATIC)
     assert follow_log(QUERY, *log).properties == {1}
     found = follow_log(QUERY, *log, searched(Cause.TIME_LIMIT, depth=2))
-    assert found.decided == {0: RUN}
+    assert found.ledger.runs == {0: RUN}
     assert (found.statistics.complete_depth, found.statistics.cause) == (9, Cause.TIME_LIMIT)
 
 
@@ -141,7 +144,7 @@ def test_saturated_requests_prove_everything_or_nothing(proof, is_proved):
     if is_proved:
         with pytest.raises(StopIteration) as end:
             plan.send(proof)
-        assert end.value.value.proven == {0, 1}
+        assert end.value.value.ledger.proved == {0, 1}
     else:
         again = plan.send(proof)
         assert (again.properties, again.reductions.saturation) == ({0, 1}, False)
@@ -161,7 +164,7 @@ def test_the_solver_is_asked_last():
 def test_an_interrupted_preparation_keeps_earlier_results():
     stopped = Prepared((), stopped=Stop(Cause.INTERRUPTED))
     found = follow_log(QUERY, searched(Cause.STATE_BUDGET, {0: RUN}), stopped)
-    assert (found.decided, found.statistics.cause) == ({0: RUN}, Cause.INTERRUPTED)
+    assert (found.ledger.runs, found.statistics.cause) == ({0: RUN}, Cause.INTERRUPTED)
     assert not found.statistics.complete
 
 
@@ -173,14 +176,25 @@ def test_a_range_error_is_confirmed_without_reordering():
     assert (request.reason, request.part) == (Reason.RANGE_ERROR, PART)
 
 
-def test_a_stable_violation_counts_only_with_its_trace():
-    log = (STATIC, ordered(staying=True), searched(None, {0: NOT_TOLD}, proven={1}))
-    request = follow_log(AT_ONCE, *log)
-    assert (request.reason, request.properties) == (Reason.SHORTEST_TRACE, {0})
-    assert follow_log(AT_ONCE, *log, searched(None, {0: RUN})).decided == {0: RUN}
-    late = follow_log(AT_ONCE, *log, searched(Cause.TIME_LIMIT))
-    assert (late.decided, late.proven, late.statistics.complete) == ({}, {1}, False)
-    assert follow_log(AT_ONCE, *log, searched()).doubt.kind is DoubtKind.FAILED_REPLAY
+@pytest.mark.parametrize(("proven", "stopped"), [((), True), ((1,), False)])
+def test_a_hunt_ends_the_check_if_the_other_properties_are_proved(proven, stopped):
+    plan = plan_searches(replace(QUERY, hunt=True, shorten=False))
+    *_, attempt = map(plan.send, (None, TOO_LARGE, STATIC))
+    attempt.supervisors[1].found = {0: RUN}
+    with pytest.raises(StopIteration) as end:
+        plan.send(searched(Cause.ABANDONED, proven=proven))
+    assert end.value.value.ledger.runs == {0: RUN}
+    assert bool(end.value.value.statistics.stopped) == stopped
+
+
+def test_only_the_last_search_proves_anything():
+    plan = plan_searches(QUERY)
+    *_, attempt = map(plan.send, (None, TOO_LARGE, STATIC))
+    attempt.supervisors[-1].solved = ordered()
+    assert plan.send(searched(Cause.ABANDONED, proven={0})).properties == {0, 1}
+    with pytest.raises(StopIteration) as end:
+        plan.send(searched(Cause.TIME_LIMIT))
+    assert not end.value.value.ledger.proved
 
 
 def test_depth_first_search_gives_way_on_an_unbounded_channel():
@@ -194,15 +208,15 @@ def test_depth_first_search_gives_way_on_an_unbounded_channel():
 @pytest.mark.parametrize("expected", [frozenset(), frozenset({0})])
 def test_shortening_has_a_deadline_unless_a_length_is_expected(expected):
     query = replace(QUERY, shortest=expected)
-    long = replace(searched(Cause.STATE_LIMIT, {0: Run((1, 3, 2))}), not_shortest=frozenset({0}))
+    long = searched(Cause.STATE_LIMIT, {0: Run((1, 3, 2))}, shortest=False)
     log = (TOO_LARGE, STATIC, long, STATIC)
     assert follow_log(query, *log[:-1]).reductions.keep_lengths
     assert any(isinstance(s, Deadline) for s in follow_log(query, *log).supervisors) != bool(
         expected
     )
-    assert follow_log(query, *log, searched(Cause.ABANDONED)).not_shortest == {0}
+    assert follow_log(query, *log, searched(Cause.ABANDONED)).ledger.not_shortest == {0}
     found = follow_log(query, *log, searched(None, {0: RUN}, proven={1}))
-    assert (found.decided, found.not_shortest, found.proven) == ({0: RUN}, set(), set())
+    assert found.ledger == Ledger({0: RunFound(RUN)})
     assert not found.statistics.complete
 
 
@@ -211,5 +225,5 @@ def test_shortening_skips_the_solver_and_the_traces_that_were_slow_to_find():
     *_, attempt = map(plan.send, (None, TOO_LARGE, STATIC))
     for supervisor in attempt.supervisors:
         follow(supervisor.advise(attempt, Snapshot(1, 1.0, 10.0, decided=frozenset({0}))), None)
-    request = plan.send(replace(searched(None, {0: RUN, 1: RUN}), not_shortest=QUERY.wanted))
+    request = plan.send(searched(None, {0: RUN, 1: RUN}, shortest=False))
     assert (request.properties, request.reductions.partial_order) == ({0}, False)

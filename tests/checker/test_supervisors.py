@@ -21,9 +21,10 @@ from dsmc.checker.explicit.attempt import (
     follow,
 )
 from dsmc.checker.explicit.hunts import count_most_faults, restrict_faults
-from dsmc.checker.explicit.merge import merge_hunted, nothing_explored
 from dsmc.checker.explicit.reduced.pausable import Pausable
 from dsmc.checker.explicit.supervisors import BugHunter, OrderFinder
+from dsmc.checker.findings import skip_search
+from dsmc.checker.ledger import record_runs
 from dsmc.cli.text_report import report_text
 from dsmc.engine.outcome import Run, SearchConfig
 from dsmc.engine.search import explore
@@ -35,7 +36,7 @@ WANTED = frozenset({0, 1})
 QUERY = Query(WANTED, 2, most_faults=2)
 ATTEMPT = Attempt(Reason.STATIC_REDUCTIONS, WANTED, SearchConfig())
 PART = Reduced(None)
-NOTHING = nothing_explored(Stop(Cause.ABANDONED))
+NOTHING = skip_search(Stop(Cause.ABANDONED))
 
 
 def supervise(supervisor, result, seconds, decided=frozenset(), growth=1.0):
@@ -93,16 +94,10 @@ def test_hunts_take_turns_and_leave_expected_lengths_alone():
 
 
 def test_a_search_goes_on_until_every_property_has_a_trace():
-    found = replace(NOTHING, decided={0: Run((1,))})
+    found = NOTHING.add(record_runs({0: Run((1,))}))
     assert supervise(BugHunter(QUERY), found, 50)[1] is None
     assert supervise(BugHunter(QUERY), found, 50, frozenset({1}))[1] == 16
     assert supervise(BugHunter(replace(QUERY, limits=Limits(enough=WANTED))), found, 50)[1] == 3
-
-
-def test_a_hunt_ends_the_check_if_the_other_properties_are_proven():
-    hunted, proven = {0: Run((1,))}, replace(NOTHING, proven=frozenset({1}))
-    assert merge_hunted(QUERY, NOTHING, hunted).statistics.stopped
-    assert not merge_hunted(QUERY, proven, hunted).statistics.stopped
 
 
 def test_a_paused_computation_resumes_or_ends():

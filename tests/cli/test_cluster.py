@@ -534,7 +534,7 @@ class TestOnRay:
 
     def test_partial_order_reduction(self, address, spec):
         (job,) = load(spec(INDEPENDENT))
-        options = replace(UNREDUCED, reductions=at_once(Reductions(symmetry=False, led=True)))
+        options = replace(UNREDUCED, reductions=at_once(Reductions(symmetry=False)))
         report = check(job, replace(options, cluster=address))
         assert "partial" in report.statistics.reductions
         assert "partitioned" in report.notes[0]

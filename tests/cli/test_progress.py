@@ -90,7 +90,7 @@ def test_long_check_shows_progress_and_each_trace_once(options, spec, monkeypatc
 
 @pytest.mark.parametrize("stop", [KeyboardInterrupt(), LimitReached("time", 1), MemoryError()])
 @pytest.mark.parametrize(
-    "phase", ["apart.Apart.look", "verdicts.Verdicts.results", "merge.merge_hunted"]
+    "phase", ["apart.Apart.check", "verdicts.Verdicts.results", "plan.record_runs"]
 )
 def test_announced_verdicts_survive_a_stop_in_any_phase(phase, stop, spec, monkeypatch):
     def fail(*_):

@@ -215,7 +215,7 @@ def check_claims(name, switches):
     properties, allowed = machine.system.properties, allow(*switches)
     names = list_names(properties)
     goal = Goal(names, names, allowed, lambda system: first_states(PythonMachine(system)))
-    ordering = Ordering(names, allowed, False, lambda: None, None)
+    ordering = Ordering(names, allowed, lambda: None, None)
     parts = [ordering.less(part) for part in reduce_system(machine.system, goal)]
     assert pickle.loads(pickle.dumps(parts)) == parts  # as for the workers of a cluster
     counts = Counter()
@@ -226,15 +226,15 @@ def check_claims(name, switches):
         found = search_reduced(machine, attempt, part, Limits(20_000), lambda _: None, fair=True)
         doubted = {n for doubt in found.doubts for n in doubt.properties or wanted}
         for number, prop in enumerate(properties):
-            if number in found.proven - doubted or prop.name in part.settled:
+            if number in found.ledger.proved - doubted or prop.name in part.settled:
                 assert number not in lengths, prop.name
                 counts["proves"] += 1
-            elif number in found.decided and prop.name in part.shortest:
-                assert found.decided[number].length == lengths[number], prop.name
+            elif number in found.ledger.runs and prop.name in part.shortest:
+                assert found.ledger.runs[number].length == lengths[number], prop.name
                 counts["shortest"] += 1
-            elif number in found.decided:
-                assert number in found.not_shortest
-                assert found.decided[number].length >= lengths[number], prop.name
+            elif number in found.ledger.runs:
+                assert number in found.ledger.not_shortest
+                assert found.ledger.runs[number].length >= lengths[number], prop.name
                 counts["longer"] += 1
             elif prop.name in part.proves:
                 assert number in doubted, prop.name

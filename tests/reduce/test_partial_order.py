@@ -47,7 +47,7 @@ def assert_enough(system: System, *, alone: bool = True) -> int:
         raise TooLarge
     fewer = 0
     for wanted in (all_, *(frozenset([n]) for n in all_ if alone)):
-        less = explore(GuidedMachine(ordered(system, wanted).led(wanted)), wanted)
+        less = explore(GuidedMachine(ordered(system, wanted)), wanted)
         if machine.error in full.decided:  # then the system is searched as it is
             wanted &= {machine.error}
         assert lengths(less, wanted) == lengths(full, wanted), wanted
@@ -139,7 +139,7 @@ def test_conditions_without_a_value(name: str) -> None:
     system = system_of(text + "var y: 0..3 = 0\naction other when y < 3 { y += 1 }\n")
     assert explore(PythonMachine(system), wanted_of(system)).decided
     assert_enough(system)
-    assert_same_in_c(ordered(system, wanted_of(system)).led(wanted_of(system)), wanted_of(system))
+    assert_same_in_c(ordered(system, wanted_of(system)), wanted_of(system))
 
 
 def test_late_messages() -> None:
@@ -242,7 +242,7 @@ action three when c < 3 { c += 1 }
 def states_of(text: str, *names: str) -> int:
     system = system_of(text)
     wanted = frozenset(n for n, p in enumerate(system.properties) if p.name in names)
-    found = explore(GuidedMachine(ordered(system, wanted).led(wanted)), wanted)
+    found = explore(GuidedMachine(ordered(system, wanted)), wanted)
     assert found.statistics.complete or wanted == found.decided.keys()
     return found.statistics.states
 
@@ -321,7 +321,7 @@ def test_errors_are_not_missed() -> None:
     machine = PythonMachine(system)
     asked = frozenset([0])
     found = search(machine, asked, SearchConfig(), at_once, limits=Limits())
-    assert found.decided.keys() == {machine.error}
+    assert found.ledger.runs.keys() == {machine.error}
 
 
 # ---------------------------------------------------------------- in C
@@ -334,7 +334,7 @@ def test_the_same_in_c(model: str) -> None:
         system = compile_job(job)
         wanted = wanted_of(system)
         with suppress(TooLarge):
-            assert_same_in_c(ordered(system, wanted).led(wanted), wanted)
+            assert_same_in_c(ordered(system, wanted), wanted)
 
 
 WIDE = """spec wide

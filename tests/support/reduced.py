@@ -5,7 +5,7 @@ from __future__ import annotations
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.backends.tiers import search as search_plainly
 from dsmc.base.frozen import replace
-from dsmc.engine.outcome import Explored, Limits, Run, SearchConfig
+from dsmc.engine.outcome import Limits, Run, SearchConfig
 from dsmc.ir import system as y
 from dsmc.ir.system import System
 from dsmc.reduce.plan import Reductions
@@ -45,16 +45,16 @@ def assert_same_answers(system: System, *kinds: Reductions) -> str:
         raise TooLarge
     for reductions in kinds:
         less = search(machine, wanted, how, reductions, limits=Limits(SMALL + 1))
-        assert lengths(less) == lengths(full)
-        assert wanted <= less.decided.keys() | less.proven or less.statistics.complete
-        for number, run in less.decided.items():
+        assert lengths(less.ledger.runs) == lengths(full.decided)
+        assert wanted <= less.ledger.decided
+        for number, run in less.ledger.runs.items():
             told(machine, number, run)
         used = used or less.statistics.reductions
     return used
 
 
-def lengths(found: Explored) -> dict[int, int]:
-    return {number: run.length for number, run in found.decided.items()}
+def lengths(runs: dict[int, Run]) -> dict[int, int]:
+    return {number: run.length for number, run in runs.items()}
 
 
 def told(machine: PythonMachine, number: int, run: Run) -> None:

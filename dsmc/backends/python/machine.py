@@ -29,7 +29,7 @@ from dsmc.base.caching import cached_property
 from dsmc.base.frozen import Frozen
 from dsmc.base.interpreter import refusing_deep_nesting
 from dsmc.base.limits import poll
-from dsmc.engine.machine import Partial, State
+from dsmc.engine.machine import State
 from dsmc.engine.simulate import Choice
 from dsmc.ir import expr as x
 from dsmc.ir import types as t
@@ -154,11 +154,6 @@ class PythonMachine:
         source = generate_facts(self.system, self.layout, self._pool, conditions)
         found: Facts = self._compiled(source)["facts"]
         return found
-
-    @property
-    def partial(self) -> Partial | None:
-        """See `Machine`."""
-        return None
 
     # ------------------------------------------------------------ the traces' side
 

@@ -6,19 +6,10 @@ from collections.abc import Callable
 from typing import Any, TypeAlias
 
 from dsmc.backends.python.machine import TracedStep
-from dsmc.base.frozen import replace
-from dsmc.checker.results import Findings, Settled, Tried
+from dsmc.checker.findings import Findings, Outcome
+from dsmc.checker.ledger import Bounded, CaseFound, Entry, Ledger, Open, Proved, RunFound
 from dsmc.engine.machine import State
-from dsmc.engine.outcome import (
-    Engine,
-    Explored,
-    Lived,
-    Lives,
-    Pump,
-    Run,
-    Statistics,
-    Verdict,
-)
+from dsmc.engine.outcome import NOT_TOLD, Engine, Pump, Run, Statistics
 from dsmc.engine.stop import Cause, Stop
 from dsmc.traces.model import Need
 from dsmc.traces.scenario import Enacted
@@ -29,20 +20,15 @@ Steps: TypeAlias = Callable[[State], list[TracedStep]]
 
 def as_data(found: Findings, steps_from: Steps) -> dict[str, Any]:
     """Findings as dictionaries, lists, strings and numbers."""
-    explored = found.explored
-    pump = explored.pump
+    outcome, pump = found.outcome, found.outcome.pump
     return {
-        "statistics": _statistics_data(explored.statistics),
-        "decided": [[n, *_run_data(run)] for n, run in explored.decided.items()],
+        "statistics": _statistics_data(outcome.statistics),
+        "ledger": [[n, *_dump_entry(entry)] for n, entry in outcome.ledger.entries.items()],
         "pump": [pump.start, *_run_data(pump.run)] if pump is not None else None,
-        "proven": sorted(explored.proven),
-        "not_shortest": sorted(explored.not_shortest),
-        "tried": [[n, t.verdict.value, t.note] for n, t in found.tried.items()],
+        "graph_note": outcome.graph_note,
         "enacted": [[n, *_enacted_data(e, steps_from)] for n, e in found.enacted.items()],
-        "lives": [[n, *_lived_data(lived)] for n, lived in found.lives.found.items()],
-        "lives_note": found.lives.note,
-        "needs": [[n, *map(_need_data, needs)] for n, needs in found.settled.needs.items()],
-        "spent": sorted(found.settled.spent),
+        "needs": [[n, *map(_need_data, needs)] for n, needs in found.needs.items()],
+        "unminimised": sorted(found.unminimised),
     }
 
 
@@ -56,18 +42,35 @@ def from_data(data: Any, steps_from: Steps) -> Findings | None:
 
 def _findings(data: Any, steps_from: Steps) -> Findings:
     pump = data["pump"]
-    explored = Explored(
-        {n: _run(*run) for n, *run in data["decided"]},
+    outcome = Outcome(
+        Ledger({n: _load_entry(entry) for n, *entry in data["ledger"]}),
         _statistics(**data["statistics"]),
         Pump(_run(*pump[1:]), pump[0]) if pump is not None else None,
-        frozenset(data["proven"]),
-        not_shortest=frozenset(data["not_shortest"]),
+        graph_note=data["graph_note"],
     )
-    tried = {n: Tried(Verdict(verdict), note) for n, verdict, note in data["tried"]}
     enacted = {n: _enacted(steps_from, *rest) for n, *rest in data["enacted"]}
-    lives = Lives({n: _lived(*rest) for n, *rest in data["lives"]}, data["lives_note"])
     needs = {n: tuple(_need(*need) for need in needs) for n, *needs in data["needs"]}
-    return Findings(explored, tried, enacted, lives, Settled(needs, frozenset(data["spent"])))
+    return Findings(outcome, enacted, needs, frozenset(data["unminimised"]))
+
+
+def _dump_entry(entry: Entry) -> list[Any]:
+    fields = (getattr(entry, field) for field in entry._fields)
+    return [type(entry).__name__, *(_run_data(f) if isinstance(f, Run) else f for f in fields)]
+
+
+def _load_entry(data: list[Any]) -> Entry:
+    match data:
+        case ["Proved", reductions, note]:
+            return Proved(tuple(reductions), note)
+        case ["RunFound", run, shortest, note]:
+            return RunFound(_run(*run), shortest, note)
+        case ["CaseFound", note]:
+            return CaseFound(note)
+        case ["Bounded", scopes]:
+            return Bounded(tuple(scopes))
+        case ["Open", note]:
+            return Open(note)
+    raise ValueError(data)
 
 
 def _statistics_data(statistics: Statistics) -> dict[str, Any]:
@@ -91,28 +94,15 @@ def _statistics(engine: Any, stopped: Any, applied: Any, **plain: Any) -> Statis
 
 def _run_data(run: Run) -> list[Any]:
     target = _state_data(run.target) if run.target is not None else None
-    return [[_state_data(state) for state in run.states], run.in_step, target]
+    fairness = [step and [step[0], *map(_state_data, step[1:])] for step in run.owed]
+    return [list(map(_state_data, run.states)), run.in_step, target, run.start, fairness]
 
 
-def _run(states: Any, in_step: Any, target: Any) -> Run:
-    return Run(tuple(map(_state, states)), in_step, None if target is None else _state(target))
-
-
-def _lived_data(lived: Lived) -> list[Any]:
-    """A lasso is kept with where it begins to go round, and what was owed by its steps."""
-    run = lived.run
-    if run is None:
-        return [lived.verdict.value, lived.note, None]
-    owed = [o and [o[0], *map(_state_data, o[1:])] for o in run.owed]
-    return [lived.verdict.value, lived.note, [*_run_data(run), run.start, owed]]
-
-
-def _lived(verdict: Any, note: Any, data: Any) -> Lived:
-    if data is None:
-        return Lived(Verdict(verdict), note)
-    *plain, start, owed = data
-    steps = tuple(None if o is None else (o[0], *map(_state, o[1:])) for o in owed)
-    return Lived(Verdict(verdict), note, replace(_run(*plain), start=start, owed=steps))
+def _run(states: Any, in_step: Any, target: Any, start: Any, fairness: Any) -> Run:
+    owed = tuple(None if step is None else (step[0], *map(_state, step[1:])) for step in fairness)
+    end = None if target is None else _state(target)
+    run = Run(tuple(map(_state, states)), in_step, end, start, owed)
+    return NOT_TOLD if run == NOT_TOLD else run
 
 
 def _enacted_data(enacted: Enacted, steps_from: Steps) -> list[Any]:

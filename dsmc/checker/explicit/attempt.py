@@ -7,6 +7,7 @@ from collections.abc import Callable, Generator
 from typing import Any, Protocol, TypeAlias, TypeVar
 
 from dsmc.base.frozen import Frozen
+from dsmc.checker.findings import Outcome
 from dsmc.engine.doubts import Doubt
 from dsmc.engine.outcome import Limits, SearchConfig, Statistics
 from dsmc.reduce.interface import Reduced
@@ -75,8 +76,6 @@ class Budget(Frozen):
     """When the plan abandons an attempt. The user's limits apply as well."""
 
     states: int | None = None
-    #: The share of the remaining time to leave unused once a property is decided.
-    reserve: float = 0.0
 
 
 class Preparation(Frozen):
@@ -103,7 +102,7 @@ class Prepared(Frozen):
 
 class Auditing(Frozen):
     """Audit the claim that no run decides some properties, made after so many transitions with the
-    reductions of some switches. The result is an `Explored` with the runs and doubts that it finds.
+    reductions of some switches. The result is an `Outcome` with the runs and doubts that it finds.
     """
 
     claims: frozenset[int]
@@ -122,10 +121,16 @@ class Incident(Frozen):
     doubt: Doubt
 
 
+class Announcement(Frozen):
+    """Pass on the verdicts of an outcome whose proofs are final."""
+
+    found: Outcome
+
+
 class Attempt(Frozen):
     """One search by one engine, of a reduced system (`part`) or of the system itself.
 
-    Its result is an `Explored` in the states and property numbers of the system itself.
+    Its result is an `Outcome` in the states and property numbers of the system itself.
     """
 
     reason: Reason
@@ -140,8 +145,6 @@ class Attempt(Frozen):
     liveness: bool = False
     #: The seed of random runs.
     seed: int = 0
-    #: Guide the partial-order reduction by `properties` alone.
-    guided: bool = False
     #: Build the liveness graph of the states that this earlier search visited.
     after: Statistics | None = None
 
@@ -168,7 +171,7 @@ class Snapshot(Frozen):
 
 
 #: A piece of the plan: it yields requests, receives their results, and returns a conclusion.
-Steps: TypeAlias = Generator[Attempt | Preparation | Auditing | Incident, Any, T]
+Steps: TypeAlias = Generator[Attempt | Preparation | Auditing | Incident | Announcement, Any, T]
 Advice: TypeAlias = Generator[Hunt | Preparation, Any, bool]
 
 

@@ -6,15 +6,20 @@ from collections.abc import Sequence
 
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
-from dsmc.checker.explicit import merge
 from dsmc.checker.explicit.attempt import Auditing, Query, Steps
 from dsmc.checker.explicit.proved import Ledger
+from dsmc.checker.findings import Outcome, skip_search
+from dsmc.checker.ledger import record_runs
 from dsmc.engine.doubts import Doubt, DoubtKind, blame
-from dsmc.engine.outcome import Explored, Verdict
 from dsmc.reduce.interface import Reduced, list_switches
 
+_UNAUDITED = (
+    "{}: a complete search of {:,} reduced states found no violation or witness, but the audit of its"
+    " reductions did not finish ({}), so that is not yet a verdict"
+)
 
-def audit_round(query: Query, found: Explored, parts: Sequence[Reduced]) -> Steps[Explored]:
+
+def audit_round(query: Query, found: Outcome, parts: Sequence[Reduced]) -> Steps[Outcome]:
     """Audit what reduced systems have proved. Unless the audit passes, only runs remain of the result.
 
     Like the rest of the plan, this is pure.
@@ -24,38 +29,33 @@ def audit_round(query: Query, found: Explored, parts: Sequence[Reduced]) -> Step
     if not (query.audit and switches and claims):
         return found
     transitions, is_escalated = found.statistics.transitions, query.reductions.after > 0
-    audited: Explored = yield Auditing(
+    audited: Outcome = yield Auditing(
         claims, switches, transitions, tuple(parts), query.audit, is_escalated
     )
-    stopped = audited.statistics.stopped
-    if not (audited.doubts or stopped):
+    found = found.add(audited.ledger).doubt(*audited.doubts)
+    if not (stopped := audited.statistics.stopped):
         return found
-    s = found.statistics
-    return replace(
-        found,
-        decided=found.decided | audited.decided,
-        not_shortest=found.not_shortest.union(audited.decided),
-        statistics=replace(s, complete=False, complete_depth=0, stopped=stopped or s.stopped),
-        proven=frozenset(),
-        lives=found.lives and replace(found.lives, found=merge.find_lassos(found)),
-        doubts=found.doubts + audited.doubts,
-    )
+    unaudited = found.ledger.proved & (query.wanted - query.limits.aside | query.temporal)
+    names = ", ".join(query.names[n] for n in sorted(unaudited - query.temporal_probes))
+    note = _UNAUDITED.format(names or query.names[query.error], found.statistics.states, stopped)
+    statistics = replace(found.statistics, complete=False, complete_depth=0, stopped=stopped)
+    ledger = found.ledger.retract()
+    return replace(found, ledger=ledger, statistics=statistics, notes=(*found.notes, note))
 
 
-def _list_claims(query: Query, found: Explored) -> frozenset[int]:
+def _list_claims(query: Query, found: Outcome) -> frozenset[int]:
     """The safety properties that no run is said to decide. Liveness holds only without range errors."""
-    if any(lived.verdict is Verdict.HOLDS for lived in merge.find_verdicts(found).values()):
+    ledger = found.retract_doubted().ledger
+    if not query.temporal.isdisjoint(ledger.proved):
         return frozenset({query.error})
-    doubted = [doubt.properties for doubt in found.doubts]
-    if query.error in found.decided or None in doubted:
+    if query.error in ledger.runs:
         return frozenset()
-    claims = found.proven & (query.wanted - query.limits.aside | {query.error})
-    return claims.difference(found.decided, *filter(None, doubted))
+    return ledger.proved & (query.wanted - query.limits.aside | {query.error})
 
 
 def run_audit(
     machine: PythonMachine, request: Auditing, ledger: Ledger, seed: int
-) -> tuple[Explored, str]:
+) -> tuple[Outcome, str]:
     """Return the runs and the doubt that an audit finds, and its outcome for the log.
 
     Raises `ReductionError` if a claim in the ledger is refuted.
@@ -70,9 +70,9 @@ def run_audit(
     tested = audit_reductions(request.parts, steps + extra, seed)
     with blame(*request.switches):
         audit = audit_system(machine, request.claims, steps // 4, seed=seed)
-    found = replace(merge.nothing_explored(""), decided=audit.runs)
+    found = skip_search().add(record_runs(audit.runs))
     if not (failure := audit.failure or tested.failure):
         done = filter(None, (str(tested), f"{audit.steps:,} random steps", solved))
         return found, f"passed: {', '.join(done)}"
     doubt = Doubt(DoubtKind.FAILED_AUDIT, tested.suspects or request.switches, failure)
-    return replace(found, doubts=(doubt,)), f"failed: {failure}"
+    return found.doubt(doubt), f"failed: {failure}"

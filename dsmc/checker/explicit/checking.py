@@ -19,14 +19,16 @@ from dsmc.checker.explicit.runner import Runner
 from dsmc.checker.explicit.subject import Subject, subject
 from dsmc.checker.explicit.unordered_audit import audit_unordered
 from dsmc.checker.explicit.variants import Checked, Variant, plan_variants
-from dsmc.checker.explicit.verdicts import NOTHING, Verdicts
+from dsmc.checker.explicit.verdicts import Verdicts
 from dsmc.checker.fault_analysis import settled, violations
 from dsmc.checker.fault_analysis.needs import STATES, Answer
+from dsmc.checker.findings import Findings, Outcome, skip_search
+from dsmc.checker.ledger import record_runs, record_stop
 from dsmc.checker.options import Options, Report
-from dsmc.checker.results import Findings, refuse_no_start
+from dsmc.checker.results import refuse_no_start
 from dsmc.engine.liveness.asked import temporal
-from dsmc.engine.outcome import Explored, Lived, Lives, Run, Verdict
-from dsmc.engine.search import time_limit
+from dsmc.engine.outcome import Run
+from dsmc.engine.search import FIRST_FOUND, time_limit
 from dsmc.engine.stop import stop_of
 from dsmc.frontend.lower import lower
 from dsmc.frontend.project import Job
@@ -117,12 +119,13 @@ def _check_variant(check: Check, variant: Variant) -> Checked:
     with overtime() if has_results else no_overtime():
         previous = memory.still_violated() if memory and (runner.watch or options.first) else {}
     announcer = check.announce and Announcer(target, options, check.announce, runner.notice)
-    found = _search(check, target, variant, previous, announcer)
+    searched = _search(check, target, variant, previous, announcer)
     if announcer:
-        announcer.finish(found.explored)
+        announcer.announce_proofs(searched)
+        announcer.announce_runs()
     with phase("laws and scenarios"):
-        Apart(target.machine, options.limits.states, runner.seconds_left).look(found)
-    runner.notice(*(one.note for one in found.tried.values()))
+        found = Apart(target.machine, options.limits.states, runner.seconds_left).check(searched)
+    runner.notice(*found.outcome.list_stops())
     cut_short = ""
     if options.minimise and not runner.interrupted and violations(found, target.system):
         program = variant.program if variant.analyses_faults else None
@@ -169,7 +172,7 @@ def _search(
     variant: Variant,
     previous: dict[int, Run],
     announcer: Announcer | None,
-) -> Findings:
+) -> Outcome:
     """Search, unless any counterexample is enough and a `previous` one still replays."""
     audit = 0 if check.optional else check.options.audit_length
     query, note = replace(_make_query(target, check.options), audit=audit), ""
@@ -179,16 +182,16 @@ def _search(
         if folder.is_unreduced and not variant.label:
             query = replace(query, reductions=NO_REDUCTIONS)
     if previous and check.options.first:
-        unknown = dict.fromkeys(query.temporal, Lived(Verdict.UNKNOWN, NOTHING.stopped))
-        return Findings(Explored(previous, NOTHING), {}, {}, Lives(unknown))
+        replayed = record_runs(previous, "the previous counterexample, replayed")
+        return skip_search(FIRST_FOUND).add(replayed + record_stop(query.temporal, FIRST_FOUND))
     if previous:
         names = ", ".join(target.system.properties[number].name for number in previous)
         steps = max(run.length for run in previous.values())
         note = f"{names} still violated in {steps} steps: looking for fewer"
-    explored = check.runner.decide(target.machine, query, variant.label, note, announcer)
-    if explored.statistics.complete:
-        refuse_no_start(explored.statistics.initial, explored.decided)
-    return Findings(explored, {}, {}, explored.lives or Lives({}))
+    found = check.runner.decide(target.machine, query, variant.label, note, announcer)
+    if found.statistics.complete:
+        refuse_no_start(found.statistics.initial, found.ledger.runs)
+    return found
 
 
 def _make_query(target: Subject, options: Options) -> Query:
@@ -227,15 +230,15 @@ def _replay(
 ) -> Checked:
     """Turn findings into results with traces. Raises `ReplayError` if they are not this system's."""
     verdicts = Verdicts(target, found, check.options.properties, fair=check.options.fair)
-    pump, statistics = found.explored.pump, found.explored.statistics
+    pump, statistics = found.outcome.pump, found.outcome.statistics
     notes = (
         growth.describe(target.machine, pump) if pump else "",
         statistics.engine.note,
         statistics.reductions,
-        *found.explored.notes,
-        found.lives.note,
+        *found.outcome.notes,
+        found.outcome.graph_note,
         note,
-        *verdicts.unsettled(),
+        *verdicts.list_unminimised(),
     )
     report = Report(
         check.job,

@@ -37,9 +37,10 @@ from dsmc.base.limits import overtime
 from dsmc.checker.cache.key import write_out
 from dsmc.checker.explicit.attempt import Attempt, Hunt, Query, Reason
 from dsmc.checker.explicit.journal import read_entry, write_entry
+from dsmc.checker.findings import Outcome
 from dsmc.checker.options import Options, Report
 from dsmc.engine.milestones import SliceProgress, list_milestones
-from dsmc.engine.outcome import Explored, Provenance
+from dsmc.engine.outcome import Provenance
 from dsmc.engine.search import Progress, Watcher
 from dsmc.engine.stop import NO_TRACE, RESUMABLE, Abandoned, Cause, cause_of
 from dsmc.ir.system import System
@@ -163,8 +164,8 @@ class CheckFolder:
         query: Query,
         attempt: Attempt,
         watch: Watcher,
-        run: Callable[[Attempt, Watcher], Explored],
-    ) -> Explored:
+        run: Callable[[Attempt, Watcher], Outcome],
+    ) -> Outcome:
         """Return the recorded result of an attempt, or `run` it from its saved states."""
         request = replace(
             attempt, config=None, part=None, supervisors=(), after=bool(attempt.after)
@@ -189,16 +190,15 @@ class CheckFolder:
         if found.statistics.earlier:  # perhaps from the folder of a renamed model
             self._is_new = False
             self._outdated.pop(label.reductions, None)
-            if found.lives and not attempt.budget.states:
+            if found.graph_note and not attempt.budget.states:
                 self._notes.append(_LIVENESS)
-        lived = found.lives.found.values() if found.lives else ()
-        if not (found.statistics.stopped or any(cause_of(one.note) for one in lived)):
+        if not (found.statistics.stopped or any(map(cause_of, found.list_stops()))):
             self._record(entry, machine, found, milestones)
         return found
 
     def hunt(
-        self, machine: PythonMachine, query: Query, hunt: Hunt, run: Callable[[Hunt], Explored]
-    ) -> Explored:
+        self, machine: PythonMachine, query: Query, hunt: Hunt, run: Callable[[Hunt], Outcome]
+    ) -> Outcome:
         """Return the recorded result of a hunt, or `run` it."""
         entry = self._locate(machine, query, replace(hunt, part=None), hunt.part)
         if recalled := self._recall(entry, machine):
@@ -249,14 +249,14 @@ class CheckFolder:
 
     def _recall(
         self, entry: Path, machine: PythonMachine
-    ) -> tuple[Explored, tuple[Progress, ...]] | None:
+    ) -> tuple[Outcome, tuple[Progress, ...]] | None:
         recalled = read_entry(entry, machine) if self._resume else None
         self._has_recalled |= recalled is not None
         return recalled
 
     @overtime()  # the result would be lost
     def _record(
-        self, entry: Path, machine: PythonMachine, found: Explored, milestones: Sequence[Progress]
+        self, entry: Path, machine: PythonMachine, found: Outcome, milestones: Sequence[Progress]
     ) -> None:
         if found.doubts:
             return

@@ -15,9 +15,10 @@ from dsmc.checker.coverage.instrument import Instrumented, instrument_points, in
 from dsmc.checker.coverage.points import Point, marked
 from dsmc.checker.explicit.attempt import Query
 from dsmc.checker.explicit.checking import Check
+from dsmc.checker.findings import Outcome
 from dsmc.checker.options import Report
 from dsmc.engine.growing import some_of
-from dsmc.engine.outcome import Explored, Limits
+from dsmc.engine.outcome import Limits
 from dsmc.engine.splitmix import SplitMix
 from dsmc.engine.stop import Cause, cause_of
 from dsmc.frontend.lower import lower
@@ -101,14 +102,14 @@ def _search(
     check: Check, machine: PythonMachine, points: dict[int, Point], states: int | None
 ) -> Passed:
     found = search_assertions(check, machine, points, states)
-    passed = {point.span for n, point in points.items() if n in found.decided}
+    passed = {point.span for n, point in points.items() if n in found.ledger.runs}
     never = tuple(point for point in points.values() if point.span not in passed)
-    return Passed(never, found.statistics.complete, found.statistics.stopped)
+    return Passed(never, points.keys() <= found.ledger.decided, found.statistics.stopped)
 
 
 def search_assertions(
     check: Check, machine: PythonMachine, numbers: Iterable[int], states: int | None
-) -> Explored:
+) -> Outcome:
     """Search until each of the assertions is violated. No runs are built."""
     options = check.options
     limits = Limits(states, untold=frozenset(range(len(machine.system.properties))))

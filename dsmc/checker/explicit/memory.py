@@ -9,8 +9,9 @@ from dsmc.checker.cache.findings import as_data, from_data
 from dsmc.checker.cache.last import remember, still_violated
 from dsmc.checker.cache.store import Cache
 from dsmc.checker.explicit.subject import Subject
+from dsmc.checker.findings import Findings
 from dsmc.checker.options import Options
-from dsmc.checker.results import Findings, Result
+from dsmc.checker.results import Result
 from dsmc.engine.machine import State
 from dsmc.engine.outcome import Limits, Run
 
@@ -46,9 +47,7 @@ class Memory:
         found = from_data(self._cache.answers.get(self._key), self._steps_from)
         if found is None:
             return None
-        s = found.explored.statistics
-        early_lassos = () if s.complete or s.stopped else found.lives.found
-        inexact = found.explored.not_shortest.union(early_lassos)
+        inexact = found.outcome.ledger.not_shortest
         return None if inexact & self._subject.expected_lengths else found
 
     def keep(self, found: Findings) -> None:

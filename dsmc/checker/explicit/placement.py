@@ -5,7 +5,7 @@ from __future__ import annotations
 from dsmc.base.frozen import Frozen, replace
 from dsmc.checker.explicit.attempt import Attempt
 from dsmc.checker.explicit.supervisors import Deadline
-from dsmc.engine.outcome import Explored
+from dsmc.checker.findings import Outcome
 from dsmc.engine.stop import Cause
 from dsmc.reduce.plan import AFTER
 
@@ -37,7 +37,7 @@ def find_obstacle(attempt: Attempt) -> Obstacle | None:
     return next((Obstacle(why, why in on_worker) for why in reasons), None)
 
 
-def note_obstacle(found: Explored, obstacle: Obstacle) -> Explored:
+def note_obstacle(found: Outcome, obstacle: Obstacle) -> Outcome:
     """Say in the report that the search was not partitioned."""
     engine = found.statistics.engine
     place = "one worker" if obstacle.on_worker else "this machine alone"

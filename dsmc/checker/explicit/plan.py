@@ -1,7 +1,7 @@
 """The search plan: which searches decide a query, and in which order.
 
-The plan is pure. It yields requests, receives their results and returns the merged result; it reads
-no clock and runs nothing, so the same log always leads to the same next request.
+The plan is pure. It yields requests, receives their results and returns their combined outcome; it
+reads no clock and runs nothing, so the same log always leads to the same next request.
 
 Small state spaces are searched unreduced, so their counts are those of the system. The thresholds
 that a user can set are `Reductions.after` and `Reductions.patience`; the others are below and in
@@ -14,8 +14,9 @@ from collections.abc import Collection, Sequence
 from typing import TypeAlias
 
 from dsmc.base.frozen import replace
-from dsmc.checker.explicit import merge
+from dsmc.checker.explicit import totals
 from dsmc.checker.explicit.attempt import (
+    Announcement,
     Attempt,
     Budget,
     Preparation,
@@ -39,23 +40,22 @@ from dsmc.checker.explicit.supervisors import (
     saturate,
     uses_switch,
 )
+from dsmc.checker.findings import Outcome, skip_search
+from dsmc.checker.ledger import record_runs, record_static_proofs, record_stop
 from dsmc.engine.doubts import Doubt
-from dsmc.engine.outcome import Explored, Lived, Lives, Verdict
 from dsmc.engine.pumps import ENOUGH
-from dsmc.engine.search import is_over
+from dsmc.engine.search import FIRST_FOUND, is_over
 from dsmc.engine.stop import Cause
 from dsmc.reduce.interface import Reduced
 
 #: The Python engine visits this many states in the time it takes to generate and compile C.
 PYTHON_STATES = 3_000
-#: The share of the remaining time reserved for finding the traces of stable violations.
-TRACE_RESERVE = 0.4
 #: A search with saturated requests is given up after this many states.
 SATURATED_STATES = 3_000_000
 _NEVER_BLOCKS = "no_deadlock: proved without a search, because no process can block"
 _FULL_HISTORIES = "the monitors were inconclusive, so guarantees were checked on full histories"
 
-Plan: TypeAlias = Steps[Explored]
+Plan: TypeAlias = Steps[Outcome]
 
 
 def plan_searches(query: Query) -> Plan:
@@ -73,52 +73,57 @@ def _check_separately(query: Query, plain: Attempt) -> Plan:
     """Check safety with all reductions, then liveness. A small system needs only the first search,
     which also finds the lassos near the initial states of a large one.
     """
-    found, after = merge.nothing_explored(""), query.reductions.after
+    found, after = skip_search(), query.reductions.after
     if after:
         found = yield from _check_liveness(query, replace(plain, budget=Budget(after)))
         if not _is_over_budget(found):
             return found
     if found.statistics.engine.name == "c":
         query = replace(query, config=replace(query.config, engine="c"))
-    wanted = query.wanted.difference(found.decided)
-    lassos = merge.find_lassos(found).keys() - query.shortest
-    needs_liveness = not query.temporal - query.temporal_probes <= lassos
+    wanted = query.wanted - found.ledger.decided
+    temporal = query.temporal - (found.ledger.runs.keys() - query.shortest)
+    needs_liveness = bool(temporal - query.temporal_probes)
     if wanted - query.limits.aside - ({query.error} if needs_liveness else set()):
         reductions = replace(query.reductions, after=0)
         safety = yield from _check_safety(replace(query, wanted=wanted, reductions=reductions))
-        found = merge.merge_safety(query, found, safety)
+        found = totals.join_attempts([replace(found, ledger=found.ledger.retract())], safety)
+        found = found.add(record_stop(query.temporal, safety.statistics.stopped))
         if found.statistics.cause not in (None, Cause.STATE_LIMIT, Cause.UNBOUNDED_CHANNEL):
             return found
     else:
-        found = replace(found, statistics=replace(found.statistics, stopped=""))
+        found = found.with_stop("")
     if not needs_liveness:
         return found
-    wanted = wanted.difference(found.decided, found.proven)
-    temporal = query.temporal - lassos
+    yield from _announce_safety(query, found)
+    wanted -= found.ledger.decided
     is_safety_decided = wanted <= query.limits.aside | {query.error}
-    may_reduce = is_safety_decided and query.error not in found.decided
+    may_reduce = is_safety_decided and query.error not in found.ledger.runs
     if may_reduce and query.config.engine != "python" and temporal.isdisjoint(query.shortest):
         reduced = yield from _reduce_liveness(
-            replace(query, wanted=(wanted | {query.error}) - found.proven, temporal=temporal)
+            replace(query, wanted=(wanted | {query.error}) - found.ledger.proved, temporal=temporal)
         )
-        is_decided = temporal - query.temporal_probes <= merge.find_verdicts(reduced).keys()
+        is_decided = temporal - query.temporal_probes <= reduced.ledger.decided
         if is_decided or reduced.statistics.cause in (Cause.TIME_LIMIT, Cause.INTERRUPTED):
-            return merge.merge_liveness(found, reduced)
-        found = replace(found, lives=merge.merge_liveness(found, reduced).lives)
+            return totals.join_liveness(found, reduced)
+        found = found.add(reduced.ledger.select(temporal))
     last = yield from _check_liveness(query, Attempt(Reason.LIVENESS, wanted, query.config))
-    return merge.merge_liveness(found, last)
+    return totals.join_liveness(found, last)
+
+
+def _announce_safety(query: Query, found: Outcome) -> Steps[None]:
+    """The liveness search cannot overturn the proofs so far, once range errors are excluded."""
+    if query.error in found.ledger.proved:
+        yield Announcement(found)
 
 
 def _reduce_liveness(query: Query) -> Plan:
     """Check temporal properties with reductions. Those that they cannot decide stay unknown."""
     config = replace(query.config, engine="c", depth_first=False, fingerprints=False)
-    start = merge.nothing_explored("")
-    found, _ = yield from retry(replace(query, config=config), _search_for_lassos, start)
+    found, _ = yield from retry(replace(query, config=config), _search_for_lassos, skip_search())
     s = found.statistics
-    unknown = dict.fromkeys(query.temporal, Lived(Verdict.UNKNOWN, s.stopped))
-    lives = Lives(unknown | merge.find_verdicts(found), found.lives.note if found.lives else "")
     used = s.reductions and f"liveness: {s.reductions}"
-    return replace(found, statistics=replace(s, reductions=used), lives=lives)
+    found = replace(found, statistics=replace(s, reductions=used))
+    return found.add(record_stop(query.temporal, s.stopped))
 
 
 def _search_for_lassos(query: Query) -> Steps[Round]:
@@ -141,7 +146,7 @@ def _search_for_lassos(query: Query) -> Steps[Round]:
 
 def _check_safety(query: Query) -> Plan:
     """Search the system itself, then with reductions, and then shorten the traces."""
-    found, after = merge.nothing_explored(""), query.reductions.after
+    found, after = skip_search(), query.reductions.after
     if after:
         first = Attempt(Reason.INITIAL, query.wanted, query.config, Budget(after))
         found = yield from _search(query, replace(first, supervisors=query.supervisors))
@@ -154,7 +159,7 @@ def _check_safety(query: Query) -> Plan:
     can_go_on = found.statistics.cause in (None, Cause.STATE_LIMIT, Cause.FIRST_FOUND)
     if query.config.depth_first or query.supervisors or not (can_go_on and query.shorten):
         return found
-    long, reductions = found.not_shortest, replace(last.reductions, keep_lengths=True)
+    long, reductions = found.ledger.not_shortest, replace(last.reductions, keep_lengths=True)
     exact = replace(last, config=query.config, reductions=reductions, reason=None)
     found = yield from _shorten(replace(exact, wanted=long & query.shortest), found)
     quick = replace(
@@ -173,31 +178,38 @@ def _search_and_hunt(query: Query, slow: SlowProperties) -> Steps[Round]:
     supervisors = (*query.supervisors, slow) + (hunter,) * hunts
     last = yield from _Escalation(replace(query, supervisors=supervisors)).plan()
     slow.found.update(hunter.found)  # the hunter has left the search time for shorter traces
-    searched = replace(query, wanted=query.wanted - _list_settled(query, last.parts))
-    found = merge.merge_hunted(searched, last.found, hunter.found)
-    found = replace(found, doubts=found.doubts + hunter.doubts)
+    found = last.found.add(record_runs(hunter.found)).doubt(*hunter.doubts)
+    needed = query.wanted - query.limits.aside - _list_settled(query, last.parts)
+    cause = found.statistics.cause
+    if hunter.found and cause is not Cause.INTERRUPTED and needed <= found.ledger.decided:
+        found = found.with_stop("")
+    elif cause is Cause.ABANDONED and not query.limits.enough.isdisjoint(hunter.found):
+        found = found.with_stop(FIRST_FOUND)
     return replace(last, found=(yield from audit_round(query, found, last.parts)))
 
 
-def _shorten(query: Query, found: Explored) -> Plan:
+def _shorten(query: Query, found: Outcome) -> Plan:
+    """Search for the shortest runs. That search is not audited, so only its runs are used."""
     if not query.wanted:
         return found
-    start = merge.nothing_explored("")
-    exact, _ = yield from retry(query, lambda rest: _Escalation(rest).plan(), start)
-    return merge.merge_shortened(found, exact)
+    exact, _ = yield from retry(query, lambda rest: _Escalation(rest).plan(), skip_search())
+    shortened = found.ledger.not_shortest - exact.ledger.not_shortest
+    return found.add(exact.ledger.retract().select(shortened))
 
 
 def _check_liveness(query: Query, attempt: Attempt) -> Plan:
     """Decide temporal properties too. If the search did not keep the state graph, Python builds it."""
     found = yield from _search(query, replace(attempt, liveness=True))
     s = found.statistics
-    lives, stopped = found.lives, s.stopped
-    if lives is None and not is_over(s.stopped, s.depth):
-        python = replace(query.config, engine="python", depth_first=False)
-        graph = yield Attempt(Reason.LIVENESS, query.temporal, python, after=s)
-        lives, stopped = graph.lives, graph.statistics.stopped
-    unknown = Lives(dict.fromkeys(query.temporal, Lived(Verdict.UNKNOWN, stopped)))
-    return replace(found, lives=lives or unknown)
+    if not query.temporal.isdisjoint(found.ledger.entries):
+        return found
+    if is_over(s.stopped, s.depth):
+        return found.add(record_stop(query.temporal, s.stopped))
+    yield from _announce_safety(query, found)
+    python = replace(query.config, engine="python", depth_first=False)
+    graph: Outcome = yield Attempt(Reason.LIVENESS, query.temporal, python, after=s)
+    ledger = found.ledger + record_stop(query.temporal, graph.statistics.stopped) + graph.ledger
+    return replace(found, ledger=ledger, graph_note=graph.graph_note)
 
 
 class _Escalation:
@@ -207,7 +219,8 @@ class _Escalation:
         self._query = query
         self._open = query.wanted
         self._config = query.config
-        self._stages: list[Explored] = []
+        #: The searches so far, without their proofs: only the last search is audited.
+        self._stages: list[Outcome] = []
         self._notes: list[str] = []
         self._parts: tuple[Reduced, ...] = ()
         #: The defects of the attempts that were given up.
@@ -228,12 +241,11 @@ class _Escalation:
         if not static.parts or (settled and self._open <= query.limits.aside):
             last = _end_early(static)
         else:
-            last = yield from self._saturate_if_large(request, static)
-            last = replace(last, doubts=(*last.doubts, *self._defects))
-        if settled and assumed <= last.proven:
-            last = replace(last, proven=last.proven | settled)
+            last = (yield from self._saturate_if_large(request, static)).doubt(*self._defects)
+        proofs = record_static_proofs(static.parts, query.names, last.ledger).select(settled)
+        if proofs.entries:
             self._notes.append(_NEVER_BLOCKS)
-        return Round(merge.merge_stages(self._stages, last, self._notes), self._parts)
+        return Round(totals.join_attempts(self._stages, last.add(proofs), self._notes), self._parts)
 
     def _saturate_if_large(self, request: Preparation, static: Prepared) -> Plan:
         """Search, and try a proof with saturated requests on the way. If that fails, start again."""
@@ -258,14 +270,14 @@ class _Escalation:
             return _end_early(static)
         return (yield from self._reduce_statically(static))
 
-    def _prove(self, request: Preparation, parts: tuple[Reduced, ...]) -> Steps[Explored | None]:
+    def _prove(self, request: Preparation, parts: tuple[Reduced, ...]) -> Steps[Outcome | None]:
         """Search an over-approximation whose runs do not lift. Return None unless it proves all."""
         budget = Budget(SATURATED_STATES)
         attempt = Attempt(Reason.SATURATION, self._open, self._config, budget, traces=False)
         found = yield from _search_parts(self._query, attempt, parts)
         defects = (doubt for doubt in found.doubts if doubt.kind.is_defect)
         self._defects += (replace(doubt, properties=frozenset()) for doubt in defects)
-        has_runs = not found.decided.keys() <= self._query.limits.aside
+        has_runs = not found.ledger.runs.keys() <= self._query.limits.aside
         if not (has_runs or found.doubts) and found.statistics.complete:
             self._parts = parts
             return found
@@ -286,7 +298,7 @@ class _Escalation:
         found = yield from self._reduce_statically(static, finder, other)
         if finder.sorted and not found.doubts and found.statistics.cause is Cause.ABANDONED:
             return (yield from self._reduce_statically(finder.sorted, other))
-        return replace(found, doubts=(*found.doubts, *finder.doubts))
+        return found.doubt(*finder.doubts)
 
     def _reduce_statically(self, static: Prepared, *first: Supervisor) -> Plan:
         reason, reductions = Reason.STATIC_REDUCTIONS, self._query.reductions
@@ -306,7 +318,7 @@ class _Escalation:
                 unused = finder.solved or Prepared(())
                 self._notes += unused.notes
                 harmless = (replace(doubt, properties=frozenset()) for doubt in unused.doubts)
-                return replace(found, doubts=(*found.doubts, *harmless))
+                return found.doubt(*harmless)
             # The reduction preserves only the properties that it was prepared for.
             solved = finder.solved if self._open <= finder.request.properties else None
         return (yield from self._reduce_with_solver(reason, static.parts, solved))
@@ -336,15 +348,15 @@ class _Escalation:
         )
         self._parts = parts
         found = yield from _search_parts(self._query, attempt, parts)
-        self._stages.append(found)
-        self._open = self._open.difference(found.decided)
+        self._stages.append(replace(found, ledger=found.ledger.retract()))
+        self._open = self._open.difference(found.ledger.runs)
         if found.statistics.engine.name == "c":  # the next stage will need it too
             self._config = replace(self._config, engine="c")
         return found
 
 
-def _end_early(prepared: Prepared) -> Explored:
-    return replace(merge.nothing_explored(prepared.stopped), doubts=prepared.doubts)
+def _end_early(prepared: Prepared) -> Outcome:
+    return skip_search(prepared.stopped, prepared.doubts)
 
 
 def _list_settled(query: Query, parts: Sequence[Reduced]) -> frozenset[int]:
@@ -359,27 +371,12 @@ def _search_parts(query: Query, attempt: Attempt, parts: Sequence[Reduced]) -> P
     """Search each reduced system until one search stops, or the system itself if none is smaller."""
     if not any(part.applied for part in parts):
         return (yield from _search(query, attempt))
-    found: list[Explored] = []
+    found: list[Outcome] = []
     for part in parts:
-        led = part.hints.led
-        search = _search_stable if led and led.order.staying else _search
-        found.append((yield from search(query, replace(attempt, part=part))))
+        found.append((yield from _search(query, replace(attempt, part=part))))
         if found[-1].statistics.stopped or _is_void(found[-1]):
             break
-    return merge.merge_parts(found, parts)
-
-
-def _search_stable(query: Query, attempt: Attempt) -> Plan:
-    """Stable violations allow a stronger partial-order reduction, which does not preserve shortest
-    traces. Find out which properties are violated, then search for their traces alone.
-    """
-    budget = replace(attempt.budget, reserve=TRACE_RESERVE)
-    first = yield from _search(query, replace(attempt, budget=budget, traces=False))
-    missing = frozenset(first.decided) - query.limits.untold
-    if not missing or first.statistics.cause is Cause.INTERRUPTED:
-        return merge.merge_traces(first, None, missing)
-    second = replace(attempt, reason=Reason.SHORTEST_TRACE, properties=missing, guided=True)
-    return merge.merge_traces(first, (yield from _search(query, second)), missing)
+    return totals.join_parts(found, parts)
 
 
 def _search(query: Query, attempt: Attempt) -> Plan:
@@ -392,7 +389,7 @@ def _search(query: Query, attempt: Attempt) -> Plan:
     if not (config.engine == "c" or config.checkpoint or (symmetric and config.engine == "auto")):
         python = replace(attempt, config=replace(config, engine="python"))
         is_last = config.engine == "python" or _stops_by(PYTHON_STATES, budget.states)
-        found: Explored = (
+        found: Outcome = (
             yield python if is_last else replace(python, budget=_cap(budget, PYTHON_STATES))
         )
         if is_last or not _is_over_budget(found):
@@ -400,15 +397,16 @@ def _search(query: Query, attempt: Attempt) -> Plan:
         if attempt.reason is Reason.INITIAL:
             attempt = replace(attempt, reason=Reason.COMPILED)
     config = replace(config, engine="c")
-    compiled: Explored = yield replace(attempt, config=config)
+    compiled: Outcome = yield replace(attempt, config=config)
     is_dive = config.depth_first and compiled.statistics.engine.name == "c"
     if not is_dive or compiled.doubts or compiled.statistics.cause is not Cause.UNBOUNDED_CHANNEL:
         return compiled
     # Depth-first search would never backtrack from an unbounded channel.
     config, budget = replace(config, depth_first=False), _cap(budget, ENOUGH)
     levels = yield replace(attempt, reason=Reason.UNBOUNDED_CHANNEL, config=config, budget=budget)
-    gave_up = budget.states == ENOUGH and _is_over_budget(levels)
-    return merge.merge_unbounded(compiled, levels, gave_up=gave_up)
+    if budget.states == ENOUGH and _is_over_budget(levels):
+        levels = levels.with_stop(compiled.statistics.stopped)
+    return totals.join_unbounded(compiled, levels)
 
 
 def _cap(budget: Budget, states: int) -> Budget:
@@ -419,9 +417,9 @@ def _stops_by(states: int, limit: int | None) -> bool:
     return limit is not None and limit <= states
 
 
-def _is_void(found: Explored) -> bool:
+def _is_void(found: Outcome) -> bool:
     return any(doubt.properties is None for doubt in found.doubts)
 
 
-def _is_over_budget(found: Explored) -> bool:
+def _is_over_budget(found: Outcome) -> bool:
     return found.statistics.cause is Cause.STATE_BUDGET

@@ -119,12 +119,9 @@ class Preparer:
         query = self._query
         # No search waits for a range error, but none may miss one.
         names = self._get_names(request.properties | {query.error})
-        keeps_levels = not (
-            query.config.depth_first or query.config.fingerprints or query.config.cluster
-        )
         # Dead steps alone are no reason to restart a running search.
         allowed = request.reductions.without(("dead_steps",) if request.work else ())
-        return Ordering(names, allowed, keeps_levels, tick, self._proofs)
+        return Ordering(names, allowed, tick, self._proofs)
 
 
 def _may_saturate(system: System, goal: Goal) -> bool:

@@ -8,9 +8,11 @@ from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
 from dsmc.base.limits import overtime
 from dsmc.checker.explicit.attempt import Attempt, Query
-from dsmc.checker.explicit.temporal import decide_along
+from dsmc.checker.explicit.temporal import find_lasso_along
+from dsmc.checker.findings import Outcome
+from dsmc.checker.ledger import record_quiescence, record_runs
 from dsmc.engine.doubts import Doubt, DoubtKind, blame
-from dsmc.engine.outcome import NOT_TOLD, Explored, Lived, Lives, Verdict
+from dsmc.engine.outcome import NOT_TOLD
 from dsmc.ir import system as y
 from dsmc.reduce.interface import describe
 from dsmc.traces.lift_lasso import follow_to_end
@@ -22,8 +24,8 @@ def check_quiescence(
     original: PythonMachine,
     query: Query,
     attempt: Attempt,
-    decide: Callable[[PythonMachine, Query], Explored],
-) -> Explored:
+    decide: Callable[[PythonMachine, Query], Outcome],
+) -> Outcome:
     """Run an attempt whose `part` has `quiescent` properties in place of the temporal ones.
 
     The result is in the numbers of the original. It has a doubt about each property that stays open.
@@ -50,32 +52,29 @@ def check_quiescence(
         is_variant=True,
     )
     found = decide(machine, safety)
-    s = found.statistics
-    has_error = machine.error in found.decided
-    proven = (wanted | {machine.error} if s.complete else found.proven).difference(found.decided)
-    proven = frozenset() if has_error else frozenset(proven)
-    results = {numbers[n]: Lived(Verdict.HOLDS) for n in proven & restated}
+    s, runs = found.statistics, found.ledger.runs
+    ledger = record_quiescence(found.ledger, machine.error, numbers)
+    ledger += record_runs({numbers[n]: NOT_TOLD for n in aside - restated if n in runs})
     with blame(_SWITCH), overtime():  # the runs would be lost
-        for n in restated.intersection(found.decided) - aside:
-            states = follow_to_end(original, machine, found.decided[n])
-            results[numbers[n]] = decide_along(original, properties[n].name, states)
-    verdicts = {n: lived for n, lived in results.items() if lived.verdict is not Verdict.UNKNOWN}
-    unknown = query.temporal - query.temporal_probes - verdicts.keys()
-    stopped = "" if has_error else s.stopped
-    names = ", ".join(query.names[n] for n in sorted(verdicts.keys() - probes))
-    return Explored(
-        dict.fromkeys((numbers[n] for n in aside - restated if n in found.decided), NOT_TOLD),
-        replace(
-            s,
-            complete=s.complete and not has_error,
-            stopped=stopped,
-            reductions="; ".join(filter(None, (describe([attempt.part]), s.reductions))),
-            applied=(_SWITCH, *s.applied),
-        ),
-        proven=frozenset(numbers[n] for n in proven - restated),
+        for n in restated.intersection(runs) - aside:
+            states = follow_to_end(original, machine, runs[n])
+            if lasso := find_lasso_along(original, properties[n].name, states):
+                ledger += record_runs({numbers[n]: lasso})
+    asked, has_error = query.temporal - query.temporal_probes, machine.error in runs
+    unknown, stopped = asked - ledger.decided, "" if has_error else s.stopped
+    names = ", ".join(query.names[n] for n in sorted(asked - unknown))
+    statistics = replace(
+        s,
+        complete=s.complete and not has_error,
+        stopped=stopped,
+        reductions="; ".join(filter(None, (describe([attempt.part]), s.reductions))),
+        applied=(_SWITCH, *s.applied),
+    )
+    doubt = Doubt(DoubtKind.SPURIOUS_RUN, (_SWITCH,), properties=unknown)
+    return Outcome(
+        ledger,
+        statistics,
         notes=found.notes,
-        lives=Lives(verdicts, names and f"{names}: decided on the states in which a run can end"),
-        doubts=(Doubt(DoubtKind.SPURIOUS_RUN, (_SWITCH,), properties=unknown),)
-        if unknown and not stopped
-        else (),
+        graph_note=names and f"{names}: decided on the states in which a run can end",
+        doubts=(doubt,) if unknown and not stopped else (),
     )

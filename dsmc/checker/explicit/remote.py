@@ -22,15 +22,14 @@ from dsmc.base.limits import Interrupts, make_interrupter, no_overtime, overtime
 from dsmc.base.resources import resident_bytes
 from dsmc.base.shares import Share
 from dsmc.checker.explicit.attempt import Attempt, Query
-from dsmc.checker.explicit.merge import nothing_explored
+from dsmc.checker.findings import Outcome, skip_search
 from dsmc.checker.limited import enforce_limits
-from dsmc.engine.outcome import Explored, Run
 from dsmc.engine.search import Progress, Watcher
 from dsmc.engine.stop import Cause, Stop, Stopped, stop_of
 from dsmc.engine.time_left import TimeLeft
 from dsmc.ir.system import System
 
-Search: TypeAlias = Callable[[PythonMachine, Query, Attempt, Watcher], Explored]
+Search: TypeAlias = Callable[[PythonMachine, Query, Attempt, Watcher], Outcome]
 
 #: How often the search is started before it ends as unknown.
 _ATTEMPTS = 3
@@ -41,7 +40,7 @@ _GRACE_SECONDS = 20.0
 
 def search_remotely(
     search: Search, machine: PythonMachine, query: Query, attempt: Attempt, watch: Watcher
-) -> Explored:
+) -> Outcome:
     """Call `search` on the node with the most free memory. It starts over if its worker dies."""
     config, seconds_left = attempt.config, TimeLeft(query.limits.seconds)
     threads = 1 if config.depth_first or config.engine == "python" else config.threads
@@ -61,14 +60,15 @@ def search_remotely(
                 if isinstance(error, RayTaskError) or not isinstance(error, RayError):
                     raise
                 continue
+            found: Outcome
             found, renumbering = unpack_reply(reply)
             renumbering.adopt(machine)
-            found = _map_runs(found, partial(renumbering.translate, machine))
+            found = found.map_runs(partial(renumbering.translate, machine))
             if stop and stop.cause is Cause.INTERRUPTED:  # the search may have ended before it
-                found = replace(found, statistics=replace(found.statistics, stopped=stop))
+                found = found.with_stop(stop)
             notes = (f"restarts after a lost worker: {restarts}",) if restarts else ()
             return replace(found, notes=found.notes + notes)
-    return nothing_explored(Stop(Cause.PARTITION_LOST))
+    return skip_search(Stop(Cause.PARTITION_LOST))
 
 
 @no_overtime()
@@ -97,16 +97,6 @@ def _supervise(actor: Any, task: bytes, watch: Watcher) -> tuple[bytes, Stop | N
             if isinstance(message := fetch([actor.poll.remote()])[0], bytes):
                 return message, stop
     raise Stopped(stop)
-
-
-def _map_runs(found: Explored, change: Callable[[Run], Run]) -> Explored:
-    lives, pump = found.lives, found.pump
-    if lives:
-        lassos = {n: replace(one, run=change(one.run)) for n, one in lives.found.items() if one.run}
-        lives = replace(lives, found=lives.found | lassos)
-    decided = {n: change(run) for n, run in found.decided.items()}
-    pump = replace(pump, run=change(pump.run)) if pump else None
-    return replace(found, decided=decided, lives=lives, pump=pump)
 
 
 # ---------------------------------------------------------------- on the worker
@@ -160,13 +150,11 @@ class Searcher:
 
 def _search_task(
     search: Search, system: System, query: Query, attempt: Attempt, watch: Watcher
-) -> tuple[Explored, Renumbering]:
+) -> tuple[Outcome, Renumbering]:
     machine = PythonMachine(system)
     try:
         with enforce_limits(query.limits):
             found = search(machine, query, attempt, watch)
     except (KeyboardInterrupt, MemoryError) as error:
-        found = nothing_explored(stop_of(error))
-    others = [found.pump, *(found.lives.found.values() if found.lives else ())]
-    runs = [*found.decided.values(), *(one.run for one in others if one and one.run)]
-    return found, Renumbering(machine, runs)
+        found = skip_search(stop_of(error))
+    return found, Renumbering(machine, found.list_runs())

@@ -10,10 +10,10 @@ from __future__ import annotations
 from collections.abc import Callable
 
 from dsmc.base.frozen import Frozen, replace
-from dsmc.checker.explicit import merge
+from dsmc.checker.explicit import totals
 from dsmc.checker.explicit.attempt import Incident, Query, Reason, Steps
+from dsmc.checker.findings import Outcome
 from dsmc.engine.doubts import Doubt, DoubtKind
-from dsmc.engine.outcome import Explored
 from dsmc.engine.stop import Cause
 from dsmc.reduce.interface import Disable, Fallback, KeepLengths, Reduced, RefineMonitor
 
@@ -24,13 +24,13 @@ _FINAL = (Cause.TIME_LIMIT, Cause.INTERRUPTED)
 class Round(Frozen):
     """The result of searching for a query once, and the reduced systems that were searched last."""
 
-    found: Explored
+    found: Outcome
     parts: tuple[Reduced, ...] = ()
 
 
 def retry(
-    query: Query, search: Callable[[Query], Steps[Round]], found: Explored
-) -> Steps[tuple[Explored, Query]]:
+    query: Query, search: Callable[[Query], Steps[Round]], found: Outcome
+) -> Steps[tuple[Outcome, Query]]:
     """Add rounds to what was `found` until no doubt is left. Also return the query of the last round."""
     notes: list[str] = []
     growth: Doubt | None = None
@@ -38,7 +38,7 @@ def retry(
         query = _narrow(query, found)
         last = yield from search(query)
         doubts = last.found.doubts
-        found = merge.merge_rounds(found, _trust(last.found), notes)
+        found = totals.join_attempts([found], last.found.retract_doubted(), notes)
         for doubt in doubts:
             if doubt.kind.is_defect:
                 yield Incident(doubt)
@@ -56,26 +56,15 @@ def retry(
                 growth = replace(doubt, suspects=off)
         doubted = _list_doubted(query, doubts)
         weaker = _narrow(replace(weaker, wanted=weaker.wanted | doubted & {query.error}), found)
-        is_enough = not query.limits.enough.isdisjoint(found.decided)
+        is_enough = not query.limits.enough.isdisjoint(found.ledger.runs)
         if not doubted or is_enough or found.statistics.cause in _FINAL:
             return found, weaker
         if not _list_open(weaker):
-            return replace(found, statistics=replace(found.statistics, stopped="")), weaker
+            return found.with_stop(""), weaker
         if replace(weaker, config=query.config, reason=query.reason) == query:
             assert found.statistics.stopped, "only a limit keeps a round from making progress"
             return found, weaker
         query = weaker
-
-
-def _trust(found: Explored) -> Explored:
-    """Drop the claims that the doubts invalidate. The runs have been validated, so they stay."""
-    s, proven = found.statistics, found.proven
-    for doubt in found.doubts:
-        if doubt.properties is None or doubt.properties:
-            proven = frozenset() if doubt.properties is None else proven - doubt.properties
-            depth = s.complete_depth if doubt.kind is DoubtKind.ALARM else 0
-            s = replace(s, complete=False, complete_depth=depth)
-    return replace(found, statistics=s, proven=proven, doubts=())
 
 
 def _list_doubted(query: Query, doubts: tuple[Doubt, ...]) -> frozenset[int]:
@@ -88,13 +77,13 @@ def _list_open(query: Query) -> frozenset[int]:
     return (query.wanted - query.limits.aside) | (query.temporal - query.temporal_probes)
 
 
-def _narrow(query: Query, found: Explored) -> Query:
+def _narrow(query: Query, found: Outcome) -> Query:
     """Remove the decided properties. A search that needed the C engine will need it again."""
     engine = "c" if found.statistics.engine.name == "c" else query.config.engine
     return replace(
         query,
-        wanted=query.wanted.difference(found.decided, found.proven),
-        temporal=query.temporal.difference(merge.find_verdicts(found)),
+        wanted=query.wanted - found.ledger.decided,
+        temporal=query.temporal - found.ledger.decided,
         config=replace(query.config, engine=engine),
     )
 

@@ -16,6 +16,7 @@ from dsmc.base.limits import no_overtime, overtime
 from dsmc.base.phases import phase
 from dsmc.checker.explicit.announcing import Announcer
 from dsmc.checker.explicit.attempt import (
+    Announcement,
     Attempt,
     Auditing,
     Hunt,
@@ -31,12 +32,13 @@ from dsmc.checker.explicit.auditing import run_audit
 from dsmc.checker.explicit.costs import estimate_cost
 from dsmc.checker.explicit.hunts import restrict_faults, run_randomly
 from dsmc.checker.explicit.incidents import warn
-from dsmc.checker.explicit.merge import nothing_explored
 from dsmc.checker.explicit.placement import find_obstacle, note_obstacle
 from dsmc.checker.explicit.plan import plan_searches
 from dsmc.checker.explicit.preparing import Preparer
 from dsmc.checker.explicit.supervisors import Deadline
 from dsmc.checker.explicit.temporal import lives, lives_in_c
+from dsmc.checker.findings import Outcome, skip_search, summarise
+from dsmc.checker.ledger import Bounded, Ledger, is_witness, record_runs, record_search
 from dsmc.checker.results import LogEntry
 from dsmc.engine.doubts import Doubt, DoubtKind, ReductionError
 from dsmc.engine.milestones import list_milestones
@@ -44,7 +46,6 @@ from dsmc.engine.outcome import Engine, Explored, Limits, Lives, Statistics
 from dsmc.engine.search import Progress, Watcher
 from dsmc.engine.stop import Abandoned, Cause, Stop, cause_of, stop_of
 from dsmc.engine.time_left import TimeLeft
-from dsmc.ir.system import Fires, Reachable
 from dsmc.reduce.declined import Declined, collect_declined
 from dsmc.reduce.interface import Reduced, describe
 from dsmc.reduce.proofs import Proofs
@@ -79,7 +80,7 @@ class Runner:
         variant: str = "",
         note: str = "",
         announcer: Announcer | None = None,
-    ) -> Explored:
+    ) -> Outcome:
         """Follow the plan for a query. `variant` labels its log entries, `note` its progress.
 
         Raises `ReductionError` for a defect in a reduction, but only under `incidents.STRICT`.
@@ -93,7 +94,7 @@ class Runner:
             execution.preparer.cancel_solver()
         before = execution.searched_until - began - found.statistics.seconds
         statistics = replace(found.statistics, preparation=max(0.0, before))
-        return replace(found, statistics=statistics, verified=execution.list_verified())
+        return replace(found, statistics=statistics).add(execution.record_bounds())
 
     def restrict(self, limits: Limits) -> Limits:
         """Return the limits with the time that is left."""
@@ -134,27 +135,34 @@ class _Execution:
         self._searched = self._hunted = self._paused = 0.0
         self.searched_until = time.perf_counter()
 
-    def list_verified(self) -> tuple[tuple[int, str], ...]:
-        steps = (
-            (n, f"within {steps:,} steps") for n, steps in self._safe_steps.items() if steps > 1
-        )
-        return (*steps, *self._safe_faults.items())
+    def record_bounds(self) -> Ledger:
+        """Return the scopes within which the searches so far have found no run."""
+        scopes = {
+            n: [f"within {steps:,} steps"] for n, steps in self._safe_steps.items() if steps > 1
+        }
+        for number, faults in self._safe_faults.items():
+            scopes.setdefault(number, []).append(faults)
+        return Ledger({number: Bounded(tuple(found)) for number, found in scopes.items()})
 
     def run(
-        self, request: Attempt | Preparation | Hunt | Auditing | Incident
-    ) -> Explored | Prepared | None:
+        self, request: Attempt | Preparation | Hunt | Auditing | Incident | Announcement
+    ) -> Outcome | Prepared | None:
         """Run a request and log its cost. Verdicts that are known are announced first."""
         if self._announcer:
-            self._announcer.begin(request)
+            self._announcer.announce_runs()
+        if isinstance(request, Announcement):
+            if self._announcer:
+                self._announcer.announce_proofs(request.found)
+            return None
         with phase(_name_phase(request)):
             result = self._run(request)
-        if self._announcer:
-            self._announcer.add(request, result)
+        if self._announcer and isinstance(result, Outcome):
+            self._announcer.add(result.ledger)
         return result
 
     def _run(
         self, request: Attempt | Preparation | Hunt | Auditing | Incident
-    ) -> Explored | Prepared | None:
+    ) -> Outcome | Prepared | None:
         if isinstance(request, Incident):
             self._runner.warnings[warn(request.doubt)] = None
             self._safe_steps.clear()  # they may rest on the same reduction
@@ -209,7 +217,7 @@ class _Execution:
 
     # ------------------------------------------------------------ searches
 
-    def _explore(self, attempt: Attempt) -> Explored:
+    def _explore(self, attempt: Attempt) -> Outcome:
         began, paused = time.perf_counter(), self._paused
         if (obstacle := find_obstacle(attempt)) and not obstacle.on_worker:
             attempt = replace(attempt, config=replace(attempt.config, cluster=""))
@@ -218,31 +226,32 @@ class _Execution:
             is_remote = obstacle and obstacle.on_worker
             found = self._search_remotely(attempt) if is_remote else self._search(attempt)
         except (KeyboardInterrupt, MemoryError) as error:
-            found = nothing_explored(stop_of(error))
+            found = skip_search(stop_of(error))
         except ReductionError as error:
             self._log(attempt.reason, time.perf_counter() - began, None, _describe_failure(error))
-            return replace(nothing_explored(""), doubts=(error.doubt,))
+            return skip_search(doubts=(error.doubt,))
         found = note_obstacle(found, obstacle) if obstacle else found
         s, paused = found.statistics, self._paused - paused
-        lived = found.lives.found.values() if found.lives else ()
-        self._runner.notice(s.stopped, *(one.note for one in lived))
+        self._runner.notice(*found.list_stops())
         if attempt.after is None:
             self.searched_until = began + s.preparation + s.seconds
             self._note_depth(attempt, found)
         if attempt.config.depth_first and s.engine.name == "c":
-            found = replace(found, not_shortest=frozenset(found.decided))
+            runs = found.ledger.runs
+            others = found.ledger.select(found.ledger.entries.keys() - runs)
+            found = replace(found, ledger=others + record_runs(runs))
         s = replace(s, seconds=max(0.0, s.seconds - paused))
         self._log(attempt.reason, time.perf_counter() - began - paused, s)
         return replace(found, statistics=s)
 
-    def _note_depth(self, attempt: Attempt, found: Explored) -> None:
+    def _note_depth(self, attempt: Attempt, found: Outcome) -> None:
         part, names = attempt.part, self._query.names
         if not attempt.traces:
             return  # its levels are not the lengths of runs
         doubts = [doubt.properties for doubt in found.doubts if doubt.kind is not DoubtKind.ALARM]
         if None in doubts:
             return
-        for n in attempt.properties.difference(found.decided, *filter(None, doubts)):
+        for n in attempt.properties.difference(found.ledger.runs, *filter(None, doubts)):
             if part is None or names[n] in part.shortest:
                 self._safe_steps[n] = max(
                     self._safe_steps.get(n, 0), found.statistics.complete_depth - 1
@@ -288,28 +297,18 @@ class _Execution:
 
         return watch
 
-    def _search(self, attempt: Attempt) -> Explored:
+    def _search(self, attempt: Attempt) -> Outcome:
         watch = self._supervise(attempt)
         if self._folder is None:
             return self._run_engine(attempt, watch)
         return self._folder.search(self._machine, self._query, attempt, watch, self._run_engine)
 
     @no_overtime()
-    def _run_engine(self, attempt: Attempt, watch: Watcher) -> Explored:
+    def _run_engine(self, attempt: Attempt, watch: Watcher) -> Outcome:
         query, budget = self._query, attempt.budget
         limits = self._runner.restrict(query.limits)
-        if attempt.reason is Reason.RANDOM and attempt.part is None:
-            return run_randomly(self._machine, attempt, limits, watch)
-        if attempt.after is not None:
-            s = attempt.after
-            limits = replace(limits, states=s.states) if s.stopped else limits
-            graph = lives(
-                self._machine, fair=query.fair, limits=limits, watch=watch, stopped=s.stopped
-            )
-            return Explored({}, replace(s, engine=Engine(), seconds=0.0), lives=graph)
         states = min(filter(None, (budget.states, limits.states)), default=limits.states)
-        kept = budget.reserve * (limits.seconds or 0)
-        limits = replace(limits, states=states, kept=kept)
+        limits = replace(limits, states=states)
         if budget.states and (attempt.liveness or attempt.supervisors):
             # With threads, the states and milestones within the budget would vary.
             attempt = replace(attempt, config=replace(attempt.config, threads=1))
@@ -320,21 +319,37 @@ class _Execution:
                 self._machine, attempt, attempt.part, limits, watch, fair=query.fair
             )
         else:
-            found = tiers.search(
-                self._machine,
-                attempt.properties,
-                attempt.config,
-                limits=limits,
-                to_the_end=query.exhaustive or attempt.liveness,
-                watch=watch,
-                whole=self._check_liveness if attempt.liveness else None,
-            )
-        s = found.statistics
-        if s.cause is Cause.STATE_LIMIT and states and states != query.limits.states:
-            return replace(found, statistics=replace(s, stopped=Stop(Cause.STATE_BUDGET, states)))
+            explored = self._search_unreduced(attempt, limits, watch)
+            asked = () if attempt.after else attempt.properties | {query.error}
+            with overtime():
+                ledger = record_search(explored, {n: query.names[n] for n in asked})
+                found = summarise(explored, ledger)
+        if found.statistics.cause is Cause.STATE_LIMIT and states and states != query.limits.states:
+            return found.with_stop(Stop(Cause.STATE_BUDGET, states))
         return found
 
-    def _search_remotely(self, attempt: Attempt) -> Explored:
+    def _search_unreduced(self, attempt: Attempt, limits: Limits, watch: Watcher) -> Explored:
+        query = self._query
+        if attempt.reason is Reason.RANDOM:
+            return run_randomly(self._machine, attempt, limits, watch)
+        if attempt.after is not None:
+            s = attempt.after
+            limits = replace(limits, states=s.states) if s.stopped else limits
+            graph = lives(
+                self._machine, fair=query.fair, limits=limits, watch=watch, stopped=s.stopped
+            )
+            return Explored({}, replace(s, engine=Engine(), seconds=0.0), lives=graph)
+        return tiers.search(
+            self._machine,
+            attempt.properties,
+            attempt.config,
+            limits=limits,
+            to_the_end=query.exhaustive or attempt.liveness,
+            watch=watch,
+            whole=self._check_liveness if attempt.liveness else None,
+        )
+
+    def _search_remotely(self, attempt: Attempt) -> Outcome:
         from dsmc.checker.explicit.remote import search_remotely
 
         query = replace(self._query, limits=self._runner.restrict(self._query.limits))
@@ -344,7 +359,7 @@ class _Execution:
     @staticmethod
     def _search_on_worker(
         machine: PythonMachine, query: Query, attempt: Attempt, watch: Watcher
-    ) -> Explored:
+    ) -> Outcome:
         return _Execution(Runner(query.limits, watch), machine, query, "", "")._search(attempt)
 
     def _check_liveness(self, driver: Any, stopped: str) -> Lives:
@@ -352,7 +367,7 @@ class _Execution:
         limits, fair = self._runner.restrict(self._query.limits), self._query.fair
         return lives_in_c(driver, self._machine.system, stopped, fair=fair, limits=limits)
 
-    def _check_quiescence(self, attempt: Attempt) -> Explored:
+    def _check_quiescence(self, attempt: Attempt) -> Outcome:
         from dsmc.checker.explicit.quiescent import check_quiescence
 
         label = ", ".join(filter(None, (self._variant, attempt.reason.value)))
@@ -360,26 +375,26 @@ class _Execution:
         try:
             found = check_quiescence(self._machine, self._query, attempt, decide)
         except (KeyboardInterrupt, MemoryError) as error:
-            found = nothing_explored(stop_of(error))
+            found = skip_search(stop_of(error))
             self._runner.notice(found.statistics.stopped)
         except ReductionError as error:
             if error.doubt.suspects != ("quiescence",):
                 raise  # the nested plan has already dealt with it
             self._log(attempt.reason, 0.0, None, _describe_failure(error))
-            found = replace(nothing_explored(""), doubts=(error.doubt,))
+            found = skip_search(doubts=(error.doubt,))
         self.searched_until = time.perf_counter()
         return found
 
     @overtime()  # the verdicts would be lost without it
-    def _audit(self, request: Auditing) -> Explored:
+    def _audit(self, request: Auditing) -> Outcome:
         began = time.perf_counter()
         try:
             ledger, seed = self.preparer.ledger, next(self._audits)
             found, outcome = run_audit(self._machine, request, ledger, seed)
         except (KeyboardInterrupt, MemoryError) as error:
-            found, outcome = nothing_explored(stop_of(error)), stop_of(error)
+            found, outcome = skip_search(stop_of(error)), stop_of(error)
         except ReductionError as error:
-            found = replace(nothing_explored(""), doubts=(error.doubt,))
+            found = skip_search(doubts=(error.doubt,))
             outcome = _describe_failure(error)
         self._runner.notice(found.statistics.stopped)
         self._log(Reason.AUDIT, time.perf_counter() - began, None, outcome)
@@ -387,7 +402,7 @@ class _Execution:
 
     # ------------------------------------------------------------ hunts
 
-    def _hunt(self, hunt: Hunt) -> Explored:
+    def _hunt(self, hunt: Hunt) -> Outcome:
         if self._folder is None:
             found = self._run_hunt(hunt)
         else:
@@ -395,7 +410,7 @@ class _Execution:
         self._hunted += hunt.work
         return found
 
-    def _run_hunt(self, hunt: Hunt) -> Explored:
+    def _run_hunt(self, hunt: Hunt) -> Outcome:
         """Run a hunt. Its traces are minimised at once: the paused search may use all remaining time."""
         query = replace(
             self._query,
@@ -420,28 +435,28 @@ class _Execution:
             found = _Execution(
                 self._runner, self._machine, query, self._variant, self._note
             )._explore(attempt)
-        runs = {n: run for n, run in found.decided.items() if n in hunt.properties}
+        runs = found.ledger.select(hunt.properties).runs
         for number, run in runs.items():
-            prop = self._machine.system.properties[number]
-            if not isinstance(prop, Reachable | Fires):
+            if not is_witness(self._machine.system.properties[number]):
                 try:
                     runs[number] = (
                         minimal(self._machine, number, run).run if query.minimise else run
                     )
                 except KeyboardInterrupt as error:
                     self._runner.notice(stop_of(error))
-        return replace(found, decided=runs)
+        return replace(found, ledger=record_runs(runs))
 
-    def _search_with_fewer_faults(self, query: Query, hunt: Hunt) -> Explored:
+    def _search_with_fewer_faults(self, query: Query, hunt: Hunt) -> Outcome:
         reason, alarms = hunt.reason, hunt.part.stop_at if hunt.part else frozenset()
         system = restrict_faults(self._machine.system, once=reason is Reason.FEWER_FAULTS)
         static = query.reductions.without(("partial_order", "dead_steps", "saturation"))
         static = replace(static, after=0) if alarms else static  # observers would use up its time
         query = replace(query, reductions=static, config=replace(query.config, engine="c"))
         found = self._runner.decide(PythonMachine(system), query, reason.value, self._note)
-        if found.statistics.complete and query.error not in found.decided:
-            self._safe_faults |= dict.fromkeys(query.wanted.difference(found.decided), reason.value)
-        rings = any(query.names[n] in alarms for n in query.wanted.intersection(found.decided))
+        runs = found.ledger.runs
+        if query.error not in runs:
+            self._safe_faults |= dict.fromkeys(query.wanted & found.ledger.proved, reason.value)
+        rings = any(query.names[n] in alarms for n in query.wanted.intersection(runs))
         return replace(found, doubts=(Doubt(DoubtKind.ALARM),) * rings)
 
 

@@ -25,8 +25,9 @@ from dsmc.checker.explicit.attempt import (
     Reason,
     Snapshot,
 )
+from dsmc.checker.findings import Outcome
 from dsmc.engine.doubts import Doubt, DoubtKind
-from dsmc.engine.outcome import Explored, Run
+from dsmc.engine.outcome import Run
 from dsmc.engine.stop import Cause
 from dsmc.ir.system import AT_REST
 from dsmc.reduce.interface import Expand, Reduced, list_switches
@@ -228,13 +229,13 @@ class BugHunter:
             allowance = max(allowance, min(now.work, FIRST_VIOLATION_WORK))
         if targets and now.hunted + work <= allowance:
             reason = next(turn for turn in self._turns if turn not in self._exhausted)
-            result: Explored = yield Hunt(reason, targets, work, self._count, attempt.part)
+            result: Outcome = yield Hunt(reason, targets, work, self._count, attempt.part)
             self._count += 1
-            self.found |= {n: run for n, run in result.decided.items() if n in targets}
+            self.found |= result.ledger.select(targets).runs
             if any(d.kind is DoubtKind.ALARM or d.kind.is_defect for d in result.doubts):
                 self.doubts = result.doubts
                 return True
-            if result.statistics.cause is not Cause.ABANDONED and not result.decided:
+            if result.statistics.cause is not Cause.ABANDONED and not result.ledger.runs:
                 self._exhausted.add(reason)
         if not limits.enough.isdisjoint(self.found):
             return True

@@ -121,14 +121,13 @@ def decide_reduced(
     return decide
 
 
-def decide_along(original: PythonMachine, name: str, states: Collection[State]) -> Lived:
+def find_lasso_along(original: PythonMachine, name: str, states: Collection[State]) -> Run | None:
     """Look for a fair lasso that violates the named property and passes only through some states."""
     conditions = conditions_of(original.system)
     built = _Built(build(original, conditions, only=states))
     prop = next(prop for _, prop in temporal(original.system) if prop.name == name)
     numbers = {condition: n for n, condition in enumerate(conditions)}
-    lived = _lived(built, Decider(lambda: built.labelled.graph), prop, numbers)
-    return lived if lived.run else Lived(Verdict.UNKNOWN)
+    return _lived(built, Decider(lambda: built.labelled.graph), prop, numbers).run
 
 
 def _clock(limits: Limits) -> Callable[[], None]:

@@ -16,11 +16,12 @@ Order. If a search on FIFO links turns out large, the unordered network is tried
 
 from __future__ import annotations
 
-from collections.abc import Callable, Generator, Iterable, Iterator
+from collections.abc import Callable, Collection, Generator, Iterable, Iterator
 from typing import TypeAlias
 
 from dsmc.base.frozen import Frozen, replace
 from dsmc.checker.explicit import unordered
+from dsmc.checker.ledger import carry_over
 from dsmc.checker.options import Report
 from dsmc.checker.results import Result
 from dsmc.engine.outcome import Verdict
@@ -102,36 +103,27 @@ def _decide_on_queues(original: Variant, notes: list[str], confirm: Confirm) -> 
     causes = (report.statistics.cause, *(cause_of(result.note) for result in report.results))
     if report.interrupted or Cause.STATE_LIMIT not in causes:
         return (yield from _decide(original, notes, checked))
-    doubts = _find_doubts(report, original)
-    known = {r.name: r for r in report.results if r.verdict is not Verdict.UNKNOWN}
-    known = {name: result for name, result in known.items() if name not in doubts}
+    known = _withdraw(report.results, _find_doubts(report, original))
     # A complete search decides `no_range_error` too, and does not list it if it holds.
     rest = [
-        r.prop for r in report.results if r.name not in known and not isinstance(r.prop, NoError)
+        r.prop for r in known if r.verdict is Verdict.UNKNOWN and not isinstance(r.prop, NoError)
     ]
     claims = tuple(prop.name for prop in rest if isinstance(prop, unordered.PRESERVED))
     program = unordered.without_order(original.program, report.system) if claims else None
     if program and confirm(report.system, program := executable(program, claims)):
         variant = Variant(program, unordered.LABEL, states=STATES_UNORDERED)
         last = (yield replace(variant, only_proves=True)).report
-        proved = {r.name: r for r in last.results if r.name in claims}
-        is_complete = all(
-            r.trace is None and r.verdict is not Verdict.UNKNOWN for r in last.results
-        )
-        if is_complete and len(proved) == len(claims):
+        proved = {r.name for r in last.results if not r.trace and r.verdict is not Verdict.UNKNOWN}
+        if proved.issuperset((*claims, *(r.name for r in last.results))):
             notes.append(f"{', '.join(claims)}: {_UNORDERED}")
+            known = carry_over(known, last.results, has_all_runs=True)
             if others := tuple(prop.name for prop in rest if prop.name not in claims):
                 fewer = replace(original, program=executable(original.program, others), system=None)
                 last = yield from _decide(fewer, notes)
-                known |= {r.name: r for r in last.results if r.name in others}
-            known |= proved
-            results = tuple(known[r.name] for r in report.results if r.name in known)
-            return replace(last, job=report.job, system=report.system, results=results)
+                known = carry_over(known, last.results, has_all_runs=True, takes_reasons=True)
+            return replace(last, job=report.job, system=report.system, results=known)
     last = yield from _decide(original, notes)
-    results = tuple(
-        known.get(r.name, r) if r.verdict is Verdict.UNKNOWN else r for r in last.results
-    )
-    return replace(last, results=results)
+    return replace(last, results=carry_over(last.results, known, has_all_runs=True))
 
 
 def _decide(variant: Variant, notes: list[str], checked: Checked | None = None) -> Plan:
@@ -164,8 +156,7 @@ def _refine(variant: Variant, report: Report) -> Plan:
     while doubts := _find_doubts(report, replace(variant, program=program)):
         misses_step = any(Artefact.MISSING_STEP in artefacts for artefacts in doubts.values())
         if report.interrupted or not (misses_step or program.alike < MOST_ALIKE):
-            results = (_give_up(r) if r.name in doubts else r for r in report.results)
-            return replace(report, results=tuple(results))
+            return replace(report, results=_withdraw(report.results, doubts))
         if misses_step:
             assert not program.counts_merges
             events = "merged sends" if report.system.enough else "throws"
@@ -174,13 +165,9 @@ def _refine(variant: Variant, report: Report) -> Plan:
             program = replace(program, alike=2 * program.alike)
             label = f"up to {program.alike} identical messages distinguished"
         other = (yield replace(variant, program=program, label=label, system=None)).report
-        known = {result.name: result for result in other.results}
-        results = (
-            known.get(r.name, r) if r.name in doubts or r.verdict is Verdict.UNKNOWN else r
-            for r in report.results
-            if r.name in known or r.name not in doubts  # `no_range_error` is not listed if it holds
-        )
-        report = replace(report, results=tuple(results), interrupted=other.interrupted)
+        results = _withdraw(report.results, doubts)
+        results = carry_over(results, other.results, has_all_runs=True, takes_reasons=True)
+        report = replace(report, results=results, interrupted=other.interrupted)
         refined |= dict.fromkeys(doubts)
         note = (
             f"{', '.join(refined)}: checked again with {label}, {other.statistics.states:,} states"
@@ -201,28 +188,26 @@ def _find_doubts(report: Report, variant: Variant) -> dict[str, frozenset[Artefa
     }
 
 
+def _withdraw(results: Iterable[Result], doubted: Collection[str]) -> tuple[Result, ...]:
+    return tuple(_give_up(result) if result.name in doubted else result for result in results)
+
+
 def _give_up(result: Result) -> Result:
     note = _SPURIOUS if result.trace else "it may hold only because identical messages are merged"
     return Result(result.prop, Verdict.UNKNOWN, note=note)
 
 
 def _carry_over(report: Report, variant: Variant, other: Report) -> tuple[Result, ...]:
-    """Replace unknown results by those of a variant that are valid for the original."""
+    """Replace unknown results by those of an abstraction that are valid for the original."""
 
-    def is_valid(result: Result) -> bool:
-        if result.trace is None:
-            return result.verdict is not Verdict.UNKNOWN and not variant.under_approximates
+    def is_real(result: Result) -> bool:
+        assert result.trace is not None
         loses = any(step.fault == "lose" for step in result.trace.steps)
         loses |= Artefact.IMPLICIT_LOSS in result.artefacts
         return not result.trace.copies and not (loses and variant.loses_more)
 
-    valid = {result.name: result for result in other.results if is_valid(result)}
-    listed = {result.name for result in other.results}  # `no_range_error` is not, if it holds
-    return tuple(
-        valid.get(r.name, r) if r.verdict is Verdict.UNKNOWN else r
-        for r in report.results
-        if r.name in listed or variant.under_approximates or other.statistics.stopped
-    )
+    has_all_runs = not variant.under_approximates
+    return carry_over(report.results, other.results, has_all_runs=has_all_runs, is_real=is_real)
 
 
 def _abstract(program: Program, system: System, unbounded: frozenset[str]) -> Iterator[Variant]:

@@ -1,4 +1,4 @@
-"""What a search has found, as the results of properties: verdicts, runs taken again, reasons."""
+"""Turns the ledger of a check into results: verdicts with their traces, reasons and vacuity."""
 
 from __future__ import annotations
 
@@ -6,9 +6,10 @@ from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
 from dsmc.checker.coverage.vacuity import Vacuity
 from dsmc.checker.explicit.subject import Subject
-from dsmc.checker.results import Findings, Result
-from dsmc.engine.outcome import Explored, Run, Statistics, Verdict
-from dsmc.engine.search import FIRST_FOUND
+from dsmc.checker.findings import Findings
+from dsmc.checker.ledger import Bounded, CaseFound, Open, Proved, RunFound, is_witness
+from dsmc.checker.results import Result
+from dsmc.engine.outcome import Run, Verdict
 from dsmc.frontend.project import Job
 from dsmc.ir import system as y
 from dsmc.ir.system import Property
@@ -20,11 +21,8 @@ from dsmc.traces.scenario import Enacted
 from dsmc.traces.validate import starts_badly, validate
 from dsmc.traces.why import said
 
-#: What a search has covered that was not begun.
-NOTHING = Statistics(0, 0, 0, 0, 0, 0.0, complete=False, stopped=FIRST_FOUND)
-_UNTOLD = "some histories are inconclusive"
 SAFETY_REFINEMENT = "safety refinement; abstract fairness is not checked"
-_LAST = "the previous counterexample, replayed"
+_INCONCLUSIVE = "some histories are inconclusive"
 
 
 def shown(
@@ -48,143 +46,104 @@ def shown(
 
 
 class Verdicts:
-    """The results of the properties of one job's system; that nothing leaves its range is one if that was
-    `chosen`. Each call may raise `ReplayError`: then what was found is not of this system.
+    """Builds the results of one system. Raises `ReplayError` if a run does not belong to it.
+
+    `no_range_error` is listed only if it is violated, left open by a stop, or `chosen` by name.
     """
 
     def __init__(
         self, subject: Subject, found: Findings, chosen: tuple[str, ...] = (), *, fair: bool = True
     ) -> None:
-        self._job = subject.job
-        self._system = subject.system
-        self._machine = subject.machine
-        self._probed = subject.probed
+        self._job, self._system = subject.job, subject.system
+        self._machine, self._probed = subject.machine, subject.probed
         self._found = found
+        self._ledger, self._statistics = found.outcome.ledger, found.outcome.statistics
         self._chosen = chosen
         self._fair = fair
 
     def results(self) -> tuple[Result, ...]:
-        """One for each property about which there is something to say."""
-        told = (self._with_needs(n, prop) for n, prop in enumerate(self._system.properties))
-        return tuple(result for result in told if result is not None)
+        """Return the result of each property that is listed."""
+        return tuple(filter(None, map(self.find_result, range(len(self._system.properties)))))
 
-    def unsettled(self) -> tuple[str, ...]:
-        """What is said of runs that might be smaller."""
-        names = (self._system.properties[n].name for n in sorted(self._found.settled.spent))
+    def list_unminimised(self) -> tuple[str, ...]:
+        """Return a note on each counterexample whose minimisation used up its budget."""
+        names = (self._system.properties[n].name for n in sorted(self._found.unminimised))
         return tuple(f"{name}: {SPENT}" for name in names)
 
-    def _with_needs(self, number: int, prop: Property) -> Result | None:
-        """The result, its trace with the faults that it needs."""
-        result = self.find_result(prop, number)
-        if result is None or result.trace is None or number not in self._found.settled.needs:
-            return result
-        return replace(result, trace=replace(result.trace, needs=self._found.settled.needs[number]))
+    def find_result(self, number: int) -> Result | None:
+        """Return the result of a property, if it is listed."""
+        prop, entry = self._system.properties[number], self._ledger.entries.get(number)
+        verdict = self._ledger.judge(self._probed, number)
+        if isinstance(entry, RunFound):
+            return self._show_run(number, verdict, entry)
+        is_implicit = isinstance(prop, y.NoError) and prop.name not in self._chosen
+        if is_implicit and (isinstance(entry, Proved) or not self._statistics.stopped):
+            return None
+        if verdict is Verdict.UNKNOWN:
+            return self._explain_unknown(number)
+        assert isinstance(entry, Proved | CaseFound)
+        if isinstance(prop, y.Scenario):
+            return self._show_scenario(prop, verdict, self._found.enacted[number])
+        if verdict is Verdict.VIOLATED:
+            return Result(prop, verdict, note=entry.note)
+        note = SAFETY_REFINEMENT if y.find_refinement(prop) else entry.note
+        vacuity = self._probed.vacuity(number, self._ledger.proved.__contains__)
+        return Result(prop, verdict, note=note, vacuity=vacuity)
 
-    def find_result(self, prop: Property, number: int) -> Result | None:
-        """Return the result of a property, without its required faults, if it is reported."""
-        explored = self._found.explored
-        match prop:
-            case y.Law() | y.Scenario():
-                return self._apart(prop, number)
-            case y.Temporal():
-                return self._lived(prop, number)
-            case y.NoError(name) if number not in explored.decided and name not in self._chosen:
-                if not explored.statistics.stopped or number in explored.proven:
-                    return None
-        run = explored.decided.get(number)
-        witness = isinstance(prop, y.Reachable | y.Fires)
-        if run is not None:
-            verdict = Verdict.HOLDS if witness else Verdict.VIOLATED
-            result = shown(self._job, self._machine, prop, verdict, run)
-            if explored.statistics is NOTHING:
-                return replace(result, note=_LAST, shortest=False)
-            return replace(result, shortest=number not in explored.not_shortest)
-        seen = explored.statistics.complete or number in explored.proven
-        if not seen or self._hidden(prop, explored):
-            is_sure = not (
-                witness
-                or self._hidden(prop, explored)
-                or self._probed.untold.get(number) in explored.decided
-            )
-            verified = tuple(scope for n, scope in explored.verified if n == number and is_sure)
-            return Result(
-                prop, Verdict.UNKNOWN, note=self._why_unknown(explored), verified=verified
-            )
-        if witness:
-            return Result(prop, Verdict.VIOLATED)
-        if self._probed.untold.get(number) in explored.decided:
-            return Result(prop, Verdict.UNKNOWN, note=self._why_untold(prop))
-        note = SAFETY_REFINEMENT if y.find_refinement(prop) else ""
-        return Result(prop, Verdict.HOLDS, note=note, vacuity=self._vacuity(number, explored))
+    def _show_run(self, number: int, verdict: Verdict, entry: RunFound) -> Result:
+        prop = self._system.properties[number]
+        result = shown(self._job, self._machine, prop, verdict, entry.run, fair=self._fair)
+        if result.trace is not None and number in self._found.needs:
+            result = replace(result, trace=replace(result.trace, needs=self._found.needs[number]))
+        # No lasso is promised to be the shortest, so the report does not single any out.
+        shortest = entry.shortest or isinstance(prop, y.Temporal)
+        return replace(result, note=entry.note or result.note, shortest=shortest)
 
-    def _why_untold(self, prop: Property) -> str:
-        """Why histories do not tell whether a guarantee is kept."""
+    def _explain_unknown(self, number: int) -> Result:
+        prop, entry = self._system.properties[number], self._ledger.entries.get(number)
+        is_cut_off = self._ledger.is_cut_off(self._probed, number)
+        if isinstance(entry, Open):
+            note = entry.note
+        elif isinstance(entry, Proved) and not is_cut_off:
+            note = self._explain_inconclusive(prop)
+        elif self._statistics.stopped:
+            note = self._statistics.stopped
+        elif self._statistics.complete and is_cut_off:
+            note = "a range error cut off some runs"
+        else:
+            note = "the search ended when all other properties were decided"
+        is_moot = (
+            is_cut_off or is_witness(prop) or self._ledger.is_inconclusive(self._probed, number)
+        )
+        scopes = entry.scopes if isinstance(entry, Bounded) and not is_moot else ()
+        return Result(prop, Verdict.UNKNOWN, note=note, verified=scopes)
+
+    def _explain_inconclusive(self, prop: Property) -> str:
         from dsmc.backends.observing import numbered
 
         observers = (o for o in self._system.observers if o.promise.property == prop.name)
         reasons = filter(None, (numbered(observer).why for observer in observers))
-        return ": ".join(reasons if y.find_refinement(prop) else (_UNTOLD, *reasons))
+        return ": ".join(reasons if y.find_refinement(prop) else (_INCONCLUSIVE, *reasons))
 
-    def _vacuity(self, number: int, explored: Explored) -> Vacuity | None:
-        """Why a property that holds has nothing to say."""
-
-        def idle(probe: int) -> bool:
-            if self._probed.is_of_runs(probe):
-                lived = self._found.lives.found.get(probe)
-                return lived is not None and lived.verdict is Verdict.HOLDS
-            seen = explored.statistics.complete or probe in explored.proven
-            return seen and probe not in explored.decided
-
-        return self._probed.vacuity(number, idle)
-
-    def _lived(self, prop: y.Temporal, number: int) -> Result:
-        lived = self._found.lives.found[number]
-        if lived.run is None:
-            holds = lived.verdict is Verdict.HOLDS
-            vacuity = self._vacuity(number, self._found.explored) if holds else None
-            return Result(prop, lived.verdict, note=lived.note, vacuity=vacuity)
-        return shown(self._job, self._machine, prop, lived.verdict, lived.run, fair=self._fair)
-
-    def _hidden(self, prop: Property, explored: Explored) -> bool:
-        """Did a range error cut off runs that might have decided the property?"""
-        error = next(n for n, p in enumerate(self._system.properties) if isinstance(p, y.NoError))
-        return error in explored.decided and not isinstance(prop, y.NoError)
-
-    def _why_unknown(self, explored: Explored) -> str:
-        if explored.statistics.stopped:
-            return explored.statistics.stopped
-        if explored.statistics.complete:
-            return "a range error cut off some runs"
-        return "the search ended when all other properties were decided"
-
-    def _apart(self, prop: y.Law | y.Scenario, number: int) -> Result:
-        if isinstance(prop, y.Scenario) and number in self._found.enacted:
-            return self._scenario(prop, self._found.enacted[number])
-        tried = self._found.tried[number]
-        return Result(prop, tried.verdict, note=tried.note)
-
-    def _scenario(self, scenario: y.Scenario, enacted: Enacted) -> Result:
-        if enacted.stuck is not None and not enacted.complete:
-            return Result(scenario, Verdict.UNKNOWN, note="a limit was reached")
-        good = (enacted.stuck is None) is not scenario.impossible
-        verdict = Verdict.HOLDS if good else Verdict.VIOLATED
+    def _show_scenario(self, scenario: y.Scenario, verdict: Verdict, enacted: Enacted) -> Result:
         if enacted.stuck is not None and scenario.impossible:
-            return self._impossible(scenario, enacted)
+            return Result(scenario, verdict, vacuity=self._find_vacuity(scenario, enacted))
         trace = retell(
-            self._machine, scenario, enacted.first, list(enacted.steps), stuck=enacted.stuck,
-            spec=self._system.name, model=self._job.name,
-        )  # fmt: skip
-        steps = trace.length if enacted.stuck is None else None
-        return Result(scenario, verdict, steps, trace)
+            self._machine,
+            scenario,
+            enacted.first,
+            list(enacted.steps),
+            stuck=enacted.stuck,
+            spec=self._system.name,
+            model=self._job.name,
+        )
+        return Result(scenario, verdict, trace.length if enacted.stuck is None else None, trace)
 
-    def _impossible(self, scenario: y.Scenario, enacted: Enacted) -> Result:
-        """The result of an `impossible` scenario that no run follows to its end."""
-        if enacted.vacuous:
-            return Result(scenario, Verdict.UNKNOWN, note=enacted.undefined[-1])
+    def _find_vacuity(self, scenario: y.Scenario, enacted: Enacted) -> Vacuity | None:
+        """Say why a scenario is impossible for a reason that its author may not intend."""
         lines = dict.fromkeys(
             f"`{said(st.span)}`" for st in find_unmatchable(self._system, scenario)
         )
         missing = (f"no step of this model can match {' or '.join(lines)}",) if lines else ()
         reasons = (*missing, *enacted.undefined)
-        vacuity = Vacuity(reasons, bool(missing)) if reasons else None
-        return Result(scenario, Verdict.HOLDS, vacuity=vacuity)
+        return Vacuity(reasons, bool(missing)) if reasons else None

@@ -8,8 +8,9 @@ from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
 from dsmc.checker.cache.last import taken
 from dsmc.checker.fault_analysis.needs import Ask, fault_count, needs
-from dsmc.checker.results import Findings, Settled
-from dsmc.engine.outcome import Lives, Run
+from dsmc.checker.findings import Findings
+from dsmc.checker.ledger import is_witness
+from dsmc.engine.outcome import Run
 from dsmc.ir import system as y
 from dsmc.ir.protocol import Program
 from dsmc.traces.minimal import minimal
@@ -24,13 +25,8 @@ def settled(found: Findings, machine: PythonMachine, program: Program | None, as
 
 def violations(found: Findings, system: y.System) -> dict[int, Run]:
     """The runs that show violations, by the numbers of the properties."""
-    lived = {n: one.run for n, one in found.lives.found.items() if one.run is not None}
-    runs = {**found.explored.decided, **lived}
-    return {n: run for n, run in runs.items() if run.states and _is_bad(system.properties[n])}
-
-
-def _is_bad(prop: y.Property) -> bool:
-    return not isinstance(prop, y.Reachable | y.Fires)
+    runs = found.outcome.ledger.runs.items()
+    return {n: run for n, run in runs if run.states and not is_witness(system.properties[n])}
 
 
 class _Settling:
@@ -85,14 +81,6 @@ class _Settling:
         return True
 
     def _result(self) -> Findings:
-        explored, lives = self._found.explored, self._found.lives
-        decided = {n: self._runs.get(n, run) for n, run in explored.decided.items()}
-        lived = {
-            n: replace(one, run=self._runs[n]) if one.run is not None and n in self._runs else one
-            for n, one in lives.found.items()
-        }
-        return replace(
-            self._found, explored=replace(explored, decided=decided),
-            lives=Lives(lived, lives.note),
-            settled=Settled(self._needs, frozenset(self._spent)),
-        )  # fmt: skip
+        found = self._found
+        outcome = replace(found.outcome, ledger=found.outcome.ledger.with_runs(self._runs))
+        return Findings(outcome, found.enacted, self._needs, frozenset(self._spent))

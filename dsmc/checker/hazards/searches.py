@@ -51,8 +51,7 @@ class Searches:
         _pass_on_interrupt(check, found.statistics)
         if found.statistics.cause is Cause.UNBOUNDED_CHANNEL:
             return None
-        is_certain = found.statistics.complete and machine.error not in found.decided
-        return assertions - found.decided.keys() if is_certain else set()
+        return set() if machine.error in found.ledger.runs else assertions & found.ledger.proved
 
     def recheck(self, program: Program, names: Collection[str]) -> dict[str, Result]:
         """Return the results for some properties of a program; none if it is not valid."""

@@ -82,7 +82,7 @@ class _Order:
         return Stubborn(
             replace(self._system, actions=actions), tuple(self._conditions), guards,
             tuple(map(self._places, depends)), tuple(map(self._places, self._makers)),
-            tuple(sorted(goals, key=lambda goal: goal.stays)), forced, rests,
+            tuple(goals), forced, rests,
         )  # fmt: skip
 
     def _depends(self, number: int) -> int:
@@ -112,9 +112,8 @@ class _Order:
     # ------------------------------------------------------------ what is looked for
 
     def _goals(self, of: int, prop: y.Property) -> Iterator[Goal]:
-        stays = bool(self._ask(lambda asked: asked.stays(prop, self._live)))
         for conditions in self._alternatives(prop):
-            yield Goal(of, self._numbers(conditions), stays)
+            yield Goal(of, self._numbers(conditions))
 
     def _alternatives(self, prop: y.Property) -> Iterator[Sequence[x.Expr]]:
         match prop:

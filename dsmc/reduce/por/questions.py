@@ -90,16 +90,6 @@ class Questions:
         """Does a step always lead to another state (1, else 0)?"""
         return int(self._relations.moves(number))
 
-    def stays(self, prop: y.Property, live: Sequence[int]) -> int:
-        """Is a property still decided after any step from where it is (1, else 0)?"""
-        match prop:
-            case y.Invariant(_, expr):
-                return int(not self._relations.changes(expr, True, live))
-            case y.Reachable(_, expr):
-                return int(not self._relations.changes(expr, False, live))
-            case _:
-                return 0
-
     def bringing(self, prop: y.Property, number: int, live: Sequence[int]) -> int:
         """The steps that can bring about that one decides a property itself; `NEVER`, if it does not."""
         if isinstance(prop, y.NoError) and not self._relations.may_fail(number):

@@ -85,11 +85,6 @@ class QueueQuestions(Questions):
             0 if self._is_opaque(condition) else super().always(condition, self._drop_faults(live))
         )
 
-    def stays(self, prop: y.Property, live: Sequence[int]) -> int:
-        """See `Questions`."""
-        is_opaque = any(map(self._is_opaque, of_property(prop)))
-        return 0 if is_opaque else super().stays(prop, self._drop_faults(live))
-
     def dependent(self, number: int, live: Sequence[int]) -> int:
         """See `Questions`."""
         ours, prints = self._prints[number], self._prints

@@ -28,7 +28,6 @@ _KEYWORDS = {
 _PHRASES = {
     "notifications": "notifications delivered",
     "postponed faults": "postponed",
-    "stable violations": "for stable violations",
     "liveness": "liveness:",
     "unordered network": "checked on the unordered network",
     "merged messages": "merges identical messages",

@@ -9,7 +9,6 @@ from dsmc.backends.c.codegen.layout import Layout
 from dsmc.backends.c.codegen.pool import Pool
 from dsmc.ir import expr as x
 from dsmc.ir.system import Fires, NoDeadlock, Quiescent, System, Transition
-from dsmc.reduce.por.stubborn import Stubborn
 
 #: Which bit of the word behind a state says that it is beyond the bound: as in `runtime/simulate.h`.
 _BEYOND = 31
@@ -36,14 +35,11 @@ class Tags(enum.Enum):
 class Ends:
     """Writes the macro `DONE`, with which every step ends, and the function that ends an initial state."""
 
-    def __init__(
-        self, system: System, layout: Layout, pool: Pool, tags: Tags, order: Stubborn | None
-    ) -> None:
+    def __init__(self, system: System, layout: Layout, pool: Pool, tags: Tags) -> None:
         self._system = system
         self._layout = layout
         self._pool = pool
         self._tags = tags
-        self._order = order
 
     def done(self) -> list[str]:
         """What every step ends with: `p` is where it leads, and stands where `out` points to."""
@@ -66,8 +62,7 @@ class Ends:
     @property
     def _tells_moves(self) -> bool:
         """Does it matter whether a step leads elsewhere?"""
-        order = self._order
-        return self._has(Quiescent, NoDeadlock) or bool(order and order.staying)
+        return self._has(Quiescent, NoDeadlock)
 
     def _has(self, *kinds: type) -> bool:
         return any(isinstance(p, kinds) for p in self._system.properties)

@@ -121,7 +121,7 @@ class _Module:
         numbers = [
             ABI, layout.words, layout.packed_words, layout.bits, len(layout.boxed),
             len(properties), len(self._system.functions), error, ends_, int(decides),
-            self._steps.sets, int(self._expands_forms),
+            0, int(self._expands_forms),
         ]  # fmt: skip
         return [
             f"static const shape *const shapes[] = {{{shapes}}};",

@@ -22,11 +22,6 @@ class Guided:
         self._condition_words = _words(len(order.conditions))
         assert self._words <= _MOST_STEP_WORDS
 
-    @property
-    def words(self) -> int:
-        """How many words a set of steps has, if some may be put off for ever; else 0."""
-        return self._words if self._order.staying else 0
-
     def lines(self, take: Sequence[str]) -> list[str]:
         """All of it; `take` is the body of the function that takes the steps of a set, `which`."""
         head = ["static void take(ctx *c, const u64 *s, const u64 *which)", "{"]
@@ -49,15 +44,14 @@ class Guided:
 
     def _tables(self) -> list[str]:
         """The `order` of `runtime/model.h`."""
-        order = self._order
-        leading = len(order.goals) - len(order.staying)
+        order, goals = self._order, len(self._order.goals)
         return [
             self._sets("depends", order.depends), self._sets("makers", order.makers),
             *_lists("guards", order.guards), *_lists("goals", [goal.conditions for goal in order.goals]),
             *self._forced(), *self._rests(),
             "static const order steps = {",
             f"\t{len(order.guards)}, {self._words}, depends, makers, guards, goals,",
-            f"\t{len(order.goals)}, {leading}, forced, {len(order.forced)}, {len(order.rests)}, rests,",
+            f"\t{goals}, {goals}, forced, {len(order.forced)}, {len(order.rests)}, rests,",
             f"\t{self._ending(Quiescent)}, {self._ending(NoDeadlock)}, take}};", "",
         ]  # fmt: skip
 

@@ -42,15 +42,10 @@ class Steps:
         self._layout = layout
         self._pool = pool
         self._tags = tags
-        self._ends = Ends(system, layout, pool, tags, order)
+        self._ends = Ends(system, layout, pool, tags)
         self._assertions = list_assertions(system)
         self._flag_words = len(system.properties) // 64 + 1
         self._guided = Guided(order, Deciders(system, layout, pool)) if order else None
-
-    @property
-    def sets(self) -> int:
-        """How many words a set of steps has, if some may be put off for ever; else 0."""
-        return self._guided.words if self._guided else 0
 
     def lines(self) -> list[str]:
         """Functions from nothing to the initial states, and from a state to its successors."""

@@ -36,7 +36,6 @@ def explore(
     symmetric: tuple[Symmetric, ...],
 ) -> Explored:
     """Search breadth-first. The memory limit applies to each worker. Raises `CompileError`."""
-    assert machine.partial is None, "finding ignored actions needs the whole graph"
     asked = time.perf_counter()
     text = generate(machine.system, Layout(machine.system), symmetric, order=machine.order)
     model = Model(machine.system, text, wanted, limits.states, config.fingerprints, config.compiler)
@@ -102,7 +101,7 @@ class _Search:
         states, transitions, _, levels, frontier = self._space.stats()
         if limits.states is not None and states >= limits.states:
             raise Stopped(states_limit(limits.states))
-        if time.perf_counter() >= self._deadline - limits.kept_of(decided):
+        if time.perf_counter() >= self._deadline:
             raise Stopped(time_limit(limits.all_seconds))
         if self._watch is not None:
             note = _describe_workers(self._space)

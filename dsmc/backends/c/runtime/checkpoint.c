@@ -5,13 +5,24 @@
 #include "search.h"
 #include "values.h"
 
+/* The key under which a stored state is in the set. */
+static u64 key_of_kept(worker *w, u64 handle)
+{
+	u64 orbit;
+	if (!w->s->m->canonical)
+		return handle;
+	reset_room(w);
+	unfold(w, handle);
+	return form_key(w, w->state, &orbit);
+}
+
 /* The level is whole: this is where another process can go on. */
 void mark_level(search *s, int event)
 {
 	if (s->no_memory)
 		return;
 	extent m = {s->states.count, s->level_at.count, s->node_count, s->transitions, s->initial,
-	    (u64)event, s->load_limit, s->grows, s->looked, s->unreduced};
+	    (u64)event, s->load_limit, s->grows, 0, s->unreduced};
 	s->whole = m;
 }
 
@@ -81,7 +92,6 @@ int dsmc_restore(search *s, const extent *m, const u32 *level, const u32 *kind)
 	s->initial = m->initial;
 	s->load_limit = m->load_limit;
 	s->grows = m->grows;
-	s->looked = m->looked;
 	s->unreduced = m->unreduced;
 	s->stores_forms = s->m->expands_forms && m->levels > 1;
 	share_level(s);

@@ -236,7 +236,6 @@ int next_level(search *s)
 	int decided = merge(s, STEP, level) | merge(s, OUTSIDE, level);
 	if (!list_add(&s->level_at, s->states.count))
 		return NO_MEMORY;
-	s->expanded = frontier(s);
 	s->kept_before = s->kept;
 	if (!take_all_over(s))
 		return NO_MEMORY;

@@ -68,8 +68,8 @@ typedef struct order {
 	const u64 *depends;          /* for each step, a set */
 	const u64 *makers;           /* for each condition, a set */
 	const u32 *const *guards;    /* for each step, conditions */
-	const u32 *const *goals;     /* for each goal, conditions; the first `leading` of them do not stay */
-	u32 goal_count, leading;
+	const u32 *const *goals;     /* for each goal, conditions */
+	u32 goal_count, unused;      /* generated code is hashed by checkpoints, so it keeps the field */
 	const forced_step *forced;
 	u32 forced_count, rest_count;
 	const rest_goal *rests;
@@ -91,8 +91,6 @@ struct ctx {
 	u32 failed;              /* did a step have no result? */
 	u32 broken;              /* did a function have none? */
 	u32 probing;             /* count successors only */
-	u32 led;                 /* take only steps that lead wherever something may be decided */
-	u64 *taken;              /* room for the steps that are possible, and for those that are taken; or 0 */
 	u32 made, at, room;      /* choices of the way that is looked at */
 	u32 *choice;             /* for each: which, of how many */
 	void (*longer)(ctx *);   /* makes room for choices */
@@ -118,7 +116,7 @@ typedef struct model {
 	u32 abi, words, packed, bits, boxes, properties, functions, error;
 	u32 ends;                /* bits: are there properties of states at rest, and stuck? */
 	u32 decides;             /* are there properties of states? */
-	u32 sets;                /* words of a set of steps, if some may be put off for ever; else 0 */
+	u32 unused;              /* as in `order` */
 	u32 expands_forms;       /* may a canonical form be expanded in place of the state that was found? */
 	const shape *const *shapes;
 	void (*initial)(ctx *);

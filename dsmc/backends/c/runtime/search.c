@@ -9,36 +9,16 @@ int why(search *s)
 	return s->found >= s->most_states ? TOO_MANY : PAUSED;
 }
 
-/* May there be steps that were put off for ever? */
-static int puts_off(const search *s)
-{
-	return s->m->sets && s->looked < s->kept;
-}
-
-/* Are there so many states that it matters, and in each level half as many again as in the one before? */
-static int grows_fast(const search *s)
-{
-	return s->kept >= s->growing && 2 * frontier(s) > 3 * s->expanded;
-}
-
 /* Go on until the deadline, or until something is known. */
 int dsmc_run(search *s, double seconds)
 {
 	s->deadline = seconds_now() + seconds;
 	s->stop = 0;
 	s->stores_forms = s->m->expands_forms; /* not for the initial states, from which traces are rebuilt */
-	while (frontier(s) || puts_off(s)) {
+	while (frontier(s)) {
 		s->loaded.count = 0;
-		if (grows_fast(s))
-			return TOO_MANY;
 		if (s->transitions >= s->milestone)
 			return why(s);
-		if (!frontier(s)) {
-			int event = find_ignored(s);
-			if (event != PAUSED || s->ended || seconds_now() > s->deadline)
-				return event;
-			continue;
-		}
 		expand_level(s);
 		if (s->stop || s->no_memory || s->ended)
 			return why(s);
@@ -104,14 +84,13 @@ int dsmc_adopt(search *s, u32 threads)
 }
 
 /* Whether the keys of states are fingerprints, if they are not smaller anyhow. */
-search *dsmc_open(const model *m, u32 threads, const u64 *wanted, u64 most_states, u64 growing, u32 hashed)
+search *dsmc_open(const model *m, u32 threads, const u64 *wanted, u64 most_states, u32 hashed)
 {
 	search *s = calloc(1, sizeof *s);
 	if (!s)
 		return NULL;
 	s->m = m;
 	s->most_states = most_states;
-	s->growing = growing;
 	s->milestone = ~0ull;
 	s->alone = m->packed <= 1 && !m->boxes;
 	s->hashed = hashed && !s->alone;
@@ -192,7 +171,6 @@ int dsmc_begin(search *s)
 
 void dsmc_close(search *s)
 {
-	close_ignored(s);
 	for (u32 i = 0; s->workers && i < s->threads; i++)
 		if (s->workers[i].s)
 			close_worker(&s->workers[i]);

@@ -32,7 +32,6 @@
 #define APART 128 /* bytes between what two processors write: they would wait for each other's line */
 
 typedef struct search search;
-typedef struct ignored ignored;
 
 /* A growing array of numbers; in room that is lent, it grows no further. */
 typedef struct list {
@@ -96,7 +95,7 @@ typedef struct worker {
 /* How far a search was when its last whole level ended, and how that level ended. Of the arrays that
  * only grow: how much of them. */
 typedef struct extent {
-	u64 states, levels, nodes, transitions, initial, event, load_limit, grows, looked, unreduced;
+	u64 states, levels, nodes, transitions, initial, event, load_limit, grows, unused, unreduced;
 } extent;
 
 #if THREADS
@@ -128,7 +127,6 @@ struct search {
 	char after_count[APART];
 	list states, level_at;   /* all states in order; where each level begins */
 	u64 kept, kept_before;   /* states; those before the last level */
-	u64 expanded;            /* states of the level before the last */
 	list unit_at;            /* of the last level: where the records of each unit begin */
 	list told;               /* records of states that are not among them */
 	u64 cold;                /* so many of the states are in a file: they are read only */
@@ -140,7 +138,6 @@ struct search {
 	u32 *level, *kind;       /* of each property: at which level (from 1; 0: the start), and how */
 	u64 most_states, load_limit;
 	u64 milestone;           /* pause after so many transitions, before their level is closed */
-	u64 growing;             /* so many states are enough, if the levels still grow fast */
 	u64 grows;               /* at which level it was found that messages grow for ever; 0: not yet */
 	asked ask;               /* what observers of histories answer, if there are any */
 	over is_over;            /* whom to ask after the deadline */
@@ -156,8 +153,6 @@ struct search {
 	u64 *nothing;            /* bits: no property is looked for */
 	u64 depth, deepest;      /* states marked; the most that ever were */
 	extent whole;            /* no more is in a checkpoint */
-	ignored *ignored;        /* where steps were put off, while it is looked at */
-	u64 looked;              /* so many states are known to put off none */
 	/* Room for what only a compiler with threads knows: another one may go on with the search. */
 	u64 lock[16], turn[16];
 };
@@ -269,12 +264,6 @@ int find_loaded(search *s);
 int why(search *s);
 /* A large array whose pages come when they are written; its room, which becomes less if it must. */
 u64 *reserve(u64 *room);
-
-/* ignored.c */
-/* The key under which a stored state is in the set. */
-u64 key_of_kept(worker *w, u64 handle);
-int find_ignored(search *s);
-void close_ignored(search *s);
 
 /* checkpoint.c */
 void mark_level(search *s, int event);

@@ -18,14 +18,6 @@ static u32 news(const order *o, const u64 *set, const u64 *known)
 	return count;
 }
 
-static u32 count_shared(const order *o, const u64 *a, const u64 *b)
-{
-	u32 count = 0;
-	for (u32 w = 0; w < o->words; w++)
-		count += (u32)ones(a[w] & b[w]);
-	return count;
-}
-
 static int shares(const order *o, const u64 *a, const u64 *b)
 {
 	for (u32 w = 0; w < o->words; w++)
@@ -131,11 +123,11 @@ static void unrest(const here *h, const rest_goal *r, u64 *found)
 			add_one(found, n);
 }
 
-/* The steps of which one comes before each of the first so many goals. */
-static void add_seeds(const here *h, u32 goals, u64 *found)
+/* The steps of which one comes before each goal. */
+static void add_seeds(const here *h, u64 *found)
 {
 	const order *o = h->o;
-	for (u32 n = 0; n < goals; n++) {
+	for (u32 n = 0; n < o->goal_count; n++) {
 		const u64 *before = easiest(h, o->goals[n], found);
 		if (before)
 			add_all(o, found, before);
@@ -149,14 +141,13 @@ static void add_seeds(const here *h, u32 goals, u64 *found)
 		unrest(h, &o->rests[n], found);
 }
 
-/* All that matters to what is in a set; no more of it than shows that so many of its steps are possible. */
-static void close_set(const here *h, u32 enough, u64 *found)
+/* All that matters to what is in a set. */
+static void close_set(const here *h, u64 *found)
 {
 	const order *o = h->o;
 	u64 waiting[MOST_STEP_WORDS];
-	u32 count = count_shared(o, found, h->possible);
 	copy(waiting, found, o->words);
-	for (u32 w = 0; w < o->words && count < enough;) {
+	for (u32 w = 0; w < o->words;) {
 		if (!waiting[w]) {
 			w++;
 			continue;
@@ -168,59 +159,11 @@ static void close_set(const here *h, u32 enough, u64 *found)
 			u64 new = more[i] & ~found[i];
 			waiting[i] |= new;
 			found[i] |= new;
-			count += (u32)ones(new & h->possible[i]);
 			if (new && i < first)
 				first = i;
 		}
 		w = first;
 	}
-}
-
-static void find_closed(const here *h, u32 goals, u64 *found)
-{
-	memset(found, 0, h->o->words * sizeof(u64));
-	add_seeds(h, goals, found);
-	close_set(h, ~0u, found);
-}
-
-/* What leads to the goals that do not stay, with something that leads elsewhere, if there is. */
-static void find_any(const here *h, const u64 *still, u64 *found)
-{
-	const order *o = h->o;
-	u64 going[MOST_STEP_WORDS], base[MOST_STEP_WORDS], tried[MOST_STEP_WORDS];
-	u32 fewest = ~0u;
-	for (u32 w = 0; w < o->words; w++)
-		going[w] = h->possible[w] & ~still[w];
-	find_closed(h, o->leading, found);
-	if (shares(o, found, going))
-		return;
-	copy(base, found, o->words);
-	for (u32 n = 0; n < o->steps && fewest > 1; n++) {
-		if (!is_in(going, n))
-			continue;
-		copy(tried, base, o->words);
-		add_one(tried, n);
-		close_set(h, fewest, tried);
-		if (count_shared(o, tried, h->possible) >= fewest)
-			continue;
-		fewest = count_shared(o, tried, h->possible);
-		copy(found, tried, o->words);
-	}
-}
-
-/* The steps that are enough, of which only those that are possible are taken; do they lead to every goal? */
-static int find_enough(const here *h, const u64 *still, u32 led, u64 *found)
-{
-	const order *o = h->o;
-	u64 fewer[MOST_STEP_WORDS];
-	find_closed(h, o->goal_count, found);
-	if (led || o->leading == o->goal_count)
-		return 1;
-	find_any(h, still, fewer);
-	if (count_shared(o, found, h->possible) <= count_shared(o, fewer, h->possible))
-		return 1;
-	copy(found, fewer, o->words);
-	return 0;
 }
 
 /* The steps whose conditions are all true. */
@@ -247,29 +190,20 @@ static int may_end(const ctx *c, const order *o, const u64 *others)
 
 void take_enough(ctx *c, const order *o, const u64 *s, const u64 *truths)
 {
-	u64 possible[MOST_STEP_WORDS], chosen[MOST_STEP_WORDS];
-	u64 taken[MOST_STEP_WORDS] = {0}, others[MOST_STEP_WORDS];
+	u64 possible[MOST_STEP_WORDS], chosen[MOST_STEP_WORDS], others[MOST_STEP_WORDS];
 	here h = {o, truths, possible};
-	int leads = 1;
 	memset(possible, ~0, sizeof possible);
-	memset(chosen, ~0, sizeof chosen);
-	if (truths)
+	memset(chosen, truths ? 0 : ~0, sizeof chosen);
+	if (truths) {
 		find_possible(o, truths, possible);
-	do { /* what leads nowhere is no reason to leave out anything else */
-		if (truths)
-			leads = find_enough(&h, taken, c->led, chosen);
-		for (u32 w = 0; w < o->words; w++) {
-			others[w] = chosen[w] & possible[w] & ~taken[w];
-			taken[w] |= others[w];
-		}
-		o->take(c, s, others);
-		for (u32 w = 0; w < o->words; w++)
-			others[w] = possible[w] & ~taken[w];
-	} while (!leads && !c->moved && shares(o, others, others));
+		add_seeds(&h, chosen);
+		close_set(&h, chosen);
+	}
+	for (u32 w = 0; w < o->words; w++) {
+		others[w] = possible[w] & ~chosen[w];
+		chosen[w] &= possible[w];
+	}
+	o->take(c, s, chosen);
 	if (may_end(c, o, others))
 		o->take(c, s, others);
-	if (c->taken) {
-		copy(c->taken, possible, o->words);
-		copy(c->taken + o->words, leads ? possible : taken, o->words);
-	}
 }

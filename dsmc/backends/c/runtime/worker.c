@@ -49,8 +49,7 @@ static void go_back(worker *w)
 {
 	ctx *c = &w->c;
 	memset(c->depth, 0, w->s->m->functions * sizeof(u32));
-	c->probing = c->led = w->puts = 0;
-	c->taken = NULL;
+	c->probing = w->puts = 0;
 	c->flags = w->flags[STEP];
 	w->outside.count = 0;
 	reset_room(w);

@@ -35,7 +35,7 @@ _ANY = (1 << 64) - 1
 _U32 = ctypes.c_uint32
 _POINTER = ctypes.c_void_p
 _SIGNATURES: dict[str, tuple[Any, tuple[Any, ...]]] = {
-    "dsmc_open": (_POINTER, (_POINTER, _U32, _POINTER, _U64, _U64, _U32)),
+    "dsmc_open": (_POINTER, (_POINTER, _U32, _POINTER, _U64, _U32)),
     "dsmc_observers": (None, (_POINTER, ASKED)),
     "dsmc_ask": (None, (_POINTER, OVER)),
     "dsmc_cancel": (None, (_POINTER, _U32)),
@@ -160,9 +160,9 @@ class Driver:
         words = (_U64 * (self._properties // 64 + 1))()
         for number in wanted:
             words[number >> 6] |= 1 << (number & 63)
-        most, growing = (_ANY if n is None else n for n in (limits.states, limits.growing))
+        most = _ANY if limits.states is None else limits.states
         address = model.address("dsmc_model")
-        self._s = self.call("dsmc_open", address, threads, words, most, growing, fingerprints)
+        self._s = self.call("dsmc_open", address, threads, words, most, fingerprints)
         if not self._s:
             raise MemoryError
         self._interrupts = Interrupts(lambda: self.call("dsmc_cancel", self._s, 1))

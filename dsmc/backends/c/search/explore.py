@@ -240,11 +240,10 @@ class _Search:
                 self._cooler.look(self._driver)
 
     def _order(self) -> None:
-        """What lives long gets something faster: not a model whose search may soon be given up."""
+        """What lives long gets something faster."""
         if self._seconds > _FIRST_PATIENCE:
             self._code.order()
-        is_long = self._seconds > _PATIENCE * len(self._text)
-        if is_long and self._driver.stats()[0] >= (self._limits.growing or 0):
+        if self._seconds > _PATIENCE * len(self._text):
             self._model.order()
 
     def _settled(self, event: int) -> bool:
@@ -256,22 +255,18 @@ class _Search:
             )
         elif event == LOADED:
             self._look_for_pump()
-        if self._is_end(event) and not frontier and not self._stopped:
+        if event != PAUSED and not frontier and not self._stopped:
             self._finished = True
         if event == FINISHED or self._stopped or self._finished or self._satisfied(event):
             return True
         return self._meets_limit()
 
     def _meets_limit(self) -> bool:
-        if self._seconds_left() <= self._limits.kept_of(self._driver.decided().keys()):
+        if self._seconds_left() <= 0:
             self._stopped = time_limit(self._limits.all_seconds)
         elif is_full(self._limits):
             self._stopped = memory_limit(self._limits.memory or 0)
         return bool(self._stopped)
-
-    def _is_end(self, event: int) -> bool:
-        """Is nothing left once there are no new states? Where steps are put off, it is looked for them."""
-        return event == FINISHED or (event != PAUSED and self._machine.partial is None)
 
     def _satisfied(self, event: int) -> bool:
         if event == PAUSED and self._wanted:

@@ -28,27 +28,23 @@ _FIRST = 3_000
 _SAMPLE, _WALKS, _LONGEST = 100, 50, 100
 
 
-#: To put steps off takes time for each state, and its steps are looked at twice. It pays if no more than so
-#: many are left of those that are taken otherwise.
-_PUTTING_OFF_PAYS = 0.6
 #: Partial order cannot be combined with discarding from queues or with postponing faults. It replaces
 #: them if it retains at most this share of the steps.
 _BEATS_RIVALS = 0.25
 
 
 class Ordering:
-    """Finds the steps that are enough for the properties with some names. They may be put off, if the
-    search can do that (`may_put_off`). Now and then it calls `tick`, which may end it by an exception. What
-    a solver has answered goes to the `proofs`, and what is to be said of it to its `notes`.
+    """Finds the steps that are enough for the properties with some names. Now and then it calls `tick`,
+    which may end it by an exception. What a solver has answered goes to the `proofs`, and what is to be
+    said of it to its `notes`.
     """
 
     def __init__(
-        self, names: frozenset[str], reductions: Reductions, may_put_off: bool,
+        self, names: frozenset[str], reductions: Reductions,
         tick: Callable[[], object], proofs: Proofs | None,
     ) -> None:  # fmt: skip
         self._names = names
         self._reductions = reductions
-        self._may_put_off = may_put_off and not reductions.led
         self._tick = tick
         self.notes: list[str] = []
         self._proofs = proofs
@@ -81,16 +77,15 @@ class Ordering:
         return self._record(part, led) if led else None
 
     def _record(self, part: Reduced, led: Led) -> Reduced:
-        stable = " for stable violations" * bool(led.order.staying)
         record = Applied(
             ("partial_order",),
             part.system,
             Identity(),
             proves=self._names,
             exact=part.names,
-            shortest=part.names,  # for stable violations, by a second search
+            shortest=part.names,
             fallbacks=(KEEP_ORDER,),
-            phrases=(f"partial order{stable} (about {led.share:.0%} of transitions explored)",),
+            phrases=(f"partial order (about {led.share:.0%} of transitions explored)",),
         )
         return part.add(record, led=led)
 
@@ -123,7 +118,7 @@ class Ordering:
     def plain(self, system: System) -> Led | None:
         """What leads a search of the system as it is, if that pays."""
         try:
-            found = self._fewest(self._proved(system), system)
+            found = self._measure(self._proved(system), system)
         except NoOrderError as why:
             self.notes.append(f"no partial order: {why}")
             return None
@@ -140,24 +135,16 @@ class Ordering:
     def _wanted(self, system: System) -> frozenset[int]:
         return frozenset(n for n, p in enumerate(system.properties) if p.name in self._names)
 
-    def _fewest(self, order: Stubborn, system: System) -> Led:
-        """Of what is asked of a step the one that takes fewest in some states."""
-        led = order.led(self._wanted(system))
-        orders = [led, order] if order.staying and self._may_put_off else [led]
-        possible, most, *fewer = self._counts(system, orders)
-        if fewer and fewer[0] <= _PUTTING_OFF_PAYS * most:
-            led, most = order, fewer[0]
-        return Led(led, most / max(possible, 1))
-
-    def _counts(self, system: System, orders: list[Stubborn]) -> list[int]:
-        """How many steps are possible in some states, and how many each order takes."""
-        about = ("the steps of an order", system, self._wanted(system), len(orders))
-        found = self._proofs.get(*about) if self._proofs is not None else None
-        if found is None:
-            found = _counted(orders, _states_on_walks(PythonMachine(system), self._tick))
+    def _measure(self, order: Stubborn, system: System) -> Led:
+        """Find the share of the enabled steps that the stubborn sets retain in sampled states."""
+        about = ("the steps of an order", system, self._wanted(system))
+        counts = self._proofs.get(*about) if self._proofs is not None else None
+        if counts is None:
+            counts = _count_steps(order, _states_on_walks(PythonMachine(system), self._tick))
             if self._proofs is not None:
-                self._proofs.put(found, *about)
-        return found
+                self._proofs.put(counts, *about)
+        enabled, chosen = counts
+        return Led(order, chosen / max(enabled, 1))
 
 
 def half_of(left: Callable[[], float | None]) -> Callable[[], None]:
@@ -211,13 +198,8 @@ def _states_on_walks(machine: PythonMachine, tick: Callable[[], object]) -> list
     return [machine.decode(state) for state in list(found)[:: max(1, len(found) // _SAMPLE)]]
 
 
-def _counted(orders: Sequence[Stubborn], known: Sequence[Values]) -> list[int]:
-    """How many steps are possible in some states, and how many each of the orders of a system takes."""
-    machine = GuidedMachine(orders[0])
-    states = [machine.encode(values) for values in known]
-    possible, taken = 0, []
-    for machine.order in orders:
-        found = [machine.chosen(state) for state in states]
-        possible = sum(possible.bit_count() for possible, _, _ in found)
-        taken.append(sum(chosen.bit_count() for _, chosen, _ in found))
-    return [possible, *taken]
+def _count_steps(order: Stubborn, states: Sequence[Values]) -> list[int]:
+    """Return how many steps are enabled in some states, and how many of them the order takes."""
+    machine = GuidedMachine(order)
+    found = [machine.chosen(machine.encode(values)) for values in states]
+    return [sum(sets[side].bit_count() for sets in found) for side in (0, 1)]

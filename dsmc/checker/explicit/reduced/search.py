@@ -17,9 +17,10 @@ from dsmc.base.frozen import replace
 from dsmc.base.limits import overtime
 from dsmc.checker.explicit.attempt import Attempt, Reason
 from dsmc.checker.explicit.hunts import run_randomly
-from dsmc.checker.explicit.merge import nothing_explored
 from dsmc.checker.explicit.reduced.growth import find_filling_run
 from dsmc.checker.explicit.temporal import LIMITS, decide_reduced
+from dsmc.checker.findings import Outcome, skip_search, summarise
+from dsmc.checker.ledger import record_search
 from dsmc.engine.doubts import Doubt, DoubtKind, ReductionError, blame
 from dsmc.engine.liveness.asked import temporal
 from dsmc.engine.milestones import SliceProgress
@@ -40,7 +41,7 @@ def search_reduced(
     watch: Watcher,
     *,
     fair: bool,
-) -> Explored:
+) -> Outcome:
     """Run an attempt on a reduced system. Raises `ReductionError` for a defect."""
     applied = list_switches(part.in_effect)
     with blame(*applied):
@@ -61,39 +62,37 @@ class _Search:
         self._numbers = [self._names.index(p.name) for p in (order or part).system.properties]
         if order is None:
             self._machine = PythonMachine(replace(part.system, within=part.within))
-        elif attempt.guided:
-            guides = self._translate(attempt.properties | {original.error})
-            self._machine = GuidedMachine(order.led(guides))
         else:
             self._machine = GuidedMachine(order)
         self._lifter = Lifter(original, part, self._machine)
+        self._asked = {n: self._names[n] for n in attempt.properties | {original.error}}
 
-    def decide_safety(self, limits: Limits, watch: Watcher) -> Explored:
-        attempt, part = self._attempt, self._part
+    def decide_safety(self, limits: Limits, watch: Watcher) -> Outcome:
+        attempt, error = self._attempt, self._original.error
         if (doubt := self._doubt(DoubtKind.GROWTH)) and self._fills_spuriously():
-            return replace(nothing_explored(""), doubts=(doubt,))
-        alarms = self._get_numbers(part.stop_at)
+            return skip_search(doubts=(doubt,))
+        alarms = self._get_numbers(self._part.stop_at)
         untold = limits.untold - alarms if attempt.traces else frozenset(self._numbers)
         found = self._explore(replace(limits, enough=limits.enough | alarms, untold=untold), watch)
-        s, error = found.statistics, self._original.error
-        # The search for traces stops at an alarm, and a search without traces is followed by one.
+        s = found.statistics
+        # A stopped search keeps a range error that lifts, unless it is an alarm or has no trace.
         must_confirm = not s.stopped or error in alarms or not attempt.traces
         if (
             error in found.decided
             and must_confirm
             and (doubt := self._doubt(DoubtKind.RANGE_ERROR))
         ):
-            return replace(found, decided={}, pump=None, doubts=(doubt,))
-        proven = self._get_numbers(part.proves if s.complete else ()).difference(found.decided)
-        if not alarms.isdisjoint(found.decided):
+            return replace(skip_search(doubts=(doubt,)), statistics=s, notes=found.notes)
+        if alarms.isdisjoint(found.decided):
+            outcome = self._lift_runs(found, untold)
+        else:
             s = replace(s, complete=False, stopped=s.stopped or FIRST_FOUND)
-            found = replace(found, statistics=s, doubts=(Doubt(DoubtKind.ALARM),))
-        found = self._lift_runs(replace(found, proven=proven), untold)
-        return replace(found, doubts=(*found.doubts, *self._find_doubts(found, limits.aside)))
+            outcome = self._lift_runs(replace(found, statistics=s), untold, Doubt(DoubtKind.ALARM))
+        return outcome.doubt(*self._find_doubts(outcome, limits.aside))
 
-    def decide_liveness(self, limits: Limits, watch: Watcher, *, fair: bool) -> Explored:
+    def decide_liveness(self, limits: Limits, watch: Watcher, *, fair: bool) -> Outcome:
         """Temporal properties stay unknown if the search is incomplete or meets a range error, or if
-        their lassos are not confirmed. Of the others, only the probes are decided.
+        their lassos are not confirmed. The search then proves no safety property either.
         """
         whole = decide_reduced(
             self._original, self._machine, self._part, self._lifter, limits, fair=fair
@@ -109,13 +108,12 @@ class _Search:
         asked = {self._numbers[n] for n, prop in temporal(self._part.system) if prop.form}
         decided = (n for n, lived in results.items() if lived.verdict is not Verdict.UNKNOWN)
         unknown = frozenset(asked.difference(decided))
+        found = replace(found, statistics=s, lives=replace(lives, found=results))
+        probes = dict.fromkeys(found.decided.keys() & limits.untold, NOT_TOLD)
+        ledger = record_search(found, {} if unknown else self._asked, self._part, probes)
         doubt = Doubt(DoubtKind.SPURIOUS_RUN, list_switches(self._part.applied), properties=unknown)
-        return Explored(
-            dict.fromkeys(found.decided.keys() & limits.untold, NOT_TOLD),
-            s,
-            lives=replace(lives, found=results),
-            doubts=(doubt,) if unknown and not s.stopped else (),
-        )
+        doubts = (doubt,) if unknown and not s.stopped else ()
+        return Outcome(ledger, s, graph_note=lives.note, doubts=doubts)
 
     def _fills_spuriously(self) -> bool:
         name = self._names[self._original.error]
@@ -167,21 +165,20 @@ class _Search:
         return replace(now, decided=frozenset(self._numbers[n] for n in now.decided))
 
     @overtime()
-    def _lift_runs(self, found: Explored, untold: frozenset[int]) -> Explored:
-        error, decided, doubts = self._original.error, {}, list(found.doubts)
+    def _lift_runs(self, found: Explored, untold: frozenset[int], *before: Doubt) -> Outcome:
+        error, runs, doubts = self._original.error, {}, list(before)
         for number, run in found.decided.items():
             lifted = NOT_TOLD if number in untold else self._lifter.lift(run, self._names[number])
             if not isinstance(lifted, Spurious):
-                decided[number] = lifted
+                runs[number] = lifted
             elif number == error:  # it hides steps, so nothing is proved
                 everything = self._attempt.properties.union(self._numbers)
                 doubts.append(Doubt(DoubtKind.SPURIOUS_RUN, lifted.suspects, properties=everything))
             elif number in self._attempt.properties:
                 alone = frozenset({number})
                 doubts.append(Doubt(DoubtKind.SPURIOUS_RUN, lifted.suspects, properties=alone))
-        pump = found.pump and self._lift_pump(found.pump)
-        long = frozenset(decided) - untold - self._get_numbers(self._part.shortest)
-        return replace(found, decided=decided, pump=pump, not_shortest=long, doubts=tuple(doubts))
+        outcome = summarise(found, record_search(found, self._asked, self._part, runs))
+        return replace(outcome, pump=found.pump and self._lift_pump(found.pump)).doubt(*doubts)
 
     def _lift_pump(self, pump: Pump) -> Pump | None:
         """Where a reduction may cause growth, the original must be seen to grow too."""
@@ -194,15 +191,13 @@ class _Search:
                 return find_pump(self._original, path.states)
         return None
 
-    def _find_doubts(self, found: Explored, probes: frozenset[int]) -> Iterator[Doubt]:
+    def _find_doubts(self, found: Outcome, probes: frozenset[int]) -> Iterator[Doubt]:
         """The doubts about how a search ended."""
-        s = found.statistics
-        is_open = not self._attempt.properties - probes <= found.decided.keys()
+        s, runs = found.statistics, found.ledger.runs
+        is_open = not self._attempt.properties - probes <= runs.keys()
         holds = {
             DoubtKind.GROWTH: s.cause is Cause.UNBOUNDED_CHANNEL and not found.pump,
-            DoubtKind.HIDDEN_STATES: s.complete
-            and is_open
-            and self._original.error in found.decided,
+            DoubtKind.HIDDEN_STATES: s.complete and is_open and self._original.error in runs,
         }
         return filter(None, (self._doubt(kind) for kind, applies in holds.items() if applies))
 

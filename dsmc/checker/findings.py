@@ -1,0 +1,97 @@
+"""What searches and whole checks have found, before it is turned into results."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable
+
+from dsmc.base.frozen import Frozen, replace
+from dsmc.checker.ledger import Ledger, Open
+from dsmc.engine.doubts import Doubt, DoubtKind
+from dsmc.engine.outcome import Explored, Pump, Run, Statistics
+from dsmc.traces.model import Need
+from dsmc.traces.scenario import Enacted
+
+
+class Outcome(Frozen):
+    """The result of one or more searches, in the states and property numbers of the original system.
+
+    Verdicts come from the `ledger` alone. The statistics serve the report and the search plan.
+    """
+
+    ledger: Ledger
+    statistics: Statistics
+    #: The run along which a channel grows without bound, if one stopped the search.
+    pump: Pump | None = None
+    notes: tuple[str, ...] = ()
+    #: The graph on which the temporal properties were checked, in words.
+    graph_note: str = ""
+    #: Why the result of a reduced search is not final. The search plan resolves them all.
+    doubts: tuple[Doubt, ...] = ()
+
+    def add(self, ledger: Ledger) -> Outcome:
+        """Add evidence."""
+        return replace(self, ledger=self.ledger + ledger)
+
+    def doubt(self, *doubts: Doubt) -> Outcome:
+        """Add doubts."""
+        return replace(self, doubts=(*self.doubts, *doubts))
+
+    def with_stop(self, stopped: str) -> Outcome:
+        """Report another reason for stopping, or none."""
+        return replace(self, statistics=replace(self.statistics, stopped=stopped))
+
+    def retract_doubted(self) -> Outcome:
+        """Withdraw the proofs that the doubts touch, and drop the doubts."""
+        ledger, s = self.ledger, self.statistics
+        for doubt in self.doubts:
+            if doubt.properties is None or doubt.properties:
+                ledger = ledger.retract(doubt.properties)
+                depth = s.complete_depth if doubt.kind is DoubtKind.ALARM else 0
+                s = replace(s, complete=False, complete_depth=depth)
+        return replace(self, ledger=ledger, statistics=s, doubts=())
+
+    def list_stops(self) -> list[str]:
+        """Return why the search ended early, and why each property that it examined is open."""
+        notes = (entry.note for entry in self.ledger.entries.values() if isinstance(entry, Open))
+        return [self.statistics.stopped, *notes]
+
+    def list_runs(self) -> list[Run]:
+        """Return every run that it contains."""
+        return [*self.ledger.runs.values(), *([self.pump.run] if self.pump else ())]
+
+    def map_runs(self, change: Callable[[Run], Run]) -> Outcome:
+        """Change every run that it contains."""
+        ledger = self.ledger.with_runs({n: change(run) for n, run in self.ledger.runs.items()})
+        pump = self.pump and replace(self.pump, run=change(self.pump.run))
+        return replace(self, ledger=ledger, pump=pump)
+
+
+def summarise(found: Explored, ledger: Ledger) -> Outcome:
+    """Return the outcome of one search by an engine, given the evidence that it yields."""
+    graph_note = found.lives.note if found.lives else ""
+    return Outcome(ledger, found.statistics, found.pump, found.notes, graph_note)
+
+
+def skip_search(stopped: str = "", doubts: Iterable[Doubt] = ()) -> Outcome:
+    """Return the outcome of a search that did not begin."""
+    statistics = Statistics(0, 0, 0, 0, 0, 0.0, complete=False, stopped=stopped)
+    return Outcome(Ledger(), statistics, doubts=tuple(doubts))
+
+
+class Findings(Frozen):
+    """Everything that a check has found about one system, by property number. The cache stores it."""
+
+    outcome: Outcome
+    #: How far a run follows each scenario.
+    enacted: dict[int, Enacted] = {}  # noqa: RUF012 - immutable
+    #: The faults that each violation needs.
+    needs: dict[int, tuple[Need, ...]] = {}  # noqa: RUF012 - immutable
+    #: The violations whose minimisation used up its budget.
+    unminimised: frozenset[int] = frozenset()
+
+    @property
+    def is_final(self) -> bool:
+        """Whether more time and memory would lead to the same findings."""
+        outcome = self.outcome
+        is_open = any(isinstance(entry, Open) for entry in outcome.ledger.entries.values())
+        return not is_open and (not outcome.statistics.stopped or outcome.pump is not None)

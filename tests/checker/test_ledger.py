@@ -1,0 +1,125 @@
+"""The ledger on invented evidence: what proves a property, and what does not."""
+
+import re
+
+import pytest
+
+from dsmc.base.frozen import replace
+from dsmc.checker.coverage.vacuity import Probed
+from dsmc.checker.ledger import (
+    Bounded,
+    Ledger,
+    Open,
+    Proved,
+    RunFound,
+    carry_over,
+    record_quiescence,
+    record_search,
+    record_static_proofs,
+)
+from dsmc.checker.results import Result
+from dsmc.engine.outcome import Explored, Run, Statistics, Verdict
+from dsmc.reduce.interface import Applied, Identity, Reduced
+from tests.support.common import ROOT, system_of
+
+SYSTEM = system_of("var x: bool\naction flip { x := not x }\ninvariant a { x }\nreachable b { x }")
+NAMES = dict(enumerate(prop.name for prop in SYSTEM.properties))
+A, B, ERROR = (list(NAMES.values()).index(name) for name in ("a", "b", "no_range_error"))
+PROBED = Probed(SYSTEM, {}, {})
+SHORT, LONG = Run((1, 2)), Run((1, 3, 2))
+EVERY = frozenset(NAMES.values())
+
+
+def searched(runs=(), *, complete=True):
+    return Explored(dict(runs), Statistics(3, 3, 1, 2, 2, 0.0, complete))
+
+
+def reduced(proves=EVERY, **claims):
+    record = Applied(("slices",), SYSTEM, Identity(), proves, EVERY, frozenset(), **claims)
+    return Reduced(SYSTEM, (record,))
+
+
+def test_only_a_complete_search_proves_and_only_what_it_evaluated():
+    assert record_search(searched(), NAMES).proved == {A, B, ERROR}
+    assert record_search(searched(), {A: "a"}).proved == {A}
+    assert record_search(searched(complete=False), NAMES) == Ledger()
+
+
+def test_a_reduced_search_proves_only_what_its_reductions_preserve():
+    ledger = record_search(searched(), NAMES, reduced(frozenset({"a"})), {})
+    assert ledger == Ledger({A: Proved(("slices",))})
+
+
+def test_a_spurious_run_neither_proves_nor_violates():
+    assert A not in record_search(searched({A: SHORT}), NAMES, reduced(), {}).entries
+    lifted = record_search(searched({A: SHORT}), NAMES, reduced(), {A: LONG})
+    assert lifted.entries[A] == RunFound(LONG, shortest=False)
+
+
+def test_a_static_proof_waits_for_its_assumptions():
+    part = reduced(settled=frozenset({"a"}), assumes=frozenset({"no_range_error"}))
+    names = list(NAMES.values())
+    assert not record_static_proofs([part], names, Ledger()).proved
+    assert record_static_proofs([part], names, Ledger({ERROR: Proved()})).proved == {A}
+
+
+def test_a_range_error_voids_a_proof_by_quiescence():
+    assert record_quiescence(Ledger({0: Proved()}), 1, [7, 8]).proved == {7}
+    assert not record_quiescence(Ledger({0: Proved(), 1: RunFound(SHORT)}), 1, [7, 8]).proved
+
+
+RANKED = [
+    Open("stopped"),
+    Bounded(("without faults",)),
+    Proved(),
+    RunFound(LONG, shortest=False),
+    RunFound(SHORT, shortest=False),
+    RunFound(SHORT),
+]
+
+
+@pytest.mark.parametrize("rank", range(1, len(RANKED)))
+def test_stronger_evidence_wins_in_either_order(rank):
+    strong = Ledger({A: RANKED[rank]})
+    for weak in (Ledger({A: entry}) for entry in RANKED[:rank]):
+        assert weak + strong == strong + weak == strong
+
+
+def test_retracting_leaves_runs():
+    ledger = Ledger({A: Proved(), B: RunFound(SHORT), ERROR: Proved()})
+    assert ledger.retract({A, B}).entries.keys() == {B, ERROR}
+    assert ledger.retract().entries.keys() == {B}
+
+
+@pytest.mark.parametrize(
+    ("entry", "invariant", "witness"),
+    [
+        (Proved(), "holds", "violated"),
+        (RunFound(SHORT), "violated", "holds"),
+        (Bounded(("without faults",)), "unknown", "unknown"),
+        (Open("stopped"), "unknown", "unknown"),
+    ],
+)
+def test_verdicts(entry, invariant, witness):
+    ledger = Ledger({A: entry, B: entry})
+    assert [ledger.judge(PROBED, n).value for n in (A, B)] == [invariant, witness]
+
+
+def test_a_range_error_or_an_inconclusive_history_leaves_a_proof_unknown():
+    assert Ledger({A: Proved(), ERROR: RunFound(SHORT)}).judge(PROBED, A) is Verdict.UNKNOWN
+    observed = replace(PROBED, untold={A: B})
+    assert Ledger({A: Proved(), B: RunFound(SHORT)}).judge(observed, A) is Verdict.UNKNOWN
+
+
+@pytest.mark.parametrize("has_all_runs", [True, False])
+def test_a_proof_carries_over_only_from_a_variant_with_all_runs(has_all_runs):
+    unknown = tuple(Result(SYSTEM.properties[n], Verdict.UNKNOWN) for n in (A, ERROR))
+    proved = (Result(SYSTEM.properties[A], Verdict.HOLDS),)
+    carried = carry_over(unknown, proved, has_all_runs=has_all_runs)
+    assert carried == (proved if has_all_runs else unknown)
+
+
+def test_only_the_ledger_and_its_stored_form_make_proofs():
+    sources = (ROOT / "dsmc/checker").rglob("*.py")
+    makers = {path.name for path in sources if re.search(r"\bProved\(", path.read_text())}
+    assert makers == {"ledger.py", "findings.py"}
