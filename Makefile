@@ -22,7 +22,7 @@ help:
 	@echo "make test-slow       run the other tests and models"
 	@echo "make check           check formatting, lint, types and import contracts"
 	@echo "make format          format the code and specs"
-	@echo "make golden          regenerate counterexamples/"
+	@echo "make golden          regenerate counterexamples/ and tests/golden/"
 	@echo "make docs            regenerate the manual's tables and example output"
 	@echo "make fuzz            compare verdicts on generated specs [SECONDS=300 SEED=n SPECS=n PROCESSES=n]"
 	@echo "make test-many       run every test, with many random examples (hours)"
@@ -111,6 +111,7 @@ bench-postgres: $(DEV)
 docs: $(DEV)
 	$(BIN)/python -m dsmc.cli.docgen
 	$(BIN)/python -m tests.support.readme
+	$(BIN)/python -m tests.support.catalogue
 
 fuzz: $(DEV)
 	$(BIN)/python -m tests.support.fuzz $(SECONDS:%=--seconds %) $(SEED:%=--seed %) \

@@ -38,19 +38,19 @@ def render_list() -> str:
     for heading, names in read_groups().items():
         lines += ["", f"{heading}:"]
         for name in names:
-            summary = textwrap.shorten(_summarise(name), room, placeholder="…")
+            summary = textwrap.shorten(summarise(name), room, placeholder="…")
             lines.append(f"  {name:{column}}{summary}")
     return "\n".join(lines[1:]) + "\n"
 
 
-def _find_file(folder: str, name: str) -> Path:
+def find_file(folder: str, name: str) -> Path:
     (path,) = (_ROOT / folder).rglob(f"{name}.dsm")
     return path
 
 
-def _summarise(name: str) -> str:
+def summarise(name: str) -> str:
     """Return the first sentence of the spec's doc comment, without citations."""
-    lines = _find_file("specs", name).read_text(encoding="utf-8").splitlines()
+    lines = find_file("specs", name).read_text(encoding="utf-8").splitlines()
     doc = " ".join(line.strip("# ") for line in takewhile(lambda line: line[:1] == "#", lines))
     return re.sub(r" \([^)]*\)", "", doc).partition(". ")[0].removesuffix(".")
 
@@ -82,7 +82,7 @@ def _list_files(name: str) -> list[Path]:
     """Return the specs that the example's models need, their rules for logs, and the file of those models."""
     from dsmc.frontend.compile import load
 
-    models = _find_file("models", name)
+    models = find_file("models", name)
     sources = {Path(parsed.source.name) for job in load(models) for parsed in job.all_files}
     specs = sorted(path for path in sources if path.is_relative_to(_ROOT))
     rules = (path.with_suffix(".toml") for path in specs)

@@ -7,7 +7,7 @@ import pytest
 from dsmc.checker.api import check
 from dsmc.frontend.project import Job
 from dsmc.traces.render import svg
-from tests.support import golden
+from tests.support import catalogue, golden
 from tests.support.common import MODELS, jobs_of, small_jobs
 from tests.support.geometry import find_collisions
 
@@ -22,7 +22,9 @@ def test_counterexamples(job: Job, request: pytest.FixtureRequest) -> None:
         if result.trace is not None:
             assert not find_collisions(svg.render(result.trace)), result.name
     made = golden.counterexamples(report, f"{spec}/{name}")
-    kept = golden.committed(golden.FOLDER / spec / name)
+    kept = {
+        path: path.read_text(encoding="utf-8") for path in golden.list_files(f"{spec}/{name}/*")
+    }
     assert made.keys() == kept.keys(), "run `make golden`"
     changed = [place for place in made if made[place] != kept[place]]
     assert not changed, "run `make golden`, and look at what changed"
@@ -30,11 +32,16 @@ def test_counterexamples(job: Job, request: pytest.FixtureRequest) -> None:
 
 def test_nothing_is_left_of_other_models() -> None:
     named = {(path.stem, job.name) for path in MODELS for job in jobs_of(path)}
-    kept = {(path.parent.name, path.name) for path in golden.FOLDER.glob("*/*")}
+    kept = {(path.parent.name, path.name) for path in golden.list_files("*/*")}
     assert kept <= named, "run `make golden`"
 
 
 def test_the_gallery_index_is_current_and_its_files_exist() -> None:
     assert golden.INDEX.read_text(encoding="utf-8") == golden.render_index(), "run `make golden`"
     expected = {golden.FOLDER / f"{entry}.{f}" for entry in golden.GALLERY for f in golden.FORMATS}
-    assert expected <= set(golden.FOLDER.glob("*/*/*"))
+    assert expected == set(golden.FOLDER.glob("*/*/*"))
+
+
+def test_the_catalogues_of_specs_and_models_are_current() -> None:
+    for path, text in catalogue.render_pages().items():
+        assert path.read_text(encoding="utf-8") == text, "run `make docs`"

@@ -7,7 +7,14 @@ import pytest
 
 from tests.support.common import ROOT
 
-PATTERNS = ("*.md", "docs/**/*.md", "bench/**/*.md", "counterexamples/*.md")
+PATTERNS = (
+    "*.md",
+    "docs/**/*.md",
+    "bench/**/*.md",
+    "counterexamples/*.md",
+    "specs/*.md",
+    "models/*.md",
+)
 PAGES = sorted(path for pattern in PATTERNS for path in ROOT.glob(pattern))
 each_page = pytest.mark.parametrize("page", PAGES, ids=lambda path: str(path.relative_to(ROOT)))
 

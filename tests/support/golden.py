@@ -1,7 +1,7 @@
 """Regenerate the committed counterexamples: `python -m tests.support.golden [SPEC...]`.
 
-Each violated property of each model has a text trace, `counterexamples/SPEC/MODEL/PROPERTY.txt`.
-Those in the gallery are also stored as SVG, DOT and JSON.
+Each violated property of each model has a text trace, `tests/golden/SPEC/MODEL/PROPERTY.txt`.
+Those of the gallery are in `counterexamples/` instead, and are also stored as SVG, DOT and JSON.
 """
 
 from __future__ import annotations
@@ -20,6 +20,7 @@ ROOT = Path(__file__).resolve().parents[2]
 #: The file of each spec's models, by the spec's name.
 MODELS = {path.stem: path for path in (ROOT / "models").rglob("*.dsm")}
 FOLDER = ROOT / "counterexamples"
+SNAPSHOTS = ROOT / "tests/golden"
 INDEX = FOLDER / "README.md"
 FORMATS = ("txt", "svg", "dot", "json")
 
@@ -63,8 +64,9 @@ GALLERY = {
 
 _INTRODUCTION = """# Counterexamples
 
-This directory has a text trace, `SPEC/MODEL/PROPERTY.txt`, for each violation in the shipped
-[models](../models). The gallery below also has sequence diagrams (SVG), Graphviz sources (DOT) and JSON.
+A gallery of bugs in the shipped [models](../models), each as text, a space-time diagram (SVG), a Graphviz
+source (DOT) and JSON. Start with the first five, which the [guide](../docs/guide.md) explains. The text
+traces of all other violations are test data in [tests/golden/](../tests/golden).
 
 The traces and this page are generated, and the tests compare them with the checker's current output.
 `make golden` regenerates everything; `python -m tests.support.golden raft paxos` regenerates only the
@@ -75,13 +77,14 @@ named specs.
 """
 
 
-def counterexamples(report: Report, model: str) -> dict[str, str]:
-    """The contents of the files of a model (`SPEC/MODEL`), by file name."""
-    found: dict[str, str] = {}
+def counterexamples(report: Report, model: str) -> dict[Path, str]:
+    """Render the files of a model (`SPEC/MODEL`)."""
+    found: dict[Path, str] = {}
     for result in report.results:
         if result.trace is not None and result.verdict is Verdict.VIOLATED:
-            formats = FORMATS if f"{model}/{result.name}" in GALLERY else ("txt",)
-            found |= {f"{result.name}.{f}": RENDERERS[f](result.trace) for f in formats}
+            entry = f"{model}/{result.name}"
+            folder, formats = (FOLDER, FORMATS) if entry in GALLERY else (SNAPSHOTS, ("txt",))
+            found |= {folder / f"{entry}.{f}": RENDERERS[f](result.trace) for f in formats}
     return found
 
 
@@ -91,9 +94,9 @@ def may_be_violated(job: Job) -> bool:
     return "violated" in named or not any(isinstance(e, ExpectAll) for e in job.expectations)
 
 
-def committed(folder: Path) -> dict[str, str]:
-    """The same as they are now."""
-    return {path.name: path.read_text(encoding="utf-8") for path in folder.glob("*")}
+def list_files(pattern: str) -> list[Path]:
+    """List the gallery's files and the snapshots that match a pattern."""
+    return [path for folder in (FOLDER, SNAPSHOTS) for path in folder.glob(pattern)]
 
 
 def render_index() -> str:
@@ -110,11 +113,12 @@ def render_index() -> str:
 def regenerate(spec: str) -> None:
     """Check the models of a spec, then replace its counterexamples."""
     files = {
-        FOLDER / spec / job.name / name: text
+        path: text
         for job in filter(may_be_violated, load(MODELS[spec]))
-        for name, text in counterexamples(check(job), f"{spec}/{job.name}").items()
+        for path, text in counterexamples(check(job), f"{spec}/{job.name}").items()
     }
-    shutil.rmtree(FOLDER / spec, ignore_errors=True)
+    for folder in list_files(spec):
+        shutil.rmtree(folder)
     for path, text in files.items():
         path.parent.mkdir(parents=True, exist_ok=True)
         path.write_text(text, encoding="utf-8")
@@ -122,7 +126,7 @@ def regenerate(spec: str) -> None:
 
 def main() -> None:
     """Regenerate the named specs, or all of them, and the index page."""
-    parser = argparse.ArgumentParser(description="Regenerate counterexamples/.")
+    parser = argparse.ArgumentParser(description="Regenerate counterexamples/ and tests/golden/.")
     parser.add_argument(
         "specs", nargs="*", metavar="SPEC", help="a name such as raft (default: all)"
     )
@@ -130,8 +134,7 @@ def main() -> None:
     chosen = set(parser.parse_args().specs) or known
     if chosen - known:
         parser.error(f"unknown spec: {', '.join(sorted(chosen - known))}")
-    FOLDER.mkdir(exist_ok=True)
-    for folder in FOLDER.iterdir():
+    for folder in list_files("*"):
         if folder.is_dir() and folder.name not in known:
             shutil.rmtree(folder)
     for spec in sorted(chosen):
