@@ -44,6 +44,7 @@ def render_list() -> str:
 
 
 def find_file(folder: str, name: str) -> Path:
+    """Return an example's file in `specs` or `models`."""
     (path,) = (_ROOT / folder).rglob(f"{name}.dsm")
     return path
 

@@ -6,8 +6,8 @@ from tests.support.common import ROOT, jobs_of
 
 _SPECS = """# Specs
 
-Each file describes a protocol and its properties. The file of the same name in [models/](../models) lists instances and
-their expected verdicts, and [docs/specs.md](../docs/specs.md) has each spec's bug and its fix.
+Each file describes a protocol and its properties. The file of the same name in [models/](../models) lists
+instances and their expected verdicts, and [docs/specs.md](../docs/specs.md) has each bug and its fix.
 
 Start with [forgetful_commit](forgetful_commit.dsm), which fits on one screen. Then read the five specs of the
 [guide](../docs/guide.md), and then the one below that is closest to your design.
@@ -18,8 +18,8 @@ dsmc check specs/forgetful_commit.dsm --faults "restart Coordinator at most 1"
 """
 _MODELS = """# Models
 
-A model is one finite instance of a [spec](../specs), with its constants, faults and expected verdicts. `dsmc test` runs
-models as [regression tests](../docs/ci.md). Those in **bold** expect a violation, and so show a bug.
+A model is one finite instance of a [spec](../specs), with its constants, faults and expected verdicts.
+`dsmc test` runs models as [regression tests](../docs/ci.md). Those in **bold** expect a violation.
 
 Start with [atomic_commit](guide/atomic_commit.dsm):
 

@@ -105,7 +105,7 @@ class Commuter:
         true = [bool(facts & may_be(n, True)) for n in numbers]
         if any(true[n] and facts & may_be(n, False) for n in numbers):
             return False
-        chosen = order.leading(true, order.possible(true))
+        chosen = order.chosen(true, order.possible(true))
         inside = [n for n in stepper.every if chosen >> n & 1]
         outside = [n for n in stepper.every if not chosen >> n & 1]
         run = list(itertools.islice(stepper.walk(first, outside, random), _OUTSIDE))
