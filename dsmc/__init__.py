@@ -65,7 +65,7 @@ _importing = threading.RLock()
 
 
 def __getattr__(name: str) -> object:
-    if name in MOVED:
+    if name in (*MOVED, "reports"):
         return importlib.import_module(f"dsmc.{name}")
     if name not in _WHERE:
         raise AttributeError(f"dsmc has no {name!r}")

@@ -136,8 +136,9 @@ class ModelItem(pytest.Item):
         """Check the model."""
         from dsmc.base.diagnostics.render import render
         from dsmc.checker.options import Options
-        from dsmc.cli.suite.cases import UNDECIDED, UNMET, Settings, run_case
+        from dsmc.cli.suite.cases import Settings, run_case
         from dsmc.engine.outcome import Limits
+        from dsmc.reports.cases import UNDECIDED, UNMET
 
         limits = Limits(seconds=self.config.getoption("dsmc_max_time"))
         options = Options(

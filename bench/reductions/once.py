@@ -14,9 +14,9 @@ from dsmc import Options, Overrides, check, load
 from dsmc.base.diagnostics import Mistakes
 from dsmc.base.diagnostics.render import render_all
 from dsmc.base.frozen import replace
-from dsmc.cli.json_report import as_data
 from dsmc.engine.outcome import Limits
 from dsmc.reduce.plan import NO_REDUCTIONS, Reductions
+from dsmc.reports.json import as_data
 
 KINDS = ("symmetry", "partial_order")
 

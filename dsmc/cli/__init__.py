@@ -14,28 +14,35 @@ import click
 
 from dsmc import __version__
 from dsmc.base.files import describe_os_error
-from dsmc.cli.caching import cache
-from dsmc.cli.capping import cap
-from dsmc.cli.checking import check
-from dsmc.cli.classifying import classify
-from dsmc.cli.editing import examples, serve_lsp
-from dsmc.cli.encoding import tolerate_encoding
-from dsmc.cli.exploring import explore
-from dsmc.cli.files import fmt, new
-from dsmc.cli.history import history
-from dsmc.cli.logs import log
-from dsmc.cli.mutating import mutate
+from dsmc.cli.commands.cache import cache
+from dsmc.cli.commands.cap import cap
+from dsmc.cli.commands.check import check
+from dsmc.cli.commands.classify import classify
+from dsmc.cli.commands.examples import examples
+from dsmc.cli.commands.explain import explain
+from dsmc.cli.commands.explore import explore
+from dsmc.cli.commands.fmt import fmt
+from dsmc.cli.commands.graph import graph
+from dsmc.cli.commands.history import history
+from dsmc.cli.commands.log import log
+from dsmc.cli.commands.lower import lower
+from dsmc.cli.commands.lsp import serve_lsp
+from dsmc.cli.commands.mutate import mutate
+from dsmc.cli.commands.new import new
+from dsmc.cli.commands.prove import prove
+from dsmc.cli.commands.selfcheck import selfcheck
+from dsmc.cli.commands.simulate import simulate
+from dsmc.cli.commands.solve import solve
+from dsmc.cli.commands.test import test
+from dsmc.cli.commands.tolerate import tolerate
 from dsmc.cli.options import BUG, CLOSED_PIPE, LIMIT, MISTAKE, OK, describe_stop
-from dsmc.cli.proving import prove
-from dsmc.cli.selfchecking import selfcheck
-from dsmc.cli.showing import explain, graph, lower
-from dsmc.cli.simulating import simulate
-from dsmc.cli.solving import solve
-from dsmc.cli.streams import flush_output, guard_streams
-from dsmc.cli.supervisor import supervise
-from dsmc.cli.testing import test
-from dsmc.cli.tolerating import tolerate
+from dsmc.cli.process.encoding import tolerate_encoding
+from dsmc.cli.process.streams import flush_output, guard_streams
+from dsmc.cli.process.supervisor import supervise
 from dsmc.cli.writing import INCOMPLETE
+
+# Importing the module by its old path would otherwise replace the command of the same name.
+sys.modules[f"{__name__}.history"] = sys.modules[f"{__name__}.commands.history"]
 
 
 def _version(context: click.Context, _: click.Parameter, wanted: bool) -> None:
@@ -137,7 +144,7 @@ def entry() -> None:
         click.echo(describe_os_error(error), err=True)
         code = MISTAKE
     except Exception as error:  # noqa: BLE001 - the last line of defence
-        from dsmc.cli.json_report import report_bug
+        from dsmc.reports.json import report_bug
 
         click.echo(report_bug(error), err=True)
         code = BUG

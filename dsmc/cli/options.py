@@ -16,8 +16,8 @@ from typing import Any
 import click
 
 from dsmc.base.limits import enforce
-from dsmc.cli.encoding import use_utf8
-from dsmc.cli.supervisor import keep
+from dsmc.cli.process.encoding import use_utf8
+from dsmc.cli.process.supervisor import keep
 from dsmc.cli.viewing import Page
 from dsmc.engine.stop import Cause, stop_of
 from dsmc.reduce.plan import FLAGS, SWITCHES, Reductions, at_once
@@ -277,7 +277,7 @@ def describe_stop(error: KeyboardInterrupt | MemoryError) -> str:
 
 def stop_as_data(file: Path, error: KeyboardInterrupt | MemoryError) -> dict[str, Any]:
     """Return the JSON entry that stands in for the report of such work."""
-    from dsmc.cli.json_report import FORMAT
+    from dsmc.reports.json import FORMAT
 
     return {"format": FORMAT, "file": str(file), "as_expected": False, "stopped": stop_of(error)}
 
@@ -331,7 +331,7 @@ def or_mistakes(action: Callable[[], Any], models: int = 1) -> Any:
         with enforce_limits(models):
             return action()
     except Mistakes as mistakes:
-        from dsmc.cli.json_report import mistakes_as_data
+        from dsmc.reports.json import mistakes_as_data
 
         complain(mistakes)
         if page.wanted:

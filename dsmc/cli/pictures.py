@@ -16,7 +16,7 @@ from dsmc.cli.writing import within_memory
 from dsmc.traces.formats import FORMATS
 
 if TYPE_CHECKING:
-    from dsmc.cli.stale_traces import Settled
+    from dsmc.reports.stale_traces import Settled
     from dsmc.traces.model import Anomaly
 
 _DEFAULT = ("txt", "svg", "dot", "json", "itf.json")
@@ -149,7 +149,7 @@ def write_traces(
 
 
 def _remove_stale(out: Path, settled: Settled, written: set[Path]) -> str:
-    from dsmc.cli.stale_traces import list_stems, remove_trace, strip_extension
+    from dsmc.reports.stale_traces import list_stems, remove_trace, strip_extension
 
     fresh = {(path.parent, strip_extension(path)) for path in written}
     removed = []
@@ -193,19 +193,9 @@ def find_free_stem(stem: Path, extensions: Sequence[str]) -> Path:
 
 
 def _are_replaceable(stem: Path, extensions: Sequence[str]) -> bool:
-    from dsmc.cli.stale_traces import is_replaceable
+    from dsmc.reports.stale_traces import is_replaceable
 
     return all(is_replaceable(Path(f"{stem}.{extension}")) for extension in extensions)
-
-
-def draw_svg(source: str) -> str:
-    """Return DOT source as SVG, or an empty string if Graphviz cannot draw it."""
-    import graphviz
-
-    try:
-        return str(graphviz.pipe_string("dot", "svg", source, encoding="utf-8"))
-    except (graphviz.CalledProcessError, graphviz.ExecutableNotFound):
-        return ""
 
 
 def _has_graphviz() -> bool:
@@ -218,7 +208,7 @@ def _write_image(path: Path, source: str) -> None:
     """Draw DOT source in the format of the file's extension. Raises `OSError`."""
     import graphviz
 
-    from dsmc.cli.stale_traces import mark_image
+    from dsmc.reports.stale_traces import mark_image
 
     extension = path.suffix[1:]
     try:

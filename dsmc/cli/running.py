@@ -26,11 +26,11 @@ from dsmc.cli.options import (
     worst,
 )
 from dsmc.cli.pictures import Pictures
-from dsmc.cli.supervisor import forget_verdicts, keep
+from dsmc.cli.process.supervisor import forget_verdicts, keep
 from dsmc.cli.writing import within_memory
 
 if TYPE_CHECKING:
-    from dsmc.cli.basis import Basis
+    from dsmc.reports.basis import Basis
 
 T = TypeVar("T")
 FindBasis: TypeAlias = Callable[[Any], "Basis"]
@@ -66,7 +66,7 @@ def _render(render: Callable[[Any], T], report: Any) -> T:
 
 def _update_traces(pictures: Pictures, reports: Iterable[Any]) -> list[str]:
     """Write the traces of the reports, remove the stale ones, and return what to say of the files."""
-    from dsmc.cli.stale_traces import find_settled
+    from dsmc.reports.stale_traces import find_settled
 
     lines = []
     for report in reports if pictures.wanted else ():
@@ -141,7 +141,7 @@ class AsJson:
 
     def mistaken(self, file: Path, mistakes: Any) -> None:
         """Keep it for the end."""
-        from dsmc.cli.json_report import mistakes_as_data
+        from dsmc.reports.json import mistakes_as_data
 
         self._append(mistakes_as_data(file, mistakes))
 
@@ -210,7 +210,7 @@ class _Asked:
 
 
 def _find_plain_basis(found: Any) -> Basis:
-    from dsmc.cli.basis import find_basis
+    from dsmc.reports.basis import find_basis
 
     return find_basis(found.job, getattr(found, "results", ()))
 
@@ -246,8 +246,8 @@ def run(
     cache: Any,
 ) -> int:  # fmt: skip
     """Check every job of the files; the exit code."""
-    from dsmc.cli.basis import get_basis
-    from dsmc.cli.progress import check_and_announce
+    from dsmc.cli.process.progress import check_and_announce
+    from dsmc.reports.basis import get_basis
 
     asked = _Asked(reporter)
     check = partial(check_and_announce, options=options, cache=cache)
@@ -273,7 +273,7 @@ def code_of(report: Any) -> int:
 def check_with_progress(job: Any, options: Any, cache: Any) -> Any:
     """Check a job, showing the progress of its search."""
     from dsmc.checker.api import check as check_job
-    from dsmc.cli.progress import progress
+    from dsmc.cli.process.progress import progress
 
     with progress(job.name or str(job.path)) as watch:
         return check_job(job, options, watch, cache)

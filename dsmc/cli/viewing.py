@@ -16,8 +16,8 @@ from dsmc.engine.stop import stop_of
 if TYPE_CHECKING:
     from dsmc.base.diagnostics import Mistakes
     from dsmc.checker.options import Report
-    from dsmc.cli.basis import Basis
     from dsmc.cli.running import Reporter
+    from dsmc.reports.basis import Basis
     from dsmc.traces.page.document import Section
 
 
@@ -137,7 +137,7 @@ class WithPage:
         if self._folder is not None:
             self._to_save.append(report)
         if self._page.wanted:
-            from dsmc.cli.viewer import sections
+            from dsmc.reports import html as sections
 
             build = partial(getattr(sections, self._builder), report)
             if section := within_memory("a section of the page", build):

@@ -64,8 +64,8 @@ def stay_connected(cluster: str, workers: int, jobs: Iterable[Any] | None = None
     from dsmc.base.cluster import connect
     from dsmc.base.diagnostics import Mistakes
     from dsmc.checker.api import is_valid
-    from dsmc.cli.json_report import mistakes_as_data
     from dsmc.engine.outcome import Limits
+    from dsmc.reports.json import mistakes_as_data
 
     context = click.get_current_context()
     limits = Limits(seconds=context.params.get("max_time"), memory=context.params.get("max_memory"))

@@ -23,10 +23,10 @@ from dsmc.backends.c.toolchain.tinycc import InMemory
 from dsmc.base.resources import resident_bytes
 from dsmc.checker.api import Options, Report, check, compile_job, load
 from dsmc.cli import main
-from dsmc.cli.json_report import as_data
-from dsmc.cli.text_report import report_text
 from dsmc.engine.outcome import Limits, Verdict
 from dsmc.frontend.project import Overrides
+from dsmc.reports.commands.check import report_text
+from dsmc.reports.json import as_data
 from tests.support import agreement
 from tests.support.common import ROOT
 from tests.support.processes import heed_interrupts, lives, until

@@ -9,8 +9,8 @@ from dsmc import Limits, Mistakes, Options, Reductions, check, load
 from dsmc.base.frozen import replace
 from dsmc.base.limits import LimitReached
 from dsmc.cli import main
-from dsmc.cli.text_report import report_text
 from dsmc.reduce.plan import NO_REDUCTIONS, at_once
+from dsmc.reports.commands.check import report_text
 
 SHADOWED = """spec s
 message Append(term: 0..2)

@@ -20,11 +20,11 @@ from dsmc.checker.cache import key
 from dsmc.checker.cache.store import Store, cache
 from dsmc.checker.explicit.runner import Runner
 from dsmc.cli import main
-from dsmc.cli.text_report import report_text
 from dsmc.engine.doubts import ReductionError
 from dsmc.engine.outcome import Limits
 from dsmc.reduce.plan import Reductions
 from dsmc.reduce.por.questions import Questions
+from dsmc.reports.commands.check import report_text
 from tests.support.common import MODELS, words
 
 SPEC = """spec counter

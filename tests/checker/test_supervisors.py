@@ -25,11 +25,11 @@ from dsmc.checker.explicit.reduced.pausable import Pausable
 from dsmc.checker.explicit.supervisors import BugHunter, OrderFinder
 from dsmc.checker.findings import skip_search
 from dsmc.checker.ledger import record_runs
-from dsmc.cli.text_report import report_text
 from dsmc.engine.outcome import Run, SearchConfig
 from dsmc.engine.search import explore
 from dsmc.engine.stop import Cause, Stop
 from dsmc.reduce.interface import Hints, Led, Reduced
+from dsmc.reports.commands.check import report_text
 from tests.support.common import system_of
 
 WANTED = frozenset({0, 1})

@@ -2,7 +2,7 @@
 
 from dsmc import check, load
 from dsmc.base.frozen import replace
-from dsmc.cli.text_report import report_text
+from dsmc.reports.commands.check import report_text
 
 
 def test_required_faults_refer_to_a_printed_trace(spec):

@@ -10,7 +10,7 @@ import pytest
 from click.testing import CliRunner
 
 from dsmc.cli import main
-from dsmc.cli.stale_traces import is_replaceable
+from dsmc.reports.stale_traces import is_replaceable
 from tests.support.common import ROOT
 
 RELEASE = ROOT / "tests/data/release_246d402c"

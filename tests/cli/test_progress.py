@@ -12,8 +12,9 @@ import dsmc
 from dsmc.base.limits import LimitReached
 from dsmc.checker.explicit.preparing import Preparer
 from dsmc.checker.explicit.runner import _Execution
-from dsmc.cli import main, progress
-from dsmc.cli.text_report import report_text
+from dsmc.cli import main
+from dsmc.cli.process import progress
+from dsmc.reports.commands.check import report_text
 from tests.cli.test_supervisor import TWO
 
 

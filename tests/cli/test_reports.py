@@ -9,7 +9,7 @@ import pytest
 from click.testing import CliRunner
 
 from dsmc.cli import main
-from dsmc.cli.suite import github
+from dsmc.reports import github
 
 SPEC = """spec store
 const N: 1..2 = 1

@@ -28,7 +28,8 @@ SCRIPT = """
 import ctypes, os, signal, time
 from dsmc.base import limits
 from dsmc.checker.explicit import runner
-from dsmc.cli import entry, supervisor
+from dsmc.cli import entry
+from dsmc.cli.process import supervisor
 supervisor._GRACE = supervisor._SHORT_GRACE = 0.5
 calls, search = [], runner._Execution._search
 @limits.no_overtime()

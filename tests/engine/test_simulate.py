@@ -16,10 +16,10 @@ from dsmc.analyses.simulation import simulate as simulate_job
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.diagnostics import Mistakes
 from dsmc.checker.api import check, compile_job, load
-from dsmc.cli.json_report import simulation_data
-from dsmc.cli.text_report import simulation_text
 from dsmc.engine.simulate import SCHEDULERS, Choice, Plan, simulate
 from dsmc.engine.splitmix import SplitMix
+from dsmc.reports.commands.check import simulation_text
+from dsmc.reports.json import simulation_data
 from tests.support.common import ROOT, words
 
 FORGETFUL = ROOT / "models/forgetful_commit.dsm"

@@ -5,10 +5,10 @@ import random
 import pytest
 
 from dsmc import Options, check, load
-from dsmc.cli.text_report import report_text
 from dsmc.engine.outcome import Limits
 from dsmc.reduce.plan import NO_REDUCTIONS, Reductions
 from dsmc.reduce.symmetry.detect import explain_asymmetry, relax_order, symmetry
+from dsmc.reports.commands.check import report_text
 from tests.support.automorphisms import assert_symmetric
 from tests.support.common import is_evening, system_of, words
 

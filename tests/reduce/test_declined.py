@@ -1,8 +1,8 @@
 """`--explain-reductions` names the line that prevented a reduction."""
 
 from dsmc import Options, check, load
-from dsmc.cli.text_report import reductions_text
 from dsmc.reduce.plan import Reductions
+from dsmc.reports.commands.check import reductions_text
 
 STATIC = Reductions(after=0, partial_order=False, dead_steps=False)
 

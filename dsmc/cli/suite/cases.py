@@ -2,16 +2,13 @@
 
 from __future__ import annotations
 
-import enum
 import time
-from collections.abc import Iterable
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
-import click
-
+from dsmc.base.aliases import forward
 from dsmc.base.diagnostics import Diagnostic, Mistakes
-from dsmc.base.diagnostics.render import render_all, render_message
+from dsmc.base.diagnostics.render import render_message
 from dsmc.base.frozen import Frozen, replace
 from dsmc.base.limits import LimitReached, enforce
 from dsmc.base.source import NOWHERE, Source, Span
@@ -19,119 +16,23 @@ from dsmc.checker import api
 from dsmc.checker.expectations import list_unmentioned
 from dsmc.checker.options import Options, Report, apply_settings
 from dsmc.checker.results import Result, Surprise
-from dsmc.cli.basis import Basis, get_basis
-from dsmc.cli.json_report import as_data
 from dsmc.cli.options import LIMIT, OK, SURPRISE, known_answers
 from dsmc.cli.running import check_with_progress, code_of
-from dsmc.cli.stale_traces import Settled, find_settled
-from dsmc.cli.suite.update import Update, find_updates
-from dsmc.cli.text_report import report_text, title
-from dsmc.engine.outcome import Statistics
+from dsmc.cli.suite.update import find_updates
 from dsmc.engine.stop import stop_of
 from dsmc.frontend.project import Job
 from dsmc.frontend.typecheck.models import ExpectAll, ExpectCount, ExpectProperty, ExpectTolerance
 from dsmc.ir.system import Assertion
+from dsmc.reports.basis import get_basis
+from dsmc.reports.cases import UNCOVERED, UNDECIDED, UNMET, Case, Finding, Status
+from dsmc.reports.commands.check import report_text, title
+from dsmc.reports.json import as_data
+from dsmc.reports.stale_traces import find_settled
 
 if TYPE_CHECKING:
     from dsmc.traces.page.document import Section
 
-#: The rules of findings that are not diagnostics.
-UNMET, UNDECIDED, UNCOVERED = "unmet-expectation", "unknown-result", "uncovered-violation"
-
-
-class Status(enum.Enum):
-    """How a test case ended."""
-
-    PASSED = "as expected"
-    UPDATED = "updated"
-    FAILED = "not as expected"
-    UNKNOWN = "unknown"
-    ERROR = "with errors"
-    NOT_RUN = "not run"
-
-
-class Finding(Frozen):
-    """A message about a place in a file. `rule` is a diagnostic code or one of the rules above."""
-
-    rule: str
-    message: str
-    span: Span
-    level: str = "error"
-    #: The message of a failed assertion, or the sentence that names an anomaly.
-    detail: str = ""
-    #: The place and title of each step of the counterexample.
-    steps: tuple[tuple[Span, str], ...] = ()
-
-    @property
-    def text(self) -> str:
-        """The message with its detail."""
-        return f"{self.message}\n{self.detail}".rstrip()
-
-
-class Skipped(Frozen):
-    """A file or folder that was found but not tested."""
-
-    path: Path
-    reason: str
-
-    def __str__(self) -> str:
-        return f"{self.path.as_posix()} {self.reason}"
-
-
-class Case(Frozen):
-    """The result for a model, or for a file that could not be loaded."""
-
-    file: Path
-    model: str
-    status: Status
-    findings: tuple[Finding, ...]
-    diagnostics: tuple[Diagnostic, ...] = ()
-    #: Why there is no report, unless an error is the reason.
-    stopped: str = ""
-    seconds: float = 0.0
-    title: str = ""
-    text: str = ""
-    statistics: Statistics | None = None
-    cached: bool = False
-    interrupted: bool = False
-    vacuous: tuple[str, ...] = ()
-    updates: tuple[Update, ...] = ()
-    data: dict[str, Any] | None = None
-    report: Report | None = None
-    section: Section | None = None
-    basis: Basis | None = None
-    settled: Settled | None = None
-
-    @property
-    def name(self) -> str:
-        """The name that `-k` matches."""
-        return name_case(self.file, self.model)
-
-    @property
-    def passed(self) -> bool:
-        """Whether the model now meets its expectations."""
-        return self.status in (Status.PASSED, Status.UPDATED)
-
-    @property
-    def scope(self) -> str:
-        """The configuration and the codes of the warnings, on one line."""
-        if self.basis is None:
-            return ""
-        codes = ", ".join(dict.fromkeys(warning.code for warning in self.basis.warnings))
-        return "; ".join(
-            filter(None, [str(self.basis.configuration), codes and f"warnings: {codes}"])
-        )
-
-    @property
-    def uncovered(self) -> list[str]:
-        """A sentence for each violation that no expectation covers."""
-        return [finding.message for finding in self.findings if finding.rule == UNCOVERED]
-
-    @property
-    def details(self) -> str:
-        """The counterexamples, verdicts and diagnostics as plain text."""
-        uncovered = "".join(f"{line}\n" for line in self.uncovered)
-        return click.unstyle(self.text) + uncovered + render_all(self.diagnostics) or self.stopped
+__getattr__ = forward(__name__, "dsmc.reports.cases", "Skipped", "list_findings", "name_case")
 
 
 class Settings(Frozen):
@@ -146,11 +47,6 @@ class Settings(Frozen):
     #: The memory limit if neither the options nor the model set one.
     default_memory: int | None = None
     with_section: bool = False
-
-
-def name_case(file: Path, model: str) -> str:
-    """Return `file::model`, as pytest does."""
-    return f"{file.as_posix()}::{model}" if model else file.as_posix()
 
 
 def run_case(settings: Settings, job: Job) -> Case:
@@ -203,7 +99,7 @@ def _summarise_report(report: Report, settings: Settings, seconds: float) -> Cas
 
 
 def _build_section(report: Report) -> Section:
-    from dsmc.cli.viewer.sections import add_basis, build_check_section
+    from dsmc.reports.html import add_basis, build_check_section
 
     return add_basis(build_check_section(report), get_basis(report))
 
@@ -218,15 +114,6 @@ def make_stopped_case(subject: Job | Path, reason: str, status: Status = Status.
     """Return the case for a model or file whose check ended without a report."""
     finding = Finding(UNDECIDED, f"stopped without a result ({reason})", _locate(subject))
     return Case(*_identify(subject), status, (finding,), stopped=reason)
-
-
-def list_findings(cases: Iterable[Case]) -> list[Finding]:
-    """Return all findings. One that several models of a spec share is listed once.
-
-    An uncovered violation is a finding only where it hides behind a pass.
-    """
-    every = (f for case in cases for f in case.findings if case.passed or f.rule != UNCOVERED)
-    return list({(str(f.span), f.message): f for f in every}.values())
 
 
 def _identify(subject: Job | Path) -> tuple[Path, str]:

@@ -11,10 +11,11 @@ from dsmc.base.diagnostics import Mistakes
 from dsmc.base.files import find_specs
 from dsmc.base.limits import LimitReached
 from dsmc.cli.options import enforce_limits
-from dsmc.cli.suite.cases import Case, Skipped, make_error_case, make_stopped_case, name_case
+from dsmc.cli.suite.cases import make_error_case, make_stopped_case
 from dsmc.engine.stop import stop_of
 from dsmc.frontend.compile import load
 from dsmc.frontend.project import Job, has_models
+from dsmc.reports.cases import Case, Skipped, name_case
 
 
 def collect(

@@ -5,7 +5,6 @@ from __future__ import annotations
 import json
 import os
 import sys
-from collections import Counter
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from typing import Any
@@ -15,11 +14,11 @@ import click
 from dsmc.base.diagnostics import Diagnostic, Mistakes
 from dsmc.base.diagnostics.render import render
 from dsmc.base.escaping import escape_workflow_commands
-from dsmc.cli.json_report import FORMAT, mistakes_as_data
 from dsmc.cli.pictures import Pictures
-from dsmc.cli.suite.cases import Case, Skipped, Status
-from dsmc.cli.supervisor import keep
-from dsmc.cli.text_report import table
+from dsmc.cli.process.supervisor import keep
+from dsmc.reports.cases import Case, Skipped, Status, format_counts, summarise
+from dsmc.reports.commands.check import table
+from dsmc.reports.json import FORMAT, mistakes_as_data
 
 
 class Console:
@@ -80,21 +79,6 @@ class Console:
 
     def _echo(self, text: str, *, err: bool = False) -> None:
         click.echo(escape_workflow_commands(text) if self._in_workflow else text, err=err)
-
-
-def summarise(cases: Sequence[Case]) -> str:
-    """Return a line such as `5 models, 1 not as expected, 2 unknown`."""
-    counts = Counter(case.status for case in cases)
-    others = [s for s in Status if counts[s] and s not in (Status.PASSED, Status.FAILED)]
-    parts = (f"{counts[status]} {status.value}" for status in (Status.FAILED, *others))
-    return f"{len(cases)} model{'s' * (len(cases) != 1)}, {', '.join(parts)}"
-
-
-def format_counts(case: Case) -> tuple[str, str, str]:
-    """Return the cells for states, transitions and seconds."""
-    if (s := case.statistics) is None:
-        return "", "", ""
-    return f"{s.states:,}", f"{s.transitions:,}", "cached" if case.cached else f"{s.seconds:.2f}"
 
 
 def _style_status(case: Case) -> str:

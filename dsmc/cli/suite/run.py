@@ -15,16 +15,17 @@ from dsmc.base.frozen import Frozen, replace
 from dsmc.checker.parallel import is_parallel, share_machine
 from dsmc.cli.options import LIMIT, MISTAKE, OK, SURPRISE, worst
 from dsmc.cli.pictures import Pictures
-from dsmc.cli.suite.cases import UNMET, Case, Settings, Skipped, Status, make_stopped_case, run_case
+from dsmc.cli.process.supervisor import keep
+from dsmc.cli.suite.cases import Settings, make_stopped_case, run_case
 from dsmc.cli.suite.console import Console, ProgressBar
-from dsmc.cli.suite.github import append_summary, render_annotations
-from dsmc.cli.suite.junit import render_junit
-from dsmc.cli.suite.markdown import render_markdown
-from dsmc.cli.suite.sarif import render_sarif
 from dsmc.cli.suite.update import apply_updates
-from dsmc.cli.supervisor import keep
 from dsmc.cli.viewing import Page
 from dsmc.frontend.project import Job
+from dsmc.reports.cases import UNMET, Case, Skipped, Status
+from dsmc.reports.github import append_summary, render_annotations
+from dsmc.reports.junit import render_junit
+from dsmc.reports.markdown import render_markdown
+from dsmc.reports.sarif import render_sarif
 
 _EXIT_CODES = {
     Status.PASSED: OK,

@@ -8,19 +8,13 @@ from collections.abc import Iterator, Sequence
 from pathlib import Path
 
 from dsmc.base.files import rewrite_file
-from dsmc.base.frozen import Frozen, replace
-from dsmc.base.source import Source, Span, decode
+from dsmc.base.frozen import replace
+from dsmc.base.source import Source, decode
 from dsmc.checker.expectations import surprises_in
 from dsmc.checker.options import Report
 from dsmc.frontend.syntax.parser import tokenize
 from dsmc.frontend.typecheck.models import Expectation, ExpectCount, ExpectProperty
-
-
-class Update(Frozen):
-    """The new number for the expectation at `span`."""
-
-    span: Span
-    number: int
+from dsmc.reports.cases import Update
 
 
 def find_updates(report: Report) -> tuple[Update, ...]:

@@ -24,10 +24,10 @@ from starlette.types import Receive, Scope, Send
 from dsmc.base.diagnostics import Mistakes
 from dsmc.base.diagnostics.render import render_all
 from dsmc.base.limits import LimitReached, enforce
-from dsmc.cli.json_report import report_bug
 from dsmc.cli.options import describe_stop
 from dsmc.cli.viewer.workspace import Workspace, check_model
 from dsmc.cli.viewing import open_browser
+from dsmc.reports.json import report_bug
 from dsmc.traces.page.document import Data, render_page
 
 _LOOPBACK = "127.0.0.1"

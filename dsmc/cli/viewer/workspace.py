@@ -10,12 +10,12 @@ from dsmc.analyses.explorer.session import Session
 from dsmc.base.diagnostics import Mistakes
 from dsmc.base.diagnostics.render import render_all
 from dsmc.checker.api import Options, check
-from dsmc.cli.basis import get_basis
 from dsmc.cli.options import describe_stop, known_answers
-from dsmc.cli.viewer.sections import add_basis, build_check_section
 from dsmc.engine.outcome import Limits
 from dsmc.frontend.compile import load
 from dsmc.frontend.project import Job, Overrides
+from dsmc.reports.basis import get_basis
+from dsmc.reports.html import add_basis, build_check_section
 from dsmc.traces.model import Trace
 from dsmc.traces.page.document import Data, pack_sections
 from dsmc.traces.page.trace_view import view_trace

@@ -1,0 +1,218 @@
+"""`check`"""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Callable
+from pathlib import Path
+from typing import Any
+
+import click
+from click.core import ParameterSource
+
+from dsmc.cli.help import SectionedCommand
+from dsmc.cli.options import (
+    CHECK_ENGINE,
+    DEFINE,
+    EXPLAIN_REDUCTIONS,
+    FAIRNESS,
+    FAULTS,
+    FILES,
+    JSON,
+    MAX_MEMORY,
+    MAX_STATES,
+    MAX_TIME,
+    MODEL,
+    NO_CACHE,
+    NO_MINIMISE,
+    NO_NARROWING,
+    OUT,
+    PROPERTY,
+    THREADS,
+    known_answers,
+    reductions,
+)
+from dsmc.cli.pictures import TRACE_FORMAT
+from dsmc.cli.running import AsJson, AsText, run
+from dsmc.cli.viewing import SAVE_SCENARIOS, WithPage, page_options
+from dsmc.cli.workers import CLUSTER, load_quietly, stay_connected
+from dsmc.reduce.plan import FLAGS
+
+
+def _folder(_: click.Context, __: click.Parameter, value: str | None) -> str:
+    """The name of a folder; empty without one."""
+    if value == "":
+        raise click.BadParameter("the directory name must not be empty")
+    return value or ""
+
+
+#: How many rounds are looked at with `--strategy lineage`.
+_ROUNDS = 10
+_SECTIONS = {
+    "Common options": "--model --property -D --faults --out --html --open --json --help",
+    "Limits": "--max-time --max-memory --max-states --checkpoint --resume",
+    "Results": "--first --all --fairness --coverage --save-scenarios --no-minimise --no-cache --trace-format",
+    "Search": "--engine --threads --search --store --no-hunt --depth --strategy --rounds --fault-rounds",
+    "Cluster": "--cluster --workers",
+    "Reductions": f"--explain-reductions --always-reduce --no-reductions {' '.join(FLAGS)} --no-narrowing",
+}
+_EXAMPLES = """\b
+Examples:
+  # Allow one crash, and write counterexample diagrams to traces/
+  dsmc check commit.dsm --faults "crash Coordinator at most 1" --out traces
+  # Check one property of a larger instance for at most a minute
+  dsmc check commit.dsm -D N=5 -p agreement --max-time 60
+"""
+
+
+@click.command(cls=SectionedCommand, sections=_SECTIONS, epilog=_EXAMPLES)
+@FILES
+@MODEL
+@PROPERTY
+@DEFINE
+@FAULTS
+@OUT
+@TRACE_FORMAT
+@page_options
+@SAVE_SCENARIOS
+@MAX_STATES
+@MAX_TIME
+@MAX_MEMORY
+@click.option(
+    "--checkpoint",
+    callback=_folder,
+    metavar="DIR",
+    help="Save checkpoints to DIR periodically, for use with --resume.",
+)
+@click.option(
+    "--store",
+    type=click.Choice(["exact", "fingerprint"]),
+    default="exact",
+    show_default=True,
+    help="Store full states, or 64-bit fingerprints, which save memory but can miss a state.",
+)
+@click.option(
+    "--search",
+    "order",
+    type=click.Choice(["breadth", "depth"]),
+    default="breadth",
+    show_default=True,
+    help="Breadth-first finds shortest counterexamples; depth-first may find deep ones sooner.",
+)
+@click.option(
+    "--resume", is_flag=True, help="Resume from the --checkpoint directory, if it has a checkpoint."
+)
+@click.option(
+    "--all",
+    "to_the_end",
+    is_flag=True,
+    help="Explore the whole state space even after every property is decided.",
+)
+@click.option(
+    "--first",
+    is_flag=True,
+    help="Stop at the first counterexample, even if it is not a shortest one.",
+)
+@click.option(
+    "--no-hunt",
+    is_flag=True,
+    help="Do not pause a long search to look for bugs by random runs, depth-first and with fewer faults.",
+)
+@NO_CACHE
+@NO_MINIMISE
+@NO_NARROWING
+@FAIRNESS
+@JSON
+@CHECK_ENGINE
+@click.option(
+    "--strategy",
+    type=click.Choice(["states", "lineage"]),
+    default="states",
+    help="states (default) explores the state space. lineage runs lineage-driven fault injection on"
+    " executions in synchronous rounds.",
+)
+@click.option(
+    "--rounds",
+    type=click.IntRange(1, 1000),
+    metavar="N",
+    help="Number of rounds for --strategy lineage. Default: 10.",
+)
+@click.option(
+    "--fault-rounds",
+    type=click.IntRange(0, 1000),
+    metavar="N",
+    help="With --strategy lineage, inject faults only in the first N rounds. Default: half of them.",
+)
+@click.option(
+    "--depth",
+    type=click.IntRange(0),
+    metavar="N",
+    help="Maximum number of steps for --engine z3. Default: 20.",
+)
+@THREADS
+@CLUSTER
+@click.option(
+    "--workers",
+    type=click.IntRange(0, 4096),
+    default=0,
+    metavar="N",
+    help="With --cluster, partition the states among N workers. Default: by node memory.",
+)
+@reductions
+@EXPLAIN_REDUCTIONS
+@click.option(
+    "--coverage", is_flag=True, help="Report how often each line of the spec was executed."
+)
+def check(
+    files: tuple[Path, ...], model: tuple[str, ...], properties: tuple[str, ...], define: tuple[str, ...],
+    faults: str | None, out: Path | None, max_states: int | None, max_time: float | None,
+    max_memory: int | None, store: str, order: str, checkpoint: str, resume: bool,
+    to_the_end: bool, first: bool, no_cache: bool, no_minimise: bool, no_narrowing: bool, fairness: str,
+    as_json: bool, engine: str, strategy: str, rounds: int | None, fault_rounds: int | None,
+    depth: int | None, threads: int, reductions: Any, explain_reductions: bool, coverage: bool,
+    no_hunt: bool, cluster: str, workers: int,
+) -> None:  # fmt: skip
+    """Check safety and liveness properties exhaustively.
+
+    Explores the state space of every model in FILES and reports each property as holds, violated or
+    unknown. A violation comes with a counterexample; for a safety property it is a shortest one
+    unless the report says otherwise.
+    """
+    from dsmc.checker.api import Options
+    from dsmc.checker.validation import reject_ignored
+    from dsmc.engine.outcome import Limits
+    from dsmc.frontend.project import Overrides
+    from dsmc.reports.json import as_data
+
+    source = click.get_current_context().get_parameter_source
+    given = {name for name in Options._fields if source(name) is ParameterSource.COMMANDLINE}
+    try:
+        options = Options(
+            properties, Limits(max_states, max_time, max_memory), to_the_end, engine, threads, first,
+            reductions, checkpoint, resume, fairness == "declared", store, order, coverage,
+            depth=20 if depth is None else depth, minimise=not no_minimise, narrow=not no_narrowing,
+            strategy=strategy, hunt=not no_hunt, explicit=frozenset(given & {"order", "store", "strategy"}),
+            rounds=rounds or _ROUNDS, cluster=cluster, workers=workers,
+            fault_rounds=(rounds or _ROUNDS) // 2 if fault_rounds is None else fault_rounds,
+        )  # fmt: skip
+        reject_ignored(options, given)
+    except ValueError as error:
+        raise click.UsageError(str(error)) from None
+    overrides = Overrides(define, faults)
+    stay_connected(cluster, workers, load_quietly(files, model, overrides))
+    reporter = AsJson(as_data, out) if as_json else AsText(_text(explain_reductions), out)
+    cache = None if no_cache else known_answers()
+    with_page = WithPage(reporter, "build_check_section")
+    sys.exit(run(files, model, overrides, options, with_page, cache))
+
+
+def _text(explained: bool) -> Callable[[Any], str]:
+    """What is printed of a report."""
+    from dsmc.cli.process.progress import get_shown_traces
+    from dsmc.reports.commands.check import coverage_text, reductions_text, report_text
+
+    return lambda report: (
+        report_text(report, printed=get_shown_traces())
+        + coverage_text(report)
+        + (reductions_text(report) if explained else "")
+    )

@@ -1,0 +1,288 @@
+"""`history check`"""
+
+from __future__ import annotations
+
+import os
+import sys
+from collections.abc import Callable, Iterable, Sequence
+from functools import partial
+from pathlib import Path
+from typing import Any
+
+import click
+
+from dsmc.cli.options import (
+    FILES,
+    JSON,
+    LIMIT,
+    MAX_MEMORY,
+    MISTAKE,
+    OK,
+    SURPRISE,
+    complain,
+    finite_seconds,
+    single_option,
+    worst,
+)
+from dsmc.cli.pictures import HISTORY_TRACE_FORMAT, Pictures, find_free_stem, write_cycle
+from dsmc.cli.process.supervisor import keep
+from dsmc.cli.viewing import Page, page_options
+
+_SECONDS = 60.0
+
+
+@click.group()
+def history() -> None:
+    """Check histories recorded from a real system."""
+
+
+@history.command()
+@FILES
+@click.option(
+    "--guarantee",
+    "-g",
+    "guarantees",
+    multiple=True,
+    metavar="NAME",
+    default=["all"],
+    show_default=True,
+    help="Guarantee to check (see `dsmc history guarantees`), or `all` to find the strongest"
+    " ones that hold. Repeatable.",
+)
+@single_option(
+    "--object", "-o", metavar="NAME", help="Object type, such as cas_register. Default: inferred."
+)
+@single_option("--initial", metavar="VALUE", help="Initial value of the object, in EDN.")
+@single_option("--format", "form", metavar="NAME", help="Input format. Default: detected.")
+@click.option("--keyed", is_flag=True, help="Read each value as a [key value] pair.")
+@click.option(
+    "--max-time",
+    type=click.FloatRange(0, min_open=True),
+    callback=finite_seconds,
+    metavar="SECONDS",
+    help=f"Time limit for each guarantee. Default: {_SECONDS:g}, not counting reading the file.",
+)
+@MAX_MEMORY
+@click.option(
+    "--out",
+    type=click.Path(path_type=Path, file_okay=False),
+    metavar="DIR",
+    help="Write each violation to DIR as text, SVG and HTML, and a dependency cycle also as DOT.",
+)
+@HISTORY_TRACE_FORMAT
+@page_options
+@JSON
+def check(
+    files: tuple[Path, ...], guarantees: tuple[str, ...], object: str | None, initial: str | None,
+    form: str | None, keyed: bool, max_time: float | None, out: Path | None, as_json: bool,
+    max_memory: int | None = None,
+) -> None:  # fmt: skip
+    """Check recorded histories against consistency guarantees, and explain violations.
+
+    Each of FILES is a history file, a Jepsen or Maelstrom store folder, or - for standard input.
+    """
+    from dsmc.histories.judging import Recorded
+
+    reports: list[_Report] = []
+    code, page = OK, Page()
+    try:
+        for file in files:
+            folder = None if out is None else _folder(file, files, out)
+            reports.append(_Report(file, folder, page, quiet=as_json))
+            read = partial(Recorded, file, form, object, initial, keyed=keyed)
+            reports[-1].judge(read, guarantees, max_time, max_memory)
+    except KeyboardInterrupt:
+        code = LIMIT
+        click.echo("interrupted", err=True)
+    if as_json:
+        import json
+
+        data = [report.data for report in reports if report.data]
+        click.echo(json.dumps(data, indent=1, ensure_ascii=False, default=str))
+    page.write()
+    for report in reports:
+        report.pictures.end()
+    codes = {code}.union(*(report.codes for report in reports))
+    sys.exit(worst(codes))
+
+
+@history.command()
+def guarantees() -> None:
+    """List the guarantees that --guarantee accepts."""
+    from dsmc.histories.guarantees import KNOWN
+    from dsmc.traces.render.history_text import listed
+
+    click.echo(listed(KNOWN), nl=False)
+
+
+#: Of all guarantees, a limit was met if nobody knows of one of these.
+_EXPECTED = ("linearizable", "serializable")
+
+
+def _code(asked: str, one: Any) -> int:
+    """Nothing is expected of all guarantees; but where none is known to hold, a limit was met."""
+    from dsmc.histories.verdict import Undecided, Violated
+
+    if isinstance(one.verdict, Violated):
+        return SURPRISE
+    is_expected = asked != "all" or one.guarantee in _EXPECTED
+    return LIMIT if isinstance(one.verdict, Undecided) and is_expected else OK
+
+
+def _folder(file: Path, files: Iterable[Path], out: Path) -> Path:
+    """The pictures lie there as the files lie below the folder that they have in common."""
+    common = os.path.commonpath([one.parent.resolve() for one in files])
+    return out / file.parent.resolve().relative_to(common)
+
+
+def _happened(recorded: Any, name: str) -> Any:
+    """What a history is made of, as one looks at it."""
+    from dsmc.traces.render.happenings import of_operations, of_transactions
+
+    if recorded.are_asked(name):
+        return of_transactions(recorded.transactions)
+    return of_operations(recorded.operations)
+
+
+class _Report:
+    """What is found out about a history, told as soon as it is known: `data` has it as JSON has it."""
+
+    def __init__(self, file: Path, folder: Path | None, page: Page, *, quiet: bool) -> None:
+        self._page = page
+        self._rows: list[Any] = []
+        self._notes: list[str] = []
+        self._file = file
+        self.pictures = Pictures(folder, ("txt", "svg", "html", "dot"))
+        self._quiet = quiet
+        self.data: dict[str, Any] = {}
+        self.codes: set[int] = set()
+
+    def judge(
+        self,
+        read: Callable[[], Any],
+        guarantees: Sequence[str],
+        seconds: float | None,
+        memory: int | None,
+    ) -> None:
+        """Read the history and report a verdict for each guarantee."""
+        from dsmc.base.diagnostics import Mistakes
+        from dsmc.base.limits import enforce
+        from dsmc.histories.budget import LIMITS, describe_limit
+        from dsmc.reports.json import mistakes_as_data
+
+        total = None if seconds is None or "all" in guarantees else seconds * len(guarantees)
+        remaining = list(guarantees)
+        try:
+            with enforce(total, memory):
+                with enforce(seconds, memory):
+                    recorded = read()
+                    for name in guarantees:
+                        recorded.expect(name)
+                    self._begin(recorded, guarantees[0])
+                while remaining:
+                    self._judge(recorded, remaining[0], seconds or _SECONDS)
+                    remaining.pop(0)
+            self._report_skipped(recorded.skipped.lines)
+            self._tell("\n")
+        except LIMITS as error:
+            self._report_limit(remaining, describe_limit(error))
+        except Mistakes as mistakes:
+            self.codes.add(MISTAKE)
+            self.data |= mistakes_as_data(self._file, mistakes)
+            complain(mistakes)
+            self._page.add_errors(self._file, mistakes)
+        finally:
+            if self._rows:
+                from dsmc.traces.render.history_html import build_section
+
+                self._page.sections.append(build_section(str(self._file), self._rows, self._notes))
+
+    def _judge(self, recorded: Any, name: str, seconds: float) -> None:
+        from dsmc.base.limits import overtime
+        from dsmc.traces.render import history_text
+
+        self._begin(recorded, name)
+        every = []
+        for one in recorded.judged(name, seconds):
+            every.append(one)
+            self.codes.add(_code(name, one))
+            self.data["guarantees"].append(history_text.as_data(one))
+            keep(entries={str(self._file): self.data}, codes={code: code for code in self.codes})
+            self._tell(history_text.line(one) if name == "all" else history_text.one(one))
+            with overtime():
+                self.pictures.drawn(partial(self._draw, one, recorded, name))
+                if self._page.wanted:
+                    from dsmc.traces.render.history_html import build_row
+
+                    self._rows.append(build_row(one, partial(_happened, recorded, name)))
+        if name == "all":
+            self._tell(history_text.summary(every, recorded.weaker(name)))
+
+    def _begin(self, recorded: Any, name: str) -> None:
+        """Report the size of the history, once."""
+        if recorded.are_asked(name):
+            what, entries = "transactions", recorded.transactions.transactions
+        else:
+            what, entries = "operations", recorded.operations.operations
+        if what not in self.data:
+            count, sessions = len(entries), len({one.session for one in entries})
+            size = f"{count} {what[:-1] if count == 1 else what}"
+            self._tell(f"{self._file}: {size} in {sessions} session{'s' * (sessions != 1)}\n")
+            found = self.data.get("guarantees", [])
+            self.data |= {"file": str(self._file), what: count, "guarantees": found}
+            if not recorded.has_success(name):
+                click.echo(f"warning: nothing succeeded in {self._file}", err=True)
+
+    def _report_skipped(self, skipped: dict[str, list[int]]) -> None:
+        from dsmc.traces.render.history_text import render_skipped
+
+        self.data["skipped"] = [{"reason": why, "lines": lines} for why, lines in skipped.items()]
+        self._tell(text := render_skipped(skipped))
+        self._notes += text.splitlines()
+
+    def _report_limit(self, guarantees: Iterable[str], why: str) -> None:
+        """Report the guarantees that were not checked as unknown."""
+        from dsmc.histories.findings import Finding
+        from dsmc.histories.verdict import Undecided
+        from dsmc.traces.render import history_text
+
+        self.codes.add(LIMIT)
+        self.data["file"] = str(self._file)
+        unknown = [history_text.as_data(Finding(name, Undecided(why))) for name in guarantees]
+        self.data.setdefault("guarantees", []).extend(unknown)
+        self._tell(f"{self._file}: the verdict is unknown: {why}\n")
+        self._page.add_failure(str(self._file), f"the verdict is unknown: {why}", "unknown")
+
+    def _tell(self, text: str) -> None:
+        if not self._quiet:
+            click.echo(text, nl=False)
+
+    def _draw(self, one: Any, recorded: Any, asked: str, folder: Path) -> str:
+        """A page and a picture for a violation that was looked for itself; its report says it all."""
+        from dsmc.base.files import write_file
+        from dsmc.histories.verdict import Violated
+        from dsmc.traces.anomaly import find_anomaly
+        from dsmc.traces.render import history_html, history_svg, history_text
+
+        if one.by or not isinstance(one.verdict, Violated):
+            return ""
+        folder.mkdir(parents=True, exist_ok=True)
+        name = "stdin" if str(self._file) == "-" else self._file.name or "history"
+        to = find_free_stem(folder / f"{name}.{one.guarantee}", self.pictures.extensions)
+        told = name, one.guarantee, _happened(recorded, asked), one.verdict
+        renderers = {
+            "txt": partial(history_text.one, one),
+            "svg": partial(history_svg.render, *told),
+            "html": partial(history_html.render, *told),
+        }
+        selected = [extension for extension in self.pictures.extensions if extension in renderers]
+        for extension in selected:
+            write_file(Path(f"{to}.{extension}"), renderers[extension]())
+        if recorded.are_asked(asked) and (
+            cycle := find_anomaly(recorded.transactions, one.verdict)
+        ):
+            write_cycle(to, one.guarantee, cycle, self.pictures.extensions)
+        elif not selected:
+            message = f"{one.guarantee} has no dependency cycle; use --trace-format svg"
+            click.echo(f"warning: nothing was drawn: {message}", err=True)
+        return str(to)

@@ -1,0 +1,142 @@
+"""`log check`"""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Sequence
+from pathlib import Path
+from types import SimpleNamespace
+from typing import TYPE_CHECKING, Any
+
+import click
+
+from dsmc.cli.options import (
+    JSON,
+    LIMIT,
+    MAX_MEMORY,
+    MAX_TIME,
+    OK,
+    OUT,
+    SURPRISE,
+    max_states,
+    models,
+    or_mistakes,
+    single_option,
+)
+from dsmc.cli.pictures import TRACE_FORMAT, Pictures, write_traces
+from dsmc.cli.viewing import Page, page_options
+
+if TYPE_CHECKING:
+    from dsmc.analyses.conformance.report import LogReport
+    from dsmc.frontend.project import Job
+
+_CODES = {"conforms": OK, "diverges": SURPRISE, "unknown": LIMIT}
+
+
+def _parse_skew(_: click.Context, __: click.Parameter, value: str) -> float | None:
+    from dsmc.analyses.conformance.skew import parse_skew
+
+    try:
+        return parse_skew(value)
+    except ValueError as error:
+        raise click.BadParameter(str(error)) from None
+
+
+def _check_report_name(_: click.Context, __: click.Parameter, path: Path | None) -> Path | None:
+    """`--junit *.log` must not overwrite the first log."""
+    if path is not None and path.suffix.lower() != ".xml":
+        raise click.BadParameter(f"{path} does not end in .xml")
+    return path
+
+
+@click.group()
+def log() -> None:
+    """Check the logs of a running system against its spec."""
+
+
+@log.command()
+@models
+@click.argument("logs", nargs=-1, required=True, type=click.Path(allow_dash=True))
+@single_option(
+    "--rules",
+    metavar="FILE",
+    help="TOML file that turns log lines into events. Default: JSON Lines.",
+)
+@click.option(
+    "--skew",
+    default="any",
+    show_default=True,
+    callback=_parse_skew,
+    metavar="DURATION",
+    help="The most by which the nodes' clocks differ, such as 50ms or 1s. `any` ignores the clocks.",
+)
+@max_states("check")
+@MAX_TIME
+@MAX_MEMORY
+@OUT
+@TRACE_FORMAT
+@page_options
+@click.option(
+    "--junit",
+    type=click.Path(path_type=Path, dir_okay=False),
+    callback=_check_report_name,
+    metavar="FILE",
+    help="Write a JUnit XML report to FILE.",
+)
+@JSON
+def check(
+    jobs: Sequence[Any],
+    logs: tuple[str, ...],
+    rules: str | None,
+    skew: float | None,
+    max_states: int | None,
+    out: Path | None,
+    junit: Path | None,
+    as_json: bool,
+    **_: object,
+) -> None:
+    """Check that some run of the spec in FILE emits the events in LOGS.
+
+    Each of LOGS holds the lines of one node or of several; - is standard input. Exits with 0 if the
+    logs conform, 1 if they diverge, and 3 if that is unknown.
+    """
+    from dsmc.analyses.conformance.api import LogChecker, take_only
+    from dsmc.base.diagnostics import Mistakes
+    from dsmc.checker.configuration import evaluate_configuration
+    from dsmc.reports.basis import Basis
+    from dsmc.reports.commands.log import build_section, render_report, write_junit
+
+    pictures, page = Pictures(out), Page()
+    results: list[tuple[LogReport, Basis]] = []
+
+    def run() -> None:
+        try:
+            job = take_only(jobs)
+            basis = Basis(evaluate_configuration(job))
+            results.append((LogChecker(job).check(logs, rules, skew, max_states), basis))
+        except (Mistakes, KeyboardInterrupt, MemoryError) as error:
+            write_junit(junit, jobs[0], error)
+            raise
+
+    or_mistakes(run)
+    job, (report, basis) = jobs[0], results[0]
+    click.echo(render_report(job, report, basis, as_json=as_json), nl=False)
+    if files := pictures.drawn(lambda out: write_pictures(job, report, out, pictures.extensions)):
+        click.echo(f"  traces: {files}", err=as_json)
+    write_junit(junit, job, report)
+    if page.wanted:
+        page.sections.append(build_section(report, basis))
+    page.write()
+    pictures.end()
+    sys.exit(_CODES[report.verdict])
+
+
+def write_pictures(job: Job, report: LogReport, folder: Path, extensions: Sequence[str]) -> str:
+    """Write the run up to the unexplained line and each violation, and return the file names."""
+    traces = [
+        report.trace,
+        *(one.trace for one in report.violations),
+    ]
+    results = [SimpleNamespace(trace=trace) for trace in traces]
+    found = SimpleNamespace(job=job, system=SimpleNamespace(name=report.spec), results=results)
+    return write_traces(found, folder, None, extensions)

@@ -1,0 +1,54 @@
+"""`lower`"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from typing import TYPE_CHECKING, Any
+
+import click
+
+from dsmc.cli.options import (
+    models,
+    or_mistakes,
+    take_first,
+)
+
+if TYPE_CHECKING:
+    from dsmc.ir.system import System
+
+
+@click.command()
+@models
+@click.option(
+    "--to", type=click.Choice(["core", "python", "c"]), default="core", show_default=True,
+    help="Print the core transition system, or the Python or C code generated from it.",
+)  # fmt: skip
+def lower(jobs: Sequence[Any], to: str) -> None:
+    """Print the transition system that a spec compiles to."""
+    from dsmc.checker.api import compile_job
+
+    click.echo(or_mistakes(lambda: _LOWERED[to](compile_job(take_first(jobs)))), nl=False)
+
+
+def _core(system: System) -> str:
+    from dsmc.ir.print import print_system
+
+    return print_system(system)
+
+
+def _python(system: System) -> str:
+    from dsmc.backends.python.machine import PythonMachine
+
+    return PythonMachine(system).source + "\n"
+
+
+def _c(system: System) -> str:
+    """Without the headers that every such file begins with."""
+    from dsmc.backends.c.codegen.generate import generate
+    from dsmc.backends.c.codegen.layout import Layout
+
+    text = generate(system, Layout(system))
+    return text[text.index("/* The system `") :]
+
+
+_LOWERED: dict[str, Callable[[System], str]] = {"core": _core, "python": _python, "c": _c}

@@ -1,0 +1,38 @@
+"""`lsp`"""
+
+from __future__ import annotations
+
+import os
+import sys
+
+import click
+
+from dsmc.cli.options import or_mistakes
+
+
+@click.command("lsp")
+@click.option("--stdio", is_flag=True, expose_value=False, help="Ignored; some editors pass it.")
+def serve_lsp() -> None:
+    """Run the language server for editors.
+
+    It speaks the Language Server Protocol on standard input and output, and needs the `lsp` extra.
+    """
+    or_mistakes(_require_pygls)
+    from dsmc.base.interpreter import raise_interpreter_limits
+    from dsmc.cli.lsp.server import server
+
+    raise_interpreter_limits()
+    with os.fdopen(os.dup(sys.stdout.fileno()), "wb") as output:  # pygls closes it at `exit`
+        server.start_io(stdout=output)
+    sys.exit(0 if server.is_shut_down else 1)  # as the protocol prescribes
+
+
+def _require_pygls() -> None:
+    from dsmc.base.diagnostics import Diagnostic, Mistakes
+    from dsmc.base.source import NOWHERE
+
+    try:
+        import pygls.lsp.server  # noqa: F401 - absent from pygls 1
+    except ImportError:
+        message, help = "`dsmc lsp` needs pygls 2 or later", "pip install 'pygls>=2'"
+        raise Mistakes((Diagnostic("D732", message, NOWHERE, help=help),)) from None

@@ -1,0 +1,155 @@
+"""`simulate`"""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Iterator, Sequence
+from contextlib import closing
+from functools import partial
+from pathlib import Path
+from typing import Any
+
+import click
+
+from dsmc.cli.options import (
+    ENGINE,
+    JSON,
+    LIMIT,
+    MAX_MEMORY,
+    MAX_TIME,
+    NO_MINIMISE,
+    OK,
+    OUT,
+    PROPERTY,
+    SURPRISE,
+    models,
+)
+from dsmc.cli.pictures import TRACE_FORMAT
+from dsmc.cli.running import AsJson, AsText, each
+from dsmc.cli.viewing import WithPage, page_options
+from dsmc.cli.workers import parallel_options
+from dsmc.engine.stop import Cause, cause_of
+
+
+@click.command()
+@models
+@click.option(
+    "--runs",
+    type=click.IntRange(1),
+    default=1000,
+    show_default=True,
+    metavar="N",
+    help="Number of runs.",
+)
+@click.option(
+    "--depth", type=click.IntRange(1, 1 << 31), default=100, show_default=True, metavar="D",
+    help="Maximum number of steps per run.",
+)  # fmt: skip
+@click.option(
+    "--seed",
+    type=int,
+    default=0,
+    show_default=True,
+    metavar="S",
+    help="Random seed. The same seed reproduces the same runs.",
+)
+@click.option(
+    "--scheduler", type=click.Choice(["uniform", "pct", "swarm"]), default="uniform", show_default=True,
+    help="uniform picks any enabled action. pct (probabilistic concurrency testing) schedules nodes"
+    " by random priorities. swarm gives the actions new random weights in each run.",
+)  # fmt: skip
+@click.option(
+    "--tests",
+    type=click.Path(path_type=Path, file_okay=False),
+    metavar="DIR",
+    help="Also write passing runs that cover every handler, branch and fault to DIR, as ITF.",
+)
+@PROPERTY
+@OUT
+@TRACE_FORMAT
+@page_options
+@MAX_TIME
+@MAX_MEMORY
+@ENGINE
+@NO_MINIMISE
+@parallel_options
+@JSON
+def simulate(
+    jobs: Sequence[Any],
+    runs: int,
+    depth: int,
+    seed: int,
+    scheduler: str,
+    tests: Path | None,
+    properties: tuple[str, ...],
+    out: Path | None,
+    max_time: float | None,
+    max_memory: int | None,
+    engine: str,
+    no_minimise: bool,
+    workers: int,
+    cluster: str,
+    as_json: bool,
+) -> None:
+    """Look for violations in random runs of a large model.
+
+    Simulation can find a counterexample, but cannot show that a property holds.
+    """
+    from dsmc.analyses.simulation import simulate_all
+    from dsmc.checker.options import Options
+    from dsmc.engine.outcome import Limits
+    from dsmc.engine.simulate import Plan
+    from dsmc.reports.commands.check import simulation_text
+    from dsmc.reports.json import simulation_data
+
+    plan = Plan(runs, depth, seed, scheduler, max_time)
+    printer = AsJson(simulation_data, out) if as_json else AsText(simulation_text, out)
+    reporter = WithPage(printer, "build_check_section")
+    options = Options(
+        properties,
+        Limits(memory=max_memory),
+        engine=engine,
+        minimise=not no_minimise,
+        cluster=cluster,
+        workers=workers,
+    )
+    if len(jobs) > 1 and (cluster or workers > 1) and not tests:
+        with closing(simulate_all(jobs, plan, options)) as results:
+            sys.exit(each(jobs, lambda _: _take_next(results), _code, reporter))
+    run = partial(_simulated, plan=plan, options=options, tests=tests)
+    sys.exit(each(jobs, run, _code, reporter))
+
+
+def _take_next(results: Iterator[Any]) -> Any:
+    if isinstance(result := next(results), Exception):
+        raise result
+    return result
+
+
+def _simulated(job: Any, *, plan: Any, options: Any, tests: Path | None) -> Any:
+    from dsmc.analyses.simulation import simulate as simulate_job
+    from dsmc.analyses.simulation import write_tests
+    from dsmc.base.frozen import replace
+    from dsmc.cli.process.progress import progress
+
+    with progress(job.name or str(job.path)) as watch:
+        written = tests and write_tests(job, plan, options.properties, tests)
+        simulation = simulate_job(
+            job,
+            plan,
+            options.properties,
+            watch,
+            options.engine,
+            minimise=options.minimise,
+            parallel=options,
+        )
+    return replace(simulation, tests=written)
+
+
+def _code(found: Any) -> int:
+    """Runs that show nothing wrong are all that was asked for."""
+    if found.surprises:
+        return SURPRISE
+    cause = cause_of(found.simulated.stopped)
+    sampled = cause is Cause.TIME_LIMIT and found.simulated.steps > 0
+    return OK if not found.simulated.stopped or sampled else LIMIT

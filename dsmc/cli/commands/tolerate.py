@@ -1,0 +1,157 @@
+"""`tolerate`"""
+
+from __future__ import annotations
+
+import re
+import sys
+from collections.abc import Callable, Iterator, Sequence
+from functools import partial, wraps
+from pathlib import Path
+from types import SimpleNamespace
+from typing import TYPE_CHECKING, Any
+
+import click
+
+from dsmc.cli.options import (
+    LIMIT,
+    MAX_MEMORY,
+    MAX_TIME,
+    OK,
+    PROPERTY,
+    join_faults,
+    many_checks,
+    max_states,
+    worst,
+)
+from dsmc.cli.pictures import TRACE_FORMAT, Pictures
+from dsmc.cli.running import AsJson, AsText, code_of, each
+from dsmc.cli.viewing import WithPage, page_options
+from dsmc.cli.workers import parallel_options
+
+if TYPE_CHECKING:
+    from dsmc.checker.options import Options
+    from dsmc.checker.tolerance.results import Tolerance
+    from dsmc.frontend.project import Job
+
+#: The time limit with the default faults, whose combination can be far too large to explore.
+_DEFAULT_SECONDS = 60.0
+
+
+def _add_up_to(command: Callable[..., Any]) -> Callable[..., Any]:
+    """Add --up-to, which is this command's name for --faults."""
+
+    @click.option(
+        "--up-to",
+        multiple=True,
+        callback=join_faults,
+        metavar="TEXT",
+        help='The largest budgets, e.g. "restart Coordinator at most 2; lose at most 2". Default: the'
+        " declared faults, or else one of each common fault, for at most"
+        f" {_DEFAULT_SECONDS:g} seconds. Repeated options add up.",
+    )
+    @wraps(command)
+    def with_faults(*, up_to: str | None, faults: str | None, **rest: Any) -> Any:
+        if up_to is not None and faults is not None:
+            raise click.UsageError("--up-to and --faults mean the same here; give only one.")
+        faults = faults if up_to is None else up_to
+        return command(faults=faults, is_overridden=faults is not None, **rest)
+
+    return with_faults
+
+
+@click.command()
+@_add_up_to
+@many_checks
+@parallel_options
+@PROPERTY
+@max_states("check")
+@MAX_TIME
+@MAX_MEMORY
+@click.option("--traces", is_flag=True, help="Show a counterexample for each smallest budget.")
+@click.option("--pin", is_flag=True, help="Print the lines that make a model expect this result.")
+@click.option(
+    "--out",
+    type=click.Path(path_type=Path, file_okay=False),
+    metavar="DIR",
+    help="Write the traces to DIR, and each property's lattice of budgets as DOT and SVG.",
+)
+@TRACE_FORMAT
+@page_options
+def tolerate(
+    jobs: Sequence[Job],
+    options: Options,
+    properties: tuple[str, ...],
+    out: Path | None,
+    *,
+    is_overridden: bool,
+    traces: bool,
+    pin: bool,
+    as_json: bool,
+) -> None:
+    """Find the fault budgets that each property tolerates.
+
+    Reports the largest budgets under which it holds and the smallest that violate it. Exits with 1
+    only if a model's `tolerates` expectation is not met, and with 3 if a result is unknown.
+    """
+    from dsmc.base.frozen import replace
+    from dsmc.reports.commands.tolerate import render_data, render_pins, render_text
+
+    lattices = Pictures(out)
+
+    def to_appendix(found: Tolerance) -> str:
+        written = "".join(f"  lattice: {files}\n" for files in _write_lattices(found, lattices))
+        return (render_pins(found) if pin else "") + written
+
+    def to_data(found: Tolerance) -> dict[str, Any]:
+        _write_lattices(found, lattices)
+        return render_data(found)
+
+    as_text = AsText(partial(render_text, traces=traces), out, _list_runs, to_appendix)
+    reporter = AsJson(to_data, out, _list_runs) if as_json else as_text
+    analyse = partial(_analyse, replace(options, properties=properties), is_overridden)
+    code = each(jobs, analyse, _choose_exit_code, WithPage(reporter, "build_tolerance_section"))
+    lattices.end()
+    sys.exit(code)
+
+
+def _analyse(options: Options, is_overridden: bool, job: Job) -> Tolerance:
+    from dsmc.base.frozen import replace
+    from dsmc.checker.api import check_program
+    from dsmc.checker.configuration import list_fault_clauses
+    from dsmc.checker.options import apply_settings
+    from dsmc.checker.tolerance.lattice import add_default_faults
+    from dsmc.checker.tolerance.pins import compare_pins
+    from dsmc.checker.tolerance.search import find_tolerance
+    from dsmc.cli.process.progress import progress
+
+    options = apply_settings(job, options)
+    is_default = not (is_overridden or list_fault_clauses(job))
+    if is_default:
+        job, seconds = add_default_faults(job), options.limits.seconds or _DEFAULT_SECONDS
+        options = replace(options, limits=replace(options.limits, seconds=seconds))
+    with progress(job.name or job.path.stem) as watch:
+        found = find_tolerance(job, options, check_program, watch)
+    return found if is_overridden or is_default else compare_pins(found, options.properties)
+
+
+def _choose_exit_code(found: Tolerance) -> int:
+    return worst([code_of(found), LIMIT if any(p.unknown for p in found.profiles) else OK])
+
+
+def _write_lattices(found: Tolerance, pictures: Pictures) -> list[str]:
+    from dsmc.reports.commands.tolerate import render_dot
+
+    folder = Path(found.job.name or found.system.name)
+    graphs = ((folder / f"{p.prop.name}.lattice", partial(render_dot, p)) for p in found.profiles)
+    return [files for stem, render in graphs if (files := pictures.add_graph(stem, render))]
+
+
+def _list_runs(found: Tolerance) -> Iterator[SimpleNamespace]:
+    """Yield the traces of each smallest budget as a report, whose job is named after their folder."""
+    from dsmc.base.frozen import replace
+
+    for point in dict.fromkeys(point for p in found.profiles for point in p.smallest):
+        budget = "_".join(re.findall(r"\w+", found.lattice.describe(point).replace("at most", "")))
+        job = replace(found.job, name=f"{found.job.name or found.system.name}/{budget[:200]}")
+        results = [p.evidence[point].result for p in found.profiles if point in p.smallest]
+        yield SimpleNamespace(job=job, system=found.system, results=results)

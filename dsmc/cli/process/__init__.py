@@ -1,0 +1,1 @@
+"""The process that runs a command: its supervisor, its progress line and its standard streams."""

@@ -1,0 +1,201 @@
+"""What a long command shows while it runs: a progress line, and each verdict once it is known.
+
+A thread does the printing, so that phases which report nothing have a progress line too. Everything
+goes to standard error, except counterexamples, which the final report then leaves out.
+"""
+
+from __future__ import annotations
+
+import math
+import os
+import sys
+import threading
+import time
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
+from typing import TYPE_CHECKING, Any
+
+import click
+
+from dsmc.base.frozen import replace
+from dsmc.base.limits import make_interrupter
+from dsmc.base.phases import get_phases
+from dsmc.base.resources import resident_bytes
+from dsmc.cli.process.supervisor import forget_verdicts, keep
+
+if TYPE_CHECKING:
+    from dsmc.checker.options import Options
+    from dsmc.checker.results import Result
+    from dsmc.engine.search import Progress, Watcher
+    from dsmc.frontend.project import Job
+    from dsmc.ir.system import System
+    from dsmc.traces.model import Trace
+
+_TICK = 0.2
+#: Seconds before the first verdict, so that a short check prints only its report.
+_QUIET_ON_TERMINAL, _QUIET = 1.0, 5.0
+#: Without a terminal: seconds before the first progress line. The gaps then double up to the second.
+_FIRST_LINE, _LONGEST_GAP = 10.0, 60.0
+#: For a terminal that does not know its width.
+_WIDTH = 120
+_CLEAR = "\r\x1b[K"
+_SHOWN = "dsmc.shown_traces"
+
+
+class Display:
+    """The progress line and the announcements of one model."""
+
+    def __init__(self, name: str) -> None:
+        self._name, self._began = name, time.monotonic()
+        self._phases, self._interrupt = get_phases(), make_interrupter()
+        self._is_terminal = sys.stderr.isatty() and os.environ.get("TERM") != "dumb"
+        self._next_line = 0.0 if self._is_terminal else _FIRST_LINE
+        self._quiet = _QUIET_ON_TERMINAL if self._is_terminal else _QUIET
+        self._last: tuple[list[str], Progress] | None = None
+        self._waiting: list[tuple[str, Trace | None, str]] = []
+        self._is_drawn = False
+        #: The counterexamples that were printed, by property.
+        self.shown: dict[str, Trace] = {}
+
+    @contextmanager
+    def run(self) -> Iterator[Display]:
+        """Show progress during the block, unless `DSMC_PROGRESS` is 0."""
+        done = threading.Event()
+        thread = threading.Thread(target=self._tick, args=(done,), name="progress", daemon=True)
+        if os.environ.get("DSMC_PROGRESS") != "0":
+            with suppress(RuntimeError):  # no room for its stack
+                thread.start()
+        try:
+            yield self
+        finally:
+            done.set()
+            if thread.is_alive():
+                thread.join()
+            self._erase()
+
+    def watch(self, now: Progress) -> None:
+        """Note how far the current search is."""
+        self._last = list(self._phases), now
+
+    def add(self, line: str, trace: Trace | None, text: str) -> None:
+        """Announce a verdict, with the text of its counterexample."""
+        self._waiting.append((line, trace, text))
+
+    def _tick(self, done: threading.Event) -> None:
+        try:
+            while not done.wait(_TICK):
+                elapsed = time.monotonic() - self._began
+                while self._waiting and elapsed >= self._quiet:
+                    self._announce(*self._waiting.pop(0))
+                if elapsed >= max(self._next_line, 2 * _TICK):
+                    self._draw(elapsed)
+        except BrokenPipeError:
+            self._interrupt(KeyboardInterrupt())  # nobody will read the report either
+        except (OSError, MemoryError):
+            pass  # the main thread reports it
+
+    def _announce(self, line: str, trace: Trace | None, text: str) -> None:
+        self._erase()
+        if trace is not None:
+            click.echo(text)
+            self.shown[trace.name] = trace
+            keep(traces={trace.name: ""})
+        click.echo(f"{self._name}: {line}", err=True)
+
+    def _draw(self, elapsed: float) -> None:
+        text = f"{self._name}: {self._describe(elapsed)}"
+        if self._is_terminal:
+            width = os.get_terminal_size(sys.stderr.fileno()).columns or _WIDTH
+            click.echo(_CLEAR + text[: width - 1], err=True, nl=False)
+            self._is_drawn = True
+        else:
+            click.echo(text, err=True)
+            self._next_line = elapsed + min(elapsed, _LONGEST_GAP)
+
+    def _describe(self, elapsed: float) -> str:
+        phases, last = list(self._phases), self._last
+        minutes, seconds = divmod(math.floor(elapsed), 60)
+        clock = f"{minutes} min {seconds} s" if minutes else f"{seconds} s"
+        text = f"{phases[-1] if phases else 'running'}, {clock}, {resident_bytes() >> 20:,} MiB"
+        if last is None:
+            return text
+        now = last[1]
+        if last[0] == phases and now.states:
+            rate = now.states / now.seconds if now.seconds else 0
+            text += f", {now.states:,} states ({rate:,.0f}/s), depth {now.depth}"
+            text += f", frontier {now.frontier:,}"
+        return f"{text}; {now.note}" if now.note else text
+
+    def _erase(self) -> None:
+        if self._is_drawn:
+            click.echo(_CLEAR, err=True, nl=False)
+            self._is_drawn = False
+
+
+@contextmanager
+def progress(name: str) -> Iterator[Watcher]:
+    """Show the progress of the searches that report to the yielded watcher."""
+    with Display(name).run() as display:
+        yield display.watch
+
+
+class _Announcements:
+    """Passes the verdicts of a check on to the display and the supervisor."""
+
+    def __init__(self, job: Job, display: Display) -> None:
+        self._job, self._display = job, display
+        self._is_json = bool(click.get_current_context().params.get("as_json"))
+        self._known: set[str] = set()
+
+    def begin(self, system: System) -> None:
+        """Keep every property as unknown, so that the report after a crash omits none."""
+        from dsmc.checker.results import Result
+        from dsmc.engine.outcome import Verdict
+        from dsmc.ir.system import NoError
+
+        forget_verdicts()
+        keep(head={"spec": system.name, "model": self._job.name})
+        for prop in system.properties:
+            if not isinstance(prop, NoError):
+                self._keep(Result(prop, Verdict.UNKNOWN))
+
+    def add(self, result: Result) -> None:
+        from dsmc.checker.expectations import unexpected
+        from dsmc.engine.outcome import Verdict
+        from dsmc.reports.commands.check import brief, is_counterexample
+        from dsmc.traces.render.text import render
+
+        if result.name in self._known or result.verdict is Verdict.UNKNOWN:
+            return
+        self._known.add(result.name)
+        is_shown = not self._is_json and is_counterexample(self._job, result)
+        trace = result.trace if is_shown else None
+        text = render(trace) if trace else ""
+        self._keep(result, text)
+        if any(not one.unknown for one in unexpected(self._job, (result,))):
+            keep(is_surprising=True)
+        self._display.add(
+            f"{result.name} {brief(replace(result, steps=None, shortest=True))}", trace, text
+        )
+
+    def _keep(self, result: Result, text: str = "") -> None:
+        from dsmc.reports.json import result_as_data
+
+        data = result_as_data(result, with_trace=self._is_json)
+        keep(verdicts={result.name: data}, traces={result.name: text})
+
+
+def check_and_announce(job: Job, options: Options, cache: Any) -> Any:
+    """Check a job, and show its progress and its verdicts on the way."""
+    from dsmc.checker.api import check
+
+    with Display(job.name or job.path.name).run() as display:
+        click.get_current_context().meta[_SHOWN] = display.shown
+        announcements = _Announcements(job, display)
+        return check(job, options, display.watch, cache, announcements.add, announcements.begin)
+
+
+def get_shown_traces() -> dict[str, Trace]:
+    """Return the counterexamples that the last check has already printed."""
+    shown: dict[str, Trace] = click.get_current_context().meta.get(_SHOWN, {})
+    return shown

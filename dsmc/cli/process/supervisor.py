@@ -1,0 +1,164 @@
+"""Runs a command in a worker process, and reports the known verdicts if the worker dies.
+
+The supervisor forwards signals, and kills a worker that is past a limit or Ctrl-C and does not poll.
+The worker prints its own output. It shares a heartbeat with the supervisor, and sends it with `keep`
+what would otherwise be lost.
+"""
+
+from __future__ import annotations
+
+import json
+import math
+import os
+import signal
+import struct
+import sys
+import threading
+import time
+from contextlib import suppress
+from io import BytesIO
+from typing import TYPE_CHECKING, Any, NoReturn
+
+from dsmc.base import limits
+from dsmc.base.lifeline import kill_on_close
+
+if TYPE_CHECKING:
+    from mmap import mmap
+
+_TICK = 0.1
+#: Seconds without a poll that a worker gets after a limit or Ctrl-C, and at least this share of
+#: its run time. Far above its memory limit it gets less.
+_GRACE, _GRACE_SHARE = 4.0, 0.02
+_FAR_ABOVE, _SHORT_GRACE = 1.5, 1.0
+#: The time of the beat, followed by the arguments of `limits.Heartbeat`.
+_BEAT = struct.Struct("5d")
+
+_pipe: int | None = None
+_sending = threading.Lock()
+
+
+def keep(**facts: object) -> None:
+    """Tell the supervisor, if there is one, what to report if this process dies.
+
+    `salvage` lists the facts. A dictionary updates the earlier value; anything else replaces it.
+    """
+    if _pipe is not None:
+        with _sending, open(_pipe, "wb", closefd=False) as file:
+            file.write(json.dumps(facts, default=str).encode() + b"\n")
+
+
+def forget_verdicts() -> None:
+    """Drop the kept verdicts of a model whose report is now safe."""
+    keep(head=None, verdicts=None, traces=None, is_surprising=False)
+
+
+def supervise() -> bool:
+    """Fork, and return True in the worker only. Return False if forking is impossible or unsafe."""
+    global _pipe  # noqa: PLW0603 - one per process
+    if not hasattr(os, "fork") or threading.active_count() > 1 or sys.stdout is not sys.__stdout__:
+        return False
+    from mmap import mmap
+
+    beat, (reader, writer), (lifeline, held) = mmap(-1, _BEAT.size), os.pipe(), os.pipe()
+
+    def send_beat(*values: float) -> None:
+        beat[:] = _BEAT.pack(time.monotonic(), *values)
+
+    send_beat(*[math.inf] * 4)
+    mask = signal.pthread_sigmask(signal.SIG_BLOCK, limits.SIGNALS)
+    try:
+        with suppress(OSError):  # no room for another process
+            if worker := os.fork():
+                os.close(writer)
+                _Supervisor(worker, reader, beat).run(mask)
+            _pipe = writer
+            limits.report_to(send_beat)
+            is_tied = kill_on_close(lifeline, os.getpid())
+            os.close(reader)
+            os.close(held)
+            if not is_tied:
+                threading.Thread(target=_die_with, args=(lifeline,), daemon=True).start()
+    finally:
+        signal.pthread_sigmask(signal.SIG_SETMASK, mask)
+    return _pipe is not None
+
+
+def _die_with(lifeline: int) -> None:
+    os.read(lifeline, 1)
+    os.kill(os.getpid(), signal.SIGKILL)
+
+
+class _Supervisor:
+    def __init__(self, worker: int, pipe: int, beat: mmap) -> None:
+        self._worker, self._pipe, self._beat = worker, pipe, beat
+        self._began = time.monotonic()
+        self._received = BytesIO()
+        self._is_interrupted = False
+        #: Counted in ticks, so that a suspended job is not killed when it continues.
+        self._overdue = self._last_beat = 0.0
+        self._killed_for: KeyboardInterrupt | None = None
+
+    def run(self, mask: set[Any]) -> NoReturn:
+        code = 4
+        try:
+            for number in limits.SIGNALS:
+                if signal.getsignal(number) is not signal.SIG_IGN:
+                    signal.signal(number, self._forward)
+            signal.signal(signal.SIGCHLD, signal.SIG_DFL)  # if ignored, there is no exit status
+            signal.pthread_sigmask(signal.SIG_SETMASK, mask)
+            self._watch()
+            signal.pthread_sigmask(signal.SIG_BLOCK, limits.SIGNALS)
+            code = os.waitstatus_to_exitcode(os.waitpid(self._worker, 0)[1])
+            if code < 0:
+                from dsmc.cli.process.salvage import report_death
+
+                code = report_death(-code, self._killed_for, self._read_facts())
+        finally:
+            os._exit(code)  # the rest of the program is the worker's
+
+    def _forward(self, number: int, _: object) -> None:
+        self._is_interrupted = True
+        os.kill(self._worker, number)
+
+    def _watch(self) -> None:
+        """Return when the worker has closed its pipe by ending."""
+        from select import select
+
+        while True:
+            if select([self._pipe], [], [], _TICK)[0]:
+                if not self._received.write(os.read(self._pipe, 1 << 16)):
+                    return
+            # A worker that waits for the reader of its output is not stuck.
+            elif select([], [sys.stdout], [], 0)[1] and (stop := self._find_overdue()):
+                self._killed_for = stop
+                os.kill(self._worker, signal.SIGKILL)
+
+    def _find_overdue(self) -> KeyboardInterrupt | None:
+        """Return the stop that the worker has left unanswered for too long, if any."""
+        beat, deadline, seconds, ceiling, memory = _BEAT.unpack(self._beat)
+        now, is_silent, self._last_beat = time.monotonic(), beat == self._last_beat, beat
+        used = self._measure_memory() if is_silent and ceiling < math.inf else 0
+        if not is_silent or not (self._is_interrupted or now > deadline or used > ceiling):
+            self._overdue = 0.0
+            return None
+        self._overdue += _TICK
+        grace = max(_GRACE, _GRACE_SHARE * (now - self._began))
+        if self._overdue < (_SHORT_GRACE if used > _FAR_ABOVE * ceiling else grace):
+            return None
+        if used > ceiling:
+            return limits.LimitReached("memory", memory)
+        return KeyboardInterrupt() if self._is_interrupted else limits.LimitReached("time", seconds)
+
+    def _measure_memory(self) -> int:
+        import psutil
+
+        with suppress(psutil.Error):
+            return psutil.Process(self._worker).memory_info().rss
+        return 0
+
+    def _read_facts(self) -> dict[str, Any]:
+        facts: dict[str, Any] = {}
+        for line in self._received.getvalue().split(b"\n")[:-1]:  # the last may be incomplete
+            for name, value in json.loads(line).items():
+                facts[name] = (facts.get(name) or {}) | value if isinstance(value, dict) else value
+        return facts

@@ -1,0 +1,157 @@
+"""The result of a model as a test case, which the formats for CI services render."""
+
+from __future__ import annotations
+
+import enum
+from collections import Counter
+from collections.abc import Iterable, Sequence
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+import click
+
+from dsmc.base.diagnostics import Diagnostic
+from dsmc.base.diagnostics.render import render_all
+from dsmc.base.frozen import Frozen
+from dsmc.base.source import Span
+from dsmc.checker.options import Report
+from dsmc.engine.outcome import Statistics
+from dsmc.reports.basis import Basis
+from dsmc.reports.stale_traces import Settled
+
+if TYPE_CHECKING:
+    from dsmc.traces.page.document import Section
+
+#: The rules of findings that are not diagnostics.
+UNMET, UNDECIDED, UNCOVERED = "unmet-expectation", "unknown-result", "uncovered-violation"
+
+
+class Status(enum.Enum):
+    """How a test case ended."""
+
+    PASSED = "as expected"
+    UPDATED = "updated"
+    FAILED = "not as expected"
+    UNKNOWN = "unknown"
+    ERROR = "with errors"
+    NOT_RUN = "not run"
+
+
+class Finding(Frozen):
+    """A message about a place in a file. `rule` is a diagnostic code or one of the rules above."""
+
+    rule: str
+    message: str
+    span: Span
+    level: str = "error"
+    #: The message of a failed assertion, or the sentence that names an anomaly.
+    detail: str = ""
+    #: The place and title of each step of the counterexample.
+    steps: tuple[tuple[Span, str], ...] = ()
+
+    @property
+    def text(self) -> str:
+        """The message with its detail."""
+        return f"{self.message}\n{self.detail}".rstrip()
+
+
+class Skipped(Frozen):
+    """A file or folder that was found but not tested."""
+
+    path: Path
+    reason: str
+
+    def __str__(self) -> str:
+        return f"{self.path.as_posix()} {self.reason}"
+
+
+class Case(Frozen):
+    """The result for a model, or for a file that could not be loaded."""
+
+    file: Path
+    model: str
+    status: Status
+    findings: tuple[Finding, ...]
+    diagnostics: tuple[Diagnostic, ...] = ()
+    #: Why there is no report, unless an error is the reason.
+    stopped: str = ""
+    seconds: float = 0.0
+    title: str = ""
+    text: str = ""
+    statistics: Statistics | None = None
+    cached: bool = False
+    interrupted: bool = False
+    vacuous: tuple[str, ...] = ()
+    updates: tuple[Update, ...] = ()
+    data: dict[str, Any] | None = None
+    report: Report | None = None
+    section: Section | None = None
+    basis: Basis | None = None
+    settled: Settled | None = None
+
+    @property
+    def name(self) -> str:
+        """The name that `-k` matches."""
+        return name_case(self.file, self.model)
+
+    @property
+    def passed(self) -> bool:
+        """Whether the model now meets its expectations."""
+        return self.status in (Status.PASSED, Status.UPDATED)
+
+    @property
+    def scope(self) -> str:
+        """The configuration and the codes of the warnings, on one line."""
+        if self.basis is None:
+            return ""
+        codes = ", ".join(dict.fromkeys(warning.code for warning in self.basis.warnings))
+        return "; ".join(
+            filter(None, [str(self.basis.configuration), codes and f"warnings: {codes}"])
+        )
+
+    @property
+    def uncovered(self) -> list[str]:
+        """A sentence for each violation that no expectation covers."""
+        return [finding.message for finding in self.findings if finding.rule == UNCOVERED]
+
+    @property
+    def details(self) -> str:
+        """The counterexamples, verdicts and diagnostics as plain text."""
+        uncovered = "".join(f"{line}\n" for line in self.uncovered)
+        return click.unstyle(self.text) + uncovered + render_all(self.diagnostics) or self.stopped
+
+
+class Update(Frozen):
+    """The new number for the expectation at `span`."""
+
+    span: Span
+    number: int
+
+
+def name_case(file: Path, model: str) -> str:
+    """Return `file::model`, as pytest does."""
+    return f"{file.as_posix()}::{model}" if model else file.as_posix()
+
+
+def list_findings(cases: Iterable[Case]) -> list[Finding]:
+    """Return all findings. One that several models of a spec share is listed once.
+
+    An uncovered violation is a finding only where it hides behind a pass.
+    """
+    every = (f for case in cases for f in case.findings if case.passed or f.rule != UNCOVERED)
+    return list({(str(f.span), f.message): f for f in every}.values())
+
+
+def summarise(cases: Sequence[Case]) -> str:
+    """Return a line such as `5 models, 1 not as expected, 2 unknown`."""
+    counts = Counter(case.status for case in cases)
+    others = [s for s in Status if counts[s] and s not in (Status.PASSED, Status.FAILED)]
+    parts = (f"{counts[status]} {status.value}" for status in (Status.FAILED, *others))
+    return f"{len(cases)} model{'s' * (len(cases) != 1)}, {', '.join(parts)}"
+
+
+def format_counts(case: Case) -> tuple[str, str, str]:
+    """Return the cells for states, transitions and seconds."""
+    if (s := case.statistics) is None:
+        return "", "", ""
+    return f"{s.states:,}", f"{s.transitions:,}", "cached" if case.cached else f"{s.seconds:.2f}"

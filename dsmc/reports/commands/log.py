@@ -1,0 +1,85 @@
+"""The outputs of `log check`."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+from dsmc.analyses.conformance.report import LogReport, LogVerdict
+from dsmc.base.diagnostics import Mistakes
+from dsmc.base.escaping import show_controls
+from dsmc.base.files import format_json, write_named_file
+from dsmc.base.source import NOWHERE
+from dsmc.engine.stop import stop_of
+from dsmc.frontend.project import Job
+from dsmc.reports.basis import Basis
+from dsmc.traces.page.document import Cell, Section
+
+FORMAT = "dsmc-log-1"
+_STATUS = {
+    LogVerdict.CONFORMS: "holds",
+    LogVerdict.DIVERGES: "violated",
+    LogVerdict.UNKNOWN: "unknown",
+}
+
+
+def render_report(job: Job, report: LogReport, basis: Basis, *, as_json: bool) -> str:
+    """Return the text or the JSON document for standard output."""
+    if as_json:
+        head = {"format": FORMAT, "file": str(job.path), "as_expected": report.conforms}
+        return format_json([head | report.as_data() | basis.as_data()])
+    return "".join(
+        f"{line}\n" for line in (str(report), *(f"  {line}" for line in basis.render_lines()))
+    )
+
+
+def write_junit(
+    path: Path | None, job: Job, result: LogReport | Mistakes | KeyboardInterrupt | MemoryError
+) -> None:
+    """Write one test case. Divergence is a failure; an unknown verdict or bad input is an error."""
+    if path is None:
+        return
+    from dsmc.reports.cases import UNDECIDED, Case, Finding, Status
+    from dsmc.reports.junit import render_junit
+
+    if isinstance(result, LogReport):
+        statuses = {LogVerdict.CONFORMS: Status.PASSED, LogVerdict.DIVERGES: Status.FAILED}
+        status = statuses.get(result.verdict, Status.UNKNOWN)
+        finding = Finding(
+            "divergence" if status is Status.FAILED else UNDECIDED, result.headline, NOWHERE
+        )
+        case = Case(
+            job.path, job.name, status, (finding,), seconds=result.seconds, text=f"{result}\n"
+        )
+    elif isinstance(result, Mistakes):
+        findings = tuple(Finding(one.code, one.message, one.span) for one in result.diagnostics)
+        case = Case(job.path, job.name, Status.ERROR, findings, result.diagnostics)
+    else:
+        finding = Finding(UNDECIDED, f"unknown: {stop_of(result)}", NOWHERE)
+        case = Case(job.path, job.name, Status.UNKNOWN, (finding,), stopped=stop_of(result))
+    path.parent.mkdir(parents=True, exist_ok=True)
+    write_named_file(path, render_junit([case]))
+
+
+def build_section(report: LogReport, basis: Basis) -> Section:
+    """List the verdict and the violated properties, each with its trace."""
+    from dsmc.traces.page.trace_view import view_trace
+
+    status = _STATUS[report.verdict]
+    view = view_trace(report.trace) if report.trace else None
+    rows = [(Cell("logs"), Cell(show_controls(report.headline), status, view))]
+    rows += [
+        (
+            Cell(one.name),
+            Cell(
+                show_controls(f"violated at {one.place or 'the start'}"),
+                "violated",
+                view_trace(one.trace),
+            ),
+        )
+        for one in report.violations
+    ]
+    lines = (*report.describe_lines(), *report.describe_inputs(), *basis.render_lines())
+    notes = [show_controls(line) for line in lines if line]
+    return Section(
+        report.spec, Cell(report.verdict.value, status), ("subject", "verdict"), rows, notes
+    )

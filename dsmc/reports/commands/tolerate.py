@@ -1,0 +1,143 @@
+"""The result of `dsmc tolerate` as text, JSON and Graphviz source."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import click
+
+from dsmc.base.escaping import escape_dot
+from dsmc.checker.options import within
+from dsmc.checker.tolerance.inference import is_witness
+from dsmc.checker.tolerance.lattice import Point, is_within
+from dsmc.checker.tolerance.pins import describe_pin
+from dsmc.checker.tolerance.results import Profile, Tolerance
+from dsmc.engine.liveness.graph import many
+from dsmc.engine.outcome import Verdict
+from dsmc.reports.commands.check import brief, outcome, table, title
+from dsmc.reports.json import of_job
+from dsmc.traces.render.json import as_data
+from dsmc.traces.render.text import render
+
+#: A larger lattice is unreadable, so only its boundary is drawn.
+_MAX_DRAWN = 36
+_COLOURS = {Verdict.HOLDS: "#d7f0dc", Verdict.VIOLATED: "#fadbd8", Verdict.UNKNOWN: "#fdf0c8"}
+
+
+def render_text(found: Tolerance, *, traces: bool) -> str:
+    """Return the table of boundaries, optionally with the counterexamples."""
+    lines: list[str] = []
+    rows: list[tuple[str, ...]] = []
+    for profile in found.profiles:
+        for number, (word, point, result) in enumerate(profile.list_boundary()):
+            budget = describe_budget(profile, word, point)
+            verdict = outcome(result) if result.verdict is Verdict.UNKNOWN else brief(result)
+            rows.append(("" if number else result.name, verdict, budget))
+            if traces and result.trace and not is_witness(profile.prop):
+                lines += [click.style(f"{result.name} {budget}", bold=True), render(result.trace)]
+    lines.append(click.style(title(found), bold=True))
+    lines.append(table(rows, ("property", "verdict", "faults")).rstrip("\n"))
+    lines += [f"  {note}" for note in list_notes(found)]
+    return "\n".join(lines) + "\n"
+
+
+def render_pins(found: Tolerance) -> str:
+    """Return the lines that make a model expect this result."""
+    lines = ["", f"faults {{ {'; '.join(found.lattice.list_lines(found.lattice.top))} }}"]
+    lines += filter(None, map(_write_expectation, found.profiles))
+    return "\n".join(lines) + "\n"
+
+
+def describe_budget(profile: Profile, word: str, point: Point) -> str:
+    """Return the budgets that a row of the boundary stands for."""
+    if word == "up to" and point == profile.lattice.top:
+        return "with every budget"
+    text, result = f"{word} {profile.lattice.describe(point)}", profile.evidence[point].result
+    others = profile.count_unknown(result.note) - 1 if result.verdict is Verdict.UNKNOWN else 0
+    return f"{text}, and {many(others, 'other budget')}" if others else text
+
+
+def list_notes(found: Tolerance) -> list[str]:
+    """Return the scope and cost of the result, and the unmet expectations."""
+    lattice = found.lattice
+    notes = [
+        f"{many(len(lattice.points), 'budget')} up to {lattice.describe(lattice.top)}",
+        f"{many(found.checks, 'check')}, {many(found.states, 'state')}",
+    ]
+    if bound := within(found.system):
+        notes.append(f"explored only while {bound}")
+    return notes + [f"expected: {s.expected}; found: {s.found}" for s in found.surprises]
+
+
+def _write_expectation(profile: Profile) -> str | None:
+    if profile.unknown or is_witness(profile.prop):
+        return None
+    return f"expect {profile.prop.name} {describe_pin(profile)}"
+
+
+def render_data(found: Tolerance) -> dict[str, Any]:
+    """Return the `dsmc-tolerance-1` object."""
+    return {
+        **of_job("tolerance", found.job),
+        "spec": found.system.name,
+        "faults": [axis.describe(axis.top) for axis in found.lattice.axes],
+        "within": within(found.system),
+        "checks": found.checks,
+        "states": found.states,
+        "as_expected": not found.surprises,
+        "surprises": [{"expected": s.expected, "found": s.found} for s in found.surprises],
+        "properties": [_render_profile(profile) for profile in found.profiles],
+    }
+
+
+def _render_profile(profile: Profile) -> dict[str, Any]:
+    def list_limits(point: Point) -> list[int | None]:
+        return [axis.limit(n) for axis, n in zip(profile.lattice.axes, point, strict=True)]
+
+    def render_point(point: Point) -> dict[str, Any]:
+        evidence = profile.evidence[point]
+        return {
+            "budget": list_limits(point),
+            "faults": "; ".join(profile.lattice.list_lines(point)),
+            "verdict": evidence.result.verdict.value,
+            "note": evidence.result.note,
+            "checked_at": None if evidence.checked_at is None else list_limits(evidence.checked_at),
+        }
+
+    def render_run(point: Point) -> dict[str, Any]:
+        trace = profile.evidence[point].result.trace
+        return render_point(point) | {"trace": trace and as_data(trace)}
+
+    return {
+        "name": profile.prop.name,
+        "witness": is_witness(profile.prop),
+        "largest": [render_point(point) for point in profile.largest],
+        "smallest": [render_run(point) for point in profile.smallest],
+        "expectation": _write_expectation(profile),
+        "points": [render_point(point) for point in profile.lattice.points],
+    }
+
+
+def render_dot(profile: Profile) -> str:
+    """Return the Hasse diagram of the budgets, coloured by verdict, with the boundary in bold."""
+    lattice, caption = profile.lattice, profile.prop.name
+    boundary = {point for _, point, _ in profile.list_boundary()}
+    points = lattice.points
+    if len(points) > _MAX_DRAWN:
+        caption += f" (the boundary of {len(points):,} budgets)"
+        points = tuple(p for p in points if p in boundary or p in (points[0], lattice.top))
+    lines = [
+        f"graph [label={escape_dot(caption)} labelloc=t rankdir=BT fontname=Helvetica]",
+        'node [shape=box style="rounded,filled" fontname=Helvetica fontsize=11 color="#999999"]',
+        'edge [arrowhead=none color="#999999"]',
+    ]
+    for number, point in enumerate(points):
+        result = profile.evidence[point].result
+        label = escape_dot("\n".join([result.word.upper(), lattice.describe(point, "\n"), ""]))
+        bold = " penwidth=2.5 color=black" if point in boundary else ""
+        lines.append(f'{number} [label={label} fillcolor="{_COLOURS[result.verdict]}"{bold}]')
+        below = {n: p for n, p in enumerate(points[:number]) if is_within(p, point)}
+        for lower, one in below.items():
+            if not any(one != other and is_within(one, other) for other in below.values()):
+                lines.append(f"{lower} -> {number}")
+    return "digraph lattice {\n" + "".join(f"  {line}\n" for line in lines) + "}\n"

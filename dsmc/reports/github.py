@@ -1,0 +1,54 @@
+"""Annotations and the job summary of GitHub Actions."""
+
+from __future__ import annotations
+
+import os
+from collections import Counter
+from collections.abc import Sequence
+from pathlib import Path
+
+from dsmc.base.escaping import escape_workflow_commands
+from dsmc.reports.cases import Case, Finding, Skipped, list_findings
+from dsmc.reports.markdown import render_markdown
+
+_MESSAGE = str.maketrans({"%": "%25", "\r": "%0D", "\n": "%0A"})
+_PROPERTY = _MESSAGE | str.maketrans({":": "%3A", ",": "%2C"})
+#: GitHub shows this many annotations of each level per step, and accepts this many bytes of summary.
+_MAX_ANNOTATIONS = 10
+_MAX_SUMMARY = 1 << 20
+
+
+def render_annotations(cases: Sequence[Case]) -> str:
+    """Return one workflow command for each finding, and a notice if GitHub will not show them all."""
+    findings = list_findings(cases)
+    notices = (
+        f"::notice title=dsmc::only {_MAX_ANNOTATIONS} of {count} {level}s are shown; see the summary\n"
+        for level, count in Counter(finding.level for finding in findings).items()
+        if count > _MAX_ANNOTATIONS
+    )
+    return "".join([*map(_render_command, findings), *notices])
+
+
+def append_summary(cases: Sequence[Case], skipped: Sequence[Skipped]) -> None:
+    """Add the Markdown summary to the job's page, if there is one. Raises `OSError`."""
+    if path := os.environ.get("GITHUB_STEP_SUMMARY"):
+        with Path(path).open("ab") as file:
+            room = _MAX_SUMMARY - os.fstat(file.fileno()).st_size - 1
+            file.write(
+                f"{render_markdown(cases, skipped, room)}\n".encode(errors="backslashreplace")
+            )
+
+
+def relate_to_workspace(name: str) -> Path:
+    """Return a path relative to the job's checkout or the current directory, if it is inside."""
+    path, root = Path(os.path.realpath(name)), Path(os.getenv("GITHUB_WORKSPACE", "")).resolve()
+    return path.relative_to(root) if path.is_relative_to(root) else path
+
+
+def _render_command(finding: Finding) -> str:
+    source, start, _ = finding.span
+    line, column = source.position(start)
+    file = relate_to_workspace(source.name).as_posix().translate(_PROPERTY)
+    place = f"file={file},line={line},col={column},title=dsmc {finding.rule}"
+    message = escape_workflow_commands(finding.text).translate(_MESSAGE)
+    return f"::{finding.level} {place}::{message}\n"

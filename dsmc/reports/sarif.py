@@ -1,0 +1,133 @@
+"""SARIF 2.1.0, for code-scanning services and editors."""
+
+from __future__ import annotations
+
+import hashlib
+import json
+import os
+import re
+from collections.abc import Sequence
+from typing import Any
+from urllib.parse import quote
+
+from dsmc import __version__
+from dsmc.base.diagnostics.codes import CODES, Page
+from dsmc.base.source import Span
+from dsmc.reports.cases import (
+    UNCOVERED,
+    UNDECIDED,
+    UNMET,
+    Case,
+    Finding,
+    Skipped,
+    Status,
+    list_findings,
+)
+from dsmc.reports.github import relate_to_workspace
+
+_RULES = CODES | {
+    UNMET: Page(
+        "unmet expectation",
+        "A verdict or count differs from the model's `expect` line. `dsmc check FILE -m MODEL`"
+        " shows the counterexample, and `dsmc test --update` accepts new counts.",
+    ),
+    UNDECIDED: Page("unknown result", "The check stopped before it reached a verdict."),
+    UNCOVERED: Page(
+        "uncovered violation",
+        "A property is violated, but the model passes because it expects nothing of it. Add an"
+        " `expect` line for the property, or `expect all hold`.",
+    ),
+}
+
+
+def render_sarif(cases: Sequence[Case], skipped: Sequence[Skipped] = ()) -> str:
+    """Return a log with a result for each unmet expectation, error and warning."""
+    findings = list_findings(cases)
+    rules = [_describe_rule(rule) for rule in sorted({finding.rule for finding in findings})]
+    notifications = [
+        {"level": "note", "message": _to_message(f"skipped: {one}")} for one in skipped
+    ]
+    invocation = {
+        "executionSuccessful": all(c.passed or c.status is Status.FAILED for c in cases),
+        "toolExecutionNotifications": notifications,
+    }
+    scopes = {f: case.scope for case in cases for f in case.findings if f.rule not in CODES}
+    run = {
+        "tool": {"driver": {"name": "dsmc", "version": __version__, "rules": rules}},
+        "invocations": [invocation],
+        "columnKind": "unicodeCodePoints",
+        "results": [_describe_finding(finding, scopes.get(finding, "")) for finding in findings],
+        "properties": {"models": [_describe_model(case) for case in cases]},
+    }
+    schema = "https://json.schemastore.org/sarif-2.1.0.json"
+    return json.dumps({"$schema": schema, "version": "2.1.0", "runs": [run]}, indent=1) + "\n"
+
+
+def _to_message(text: str) -> dict[str, str]:
+    """Single braces would be placeholders, and square brackets could form a link."""
+    return {"text": text.replace("{", "{{").replace("}", "}}").replace("](", "\\](")}
+
+
+def _describe_rule(rule: str) -> dict[str, Any]:
+    page = _RULES[rule]
+    return {
+        "id": rule,
+        "shortDescription": _to_message(page.title),
+        "fullDescription": _to_message(page.text),
+        "help": _to_message(page.text),
+    }
+
+
+def _describe_model(case: Case) -> dict[str, Any]:
+    basis = case.basis.as_data() if case.basis else {}
+    codes = [warning["code"] for warning in basis.get("warnings", ())]
+    file = _to_uri(str(case.file))
+    return {
+        "file": file,
+        "model": case.model,
+        "result": case.status.value,
+        **basis,
+        "warnings": codes,
+    }
+
+
+def _describe_finding(finding: Finding, scope: str) -> dict[str, Any]:
+    """The fingerprint leaves out line numbers and counts, so that an alert survives edits."""
+    span = finding.span
+    subject = re.sub(r"(\b|assert_line_)\d+\b", "", finding.message.partition("; found: ")[0])
+    line = span.source.line(span.line).strip()
+    identity = json.dumps([finding.rule, _to_uri(span.source.name), subject, finding.detail, line])
+    result = {
+        "ruleId": finding.rule,
+        "level": finding.level,
+        "message": _to_message(f"{finding.text}\n{scope}".rstrip()),
+        "locations": [_describe_place(span)],
+        "partialFingerprints": {"dsmcFinding/v1": hashlib.sha256(identity.encode()).hexdigest()},
+    }
+    steps = [
+        {
+            "location": _describe_place(place if _is_in_file(place) else span)
+            | {"message": _to_message(title)}
+        }
+        for place, title in finding.steps
+    ]
+    return result | ({"codeFlows": [{"threadFlows": [{"locations": steps}]}]} if steps else {})
+
+
+def _is_in_file(span: Span) -> bool:
+    """Generated steps and those of the prelude have no place in the repository."""
+    return os.path.isfile(span.source.name)  # noqa: PTH113 - never raises
+
+
+def _describe_place(span: Span) -> dict[str, Any]:
+    source, start, end = span
+    keys = ("startLine", "startColumn", "endLine", "endColumn")
+    region = dict(zip(keys, (*source.position(start), *source.position(end)), strict=True))
+    return {
+        "physicalLocation": {"artifactLocation": {"uri": _to_uri(source.name)}, "region": region}
+    }
+
+
+def _to_uri(name: str) -> str:
+    path = relate_to_workspace(name)
+    return path.as_uri() if path.is_absolute() else quote(os.fsencode(path.as_posix()))
