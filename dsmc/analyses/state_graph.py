@@ -14,6 +14,7 @@ from dsmc.base.frozen import Frozen
 from dsmc.base.interpreter import raised_limits
 from dsmc.base.source import NOWHERE
 from dsmc.checker.api import Options, check, compile_job
+from dsmc.engine.judge import is_within
 from dsmc.engine.machine import State
 from dsmc.engine.outcome import Limits
 from dsmc.engine.search import INTERRUPTED
@@ -53,17 +54,13 @@ class _States:
         self.initial = len(waiting)
         for state in waiting:
             for step in self.machine.steps_from(state):
-                if step.target is None or not self._inside(step.target):
+                if step.target is None or not is_within(self.machine, step.target):
                     continue
                 new = step.target not in self.number
                 if self._known(step.target, limit):
                     waiting += [step.target] if new else []
                     edge = (self.number[state], self.number[step.target], step)
                     self.steps.append(edge)
-
-    def _inside(self, state: State) -> bool:
-        within = self.machine.is_within
-        return within is None or bool(within(state))
 
     def _known(self, state: State, limit: int) -> bool:
         """Give a state its number, if there is room for it."""

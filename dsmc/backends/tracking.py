@@ -12,6 +12,7 @@ from typing import TypeAlias, cast
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.limits import poll
 from dsmc.engine.growing import EnoughError, Growing
+from dsmc.engine.judge import is_within
 from dsmc.engine.machine import State
 from dsmc.histories.observers import BROKEN, UNDECIDED, Happening, Memory
 from dsmc.ir.system import Refinement
@@ -50,7 +51,7 @@ class Tracker:
 
     def is_within(self, state: State) -> bool:
         """Does a state satisfy the abstract spec's `explore while`? If not, it takes no internal step."""
-        return self.machine.is_within is None or bool(self.machine.is_within(state))
+        return is_within(self.machine, state)
 
     def advance(self, states: Iterable[State | None], view: View) -> Reached | None:
         """Take one step to a view, and then internal steps. Return None if there are too many states."""

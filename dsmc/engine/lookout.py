@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
+from dsmc.engine.judge import expand, judge_states
 from dsmc.engine.machine import Machine, State
 from dsmc.engine.outcome import Run
 
@@ -24,48 +25,21 @@ class Lookout:
         self._look_at_states((), initial)
         return initial
 
-    def may_go_on(self, state: State) -> bool:
-        """Is the state inside the bound?"""
-        within = self._machine.is_within
-        return within is None or within(state)
-
     def look(self, path: Sequence[State]) -> None:
         """What do the last state and the steps from it decide, also those that are not taken?"""
-        successors: list[State] = []
-        violated: list[int] = []
-        counts = self._machine.expand(path[-1], successors, violated)
-        for number in violated:
+        steps = expand(self._machine, path[-1])
+        for number in steps.violated:
             self._note(number, Run(tuple(path), in_step=True))
-        self._look_at_states(path, successors)
-        self._look_at_steps(path, successors)
-        if self._machine.error not in violated:
-            self._look_at_ends(path, successors, counts)
+        self._look_at_states(path, steps.successors)
+        for number, target in steps.judge_steps(lambda n: self._is_open(n, len(path))):
+            self._note(number, Run(tuple(path), in_step=True, target=target))
+        for number in steps.judge_end(lambda n: self._is_open(n, len(path) - 1)):
+            self._note(number, Run(tuple(path)))
 
     def _look_at_states(self, path: Sequence[State], states: list[State]) -> None:
-        for number, decide in self._machine.state_deciders.items():
-            if self._is_open(number, len(path)):
-                index = decide(states)
-                if index >= 0:
-                    self._note(number, Run((*path, states[index])))
-
-    def _look_at_steps(self, path: Sequence[State], successors: list[State]) -> None:
-        for number, decide in self._machine.step_deciders.items():
-            if self._is_open(number, len(path)):
-                index = decide(path[-1], successors)
-                if index >= 0:
-                    target = successors[index]
-                    self._note(number, Run(tuple(path), in_step=True, target=target))
-
-    def _look_at_ends(
-        self, path: Sequence[State], successors: list[State], counts: tuple[int, int]
-    ) -> None:
-        state = path[-1]
-        ends = (self._machine.rest_deciders, self._machine.stuck_deciders)
-        for count, deciders in zip(counts, ends, strict=True):
-            if deciders and all(successor == state for successor in successors[:count]):
-                for number, violates in deciders.items():
-                    if self._is_open(number, len(path) - 1) and violates(state):
-                        self._note(number, Run(tuple(path)))
+        found = judge_states(self._machine, states, lambda n: self._is_open(n, len(path)))
+        for number, state in found:
+            self._note(number, Run((*path, state)))
 
     def _is_open(self, number: int, steps: int) -> bool:
         """Would a run of so many steps be the shortest for this property?"""

@@ -6,13 +6,14 @@ The same machine gives the same states in the same order, so the same runs, ever
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Hashable, Mapping
+from collections.abc import Callable, Hashable
 from typing import Any, TypeAlias
 
 from dsmc.base.frozen import Frozen, replace
 from dsmc.base.limits import poll
 from dsmc.base.resources import resident_bytes
 from dsmc.engine.growing import EnoughError, Growing
+from dsmc.engine.judge import Expansion, judge_states
 from dsmc.engine.machine import Machine, State
 from dsmc.engine.outcome import NOT_TOLD, Explored, Limits, Pump, Run, Statistics
 from dsmc.engine.pumps import Pumps
@@ -161,16 +162,11 @@ class _Search:
         for number in violated:
             self._decided.setdefault(number, Run((), in_step=True))
         self._initial = len(initial)
-        self._look_outside([state for state in initial if self._outside(state)], None)
-        inside = [state for state in initial if not self._outside(state)]
+        inside = self._keep_inside(initial, None)
         if self._canonical is not None:
             inside = self._first_of_form(inside, self._canonical)
         self.parents = dict.fromkeys(inside)
         return inside
-
-    def _outside(self, state: State) -> bool:
-        within = self._machine.is_within
-        return within is not None and not within(state)
 
     def _level(self, frontier: list[State]) -> list[State]:
         """Expand all states of a level; the new states, in order."""
@@ -190,17 +186,17 @@ class _Search:
             machine.step_deciders or machine.rest_deciders or machine.stuck_deciders
             or machine.is_within
         )  # fmt: skip
-        violated: list[int] = []
         for state in batch:
             poll()
+            violated: list[int] = []
             successors: list[Any] = Growing(self._look_at_made)
             counts = machine.expand(state, successors, violated)
             self._transitions += len(successors)
-            cut_off = machine.error in violated
             if violated:
                 self._note_steps(state, violated)
             if not simple:
-                successors = self._examined(state, successors, counts, cut_off)
+                self._look_at_steps(Expansion(machine, state, successors, violated, *counts))
+                successors = self._keep_inside(successors, state)
             if canonical is not None:
                 successors = self._first_of_form(successors, canonical)
             for successor in successors:
@@ -229,60 +225,36 @@ class _Search:
         wanted = self._wanted - self._limits.aside
         return bool(self.stopped) or (not self._to_the_end and wanted <= self._decided.keys())
 
+    def _is_open(self, number: int) -> bool:
+        return number not in self._decided and number in self._wanted
+
     def _look(self, states: list[State]) -> None:
         """What do the states of a level decide?"""
-        for number, decide in self._machine.state_deciders.items():
-            if number not in self._decided and number in self._wanted:
-                index = decide(states)
-                if index >= 0:
-                    self._decided[number] = Run(self.path(states[index]))
+        for number, state in judge_states(self._machine, states, self._is_open):
+            self._decided[number] = Run(self.path(state))
         self._look_for_pumps(states)
 
     def _note_steps(self, state: State, violated: list[int]) -> None:
         for number in violated:
             if number not in self._decided:
                 self._decided[number] = Run(self.path(state), in_step=True)
-        violated.clear()
 
-    def _examined(
-        self, state: State, successors: list[Any], counts: tuple[int, int], cut_off: bool
-    ) -> list[Any]:
-        """Check what steps and states at rest decide; the successors inside the bound. A state with a
-        step that has no result (`cut_off`) is not at rest.
-        """
-        for number, decide in self._machine.step_deciders.items():
-            if number not in self._decided and number in self._wanted:
-                index = decide(state, successors)
-                if index >= 0:
-                    target = successors[index]
-                    self._decided[number] = Run(self.path(state), in_step=True, target=target)
-        ends = (self._machine.rest_deciders, self._machine.stuck_deciders)
-        for count, deciders in zip(counts, ends, strict=True):
-            if (
-                deciders
-                and not cut_off
-                and all(successor == state for successor in successors[:count])
-            ):
-                self._look_at_end(state, deciders)
-        outside = [s for s in successors if self._outside(s)]
+    def _look_at_steps(self, steps: Expansion) -> None:
+        for number, target in steps.judge_steps(self._is_open):
+            self._decided[number] = Run(self.path(steps.state), in_step=True, target=target)
+        for number in steps.judge_end(self._is_open):
+            self._decided[number] = Run(self.path(steps.state))
+
+    def _keep_inside(self, states: list[State], parent: State | None) -> list[State]:
+        """Return the states that satisfy the state constraint. The others are only checked."""
+        within = self._machine.is_within
+        outside = [state for state in states if not within(state)] if within else []
         if not outside:
-            return successors
-        self._look_outside(outside, state)
-        return [s for s in successors if not self._outside(s)]
-
-    def _look_at_end(self, state: State, deciders: Mapping[int, Callable[[Any], bool]]) -> None:
-        for number, violates in deciders.items():
-            if number not in self._decided and number in self._wanted and violates(state):
-                self._decided[number] = Run(self.path(state))
-
-    def _look_outside(self, states: list[State], parent: State | None) -> None:
-        """States beyond the bound are checked, but not kept."""
-        for number, decide in self._machine.state_deciders.items():
-            if states and number not in self._decided and number in self._wanted:
-                index = decide(states)
-                if index >= 0:
-                    before = self.path(parent) if parent is not None else ()
-                    self._decided[number] = Run((*before, states[index]))
+            return states
+        for number, state in judge_states(self._machine, outside, self._is_open):
+            before = self.path(parent) if parent is not None else ()
+            self._decided[number] = Run((*before, state))
+        return list(filter(within, states))
 
     def path(self, state: State) -> tuple[State, ...]:
         """The states from an initial one to this one."""

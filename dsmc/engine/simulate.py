@@ -16,6 +16,7 @@ from typing import Any, NamedTuple, Protocol, TypeAlias
 from dsmc.base.frozen import Frozen
 from dsmc.base.limits import poll
 from dsmc.engine.growing import EnoughError, Growing
+from dsmc.engine.judge import is_within
 from dsmc.engine.lookout import Lookout
 from dsmc.engine.machine import Machine, State
 from dsmc.engine.outcome import Engine, Run
@@ -256,7 +257,7 @@ class _Runs:
         """Is there time left, and is the state inside the bound?"""
         if self._bounds.left <= 0:
             self.stopped = self._bounds.met()
-        return not self.stopped and self._lookout.may_go_on(state)
+        return not self.stopped and is_within(self._machine, state)
 
     def _look(self, made: list[Any]) -> None:
         """May there be more initial states, or steps from a state?"""

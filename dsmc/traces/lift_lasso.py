@@ -15,6 +15,7 @@ from dsmc.backends.python.forms import forms
 from dsmc.backends.python.graph import build
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
+from dsmc.engine.judge import expand
 from dsmc.engine.liveness.asked import conditions_of
 from dsmc.engine.machine import State
 from dsmc.engine.outcome import Limits, Run
@@ -114,7 +115,5 @@ def _dive(machine: PythonMachine, start: State, is_above: Callable[[State], bool
         state = stack.pop()
         if state not in selected and is_above(state):
             selected.add(state)
-            successors: list[Any] = []
-            machine.expand(state, successors, [])
-            stack += reversed(successors)
+            stack += reversed(expand(machine, state).successors)
     return selected

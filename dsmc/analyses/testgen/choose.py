@@ -16,6 +16,7 @@ from dsmc.base.limits import poll
 from dsmc.checker.api import MOST_ALIKE
 from dsmc.checker.coverage.instrument import Instrument
 from dsmc.checker.coverage.points import Point, marked
+from dsmc.engine.judge import expand, is_within
 from dsmc.engine.machine import State
 from dsmc.engine.simulate import SCHEDULERS, Bounds, Choice, Plan
 from dsmc.engine.splitmix import SplitMix
@@ -130,21 +131,12 @@ class _Walker:
     def _is_good(self, state: State) -> bool:
         """Is the state within the bound, and does it satisfy every property of states?"""
         machine = self._machine
-        if machine.is_within and not machine.is_within(state):
+        if not is_within(machine, state) or any(
+            decide([state]) >= 0 for decide in self._invariants
+        ):
             return False
-        if any(decide([state]) >= 0 for decide in self._invariants):
-            return False
-        ends = machine.rest_deciders, machine.stuck_deciders
-        if not any(ends):
-            return True
-        successors: list[State] = []
-        counts = machine.expand(state, successors, [])
-        return not any(
-            violates(state)
-            for count, deciders in zip(counts, ends, strict=True)
-            if all(successor == state for successor in successors[:count])
-            for violates in deciders.values()
-        )
+        has_ends = machine.rest_deciders or machine.stuck_deciders
+        return not (has_ends and list(expand(machine, state).judge_end(lambda _: True)))
 
 
 class _Option(NamedTuple):

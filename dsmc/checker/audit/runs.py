@@ -11,6 +11,7 @@ from dsmc.backends.python.machine import PythonMachine, RawStep
 from dsmc.base.frozen import Frozen
 from dsmc.checker.audit.effort import Effort
 from dsmc.engine.growing import EnoughError
+from dsmc.engine.judge import is_within
 from dsmc.engine.lookout import Lookout
 from dsmc.engine.machine import State
 from dsmc.engine.outcome import Run
@@ -63,7 +64,7 @@ def take_runs(machine: PythonMachine, claims: frozenset[int], effort: Effort, se
             path = [random.choice(initial)]
             for step in range(_FIRST_DEPTH + number):
                 effort.spend(_CHOICE_COST)
-                actions = list_actions(path) if lookout.may_go_on(path[-1]) else []
+                actions = list_actions(path) if is_within(machine, path[-1]) else []
                 if not actions:
                     break
                 choices = [Choice(n, n, target) for n, _, _, target in map(random.choice, actions)]

@@ -9,6 +9,7 @@ from typing import Any
 from dsmc.backends.python.machine import PythonMachine, TracedStep
 from dsmc.checker.cache.store import Store
 from dsmc.checker.results import Result
+from dsmc.engine.judge import is_within
 from dsmc.engine.lookout import Lookout
 from dsmc.engine.machine import State
 from dsmc.engine.outcome import Run, Verdict
@@ -65,7 +66,7 @@ def _taken(machine: PythonMachine, number: int, steps: Any) -> Run | None:
     lookout = Lookout(machine, frozenset((number,)))
     paths: list[tuple[State, ...]] = [(state,) for state in lookout.start()]
     for name, labels in [*steps, ("", ())]:
-        paths = [path for path in paths if lookout.may_go_on(path[-1])][:_MOST]
+        paths = [path for path in paths if is_within(machine, path[-1])][:_MOST]
         for path in paths:
             lookout.look(path)
         paths = [

@@ -8,6 +8,7 @@ from dsmc.backends.python.machine import PythonMachine
 from dsmc.checker.lineage.gates import Run
 from dsmc.checker.lineage.schedule import Schedule
 from dsmc.engine import outcome
+from dsmc.engine.judge import expand
 from dsmc.ir import expr as x
 from dsmc.ir import system as y
 from dsmc.ir import temporal as f
@@ -74,9 +75,4 @@ class Judge:
 
     def is_at_rest(self, run: Run) -> bool:
         """Is there no work left in the end?"""
-        last = run.states[-1]
-        successors: list[object] = []
-        violated: list[int] = []
-        work, _ = self._machine.expand(last, successors, violated)
-        is_cut_off = self._machine.error in violated
-        return not is_cut_off and all(after == last for after in successors[:work])
+        return expand(self._machine, run.states[-1]).is_quiescent

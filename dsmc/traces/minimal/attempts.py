@@ -8,6 +8,7 @@ from typing import NamedTuple
 
 from dsmc.backends.python.machine import PythonMachine, TracedStep
 from dsmc.base.frozen import Frozen
+from dsmc.engine.judge import is_within
 from dsmc.engine.machine import State
 from dsmc.engine.outcome import Run
 from dsmc.ir.system import Property
@@ -118,8 +119,7 @@ class Attempts:
         return self._known[key]
 
     def _taken(self, state: State, act: Act) -> Iterable[tuple[State, Act]]:
-        within = self.machine.is_within
-        if within is not None and not within(state):
+        if not is_within(self.machine, state):
             return
         for step in self.machine.steps_from(state, [self._actions[act.action]]):
             if step.target is not None and step.labels == act.labels:

@@ -6,6 +6,7 @@ from typing import Protocol, TypeAlias
 
 from dsmc.backends.python.machine import PythonMachine, TracedStep
 from dsmc.base.frozen import replace
+from dsmc.engine.judge import expand
 from dsmc.engine.machine import State
 from dsmc.engine.outcome import Run
 from dsmc.ir.system import Temporal
@@ -60,10 +61,8 @@ class _Decided:
         return run if run and decides(self._machine, self._number, run) else None
 
     def _by_step(self, path: Path) -> Run | None:
-        successors: list[State] = []
-        self._machine.expand(path[-1], successors, [])
-        index = self._machine.step_deciders[self._number](path[-1], successors)
-        return Run(path, in_step=True, target=successors[index]) if index >= 0 else None
+        steps = expand(self._machine, path[-1]).judge_steps(lambda n: n == self._number)
+        return next((Run(path, in_step=True, target=target) for _, target in steps), None)
 
 
 class _Lasso:

@@ -7,6 +7,7 @@ from contextlib import suppress
 from dsmc.backends.c.search.driver import OUTSIDE, STATE, LostError, StateSpace
 from dsmc.backends.python.forms import forms
 from dsmc.backends.python.machine import PythonMachine
+from dsmc.engine.judge import expand, is_within
 from dsmc.engine.machine import State
 from dsmc.engine.outcome import Run
 from dsmc.engine.search import explore
@@ -49,14 +50,10 @@ class Told:
         return Run((self._first_outside(prop, self._machine.initial()[0]),))
 
     def _beyond(self, prop: int, state: State) -> State:
-        successors: list[State] = []
-        self._machine.expand(state, successors, [])
-        return self._first_outside(prop, successors)
+        return self._first_outside(prop, expand(self._machine, state).successors)
 
     def _first_outside(self, prop: int, states: list[State]) -> State:
-        within = self._machine.is_within
-        assert within is not None
-        outside = [state for state in states if not within(state)]
+        outside = [state for state in states if not is_within(self._machine, state)]
         return outside[self._machine.state_deciders[prop](outside)]  # type: ignore[no-any-return]
 
     def _ended(self, prop: int, path: list[State]) -> Run:
@@ -66,12 +63,9 @@ class Told:
             return Run(tuple(path))
         if prop not in machine.step_deciders:
             return Run(tuple(path), in_step=True)
-        successors: list[State] = []
-        machine.expand(path[-1], successors, [])
-        index = machine.step_deciders[prop](path[-1], successors)
-        if index < 0:  # what another state's step did before it failed
-            raise LostError
-        return Run(tuple(path), in_step=True, target=successors[index])
+        for _, target in expand(machine, path[-1]).judge_steps(lambda n: n == prop):
+            return Run(tuple(path), in_step=True, target=target)
+        raise LostError  # what another state's step did before it failed
 
     def found_again(self, lost: frozenset[int]) -> dict[int, Run]:
         """The runs that the reference finds to what was decided where names are not alike."""
