@@ -15,8 +15,10 @@ from dsmc.checker.bounded import asked, follower, refusal, report_run, run_of, t
 from dsmc.checker.expectations import refuse_unknown, unexpected
 from dsmc.checker.explicit.verdicts import SAFETY_REFINEMENT
 from dsmc.checker.results import Result, Surprise, refuse_no_start
+from dsmc.engine.judge import expand, is_within
 from dsmc.engine.machine import State
 from dsmc.engine.outcome import Run, Verdict
+from dsmc.engine.sampling import list_nearest
 from dsmc.engine.search import INTERRUPTED
 from dsmc.engine.stop import stop_of
 from dsmc.frontend.project import Job
@@ -139,19 +141,11 @@ def _guessed(machine: PythonMachine, sample: list[State]) -> tuple[list[Candidat
 
 def _sampled(machine: PythonMachine) -> list[State]:
     """The first reachable states, level by level."""
-    initial, _ = machine.initial()
-    within = machine.is_within or (lambda _: True)
-    found = dict.fromkeys(initial[:_SAMPLE])
-    for state in (waiting := list(found)):
-        if len(found) >= _SAMPLE:
-            break
-        successors: list[State] = []
-        if within(state):
-            machine.expand(state, successors, [])
-        new = [one for one in dict.fromkeys(successors) if one not in found]
-        found.update(dict.fromkeys(new))
-        waiting += new
-    return list(found)[:_SAMPLE]
+
+    def list_successors(state: State) -> list[State]:
+        return expand(machine, state).successors if is_within(machine, state) else []
+
+    return list_nearest(machine.initial()[0], list_successors, _SAMPLE)[:_SAMPLE]
 
 
 # ---------------------------------------------------------------- what is told

@@ -7,14 +7,17 @@ import time
 from collections import defaultdict
 from collections.abc import Iterator
 from contextlib import suppress
+from itertools import islice
 
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
 from dsmc.base.limits import LimitReached
 from dsmc.checker.options import Explosion, Report
 from dsmc.engine.growing import some_of
+from dsmc.engine.judge import is_within
 from dsmc.engine.machine import State
 from dsmc.engine.outcome import Verdict
+from dsmc.engine.sampling import repeat_walks
 from dsmc.engine.splitmix import SplitMix
 from dsmc.engine.stop import Cause
 from dsmc.ir import system as y
@@ -56,8 +59,7 @@ class _Sampler:
 
     def _expand(self, state: State) -> list[tuple[str, list[State]]]:
         """Return the fault (if any) and the successors of each enabled action."""
-        is_within = self._machine.is_within
-        if is_within is not None and not is_within(state):
+        if not is_within(self._machine, state):
             return []
         steps = []
         for action, run in self._actions:
@@ -67,16 +69,17 @@ class _Sampler:
 
     def walk(self) -> set[State]:
         random, end = SplitMix(0), time.perf_counter() + _SAMPLE_SECONDS
+
+        def choose_action(state: State) -> list[State]:
+            steps = self._expand(state)
+            return random.choice(steps)[1] if steps else []
+
+        walks = repeat_walks(self._initial, choose_action, random, _WALK_LENGTH)
         sample: set[State] = set()
-        steps: list[tuple[str, list[State]]] = []
-        for count in range(_SAMPLE_STATES):
-            state = random.choice(
-                random.choice(steps)[1] if steps and count % _WALK_LENGTH else self._initial
-            )
+        for state in islice(walks, _SAMPLE_STATES):
             sample.add(state)
             if time.perf_counter() > end:
                 break
-            steps = self._expand(state)
         return sample
 
     def count_values(self, sample: set[State]) -> tuple[tuple[str, int], ...]:

@@ -6,7 +6,9 @@ main search. Passing a point violates an assertion there, and every reduction pr
 
 from __future__ import annotations
 
+import functools
 from collections.abc import Iterable
+from itertools import islice
 
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
@@ -18,7 +20,10 @@ from dsmc.checker.explicit.checking import Check
 from dsmc.checker.findings import Outcome
 from dsmc.checker.options import Report
 from dsmc.engine.growing import some_of
+from dsmc.engine.judge import is_within
+from dsmc.engine.machine import State
 from dsmc.engine.outcome import Limits
+from dsmc.engine.sampling import repeat_walks, sample_successors
 from dsmc.engine.splitmix import SplitMix
 from dsmc.engine.stop import Cause, cause_of
 from dsmc.frontend.lower import lower
@@ -83,16 +88,17 @@ def list_possible(system: y.System) -> set[int]:
 def _walk(machine: PythonMachine, made: Instrumented, steps: int) -> dict[int, Point]:
     """Return the points that seeded random walks do not pass."""
     left = {n: point for point, n in made.points}
-    random, initial = SplitMix(0, 0), some_of(machine.initial)
-    choices: list[object] = []
-    for step in range(steps if initial else 0):
-        state = random.choice(choices if choices and step % _WALK_LENGTH else initial)
-        passed: list[int] = []
-        choices = []
-        if machine.is_within is None or machine.is_within(state):
-            choices = some_of(lambda out: machine.expand(state, out, passed))  # noqa: B023
-        for number in passed:
-            left.pop(number, None)
+    passed: list[int] = []
+
+    @functools.lru_cache(1)
+    def expand(state: State) -> list[State]:
+        return sample_successors(machine, state, passed) if is_within(machine, state) else []
+
+    walks = repeat_walks(some_of(machine.initial), expand, SplitMix(0), _WALK_LENGTH)
+    for state in islice(walks, steps):
+        expand(state)
+        while passed:
+            left.pop(passed.pop(), None)
         if not left:
             break
     return left

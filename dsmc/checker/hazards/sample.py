@@ -10,8 +10,10 @@ from typing import Any
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
 from dsmc.engine.growing import LOOK, some_of
+from dsmc.engine.judge import is_within
 from dsmc.engine.liveness.formula import may_be
 from dsmc.engine.machine import State
+from dsmc.engine.sampling import walk
 from dsmc.engine.splitmix import SplitMix
 from dsmc.ir import system as y
 from dsmc.ir.width import most_choices
@@ -88,26 +90,28 @@ class Sample:
         self._is_truncated = len(made) >= LOOK
         self._parents = dict.fromkeys(made)
         queue, queued = deque(self._parents), set(made)
-        walk = self._walk(made)
+        walks = self._walk(made)
         while queue and self._steps_left > 0:
             new = [state for state in self._expand(queue.popleft()) if state not in queued]
             queued.update(new)
             queue.extend(new)
-            next(walk)
+            next(walks)
             yield True
         self.complete = not (queue or self._is_truncated)
 
     def _walk(self, initial: list[State]) -> Iterator[None]:
         """Every second walk avoids faults where it can, because they end most runs early."""
         random = SplitMix(0)
+
+        def avoid_faults(state: State) -> Sequence[State]:
+            return self.list_faultless(state) or self._expand(state)
+
         while True:
-            state, avoids_faults = random.choice(initial), random.below(2)
-            for _ in range(_WALK_LENGTH):
-                successors = self._expand(state)
+            first = random.choice(initial)
+            states = walk(first, avoid_faults if random.below(2) else self._expand, random)
+            for state, _ in zip(states, range(_WALK_LENGTH), strict=False):
+                self._expand(state)
                 yield None
-                if not successors:
-                    break
-                state = random.choice((avoids_faults and self.list_faultless(state)) or successors)
 
     def _expand(self, state: State) -> list[State]:
         if state not in self._successors:
@@ -117,8 +121,7 @@ class Sample:
             def generate(out: list[Any]) -> None:
                 ends[:] = self.machine.expand(state, out, violated)
 
-            is_within = self.machine.is_within is None or self.machine.is_within(state)
-            made = some_of(generate) if is_within else []
+            made = some_of(generate) if is_within(self.machine, state) else []
             self.violated.update(violated)
             self._is_truncated |= len(made) >= LOOK
             self._steps_left -= max(len(made), self._least_charge)

@@ -9,7 +9,6 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterator
 from itertools import groupby
-from typing import Any
 
 from dsmc.backends.python.machine import Facts, PythonMachine
 from dsmc.base.caching import cached_property
@@ -17,8 +16,9 @@ from dsmc.base.diagnostics import Diagnostic, Note
 from dsmc.base.frozen import replace
 from dsmc.checker.hazards.enabled import inline_guard, quantify
 from dsmc.checker.hazards.sample import SAMPLE_STEPS, Sample, build_machine, is_true
-from dsmc.engine.growing import LOOK, some_of
+from dsmc.engine.growing import LOOK
 from dsmc.engine.machine import State
+from dsmc.engine.sampling import sample_successors
 from dsmc.frontend.lower.clocks import TICK
 from dsmc.ir import expr as x
 from dsmc.ir import system as y
@@ -105,7 +105,7 @@ class _Group:
         floor = self._steps_left - _CLOSURE_STEPS
         while stack:
             errors: list[int] = []
-            successors: list[Any] = some_of(lambda out: machine.expand(stack.pop(), out, errors))  # noqa: B023
+            successors = sample_successors(machine, stack.pop(), errors)
             self._steps_left -= len(successors) + 1
             if self._steps_left < floor or len(successors) >= LOOK or machine.error in errors:
                 return []

@@ -6,12 +6,14 @@ its search would go on until a limit ends it.
 
 from __future__ import annotations
 
-import functools
+from itertools import islice
 
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.engine.growing import some_of
+from dsmc.engine.judge import is_within
 from dsmc.engine.machine import State
 from dsmc.engine.outcome import Run
+from dsmc.engine.sampling import sample_successors, walk
 from dsmc.engine.splitmix import SplitMix
 from dsmc.ir import types as t
 
@@ -25,22 +27,20 @@ def find_filling_run(machine: PythonMachine) -> Run | None:
     system = machine.system
     watched = [v for v in system.variables if not (t.fixed(v.type) or v.name in system.channels)]
     initial = some_of(machine.initial) if watched else []
-    for walk in range(_WALKS if initial else 0):
-        random = SplitMix(0, walk)
+
+    def list_moves(state: State) -> list[State]:
+        successors = sample_successors(machine, state) if is_within(machine, state) else []
+        return [other for other in successors if other != state]
+
+    for number in range(_WALKS if initial else 0):
+        random = SplitMix(0, number)
         states = [random.choice(initial)]
-        while len(states) < _LONGEST and (successors := _list_successors(machine, states[-1])):
-            states.append(random.choice(successors))
-            values = machine.decode(states[-1])
+        for state in islice(walk(states[0], list_moves, random), 1, _LONGEST):
+            states.append(state)
+            values = machine.decode(state)
             if any(_measure(v.type, values[v.name]) >= _LARGE for v in watched):
                 return Run(tuple(states))
     return None
-
-
-def _list_successors(machine: PythonMachine, state: State) -> list[State]:
-    if machine.is_within and not machine.is_within(state):
-        return []
-    expand = functools.partial(machine.expand, state)
-    return [other for other in some_of(lambda out: expand(out, [])) if other != state]
 
 
 def _measure(of: t.Type, value: t.Value) -> int:

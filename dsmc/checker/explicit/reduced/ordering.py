@@ -4,12 +4,15 @@ from __future__ import annotations
 
 import functools
 from collections.abc import Callable, Sequence
+from itertools import islice
 
 from dsmc.backends.python.guided import GuidedMachine
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
 from dsmc.engine.doubts import blame
 from dsmc.engine.growing import some_of
+from dsmc.engine.machine import State
+from dsmc.engine.sampling import list_nearest, sample_successors, walk
 from dsmc.engine.splitmix import SplitMix
 from dsmc.ir.expr import TRUE
 from dsmc.ir.system import System
@@ -164,37 +167,25 @@ def half_of(left: Callable[[], float | None]) -> Callable[[], None]:
 
 def first_states(machine: PythonMachine) -> list[Values]:
     """The states that are nearest."""
-    found = dict.fromkeys(some_of(machine.initial))
-    waiting = list(found)
-    for state in waiting:
-        if len(found) >= _FIRST:
-            break
-        successors = some_of(functools.partial(_expand, machine, state))
-        new = [s for s in dict.fromkeys(successors) if s not in found]
-        found.update(dict.fromkeys(new))
-        waiting += new
-    return [machine.decode(state) for state in found]
-
-
-def _expand(machine: PythonMachine, state: object, successors: list[object]) -> None:
-    machine.expand(state, successors, [])
+    successors = functools.partial(sample_successors, machine)
+    return list(map(machine.decode, list_nearest(some_of(machine.initial), successors, _FIRST)))
 
 
 def _states_on_walks(machine: PythonMachine, tick: Callable[[], object]) -> list[Values]:
     """Some states near and far: what can be left out of the first steps says little of the rest."""
-    found: dict[object, None] = {}
+    found: dict[State, None] = {}
     initial = list(dict.fromkeys(some_of(machine.initial)))
-    for walk in range(_WALKS if initial else 0):
+
+    def list_moves(state: State) -> list[State]:
+        return [s for s in dict.fromkeys(sample_successors(machine, state)) if s != state]
+
+    for number in range(_WALKS if initial else 0):
         tick()
-        random = SplitMix(0, walk)
-        state = random.choice(initial)
-        for _ in range(_LONGEST):
+        random = SplitMix(0, number)
+        for state in islice(walk(random.choice(initial), list_moves, random), _LONGEST):
             found[state] = None
-            successors = some_of(functools.partial(_expand, machine, state))
-            elsewhere = [s for s in dict.fromkeys(successors) if s != state]
-            if not elsewhere or len(found) >= _FIRST:
+            if len(found) >= _FIRST:
                 break
-            state = random.choice(elsewhere)
     return [machine.decode(state) for state in list(found)[:: max(1, len(found) // _SAMPLE)]]
 
 
