@@ -4,8 +4,6 @@ from __future__ import annotations
 
 import gc
 import os
-import zlib
-from collections import defaultdict
 from collections.abc import Callable
 from pathlib import Path
 
@@ -19,7 +17,13 @@ from dsmc.checker.api import Options, Report, check, compile_job, load
 from dsmc.engine.outcome import Limits
 from dsmc.frontend.project import Overrides
 from dsmc.ir.system import System
-from tests.support.common import IMPATIENT, is_evening
+from tests.support.common import IMPATIENT
+from tests.support.tiers import (  # noqa: F401 - hooks
+    pytest_addoption,
+    pytest_collection_modifyitems,
+    pytest_configure,
+    pytest_terminal_summary,
+)
 
 # Show both sides of a failed assertion in these modules too.
 pytest.register_assert_rewrite(
@@ -49,58 +53,10 @@ settings.register_profile(
 settings.load_profile("dsmc")
 
 
-def pytest_addoption(parser: pytest.Parser) -> None:
-    parser.addoption(
-        "--tier",
-        choices=("quick", "slow", "all"),
-        help="the tests to run (default: quick, or all with the profile `many`)",
-    )
-
-
-def pytest_configure(config: pytest.Config) -> None:
-    config.addinivalue_line("markers", "slow: runs in `make test-slow`")
-    config.addinivalue_line("markers", "sampled: two thirds of its cases run in `make test-slow`")
-
-
-def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
-    dropped = _find_duplicate_models(items)
-    tier = config.getoption("tier") or ("all" if is_evening() else "quick")
-    if tier != "all":
-        slow = _find_slow(items)
-        dropped |= slow if tier == "quick" else set(items) - slow
-    config.hook.pytest_deselected(items=[*dropped])
-    items[:] = [item for item in items if item not in dropped]
-
-
 def pytest_collection_finish() -> None:
     """Keep the garbage collector from scanning the collected tests and models again."""
     gc.collect()
     gc.freeze()
-
-
-def _find_slow(items: list[pytest.Item]) -> set[pytest.Item]:
-    """Return the slow tests and two thirds of the cases of each sampled test and model file."""
-    found = {item for item in items if item.get_closest_marker("slow")}
-    cases = defaultdict(list)
-    for item in items:
-        if item.get_closest_marker("sampled"):
-            cases[item.nodeid.partition("[")[0]].append(item)
-        elif item.path.suffix == ".dsm":
-            cases[item.path.name].append(item)
-    for group in cases.values():
-        group.sort(key=lambda item: zlib.crc32(item.nodeid.encode()))
-        found.update(group[(len(group) + 2) // 3 :])
-    return found
-
-
-def _find_duplicate_models(items: list[pytest.Item]) -> set[pytest.Item]:
-    """Return the models that `test_counterexamples` checks anyway."""
-    models = {
-        f"test_counterexamples[{item.path.stem}-{item.name}]": item
-        for item in items
-        if item.path.suffix == ".dsm"
-    }
-    return {models[item.name] for item in items if item.name in models}
 
 
 @pytest.fixture(autouse=True)
