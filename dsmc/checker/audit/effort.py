@@ -15,7 +15,7 @@ _PER_ACTION = 400
 _TRANSITIONS_PER_STEP = 1_000
 #: A check that began without reductions has spent about a second. That pays for this many more steps,
 #: less the cost of compiling each action for the tests. The analysis of rounds takes another second.
-_ESCALATED, _COMPILING, _SORTED = 40_000, 2_000, 50_000
+_ESCALATED, _COMPILING, _SORTED = 40_000, 3_000, 35_000
 
 
 def scale_effort(system: System, transitions: int = 0) -> int:

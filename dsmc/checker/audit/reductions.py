@@ -51,7 +51,7 @@ def audit_reductions(parts: Sequence[Reduced], steps: int, seed: int = 0) -> Tes
 
     def get_stepper(system: System) -> Stepper:
         if id(system) not in steppers:
-            steppers[id(system)] = Stepper(system, effort)
+            steppers[id(system)] = Stepper(system, effort, steppers.values())
         return steppers[id(system)]
 
     by_switch, outcomes = Counter[str](), Counter[bool]()

@@ -16,7 +16,7 @@ from dsmc.engine.growing import LOOK, EnoughError, Growing, some_of
 from dsmc.engine.machine import State
 from dsmc.ir import system as y
 from dsmc.ir import types as t
-from dsmc.ir.expr import conjunction
+from dsmc.ir.expr import TRUE, conjunction
 
 _GENERATED = (y.Storage.LOCAL, y.Storage.CONTROL, y.Storage.INTERNAL)
 #: The shares of the values that are replaced in a random state.
@@ -32,9 +32,12 @@ class MismatchError(Exception):
 class Stepper:
     """A system in the reference engine, one action at a time. Actions are numbers, properties names."""
 
-    def __init__(self, system: y.System, effort: Effort) -> None:
+    def __init__(self, system: y.System, effort: Effort, earlier: Iterable[Stepper] = ()) -> None:
         self.system = system
         self.effort = effort
+        #: Compiling is most of the cost, so systems with the same variables and functions share it.
+        alike = (one for one in earlier if _get_context(one.system) == _get_context(system))
+        self._compiled: dict[y.Action, ByAction] = next((one._compiled for one in alike), {})
         self.names = [prop.name for prop in system.properties]
         self.every = range(len(system.actions))
         within = conjunction([system.within, system.expanded])
@@ -55,7 +58,10 @@ class Stepper:
 
     @functools.cached_property
     def _actions(self) -> list[ByAction]:
-        return PythonMachine(self.system).apart()
+        if new := tuple(action for action in self.system.actions if action not in self._compiled):
+            compiled = PythonMachine(replace(self.system, actions=new)).apart()
+            self._compiled.update(zip(new, compiled, strict=True))
+        return [self._compiled[action] for action in self.system.actions]
 
     @functools.cached_property
     def initial(self) -> list[State]:
@@ -149,3 +155,8 @@ class Stepper:
             if is_decided:
                 decided.add(name)
         return decided
+
+
+def _get_context(system: y.System) -> y.System:
+    """Return what the code of an action depends on."""
+    return replace(system, init=(), actions=(), expanded=TRUE)
