@@ -202,10 +202,15 @@ def test_a_check_continues_without_a_wrong_encoding(spec, widened_none, monkeypa
     assert "D820" in [warning.code for warning in report.warnings]
 
 
-def test_a_check_continues_without_a_reduction_that_loses_runs(spec, monkeypatch):
+@pytest.mark.parametrize(
+    ("large", "failure"),
+    [(0, "contradicts the verdict on `small`"), (1_000, "reduced system misses")],
+)
+def test_a_check_continues_without_a_reduction_that_loses_runs(spec, monkeypatch, large, failure):
     def drop_last_action(system):
         return replace(system, actions=system.actions[:-1])
 
+    monkeypatch.setattr("dsmc.checker.explicit.auditing._LARGE", large)
     monkeypatch.setattr(passes, "without_losses", drop_last_action)
     monkeypatch.delenv(STRICT)
     (job,) = load(
@@ -219,4 +224,4 @@ def test_a_check_continues_without_a_reduction_that_loses_runs(spec, monkeypatch
     report = check(job, replace(REDUCED, reductions=at_once(only("late"))))
     assert words(report) == {"small": "violated", "tame": "holds"}
     assert report.result("small").steps == 5
-    assert "verdict on `small`" in report.warnings[0].message
+    assert failure in report.warnings[0].message

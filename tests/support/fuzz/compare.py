@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import functools
+import os
 import traceback
 from dataclasses import dataclass
 from pathlib import Path
@@ -143,6 +144,7 @@ def _configure(way):
         to_the_end=False,
         engine="python" if "python" in way.options else "auto",
         minimise="full" in way.options,
+        audit_length=int(os.environ.get("FUZZ_AUDIT_LENGTH", "1")),
     )
 
 

@@ -51,8 +51,8 @@ class Trial:
 
 
 def prepare_process():
-    """Make defects of reductions raise, and use no cache. Workers inherit these settings."""
-    os.environ.update(DSMC_CACHE="", DSMC_STRICT_REDUCTIONS="1")
+    """Make defects of reductions raise, audit at length, and use no cache. Workers inherit this."""
+    os.environ.update(DSMC_CACHE="", DSMC_STRICT_REDUCTIONS="1", FUZZ_AUDIT_LENGTH="5")
     gc.set_threshold(100_000)
     raise_interpreter_limits()
 
