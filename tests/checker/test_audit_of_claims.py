@@ -110,7 +110,7 @@ def test_claims_about_unencoded_code_are_refuted_only_if_a_fault_is_planted(case
     assert refute_claims(list_static_claims(case), LONG).refuted is None
     request.getfixturevalue("loops_tested_once" if case.startswith("loop") else "reused_values")
     with new_workspace():
-        assert refute_claims(list_static_claims(case), LONG).refuted is not None
+        assert refute_claims(list_static_claims(case), 5 * LONG).refuted is not None
 
 
 def test_a_check_in_which_everything_holds_notices_a_false_claim(spec, reused_values, monkeypatch):

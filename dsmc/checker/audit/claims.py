@@ -76,8 +76,9 @@ def _is_delicate(claim: c.Claim) -> bool:
     match claim:
         case c.After(_, _, c.Evaluates(e)):
             return any(isinstance(part, x.Global) and not t.fixed(part.type) for part in x.walk(e))
-        case c.Within(step):
-            return any(isinstance(statement, s.While) for statement in s.walk(step))
+        case c.Within(step, conditions):
+            loops = tuple(statement for statement in s.walk(step) if isinstance(statement, s.While))
+            return not dict(conditions).keys().isdisjoint(s.walk(loops))
     return False
 
 
