@@ -213,7 +213,13 @@ class Properties:
         texts = rare[: draft.choose(witnesses)]
         if literals is None and draft.chance(0.65):
             texts = self._find_cover(self._sample.all, _COVER)
-        for text in texts + [missed] * (not texts or draft.chance(0.5)):
+        if not texts or draft.chance(0.5):
+            texts.append(missed)
+        elif (
+            literals is None
+        ):  # only a proof is audited, and no over-approximation can spoil this one
+            texts.append(f"{texts[0]} and not ({texts[0]})")
+        for text in texts:
             if draft.chance(0.3):
                 yield f"reachable {draft.name('p')} {{ {text} }}"
             else:
