@@ -19,6 +19,7 @@ from dsmc.engine.stop import Cause, cause_of
 from dsmc.ir import system as y
 from dsmc.reduce.monitors.rewrite import add_monitors
 from dsmc.reduce.plan import NO_REDUCTIONS, SWITCHES, Reductions, at_once
+from dsmc.smt.workspace import new_workspace
 from tests.support.fuzz import independent
 from tests.support.generator import load_text
 from tests.support.generator.properties import STATES
@@ -150,7 +151,8 @@ def _configure(way):
 
 def _run(function, *arguments):
     try:
-        return function(*arguments)
+        with new_workspace():  # no proof is reused, so a trial does not depend on earlier ones
+            return function(*arguments)
     except Mistakes:
         raise
     except ReductionError as error:
