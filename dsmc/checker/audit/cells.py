@@ -12,7 +12,8 @@ from dsmc.engine.machine import State
 from dsmc.ir import types as t
 from dsmc.ir.random_values import draw_value
 
-_MOST_ELEMENTS = 4
+#: The most elements of a random collection, and the chance that a set has all others instead.
+_MOST_ELEMENTS, _DENSE = 4, 0.4
 
 
 class Cell(NamedTuple):
@@ -29,7 +30,9 @@ class Cell(NamedTuple):
 
     def draw(self, random: Random) -> Any:
         """Return the code of a random value."""
-        return self.encode(draw_value(self.type, random, _MOST_ELEMENTS))
+        code = self.encode(draw_value(self.type, random, _MOST_ELEMENTS))
+        is_dense = isinstance(self.type, t.Set) and random.random() < _DENSE
+        return code ^ codec.mask(self.type) if is_dense else code
 
 
 class Cells:

@@ -23,7 +23,7 @@ from dsmc.ir.expr import TRUE
 from dsmc.reduce.interface import list_names
 
 #: The range of the lengths of runs that begin in a busy state, and of others.
-_SHORT, _LONG = (3, 16), (1, 40)
+_SHORT, _LONG = (3, 12), (1, 40)
 #: A search gives up after it has found this many states.
 _MOST_STATES = 600
 #: Stands for the last values among the goals of a search, which are otherwise names of properties.
@@ -49,10 +49,11 @@ class Follower:
         source = self.source
         first = self.draw_start()
         states, actions = self.take_run(first)
-        self.starts.remember(states)
         if not source.is_within(first):
             return False
         decided = self.decide(states)
+        new = ((len(actions), name) for name in sorted(decided - self.decide(states[:1])))
+        self.starts.remember(states, [*enumerate(actions), *new])
         for action in source.every if source.is_within(states[-1]) else ():
             if names := source.take(action, states[-1])[1].intersection(self._claims):
                 decided |= names

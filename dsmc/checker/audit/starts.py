@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import itertools
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from random import Random
 from typing import Any
 
@@ -14,9 +14,10 @@ from dsmc.ir import types as t
 from dsmc.ir.names import NETWORK
 from dsmc.reduce.plan import Check
 
-#: The chance that a busy state comes from the previous run, and that it gets other messages.
-_CONTINUING, _MIXING = 0.5, 0.6
-_MOST_MESSAGES = 4
+#: The chance that a state comes from an earlier run, and that it gets other messages.
+_REUSING, _MIXING = 0.5, 0.5
+#: The most messages that it then gets in each channel.
+_MOST_MESSAGES = 8
 
 
 class Starts:
@@ -63,9 +64,10 @@ class Starts:
             for n, (name, _, of) in enumerate(cells if may_mix and self.is_busy else ())
             if name in channels and isinstance(of, t.Bag) and of.bound is None
         }
-        #: The initial state of the latest run, and one of its later states.
+        #: The initial state from which the latest draw derives.
         self.first: State = None
-        self._later: State = None
+        #: For each action and property, an initial state and a state from which a run got to it soon.
+        self._leads: dict[int | str, tuple[State, State]] = {}
         self._initial: dict[tuple[Any, ...], list[State]] = {}
         for state in dict.fromkeys(target.initial):
             codes = target.cells.read(state)
@@ -76,8 +78,9 @@ class Starts:
         """Return a state of the source."""
         source, random = self._source, self._random
         share = 0.0 if self._is_real else random.choice(SHARES)
-        if self._later is not None and random.random() < _CONTINUING:
-            state = source.scramble(self._later, share / 2 * self._may_disturb, random)
+        if self._leads and random.random() < _REUSING:  # rare actions get their turn like others
+            self.first, state = random.choice([*self._leads.values()])
+            state = source.scramble(state, share / 3 * self._may_disturb, random)
         else:
             self.first = source.draw_initial(random)
             state = source.scramble(self.first, share, random)
@@ -89,13 +92,14 @@ class Starts:
             codes[n] = tuple(sorted({*random.choices([*sent], k=count)}))
         return source.cells.write([*map(self._empty.get, itertools.count(), codes)])
 
-    def remember(self, run: Sequence[State]) -> None:
-        """Keep the messages and a state of a run for the next draws."""
-        if self.is_busy:
-            self._later = self._random.choice(run[len(run) // 2 :])
-            for codes in map(self._source.read, run[1::2] if self._sent else ()):
-                for n, sent in self._sent.items():
-                    sent |= dict.fromkeys(codes[n])
+    def remember(self, run: Sequence[State], reached: Iterable[tuple[int, int | str]]) -> None:
+        """Keep the messages of a run, and states that lead to what it `reached` at some positions."""
+        for position, goal in reached:
+            earlier = max(0, position - self._random.randrange(2)) if self.is_busy else 0
+            self._leads[goal] = self.first, run[earlier]
+        for codes in map(self._source.read, run[1::2] if self._sent else ()):
+            for n, sent in self._sent.items():
+                sent |= dict.fromkeys(codes[n])
 
     def translate(self, state: State) -> list[State]:
         """Return the target's states for the latest draw. Its own variables have any initial values."""
