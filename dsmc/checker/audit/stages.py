@@ -96,7 +96,9 @@ def list_stages(part: Reduced) -> list[Stage]:
         else:
             groups.append((_get_run_check(record), [record]))
     targets = [*(records[0].source for _, records in groups[1:]), part.system]
-    stages = (Stage(c, tuple(records), to) for (c, records), to in zip(groups, targets))  # noqa: B905
+    stages = (
+        Stage(c, tuple(records), to) for (c, records), to in zip(groups, targets, strict=False)
+    )
     return [*stages, *hinted]
 
 
@@ -116,9 +118,9 @@ def _joins(check: Check, records: Sequence[Applied], record: Applied) -> bool:
 
 def _find_symmetric_system(part: Reduced, record: Applied) -> y.System:
     """The protocol reductions may let one node stand for all, so symmetry holds only before them."""
-    earlier = (r for r in part.applied if isinstance(r.lift, Expand) or "saturation" in r.switches)
-    first = next(earlier, None)
     if any(isinstance(prop, y.Temporal) for prop in record.source.properties):
-        later = part.applied[part.applied.index(record) + 1 :]
+        later = part.applied[part.applied.index(record) + 1 :]  # `record` has changed the formulas
         return later[0].source if later else part.system
-    return (first or record).source
+    earlier = (r for r in part.applied if isinstance(r.lift, Expand) or "saturation" in r.switches)
+    # Partial order may have replaced the reductions that led to the source of `record`.
+    return next((r.source for r in earlier), part.system if part.hints.led else record.source)
