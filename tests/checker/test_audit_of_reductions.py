@@ -10,6 +10,7 @@ from dsmc.checker.audit.reductions import audit_reductions
 from dsmc.checker.explicit.reduced.ordering import Ordering, first_states
 from dsmc.ir import expr as x
 from dsmc.ir import system as y
+from dsmc.ir.history import INITIAL
 from dsmc.reduce import passes, quiescence
 from dsmc.reduce.interface import Goal, list_names, list_switches
 from dsmc.reduce.plan import SWITCHES, Check, Reductions, at_once
@@ -146,3 +147,14 @@ def test_steps_that_are_wrongly_independent_are_found():
     order = replace(led.order, depends=(0,) * len(led.order.depends))
     corrupted = replace(part, hints=replace(part.hints, led=replace(led, order=order)))
     assert "does not commute" in audit_reductions([corrupted], STEPS).failure
+
+
+def test_a_probe_of_an_observer_is_no_claim_of_its_monitor():
+    system = system_of(SPECS["sessions"][0])
+    variable = system.variable(system.observers[0].variable)
+    state = x.Global(variable.name, variable.type)
+    probe = y.Reachable("probe", x.equal(state, x.Lit(INITIAL, variable.type)))
+    system = replace(system, properties=(*system.properties, probe))
+    parts = passes.reduce_system(system, make_goal(system, allow("monitors")))
+    tested = audit_reductions(parts, STEPS)
+    assert (tested.failure, bool(tested.by_switch["monitors"])) == ("", True)

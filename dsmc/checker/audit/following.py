@@ -36,9 +36,7 @@ class Follower:
     def __init__(self, stage: Stage, source: Stepper, target: Stepper, random: Random) -> None:
         self.stage, self.source, self.target, self.random = stage, source, target, random
         self.starts = Starts(stage, source, target, random)
-        self._settled = frozenset[str]().union(*(record.settled for record in stage.records))
-        proved = {*target.names, *self._settled}.intersection(*(r.proves for r in stage.records))
-        self._claims = [name for name in source.names if name in proved]
+        self._claims = stage.list_claims()
         #: A run for one of these keeps the search of the target from proving anything.
         self.alarms = {name for record in stage.records for name in record.stop_at}
         properties = stage.source.properties
@@ -58,7 +56,7 @@ class Follower:
             if names := source.take(action, states[-1])[1].intersection(self._claims):
                 decided |= names
                 actions.append(action)
-        if settled := decided & self._settled:
+        if settled := decided & self.stage.settled:
             raise MismatchError(f"a random run contradicts the proof of `{min(settled)}`")
         taken = [source.system.actions[n] for n in actions]
         search, starts = _Search(self, states, taken, decided), self.starts.translate(first)

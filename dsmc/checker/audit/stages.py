@@ -7,9 +7,18 @@ from collections.abc import Iterator, Sequence
 
 from dsmc.base.frozen import Frozen
 from dsmc.ir import system as y
+from dsmc.ir.access import variables_in
 from dsmc.ir.faults import BYZANTINE
 from dsmc.ir.stmt import assigned
-from dsmc.reduce.interface import Applied, Expand, Identity, Reduced, Stepwise, list_switches
+from dsmc.reduce.interface import (
+    Applied,
+    Expand,
+    Identity,
+    Reduced,
+    Stepwise,
+    list_names,
+    list_switches,
+)
 from dsmc.reduce.plan import SWITCHES, Check
 from dsmc.reduce.protocol.result import Rewriting
 
@@ -36,6 +45,20 @@ class Stage(Frozen):
         """What the protocol reductions did, if they are in this stage."""
         lift = self.records[0].lift
         return lift.rewriting if isinstance(lift, Expand) else None
+
+    @property
+    def settled(self) -> frozenset[str]:
+        """The properties that are said to hold without a search."""
+        return frozenset(name for record in self.records for name in record.settled)
+
+    def list_claims(self) -> list[str]:
+        """Return the properties for which the source has a run only if the target has one."""
+        kept = list_names(self.target.properties) | self.settled
+        kept = kept.intersection(*(record.proves for record in self.records))
+        # A probe asks whether an observer gives up, which its monitor never does.
+        replaced = {o.variable for o in self.source.observers if o not in self.target.observers}
+        probes = (p for p in self.source.properties if isinstance(p, y.Reachable))
+        return sorted(kept - {p.name for p in probes if variables_in([p.expr]) & replaced})
 
     def list_inexact(self) -> Iterator[str]:
         """Yield the variables that may be reset, ahead, behind or arbitrary in the target."""
