@@ -70,7 +70,11 @@ def _write_condition(draft, code):
     name = draft.name("setting")
     draft.declare(f"var {name}: bool in bool")
     draft.top.observations.append(name)
-    return name
+    if draft.chance(0.3):
+        return name
+    derived = draft.name("setting")  # unlike the first, nothing else reads it
+    draft.declare(f"var {derived}: bool = {name}")
+    return derived
 
 
 def _look_from_outside(draft, role=None, fields=None):

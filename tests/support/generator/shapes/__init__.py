@@ -6,6 +6,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from functools import partial
 
+from tests.support.generator.grafts import add_gate, add_refusal
 from tests.support.generator.properties import MIXES
 from tests.support.generator.shapes import (
     calls,
@@ -47,6 +48,8 @@ class Shape:
     additions: float = 1.0
     #: How often each kind of variant is checked too. That matters most where reductions prove much.
     variants: float = 0.12
+    #: Half of the specs get one of these grafts, if there are any.
+    grafts: tuple[Callable, ...] = ()
 
 
 _SAFETY = (("safety",),)
@@ -71,7 +74,13 @@ SHAPES = {
     ),
     "epochs": Shape(epochs.write_epochs, 16, mixes=_SAFETY, additions=0.8, variants=0.6),
     "replication": Shape(replication.write_replication, 6, mixes=_SAFETY, additions=0.6),
-    "tallies": Shape(tallies.write_tallies, 12, mixes=_SAFETY, variants=0.6),
+    "tallies": Shape(
+        tallies.write_tallies,
+        12,
+        mixes=_SAFETY,
+        variants=0.6,
+        grafts=(add_refusal, add_refusal, add_gate),
+    ),
     "notifications": Shape(
         notifications.write_notifications, 8, mixes=(("lasting",),) * 3 + _SAFETY
     ),

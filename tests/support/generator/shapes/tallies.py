@@ -9,6 +9,8 @@ TALLIES = (
     ("set<S>", "{}", "tally += s", "tally.len", "tally.len"),
     ("0..3", "0", "tally += 1", "tally", "tally"),
     ("0..2", "0", "tally += v", "tally", "tally"),
+    ("0..3", "0", "tally := min(3, tally + 1)", "tally", "tally"),
+    ("0..3", "0", "tally := max(tally, v + 2)", "tally", "tally"),
     ("0..3", "0", "tally := min(3, 2 * tally + v)", "tally", "tally"),
     ("partial_map<S, 0..1>", "{}", "tally[s] := v", "tally.len", "sum(tally[p] for p in tally)"),
     (
