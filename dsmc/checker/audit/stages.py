@@ -78,11 +78,11 @@ class Stage(Frozen):
                 steps = {a.name for a in source.actions if a.origin.kind is y.Kind.STEP}
                 ahead.update(*(steps & (parts - {name}) for name, parts in rewriting.combined))
             yield from (v for a in source.actions if a.name in ahead for v in assigned(a.body))
-        elif record := next((r for r in self.records if "saturation" in r.switches), None):
+        elif relaxed := next((r for r in self.records if "saturation" in r.switches), None):
             from dsmc.reduce.protocol.pacing import find_pacing
 
-            proved = [prop for prop in record.source.properties if prop.name in record.proves]
-            pacing = find_pacing(record.source, proved)
+            proved = [prop for prop in relaxed.source.properties if prop.name in relaxed.proves]
+            pacing = find_pacing(relaxed.source, proved)
             yield from pacing.variables if pacing else ()
 
     def list_disturbed(self, run: Sequence[y.Action]) -> set[str]:
