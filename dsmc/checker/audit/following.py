@@ -23,7 +23,7 @@ from dsmc.ir.expr import TRUE
 from dsmc.reduce.interface import list_names
 
 #: The range of the lengths of runs that begin in a busy state, and of others.
-_SHORT, _LONG = (3, 16), (1, 40)
+_SHORT, _LONG = (3, 12), (1, 40)
 #: A search gives up after it has found this many states.
 _MOST_STATES = 600
 #: Stands for the last values among the goals of a search, which are otherwise names of properties.
@@ -36,9 +36,7 @@ class Follower:
     def __init__(self, stage: Stage, source: Stepper, target: Stepper, random: Random) -> None:
         self.stage, self.source, self.target, self.random = stage, source, target, random
         self.starts = Starts(stage, source, target, random)
-        self._settled = frozenset[str]().union(*(record.settled for record in stage.records))
-        proved = {*target.names, *self._settled}.intersection(*(r.proves for r in stage.records))
-        self._claims = [name for name in source.names if name in proved]
+        self._claims = stage.list_claims()
         #: A run for one of these keeps the search of the target from proving anything.
         self.alarms = {name for record in stage.records for name in record.stop_at}
         properties = stage.source.properties
@@ -49,15 +47,16 @@ class Follower:
         source = self.source
         first = self.draw_start()
         states, actions = self.take_run(first)
-        self.starts.remember(states)
         if not source.is_within(first):
             return False
         decided = self.decide(states)
+        new = ((len(actions), name) for name in sorted(decided - self.decide(states[:1])))
+        self.starts.remember(states, [*enumerate(actions), *new])
         for action in source.every if source.is_within(states[-1]) else ():
             if names := source.take(action, states[-1])[1].intersection(self._claims):
                 decided |= names
                 actions.append(action)
-        if settled := decided & self._settled:
+        if settled := decided & self.stage.settled:
             raise MismatchError(f"a random run contradicts the proof of `{min(settled)}`")
         taken = [source.system.actions[n] for n in actions]
         search, starts = _Search(self, states, taken, decided), self.starts.translate(first)

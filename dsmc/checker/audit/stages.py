@@ -7,9 +7,18 @@ from collections.abc import Iterator, Sequence
 
 from dsmc.base.frozen import Frozen
 from dsmc.ir import system as y
+from dsmc.ir.access import variables_in
 from dsmc.ir.faults import BYZANTINE
 from dsmc.ir.stmt import assigned
-from dsmc.reduce.interface import Applied, Expand, Identity, Reduced, Stepwise, list_switches
+from dsmc.reduce.interface import (
+    Applied,
+    Expand,
+    Identity,
+    Reduced,
+    Stepwise,
+    list_names,
+    list_switches,
+)
 from dsmc.reduce.plan import SWITCHES, Check
 from dsmc.reduce.protocol.result import Rewriting
 
@@ -37,6 +46,20 @@ class Stage(Frozen):
         lift = self.records[0].lift
         return lift.rewriting if isinstance(lift, Expand) else None
 
+    @property
+    def settled(self) -> frozenset[str]:
+        """The properties that are said to hold without a search."""
+        return frozenset(name for record in self.records for name in record.settled)
+
+    def list_claims(self) -> list[str]:
+        """Return the properties for which the source has a run only if the target has one."""
+        kept = list_names(self.target.properties) | self.settled
+        kept = kept.intersection(*(record.proves for record in self.records))
+        # A probe asks whether an observer gives up, which its monitor never does.
+        replaced = {o.variable for o in self.source.observers if o not in self.target.observers}
+        probes = (p for p in self.source.properties if isinstance(p, y.Reachable))
+        return sorted(kept - {p.name for p in probes if variables_in([p.expr]) & replaced})
+
     def list_inexact(self) -> Iterator[str]:
         """Yield the variables that may be reset, ahead, behind or arbitrary in the target."""
         source = self.source
@@ -55,11 +78,11 @@ class Stage(Frozen):
                 steps = {a.name for a in source.actions if a.origin.kind is y.Kind.STEP}
                 ahead.update(*(steps & (parts - {name}) for name, parts in rewriting.combined))
             yield from (v for a in source.actions if a.name in ahead for v in assigned(a.body))
-        elif record := next((r for r in self.records if "saturation" in r.switches), None):
+        elif relaxed := next((r for r in self.records if "saturation" in r.switches), None):
             from dsmc.reduce.protocol.pacing import find_pacing
 
-            proved = [prop for prop in record.source.properties if prop.name in record.proves]
-            pacing = find_pacing(record.source, proved)
+            proved = [prop for prop in relaxed.source.properties if prop.name in relaxed.proves]
+            pacing = find_pacing(relaxed.source, proved)
             yield from pacing.variables if pacing else ()
 
     def list_disturbed(self, run: Sequence[y.Action]) -> set[str]:
@@ -96,7 +119,9 @@ def list_stages(part: Reduced) -> list[Stage]:
         else:
             groups.append((_get_run_check(record), [record]))
     targets = [*(records[0].source for _, records in groups[1:]), part.system]
-    stages = (Stage(c, tuple(records), to) for (c, records), to in zip(groups, targets))  # noqa: B905
+    stages = (
+        Stage(c, tuple(records), to) for (c, records), to in zip(groups, targets, strict=False)
+    )
     return [*stages, *hinted]
 
 
@@ -116,9 +141,9 @@ def _joins(check: Check, records: Sequence[Applied], record: Applied) -> bool:
 
 def _find_symmetric_system(part: Reduced, record: Applied) -> y.System:
     """The protocol reductions may let one node stand for all, so symmetry holds only before them."""
-    earlier = (r for r in part.applied if isinstance(r.lift, Expand) or "saturation" in r.switches)
-    first = next(earlier, None)
     if any(isinstance(prop, y.Temporal) for prop in record.source.properties):
-        later = part.applied[part.applied.index(record) + 1 :]
+        later = part.applied[part.applied.index(record) + 1 :]  # `record` has changed the formulas
         return later[0].source if later else part.system
-    return (first or record).source
+    earlier = (r for r in part.applied if isinstance(r.lift, Expand) or "saturation" in r.switches)
+    # Partial order may have replaced the reductions that led to the source of `record`.
+    return next((r.source for r in earlier), part.system if part.hints.led else record.source)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import functools
+import os
 import traceback
 from dataclasses import dataclass
 from pathlib import Path
@@ -18,6 +19,7 @@ from dsmc.engine.stop import Cause, cause_of
 from dsmc.ir import system as y
 from dsmc.reduce.monitors.rewrite import add_monitors
 from dsmc.reduce.plan import NO_REDUCTIONS, SWITCHES, Reductions, at_once
+from dsmc.smt.workspace import new_workspace
 from tests.support.fuzz import independent
 from tests.support.generator import load_text
 from tests.support.generator.properties import STATES
@@ -143,12 +145,14 @@ def _configure(way):
         to_the_end=False,
         engine="python" if "python" in way.options else "auto",
         minimise="full" in way.options,
+        audit_length=int(os.environ.get("FUZZ_AUDIT_LENGTH", "1")),
     )
 
 
 def _run(function, *arguments):
     try:
-        return function(*arguments)
+        with new_workspace():  # no proof is reused, so a trial does not depend on earlier ones
+            return function(*arguments)
     except Mistakes:
         raise
     except ReductionError as error:
