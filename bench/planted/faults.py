@@ -92,7 +92,7 @@ FALSE_PROOFS = {
         ),
     ),
     "false proof: an early read overtakes a server's write": (
-        Edit("reduce.monitors.dependencies", ' if self.is_sequential else ""', ""),
+        Edit("reduce.monitors.dependencies", "early=self.is_sequential", "early=True"),
     ),
 }
 

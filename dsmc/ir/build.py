@@ -5,13 +5,14 @@ from __future__ import annotations
 import functools
 from collections.abc import Iterable
 
+from dsmc.base.frozen import replace
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
-from dsmc.ir.names import SELF, UP
+from dsmc.ir.names import SELF, own
 from dsmc.ir.ops import Op
 from dsmc.ir.simplify import simplify
-from dsmc.ir.system import Param, Start, Storage, Variable
+from dsmc.ir.system import Param, Purpose, Start, Storage, Variable
 from dsmc.ir.types import Type
 
 
@@ -66,9 +67,15 @@ def assign(variable: Variable, value: x.Expr, *keys: x.Expr) -> s.Statement:
     return s.Assign(s.Place(base, tuple(map(s.Key, keys))), value)
 
 
-def internal(name: str, type: Type, start: x.Expr | None = None) -> Variable:
-    """A variable of the tool's own."""
-    return Variable(name, type, Storage.INTERNAL, Start(start))
+def internal(
+    name: str,
+    type: Type,
+    start: x.Expr | None = None,
+    purpose: Purpose = Purpose.AUXILIARY,
+    subject: str = "",
+) -> Variable:
+    """Return a generated variable that belongs to no node."""
+    return Variable(name, type, Storage.INTERNAL, Start(start), None, "", purpose, subject)
 
 
 def of_role(
@@ -78,9 +85,15 @@ def of_role(
     return Variable(name, t.Map(role, type), storage, Start(start, None, SELF), owner=role)
 
 
+def status_of(role: t.Role, word: str, start: x.Expr = x.FALSE) -> Variable:
+    """Return the flag `R.word`, which each node of a role has."""
+    flag = of_role(f"{role.name}.{own(word)}", role, t.BOOL, Storage.INTERNAL, start)
+    return replace(flag, purpose=Purpose.STATUS, subject=word)
+
+
 def up_of(role: t.Role) -> Variable:
     """`R.up`: which nodes are running?"""
-    return of_role(f"{role.name}.{UP}", role, t.BOOL, Storage.INTERNAL, x.TRUE)
+    return status_of(role, "up", x.TRUE)
 
 
 def narrowed(node: x.Expr, to: Type) -> x.Expr:

@@ -3,30 +3,28 @@
 from __future__ import annotations
 
 from dsmc.ir import names
-from dsmc.ir.system import Storage, Variable
+from dsmc.ir.system import Purpose, Storage, Variable
+
+_LABELS = {
+    Purpose.BUDGET: "the `{subject}` budget",
+    Purpose.CHANNEL: "{subject} messages",
+    Purpose.COUNTER: "the position of {role} in its process",
+    Purpose.DETECTOR: "the failure detector",
+    Purpose.SIGNATURES: "signatures of {subject}",
+    Purpose.OPTIONAL: "{subject}",
+}
 
 
 def label_variable(variable: Variable) -> str:
     """Return a label in the user's terms. Several generated variables may share one."""
-    name = variable.name.removesuffix(names.OPTIONAL)
-    head, _, rest = names.written(name).partition(".")
-    head = variable.owner.name if variable.owner else head
-    if name.startswith(names.NETWORK):
-        return "queued messages" if names.is_own(name) else f"{rest} messages"
-    if name.startswith(names.BUDGET):
-        return f"the `{rest}` budget"
+    name = variable.name
+    head = variable.owner.name if variable.owner else names.written(name).partition(".")[0]
+    if label := _LABELS.get(variable.purpose):
+        return label.format(subject=names.written(variable.subject) or "queued", role=head)
     if name == names.CUT:
         return "the partition"
-    if names.SUSPECTS in name or name == names.DETECTOR_STABLE:
-        return "the failure detector"
-    if name.startswith(names.SIGNED):
-        return f"signatures of {rest}"
     if variable.storage is Storage.CONTROL:
-        return (
-            f"the position of {head} in its process"
-            if names.PC in name
-            else f"quorums and control state of {head}"
-        )
+        return f"quorums and control state of {head}"
     if variable.storage is Storage.INTERNAL:
         return f"faults of {head}" if name != names.shown(name) else f"the history `{name}`"
     return names.written(name)

@@ -38,6 +38,33 @@ class Storage(enum.Enum):
 LOST = (Storage.VOLATILE, Storage.LOCAL, Storage.CONTROL)
 
 
+class Purpose(enum.Enum):
+    """Why a variable exists. The comments also say what its `subject` is."""
+
+    DECLARED = enum.auto()
+    BUDGET = enum.auto()  # the faults left of one line; that line
+    CHANNEL = enum.auto()  # messages in flight; their kind, or nothing for the FIFO queues
+    STATUS = enum.auto()  # a flag of each node; its word, such as "up" or "paused"
+    COUNTER = enum.auto()  # a program counter; the process
+    LOOP = enum.auto()  # the values that a `for` has yet to visit; the process
+    LOCK = enum.auto()  # how to release a lock; the process
+    RECEIVED = enum.auto()  # the messages that a `receive` has collected; the process
+    QUORUM = enum.auto()  # the messages that a handler has collected; their kind
+    SCRATCH = enum.auto()  # a mutable local within one step
+    PARTITION = enum.auto()  # the links that are cut, or whether they heal
+    DETECTOR = enum.auto()  # suspicions; the role that is suspected
+    SIGNATURES = enum.auto()  # who has signed what; the kind of message
+    SETTING = enum.auto()  # each node's value for a constant; the constant
+    OPTIONAL = enum.auto()  # the option that replaces a local name under symmetry; that name
+    EARLY = enum.auto()  # monitor state that a process may update early without hiding a violation
+    TURNING = enum.auto()  # how many nodes have yet to turn Byzantine before the first step
+    AUXILIARY = enum.auto()  # any other generated variable
+
+    def select(self, variables: Iterable[Variable]) -> dict[str, Variable]:
+        """Return the variables with this purpose, by name and in order."""
+        return {v.name: v for v in variables if v.purpose is self}
+
+
 class Start(Node):
     """The first value of a variable: `value`, or any element of `domain`; else the type's default.
 
@@ -58,6 +85,8 @@ class Variable(Node):
     start: Start = Start()
     owner: Role | None = None
     doc: str = ""
+    purpose: Purpose = Purpose.DECLARED
+    subject: str = ""
 
     @property
     def short_name(self) -> str:

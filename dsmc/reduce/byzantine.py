@@ -19,7 +19,7 @@ from dsmc.ir.access import reads
 from dsmc.ir.build import apply, assign, conj, internal, me, picks, ranging, read, up_of
 from dsmc.ir.faults import BYZANTINE
 from dsmc.ir.labels import label_variable
-from dsmc.ir.names import BUDGET, SELF, SIGNED, own
+from dsmc.ir.names import SELF, own
 from dsmc.ir.ops import Op
 from dsmc.ir.simplify import simplify
 from dsmc.ir.total import total
@@ -77,14 +77,13 @@ class _Turn:
         self._network, self._step, self.role, self._up = network, step, role, up_of(role)
         self._node = simplify(me(role))
         self._is_up = read(self._up, self._node)
-        self._budgets = [
-            v for v in system.variables if v.name in step.writes and v.name.startswith(BUDGET)
-        ]
+        changed = [v for v in system.variables if v.name in step.writes]
+        self._budgets = [v for v in changed if v.purpose is y.Purpose.BUDGET]
         bookkeeping = {*system.channels, *(v.name for v in self._budgets)}
         self._effect = tuple(st for st in step.body if not s.assigned((st,)) <= bookkeeping)
         flags = {f"{role.name}.{own(name)}" for name in ("lies", "forges", "replays")}
         #: What a Byzantine node may do, and what it has signed. These only ever become true.
-        self._powers = {v for v in step.writes if v in flags or v.startswith(f"{SIGNED}.")}
+        self._powers = (flags & step.writes).union(y.Purpose.SIGNATURES.select(changed))
         written = step.writes.union(*(st.writes for st in network.steps if self._is_own(st)))
         #: The variables that differ if a node turns earlier. No other node may use them.
         self._private = written - bookkeeping - self._powers
@@ -261,7 +260,7 @@ class _Turn:
     def move_to_start(self, system: y.System, turns: set[str], *, is_whole: bool) -> y.System:
         """Choose initially how many nodes turn. Until they have, only the `turns` are enabled."""
         counts = t.Int(0, self._most)
-        pending = internal(f"{self.role.name}.{TURNING}", counts)
+        pending = internal(f"{self.role.name}.{TURNING}", counts, None, y.Purpose.TURNING)
         count = x.Local(own(f"{self.role.name}.turns"), counts)
         choices = x.Lit(frozenset({self._most} if is_whole else t.values(counts)), t.Set(counts))
         init = (*system.init, s.Pick(count.name, counts, choices), assign(pending, count))

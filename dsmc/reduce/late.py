@@ -20,7 +20,6 @@ from dsmc.ir import system as y
 from dsmc.ir import types as t
 from dsmc.ir.access import head_of, of_property, variables_in
 from dsmc.ir.faults import STOPPING
-from dsmc.ir.names import BUDGET
 from dsmc.ir.ops import Op
 from dsmc.ir.total import Functions, total
 from dsmc.reduce.budgets import is_only_spent
@@ -84,7 +83,7 @@ class Unnoticed:
         self._functions: Functions = {f.name: f for f in system.functions}
         self._taking = taking(system)
         self._fired = {n for p in system.properties if isinstance(p, y.Fires) for n in p.actions}
-        budgets = (v for v in system.variables if v.name.startswith(BUDGET))
+        budgets = y.Purpose.BUDGET.select(system.variables).values()
         self._budgets = {v.name for v in budgets if is_only_spent(system, v)}
         asked = [e for prop in system.properties for e in of_property(prop)]
         asked += [system.within, *(f.body for f in system.functions)]

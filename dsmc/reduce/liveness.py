@@ -15,7 +15,6 @@ from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
 from dsmc.ir import temporal as f
-from dsmc.ir.names import BUDGET
 from dsmc.reduce.protocol.result import Rewriting
 from dsmc.reduce.symmetry.detect import find_group, symmetry
 from dsmc.reduce.symmetry.permute import (
@@ -105,7 +104,7 @@ def discard_dead_fairly(source: y.System, system: y.System) -> Discarded | None:
     # As for deadlocks, a message that blocks its queue must stay.
     network = Network(replace(source, properties=(*source.properties, y.NoDeadlock("", x.FALSE))))
     deliveries = [step for step in network.steps if step.route]
-    if any(map(_is_endless_fault, source.actions)) or not all(st.consumes for st in deliveries):
+    if _has_endless_fault(source) or not all(st.consumes for st in deliveries):
         return None
     dequeues = (step.action for step in deliveries if step.route and step.route.is_fifo)
     if any(a.origin.kind.is_work and a.fairness is y.Fairness.NONE for a in dequeues):
@@ -130,6 +129,7 @@ def discard_dead_fairly(source: y.System, system: y.System) -> Discarded | None:
     return Discarded(discard_dead(system, network, dead), rewriting, names)
 
 
-def _is_endless_fault(action: y.Action) -> bool:
-    has_budget = any(name.startswith(BUDGET) for name in s.assigned(action.body))
-    return action.origin.fault in ("duplicate", "reorder") and not has_budget
+def _has_endless_fault(system: y.System) -> bool:
+    budgets = y.Purpose.BUDGET.select(system.variables).keys()
+    faults = (a for a in system.actions if a.origin.fault in ("duplicate", "reorder"))
+    return any(budgets.isdisjoint(s.assigned(action.body)) for action in faults)

@@ -11,7 +11,6 @@ from collections.abc import Collection
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
-from dsmc.ir.names import PC
 
 _REFUTABLE = (y.Invariant, y.Transition, y.Quiescent)
 
@@ -24,7 +23,9 @@ def prove_no_deadlock(system: y.System, probes: Collection[int]) -> frozenset[in
     asked = {n: prop for n, prop in enumerate(system.properties) if n not in probes}
     if system.within != x.TRUE or not any(isinstance(p, _REFUTABLE) for p in asked.values()):
         return frozenset()
-    counters = [x.Global(v.name, v.type) for v in system.variables if v.name.endswith(f".{PC}")]
+    counters = [
+        x.Global(v.name, v.type) for v in system.variables if v.purpose is y.Purpose.COUNTER
+    ]
     finals = {n: p.final for n, p in asked.items() if counters and isinstance(p, y.NoDeadlock)}
     return frozenset(n for n, final in finals.items() if _never_blocks(system, counters, final))
 

@@ -401,9 +401,12 @@ def _apply(one: Pass, part: Reduced, goal: Goal) -> tuple[Reduced, ...]:
     covered = frozenset[str]().union(*(made.proves | made.settled for made in parts))
     if missing := goal.list_required(part.system) - covered:
         raise ValueError(f"no reduced system decides {', '.join(sorted(missing))}")
+    purposes = {v.name: v.purpose for v in part.system.variables}
     for made in parts:
         if stale := variables_in([made.within]) - {v.name for v in made.system.variables}:
             raise ValueError(f"the states to expand depend on {', '.join(sorted(stale))}")
+        if any(purposes.get(v.name, v.purpose) is not v.purpose for v in made.system.variables):
+            raise ValueError("a variable has lost its purpose")
     return tuple(map(_order_actions, parts))
 
 

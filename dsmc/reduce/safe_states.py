@@ -15,7 +15,6 @@ from dsmc.ir import stmt as s
 from dsmc.ir import system as y
 from dsmc.ir import types as t
 from dsmc.ir.build import any_of, apply, conj, implies
-from dsmc.ir.names import PC
 from dsmc.ir.ops import Op
 from dsmc.ir.simplify import simplify
 from dsmc.reduce.errors import RangeErrors
@@ -38,7 +37,7 @@ def find_safe_states(system: y.System, properties: Sequence[y.Property]) -> x.Ex
     if not claims or len(claims) < len(asked) or system.observers:
         return x.FALSE
     ticks = (a for a in system.actions if a.origin.kind is y.Kind.RECOVERY and not a.origin.node)
-    advancing = {v.name for v in system.variables if v.name.endswith(f".{PC}")}
+    advancing = set(y.Purpose.COUNTER.select(system.variables))
     advancing = advancing.union(*(s.assigned(tick.body) for tick in ticks))
     if not advancing:
         return x.FALSE

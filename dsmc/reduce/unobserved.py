@@ -27,7 +27,7 @@ from dsmc.ir.build import (
     up_of,
 )
 from dsmc.ir.labels import label_variable
-from dsmc.ir.names import BUDGET, CUT, CUT_BY
+from dsmc.ir.names import CUT, CUT_BY
 from dsmc.ir.ops import Op
 from dsmc.ir.simplify import simplify
 from dsmc.ir.system import LOST
@@ -62,7 +62,9 @@ def omit_unobserved_faults(system: y.System, properties: Sequence[y.Property]) -
         return FewerFaults(system)
     network = Network(replace(system, properties=tuple(properties)))
     budgets = {
-        v.name for v in system.variables if v.name.startswith(BUDGET) and is_only_spent(system, v)
+        name
+        for name, v in y.Purpose.BUDGET.select(system.variables).items()
+        if is_only_spent(system, v)
     }
     partitions = _find_partitions(network, budgets)
     lasting: list[y.Action] = []

@@ -8,7 +8,7 @@ from collections.abc import Iterable, Iterator
 from dsmc.ir import names
 from dsmc.ir import types as t
 from dsmc.ir.show import node_name, show
-from dsmc.ir.system import Storage, System, Variable
+from dsmc.ir.system import Purpose, Storage, System, Variable
 from dsmc.ir.types import Type, Value
 from dsmc.traces.changes import Values, shown
 from dsmc.traces.cuts import cut
@@ -43,7 +43,7 @@ class Labels:
 
     def _lines(self, variable: Variable, value: Value) -> list[str]:
         if variable.name in self._system.channels:
-            return [f"in flight: {one}" for one in _in_flight(variable.type, value)]
+            return [f"in flight: {one}" for one in _in_flight(variable, value)]
         if variable.owner is not None and isinstance(variable.type, t.Map):
             return self._of_nodes(variable, variable.owner, variable.type.value, value)
         if variable.storage in _OWN:
@@ -54,7 +54,7 @@ class Labels:
         short = variable.short_name
         own = variable.storage in _OWN
         return [
-            _of_control(node_name(role, n), short, of, v) if own
+            _of_control(node_name(role, n), variable, of, v) if own
             else f"{node_name(role, n)}.{short} = {shown(of, v)}"
             for n, v in enumerate(value)
             if not own or not _is_usual(short, of, v)
@@ -64,9 +64,8 @@ class Labels:
         if variable.name == names.CUT:
             told = cut(self._lanes, frozenset((a, b) for _, a, b in value)).text
             return [f"partition: {told}"] if value else []
-        fault = variable.name.removeprefix(names.BUDGET)
-        if fault != variable.name:
-            return [f"{names.shown(fault)}: {value} left"]
+        if variable.purpose is Purpose.BUDGET:
+            return [f"{names.shown(variable.subject)}: {value} left"]
         return [f"{names.shown(variable.name)} = {show(variable.type, value)}"]
 
 
@@ -77,14 +76,14 @@ def _is_usual(short: str, of: Type, value: Value) -> bool:
     )
 
 
-def _of_control(node: str, short: str, of: Type, value: Value) -> str:
+def _of_control(node: str, variable: Variable, of: Type, value: Value) -> str:
     """Where a node is, whether it is down; else what is collected or gone through."""
+    short = variable.short_name
     if short == names.UP:
         return f"{node} is down"
-    process = short.removesuffix(names.PC)
-    if isinstance(of, t.Enum) and process != short:
+    if variable.purpose is Purpose.COUNTER:
         where = show(of, value)
-        who = f"{node}.{process}".rstrip(".")
+        who = f"{node}.{variable.subject}".rstrip(".")
         return f"{who} stopped" if where == "stopped" else f"{who} at {where}"
     said = names.shown(short)
     return f"{node}: {said}" if isinstance(of, t.Bool) else f"{node}.{said} = {show(of, value)}"
@@ -93,25 +92,25 @@ def _of_control(node: str, short: str, of: Type, value: Value) -> str:
 # ---------------------------------------------------------------- messages
 
 
-def _in_flight(of: Type, value: Value) -> Iterator[str]:
+def _in_flight(channel: Variable, value: Value) -> Iterator[str]:
     """The messages of a channel, each with its ends."""
-    match of:
+    match channel.type:
         case t.Bag(t.Record() as record):
             counted: Counter[Value] = Counter(value)
             for message, count in counted.items():
-                yield f"{count} × " * (count > 1) + _message(record, message)
+                yield f"{count} × " * (count > 1) + _message(channel.subject, record, message)
         case t.Map(nodes, t.Map(_, queue)):
             for sender, row in zip(t.values(nodes), value, strict=True):
                 for to, messages in zip(t.values(nodes), row, strict=True):
                     if messages:
                         yield f"{show(nodes, sender)} → {show(nodes, to)}: {show(queue, messages)}"
         case _:
-            raise AssertionError(of)
+            raise AssertionError(channel)
 
 
-def _message(of: t.Record, value: Value) -> str:
+def _message(name: str, of: t.Record, value: Value) -> str:
     """`A → B: Ask(1)`"""
     (_, sender), (_, to), *fields = of.fields
     _, begins, ends, *content = value
-    kind = t.MessageKind(of.name.removesuffix("InFlight"), tuple(fields))
+    kind = t.MessageKind(name, tuple(fields))
     return f"{show(sender, begins)} → {show(to, ends)}: {show(t.Message((kind,)), (0, *content))}"

@@ -20,8 +20,7 @@ from dsmc.engine.liveness.asked import conditions_of
 from dsmc.engine.machine import State
 from dsmc.engine.outcome import Limits, Run
 from dsmc.ir.evaluate import sort_key
-from dsmc.ir.names import OPTIONAL
-from dsmc.ir.system import Fairness
+from dsmc.ir.system import Fairness, Purpose
 from dsmc.reduce.interface import Expand, Reduced
 from dsmc.reduce.symmetry.canonical import Canonical
 from dsmc.traces.lift import Lifter, list_forgotten
@@ -97,7 +96,7 @@ def _make_projection(part: Reduced) -> Callable[[Any], object]:
     hidden = {*list_forgotten(part.applied), *(one.variable for one in part.system.observers)}
     if any(isinstance(record.lift, Expand) for record in part.applied):
         hidden.update(part.system.channels)
-    hidden.update(v.name for v in part.system.variables if v.name.endswith(OPTIONAL))
+    hidden.update(Purpose.OPTIONAL.select(part.system.variables))
     shown = tuple(v for v in part.system.variables if v.name not in hidden)
     system = replace(part.system, variables=shown, observers=())
     return Canonical(

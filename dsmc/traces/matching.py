@@ -109,16 +109,16 @@ def can_be_copied(machine: PythonMachine, state: State, line: y.Take) -> bool:
     events = (
         event
         for name in system.channels
-        for event in _list_in_flight(system.variable(name).type, values[name])
+        for event in _list_in_flight(system.variable(name), values[name])
     )
     return any(wanted.items() <= _message_labels(event).items() for event in events)
 
 
-def _list_in_flight(of: t.Type, channel: Value) -> Iterator[Event]:
+def _list_in_flight(variable: y.Variable, channel: Value) -> Iterator[Event]:
     """Yield the messages of a channel in the form of their events."""
-    match of:
-        case t.Bag(t.Record(name, ((_, senders), (_, receivers), *fields))):
-            kind = t.Message((t.MessageKind(name.removesuffix("InFlight"), tuple(fields)),))
+    match variable.type:
+        case t.Bag(t.Record(_, ((_, senders), (_, receivers), *fields))):
+            kind = t.Message((t.MessageKind(variable.subject, tuple(fields)),))
             first, second = (e.first if isinstance(e, t.Role) else 0 for e in (senders, receivers))
             for _, sender, to, *content in channel:
                 values = (first + sender, second + to, (0, *content))

@@ -15,7 +15,6 @@ from dsmc.base.limits import poll
 from dsmc.engine.machine import State
 from dsmc.ir import system as y
 from dsmc.ir.evaluate import World, evaluate
-from dsmc.ir.names import BUDGET
 from dsmc.ir.ops import RangeError
 from dsmc.ir.stmt import assigned
 from dsmc.traces.matching import Remainder, can_be_copied, continue_step, find_matches
@@ -161,9 +160,14 @@ class _Play:
                     found.setdefault(_Position(step.target, rest, spent), (position, step))
             if may_strike_copy and can_be_copied(self._machine, state, line):
                 losses = (step for step, _ in matches if step.target is not None)
-                for cost in [()] if is_duplicate else map(_list_budgets, losses):
+                for cost in [()] if is_duplicate else map(self._list_budgets, losses):
                     found.setdefault(_Position(state, spent=spent + cost), (position, None))
         return _Stage({new: old for new, old in found.items() if self._is_within_budget(new)}, {})
+
+    def _list_budgets(self, step: TracedStep) -> tuple[str, ...]:
+        """Return the variables of the budgets that a step spends."""
+        budgets = y.Purpose.BUDGET.select(self._machine.system.variables).keys()
+        return tuple(sorted(budgets & assigned(step.action.body)))
 
     def _is_within_budget(self, position: _Position) -> bool:
         state, _, spent = position
@@ -215,8 +219,3 @@ class _Play:
 
 def _is_fault(line: y.ScriptStep, name: str) -> bool:
     return isinstance(line, y.Take) and (line.sort, line.name) == ("fault", name)
-
-
-def _list_budgets(step: TracedStep) -> tuple[str, ...]:
-    """Return the variables of the budgets that a step spends."""
-    return tuple(sorted(name for name in assigned(step.action.body) if name.startswith(BUDGET)))

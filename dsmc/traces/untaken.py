@@ -10,11 +10,10 @@ from dsmc.ir import types as t
 from dsmc.ir.evaluate import World, evaluate
 from dsmc.ir.ops import RangeError
 from dsmc.ir.show import show
-from dsmc.ir.system import Action, Kind, System
+from dsmc.ir.system import Action, Kind, Purpose, System
 from dsmc.ir.types import Value
 from dsmc.traces.blocked import Names, choices
 from dsmc.traces.model import Message
-from dsmc.traces.waiting import is_counter
 from dsmc.traces.why import Why
 
 
@@ -52,7 +51,7 @@ def _has(of: t.Type, message: Message) -> bool:
 
 def _reasons(system: System, world: World, message: Message) -> Iterator[str]:
     """Of each step that would take it what is false; nothing if its process is elsewhere."""
-    counters = {v.name for v in system.variables if is_counter(v)}
+    counters = set(Purpose.COUNTER.select(system.variables))
     for action in system.actions:
         received = _find_receipt(action)
         if received is None or action.origin.kind is Kind.FAULT:

@@ -10,10 +10,10 @@ from dsmc.ir import expr as x
 from dsmc.ir import types as t
 from dsmc.ir.access import variables_in
 from dsmc.ir.evaluate import World, evaluate, field
-from dsmc.ir.names import PLACE, UP
+from dsmc.ir.names import PLACE, UP, written
 from dsmc.ir.ops import Op, RangeError
 from dsmc.ir.show import node_name, show
-from dsmc.ir.system import Action, Kind, System, Variable
+from dsmc.ir.system import Action, Kind, Purpose, System, Variable
 from dsmc.ir.types import Value
 from dsmc.traces.awaited import awaited
 from dsmc.traces.blocked import blocked
@@ -52,7 +52,7 @@ def waiting(system: System, world: World) -> list[str]:
 
 def _list_blocked_queues(system: System, world: World) -> Iterable[str]:
     """The FIFO queues in which a message waits behind one that the node's handlers do not take."""
-    counters = {v.name for v in system.variables if is_counter(v)}
+    counters = set(Purpose.COUNTER.select(system.variables))
     handlers = (a for a in system.actions if a.origin.kind is Kind.HANDLER)
     roles = {a.origin.role for a in handlers if not counters & variables_in([a.guard])}
     down = _down(system, world)
@@ -70,24 +70,16 @@ def _list_blocked_queues(system: System, world: World) -> Iterable[str]:
 
 def stuck(system: System, world: World) -> list[str]:
     """The same, and why the actions of no process are not taken."""
-    counters = {v.name for v in system.variables if is_counter(v)}
+    counters = set(Purpose.COUNTER.select(system.variables))
     told = [*waiting(system, world), *blocked(system, world, counters)]
     return told or ["only a fault can change the state"]
-
-
-def is_counter(variable: Variable) -> bool:
-    """Is it the program counter of a process?"""
-    of = variable.type
-    while isinstance(of, t.Map):
-        of = of.value
-    return isinstance(of, t.Enum) and of.name.endswith(".point")
 
 
 def _counters(system: System) -> list[tuple[Variable, int]]:
     """The program counters; of each, how many threads of its node come before its own."""
     found: list[tuple[Variable, int]] = []
     before: Counter[t.Role | None] = Counter()
-    for pc in filter(is_counter, system.variables):
+    for pc in Purpose.COUNTER.select(system.variables).values():
         found.append((pc, before[pc.owner]))
         before[pc.owner] += _threads(pc)
     return found
@@ -146,17 +138,13 @@ class _Process:
             return Wait(who, f"{who} is blocked forever ({self._point()})", ())
         what = " or ".join(dict.fromkeys(f"`{action.origin.title}`" for action, _ in steps))
         lines = list(dict.fromkeys(place(a.origin.span, self._system.file) for a, _ in steps))
-        told = f"{who} waits{self._process()} at {what}"
+        process = self._pc.subject and f" in `{self._pc.subject}`"
+        told = f"{who} waits{process} at {what}"
         told += f" ({', '.join(line for line in lines if line)})" if any(lines) else ""
         # What is collected is told where it is known.
         reasons = [r for r in reasons if not any(o != r and o.startswith(r) for o in reasons)]
         text = "; ".join(map(str.strip, reasons)).replace(":; ", ": ")
         return Wait(who, f"{told}: {text}" if reasons else told, holders)
-
-    def _process(self) -> str:
-        """The name of the process, if it has one."""
-        name = self._pc.short_name.rpartition(".")[0]
-        return name and f" in `{name}`"
 
     def _point(self) -> str:
         """The name of the point where it stands: a label, or the line."""
@@ -165,7 +153,7 @@ class _Process:
             of = of.value
         assert isinstance(of, t.Enum)
         number = held[self._thread] if isinstance(held, tuple) else held
-        return of.members[number].partition("~")[0].replace("line_", "line ")
+        return written(of.members[number]).replace("line_", "line ")
 
     # ------------------------------------------------------------ the steps from here
 

@@ -10,7 +10,7 @@ from dsmc.checker.lineage.facts import Has, Least, Most, NoneOf, Only, Test, equ
 from dsmc.checker.lineage.gates import Run
 from dsmc.checker.lineage.judging import Judge
 from dsmc.checker.lineage.schedule import Schedule
-from dsmc.checker.lineage.slots import Slot, is_budget
+from dsmc.checker.lineage.slots import Slot
 from dsmc.checker.lineage.static import Static
 from dsmc.checker.lineage.supports import Learned, Supports
 from dsmc.checker.lineage.telling import Teller
@@ -71,17 +71,16 @@ def _supported(
     slots = schedule.slots
     supports = Supports(run, learned)
     for slot in (slot for v in schedule.system.variables for slot in slots.under(v.name)):
-        for test in tests_of(slots.value(run.values[-1], slot), slot.variable):
+        value = slots.value(run.values[-1], slot)
+        for test in () if slot.variable in slots.budgets else tests_of(value):
             support = supports.passes(slot, test, len(run.gates))
             supports.learn()
             assert learned.formulas.is_true(support, run.faults), (slot, test)
             yield (slot, test), support
 
 
-def tests_of(value: Value, variable: str) -> list[Test]:
-    """Tests that a value passes; none of what is counted outside of runs."""
-    if is_budget(variable):
-        return []
+def tests_of(value: Value) -> list[Test]:
+    """Tests that a value passes."""
     found: list[Test] = [equal(value)]
     if isinstance(value, bool):
         return found

@@ -249,7 +249,7 @@ class Explainer:
     def _require(self, condition: x.Expr, at: _Execution, action: Action) -> _Execution:
         world = World(self._functions, at.state)
         for part in x.conjuncts(condition):
-            found = explain_conjunct(action.origin, part, world, at.names)
+            found = explain_conjunct(self._system, action.origin, part, world, at.names)
             if found and not found["value"]:
                 text = f"`{found['text']}` is false" if part.span.text else found["text"]
                 at = at.add(

@@ -40,7 +40,8 @@ class SlicedMachine:
 
     def list_messages(self, marks: Sequence[RawMark], wanted: str) -> Iterator[Message]:
         """Yield the messages of the whole system's `send` or `receive` marks."""
-        channels = {name.partition(".")[2]: name for name in self.slice.system.channels}
+        system = self.slice.system
+        channels = {system.variable(name).subject: name for name in system.channels}
         for kind, values, types, _ in marks:
             if kind == wanted:
                 case, *fields = decode(types[2], values[2])

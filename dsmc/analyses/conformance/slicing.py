@@ -21,10 +21,10 @@ from dsmc.ir import types as t
 from dsmc.ir.access import looked_at
 from dsmc.ir.build import conj, internal, narrowed, read
 from dsmc.ir.faults import CASCADE, DELAY, OMISSIONS
-from dsmc.ir.names import BUDGET, CUT, MESSAGE, own
+from dsmc.ir.names import CUT, MESSAGE, own
 from dsmc.ir.ops import Op
 from dsmc.ir.protocol import NetworkKind, Program
-from dsmc.ir.system import Action, Storage, System
+from dsmc.ir.system import Action, Purpose, Storage, System
 
 #: The mark of a send. Its text is the channel, and its argument is the message with its two ends.
 POST = "post"
@@ -119,6 +119,7 @@ class _Slicer:
         self._system, self._action, self._private = system, action, private
         self._functions = {function.name: function for function in system.functions}
         self._ghosts = {v.name for v in system.variables if v.storage is Storage.GHOST}
+        self._budgets = Purpose.BUDGET.select(system.variables)
         bound = {p.name: p.type for p in action.params} | {n: e.type for n, e in action.names}
         of = bound.get(action.origin.node)
         self._node = x.Local(action.origin.node, of) if isinstance(of, t.Role) else None
@@ -218,7 +219,7 @@ class _Slicer:
             self._private.discard(name)
         if name in self._private:
             return (statement,)
-        self._has_foreign_effect |= not (name.startswith(BUDGET) or name in self._ghosts)
+        self._has_foreign_effect |= not (name in self._budgets or name in self._ghosts)
         return ()
 
     def _need_private(self, values: Iterable[x.Expr], condition: bool) -> None:
@@ -240,7 +241,7 @@ class _Slicer:
                 kept.append(part)
             else:
                 names = looked_at((part,), self._functions)
-                self._is_weakened |= not all(n == CUT or n.startswith(BUDGET) for n in names)
+                self._is_weakened |= not all(n == CUT or n in self._budgets for n in names)
         return conj(*kept)
 
     def _is_foreign(self, e: x.Expr) -> bool:

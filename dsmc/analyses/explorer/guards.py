@@ -16,28 +16,27 @@ from dsmc.ir.evaluate import World, evaluate
 from dsmc.ir.faults import BYZANTINE, CASCADE, DRIFT, MISCONFIGURE
 from dsmc.ir.ops import Op, RangeError
 from dsmc.ir.show import show, show_message
-from dsmc.ir.system import Action, Kind, Origin, Storage, System, Variable
+from dsmc.ir.system import Action, Kind, Origin, Purpose, System
 from dsmc.traces.blocked import Names, choices
 from dsmc.traces.changes import find_lock, shown
 from dsmc.traces.impossible import impossible
 from dsmc.traces.page.document import Data
 from dsmc.traces.page.trace_view import locate
 from dsmc.traces.replay import lanes
-from dsmc.traces.waiting import is_counter
 from dsmc.traces.why import Why, said
 
-#: Conditions added by lowering, by a part of the name of the variable that they read.
+#: Conditions added by lowering, by the purpose of the variable that they read.
 _IMPLICIT = {
-    n.BUDGET: "needs a fault left in the budget",
-    n.CUT: "needs other links to be up or down",
-    n.NETWORK: "needs a matching message",
-    n.own("quorum"): "needs a quorum of matching messages",
+    Purpose.BUDGET: "needs a fault left in the budget",
+    Purpose.PARTITION: "needs other links to be up or down",
+    Purpose.CHANNEL: "needs a matching message",
+    Purpose.QUORUM: "needs a quorum of matching messages",
 }
 #: Conditions on a node's status: that the flag is set, and that it is not.
 _FLAGS = {
-    n.UP: ("needs the node to be up", "needs the node to be down"),
-    n.own("paused"): ("needs the node to be paused", "needs the node to resume"),
-    n.own("starting"): ("has already run", "needs `on start` to run first"),
+    "up": ("needs the node to be up", "needs the node to be down"),
+    "paused": ("needs the node to be paused", "needs the node to resume"),
+    "starting": ("has already run", "needs `on start` to run first"),
 }
 #: Parts of the names of interrupted steps, and of steps that only set a suspicion or a constant.
 _UNLISTED = (n.CUT_BY, *map(n.own, ("suspect", "trust", "stabilise", MISCONFIGURE)))
@@ -74,15 +73,15 @@ def _explain_action(
         instances = list(choices(world, action))
     except RangeError:  # listed as an enabled step that fails
         return
-    control = {v.name for v in system.variables if _is_position(v)}
+    control = {v.name for v in system.variables if v.purpose in (Purpose.COUNTER, Purpose.LOOP)}
     first = next((role.first for role in system.roles if role.name == origin.role), 0)
     parts = x.conjuncts(action.guard)
     position = [part for part in parts if _read([part]) & control and not part.span.text]
     if not instances and origin.kind is not Kind.FAULT:
         filters = [said(p.where.span) for p in action.params if not n.is_own(p.name)]
         text = " and ".join(filter(None, filters)) or "needs a value for each parameter"
-        if any(n.NETWORK in name for p in action.params for name in _read((p.domain, p.where))):
-            text = _IMPLICIT[n.NETWORK]
+        if any(_read((p.domain, p.where)).intersection(system.channels) for p in action.params):
+            text = _IMPLICIT[Purpose.CHANNEL]
         common |= {"conjuncts": [_conjunct(text, False)]}
         if not position:
             yield common | {"lane": None, "title": f"{origin.role} {origin.title}".strip()}
@@ -93,7 +92,7 @@ def _explain_action(
             continue
         if not all(_test(part, world, names) for part in position):
             continue
-        explained = (explain_conjunct(origin, part, world, names) for part in parts)
+        explained = (explain_conjunct(system, origin, part, world, names) for part in parts)
         conjuncts = [one for one in explained if one is not None]
         if all(one["value"] for one in conjuncts):
             why = impossible(world, action, names)
@@ -118,22 +117,18 @@ def _find_waiting(
 
 def _list_finished(system: System, world: World) -> Iterator[Data]:
     """A row for each node whose process has stopped in all its threads."""
-    for variable in filter(is_counter, system.variables):
+    for variable in Purpose.COUNTER.select(system.variables).values():
         assert variable.owner is not None
-        title = f"process {variable.short_name.rpartition('.')[0]}".rstrip()
+        title = f"process {variable.subject}".rstrip()
         for lane, points in enumerate(world.state[variable.name], variable.owner.first):
             if not any(points if isinstance(points, tuple) else (points,)):
                 row = {"fault": False, "source": None, "lane": lane, "title": title}
                 yield row | {"conjuncts": [_conjunct("has stopped", False)]}
 
 
-def _is_position(variable: Variable) -> bool:
-    """Is it a program counter, or the remaining values of a `for` loop?"""
-    is_loop = variable.storage is Storage.CONTROL and n.written(variable.name).endswith(".rest")
-    return is_loop or is_counter(variable)
-
-
-def explain_conjunct(origin: Origin, part: x.Expr, world: World, names: Names) -> Data | None:
+def explain_conjunct(
+    system: System, origin: Origin, part: x.Expr, world: World, names: Names
+) -> Data | None:
     """A condition that the spec does not contain is mentioned only if it is false."""
     value = _test(part, world, names)
     if not _is_tick(origin) and (text := said(part.span)):
@@ -145,32 +140,30 @@ def explain_conjunct(origin: Origin, part: x.Expr, world: World, names: Names) -
     if lock := find_lock(part):
         holders = shown(lock.type, evaluate(lock, world, names))
         return _conjunct("needs the lock", False, [f"it is {holders}"])
-    return _conjunct(_describe_implicit(origin, part), False)
+    return _conjunct(_describe_implicit(system, origin, part), False)
 
 
 def _is_tick(origin: Origin) -> bool:
     return origin.fault == DRIFT or (origin.kind is Kind.RECOVERY and origin.title == TICK)
 
 
-def _describe_implicit(origin: Origin, part: x.Expr) -> str:
-    variables = sorted(_read([part]))
+def _describe_implicit(system: System, origin: Origin, part: x.Expr) -> str:
+    variables = [system.variable(name) for name in sorted(_read([part]))]
+    purposes = [variable.purpose for variable in variables]
     negated = isinstance(part, x.Apply) and part.op is Op.NOT
-    if len(variables) == 1 and (texts := _FLAGS.get(variables[0].rpartition(".")[2])):
+    if purposes == [Purpose.STATUS] and (texts := _FLAGS.get(variables[0].subject)):
         return texts[negated]
-    word = next((word for word in _IMPLICIT if any(word in name for name in variables)), None)
-    if _is_tick(origin) and word != n.BUDGET:
+    purpose = next((purpose for purpose in _IMPLICIT if purpose in purposes), None)
+    if _is_tick(origin) and purpose is not Purpose.BUDGET:
         if not negated:
             return "needs a timer or clock that can advance"
-        return (
-            "waits for a message that is due"
-            if word in (n.NETWORK, n.CUT)
-            else "waits for a deadline"
-        )
-    if origin.fault == CASCADE and word == n.NETWORK:
+        is_due = purpose in (Purpose.CHANNEL, Purpose.PARTITION)
+        return "waits for a message that is due" if is_due else "waits for a deadline"
+    if origin.fault == CASCADE and purpose is Purpose.CHANNEL:
         return "needs more messages in flight to the node"
-    if word or not variables:
-        return _IMPLICIT[word or n.NETWORK]
-    return f"needs another value of {', '.join(map(n.written, variables))}"
+    if purpose or not variables:
+        return _IMPLICIT[purpose or Purpose.CHANNEL]
+    return f"needs another value of {', '.join(n.written(v.name) for v in variables)}"
 
 
 def _describe(system: System, world: World, action: Action, names: Names) -> str:

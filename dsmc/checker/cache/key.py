@@ -16,9 +16,12 @@ from typing import Any
 
 from dsmc.base.frozen import Frozen
 from dsmc.base.limits import poll
+from dsmc.ir.system import Variable
 
 #: Fields that a search does not look at. It is given `expanded` as a part of `within`.
 _QUOTED = frozenset({"doc", "shown", "file", "expanded"})
+#: Fields that generated names imply. Checkpoints of earlier releases were labelled without them.
+_IMPLIED: dict[type, set[str]] = {Variable: {"purpose", "subject"}}
 
 
 def key_of(*values: Any) -> str:
@@ -31,7 +34,8 @@ def write_out(value: Any) -> str:
     match value:
         case Frozen():
             poll()
-            fields = (write_out(getattr(value, f)) for f in value._fields if f not in _QUOTED)
+            omitted = _QUOTED.union(_IMPLIED.get(type(value), ()))
+            fields = (write_out(getattr(value, f)) for f in value._fields if f not in omitted)
             return f"{type(value).__name__}({','.join(fields)})"
         case Enum():
             return str(value)

@@ -15,8 +15,7 @@ from dsmc.engine.stop import Cause, cause_of
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
-from dsmc.ir.names import BUDGET
-from dsmc.ir.system import Action, Kind, System
+from dsmc.ir.system import Action, Kind, Purpose, System
 
 #: The length of a random run in the first hunt. Each later hunt adds as much.
 _RUN_LENGTH = 100
@@ -46,7 +45,7 @@ def restrict_faults(system: System, *, once: bool) -> System:
 
 
 def _list_budgets(system: System) -> dict[x.Global, int]:
-    budgets = (v for v in system.variables if v.name.startswith(BUDGET))
+    budgets = Purpose.BUDGET.select(system.variables).values()
     return {x.Global(v.name, v.type): (t.size(v.type) or 1) - 1 for v in budgets}
 
 

@@ -8,7 +8,7 @@ from dsmc.checker.lineage.conditions import Note
 from dsmc.checker.lineage.facts import Test, equal
 from dsmc.checker.lineage.messages import Messages
 from dsmc.checker.lineage.reasons import Reasons
-from dsmc.checker.lineage.slots import Slot, Slots, Values, is_budget
+from dsmc.checker.lineage.slots import Slot, Slots, Values
 from dsmc.checker.lineage.things import Made, Scope, Thing, exactly
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
@@ -29,7 +29,7 @@ class Assigning:
     def assigned(self, place: s.Place, value: Expr, scope: Scope, note: Note) -> Scope:
         """What is known after the assignment. What it depends on is noted."""
         name = place.base.name
-        if is_budget(name):
+        if name in self._slots.budgets:
             return scope
         thing = self._reasons.thing(value, scope)
         values = {**scope.values, name: self._updated(place, thing.value, scope)}

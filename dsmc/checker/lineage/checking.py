@@ -31,7 +31,6 @@ from dsmc.ir import system as y
 from dsmc.ir.access import find_observed_channels
 from dsmc.ir.expr import TRUE
 from dsmc.ir.faults import FAULTS
-from dsmc.ir.names import SUSPECTS
 from dsmc.ir.protocol import Program
 from dsmc.ir.system import System
 from dsmc.smt.solving import Clock, GaveUp
@@ -85,7 +84,7 @@ def _unfit(system: System) -> str:
     unknown = next((name for name in told if name in FAULTS and not FAULTS[name].in_rounds), "")
     if unknown:
         return f"fault `{unknown}`"
-    if any(SUSPECTS in variable.name for variable in system.variables):
+    if y.Purpose.DETECTOR.select(system.variables):
         return "failure detectors"
     if system.watched and system.within == TRUE:
         return "bounded delay"

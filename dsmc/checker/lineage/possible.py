@@ -6,14 +6,14 @@ from collections.abc import Iterator, Sequence
 
 from dsmc.backends.python.machine import PythonMachine, TracedStep
 from dsmc.checker.lineage.gates import Fault, Names
-from dsmc.checker.lineage.slots import Slots, is_budget
+from dsmc.checker.lineage.slots import Slots
 from dsmc.engine.machine import State
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.evaluate import evaluate, members, sort_key
 from dsmc.ir.names import MESSAGE
-from dsmc.ir.system import Action, Kind, Param
+from dsmc.ir.system import Action, Kind, Param, Purpose
 
 
 class Possible:
@@ -48,7 +48,7 @@ class Possible:
     def _with_full_budgets(self, state: State) -> State:
         full = {
             v.name: v.type.high for v in self.system.variables
-            if is_budget(v.name) and isinstance(v.type, t.Int)
+            if v.purpose is Purpose.BUDGET and isinstance(v.type, t.Int)
         }  # fmt: skip
         return self.machine.encode({**self.machine.decode(state), **full}) if full else state
 

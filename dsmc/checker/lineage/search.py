@@ -7,7 +7,6 @@ from dsmc.checker.lineage.gates import Fault, Run
 from dsmc.checker.lineage.good import Good
 from dsmc.checker.lineage.judging import Judge
 from dsmc.checker.lineage.schedule import Schedule
-from dsmc.checker.lineage.slots import is_budget
 from dsmc.checker.lineage.static import Static
 from dsmc.checker.lineage.supports import Learned, Supports
 from dsmc.checker.lineage.telling import Teller
@@ -15,6 +14,7 @@ from dsmc.engine import outcome
 from dsmc.engine.machine import State
 from dsmc.ir import expr as x
 from dsmc.ir import types as t
+from dsmc.ir.system import Purpose
 from dsmc.smt.cuts import Cuts
 from dsmc.smt.monotone import Formulas
 from dsmc.smt.solving import Clock
@@ -107,12 +107,12 @@ def limits(schedule: Schedule) -> Limits:
     """What the spec says of how many faults there may be."""
     most = {
         v.name: v.type.high for v in schedule.system.variables
-        if is_budget(v.name) and isinstance(v.type, t.Int)
+        if v.purpose is Purpose.BUDGET and isinstance(v.type, t.Int)
     }  # fmt: skip
     budgets = {
         action.name: tuple(dict.fromkeys(
             part.name for part in x.walk(action.guard)
-            if isinstance(part, x.Global) and is_budget(part.name)
+            if isinstance(part, x.Global) and part.name in most
         ))
         for action in schedule.faults
     }  # fmt: skip

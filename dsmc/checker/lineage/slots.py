@@ -11,8 +11,7 @@ from itertools import product
 
 from dsmc.base.frozen import Frozen
 from dsmc.ir import types as t
-from dsmc.ir.names import BUDGET
-from dsmc.ir.system import System
+from dsmc.ir.system import Purpose, System
 from dsmc.ir.types import Type, Value
 
 Values = dict[str, Value]
@@ -29,6 +28,7 @@ class Slots:
     """The slots of a system."""
 
     def __init__(self, system: System) -> None:
+        self.budgets = Purpose.BUDGET.select(system.variables)
         self._types = {v.name: v.type for v in system.variables}
         self._bags = {
             v.name: v.type.of for v in system.variables
@@ -75,8 +75,3 @@ class Slots:
     def of_message(self, variable: str, message: Value) -> Slot:
         """Where a message in a bag is in flight."""
         return Slot(variable, message[1:3])
-
-
-def is_budget(variable: str) -> bool:
-    """Does a variable only count how often a fault may still happen?"""
-    return variable.startswith(BUDGET)

@@ -9,7 +9,7 @@ from dsmc.checker.lineage.assigning import Assigning
 from dsmc.checker.lineage.conditions import Condition
 from dsmc.checker.lineage.gates import Names
 from dsmc.checker.lineage.reasons import Reasons
-from dsmc.checker.lineage.slots import Slots, Values, is_budget
+from dsmc.checker.lineage.slots import Slots, Values
 from dsmc.checker.lineage.things import Known, Scope, exactly
 from dsmc.checker.lineage.writes import without_budgets
 from dsmc.ir import expr as x
@@ -72,7 +72,9 @@ class Teller:
             places = (st.place.base for st in s.walk(action.body) if isinstance(st, s.Assign))
             expressions = (*_head(action), *s.all_exprs(action.body), *places)
             found = looked_at(expressions, self._reasons.functions)
-            self._mentions[action.name] = tuple(name for name in found if not is_budget(name))
+            self._mentions[action.name] = tuple(
+                name for name in found if name not in self._slots.budgets
+            )
         return self._mentions[action.name]
 
     def _tell(self, action: Action, scope: Scope, *, arrived: bool) -> Told:
@@ -91,7 +93,7 @@ class Teller:
                 heads.append(self._condition(asked, scope))
                 if not self._reasons.value(asked, scope):
                     return Told(scope, False, heads[-1:])
-        guard = without_budgets(action.guard)
+        guard = without_budgets(action.guard, self._slots)
         for named in self._chosen(free, scope):
             inner = self._with_names(action, named)
             true = bool(self._reasons.value(guard, inner))

@@ -17,10 +17,11 @@ from dsmc.checker.lineage.facts import (
     Within,
     holds,
 )
-from dsmc.checker.lineage.slots import Slot, Slots, is_budget
+from dsmc.checker.lineage.slots import Slot, Slots
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
+from dsmc.ir.access import variables_in
 from dsmc.ir.evaluate import World, evaluate, rank
 from dsmc.ir.names import MESSAGE
 from dsmc.ir.ops import Op, RangeError
@@ -61,7 +62,7 @@ class Writing:
             self._learn(name, value)
         self.writes = [
             self._write(st) for st in s.walk(action.body)
-            if isinstance(st, s.Assign) and not is_budget(st.place.base.name)
+            if isinstance(st, s.Assign) and st.place.base.name not in slots.budgets
         ]  # fmt: skip
 
     def may(self, slot: Slot) -> bool:
@@ -123,7 +124,7 @@ class Writing:
 
     def _asks_only(self, slot: Slot) -> bool:
         """Is the action possible just where the slot is true?"""
-        match without_budgets(self._guard):
+        match without_budgets(self._guard, self._slots):
             case x.Apply(Op.GET, (x.Global(name), key), t.Bool()):
                 found = self._value(key)
                 return found is not None and slot == Slot(name, (rank(key.type, found[0]),))
@@ -252,14 +253,12 @@ def with_ends(e: x.Expr, name: str, ends: Slot | None) -> x.Expr:
             return x.map_children(lambda inner: with_ends(inner, name, ends), e)
 
 
-def without_budgets(guard: x.Expr) -> x.Expr:
+def without_budgets(guard: x.Expr, slots: Slots) -> x.Expr:
     """The guard without what is asked of how often a fault may still happen: the faults of a run are as
     many as there may be.
     """
-    return x.conjunction([
-        part for part in x.conjuncts(guard)
-        if not any(isinstance(g, x.Global) and is_budget(g.name) for g in x.walk(part))
-    ])  # fmt: skip
+    parts = x.conjuncts(guard)
+    return x.conjunction([p for p in parts if slots.budgets.keys().isdisjoint(variables_in([p]))])
 
 
 def _says_case(test: Test) -> bool:

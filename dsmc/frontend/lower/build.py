@@ -16,7 +16,7 @@ from dsmc.ir.fresh import Fresh
 from dsmc.ir.names import BUDGET, FROM, SELF, TO, own
 from dsmc.ir.ops import Op
 from dsmc.ir.protocol import Fault, Program, Step
-from dsmc.ir.system import LOST, Action, Fairness, Kind, Param, Variable
+from dsmc.ir.system import LOST, Action, Fairness, Kind, Param, Purpose, Variable
 from dsmc.ir.total import total
 
 _Code = TypeVar("_Code", Step, Action)
@@ -62,10 +62,9 @@ class Budget:
             target = fault.message or fault.label or (fault.role.name if fault.role else "")
             name = f"{BUDGET}{fault.name} {fault.shared or target}".strip()
             declared = fault.shared and name in taken
-            of = t.Int(0, fault.limit)
-            self._counters = (
-                internal(name if declared else unique(name, taken), of, lit(of.high, of)),
-            )
+            name, of = name if declared else unique(name, taken), t.Int(0, fault.limit)
+            line = name[len(BUDGET) :]  # numbered if several lines are alike
+            self._counters = (internal(name, of, lit(of.high, of), Purpose.BUDGET, line),)
             self.variables = () if declared else self._counters
 
     @property

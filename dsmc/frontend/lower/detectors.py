@@ -16,17 +16,17 @@ from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.build import apply, assign, conj, disj, internal, me, read, up_of
 from dsmc.ir.faults import BYZANTINE
-from dsmc.ir.names import DETECTOR_STABLE, SELF, SUSPECTS, own
+from dsmc.ir.names import DETECTOR_STABLE, SELF, own
 from dsmc.ir.ops import Op
 from dsmc.ir.protocol import Detector, Hook, Program, RoleCode, Step
-from dsmc.ir.system import Fairness, Kind, Origin, Storage, Variable
+from dsmc.ir.system import Fairness, Kind, Origin, Purpose, Storage, Variable
 
-_STABLE = internal(DETECTOR_STABLE, t.BOOL, x.FALSE)
+_STABLE = internal(DETECTOR_STABLE, t.BOOL, x.FALSE, Purpose.DETECTOR)
 
 
 def detectors(program: Program) -> Program:
     """Give each role that calls `suspects` a failure detector."""
-    found = {v.name: _Suspects(v) for v in program.variables if f".{SUSPECTS}." in v.name}
+    found = {v.name: _Suspects(v) for v in program.variables if v.purpose is Purpose.DETECTOR}
     if not found:
         return program
     variables = [

@@ -13,7 +13,7 @@ Needs: the final actions. Leaves: a bit that every such step flips.
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterator
+from collections.abc import Container, Iterator
 from contextlib import suppress
 from itertools import count
 
@@ -31,9 +31,9 @@ from dsmc.ir.access import variables_in
 from dsmc.ir.build import any_of, assign, conj, internal, picks, read
 from dsmc.ir.faults import THROWING
 from dsmc.ir.fresh import Fresh
-from dsmc.ir.names import PC, own
+from dsmc.ir.names import own
 from dsmc.ir.protocol import Program
-from dsmc.ir.system import Action, Fairness, Kind, System, Temporal
+from dsmc.ir.system import Action, Fairness, Kind, Purpose, System, Temporal
 from dsmc.ir.temporal import has_next
 
 _PARITY = internal(own("merges"), t.BOOL)
@@ -44,11 +44,12 @@ def count_merges(program: Program) -> Program:
     """Flip a bit in each step that merges a message and might change nothing else."""
     if not program.counts_merges:
         return program
+    budgets = Purpose.BUDGET.select(program.variables)
     actions = tuple(
-        replace(a, body=(s.Let(_BEFORE.name, read(_PARITY)), *_flip(a.body)))
-        if _may_stutter(a)
+        replace(a, body=(s.Let(_BEFORE.name, read(_PARITY)), *_flip(a.body, budgets)))
+        if _may_stutter(a, budgets)
         else a
-        for a in _add_fair_throws(program)
+        for a in _add_fair_throws(program, budgets)
     )
     variables = (*program.variables, _PARITY)
     return declare_passed(replace(program, variables=variables, actions=actions))
@@ -61,7 +62,8 @@ def may_miss_runs(system: System, prop: Temporal) -> bool:
     constraint is weak and has one step per state: it is then disabled wherever that step merges. A thread
     may also do nothing but throw.
     """
-    stuttering = [action for action in system.actions if _may_stutter(action)]
+    budgets = Purpose.BUDGET.select(system.variables)
+    stuttering = [action for action in system.actions if _may_stutter(action, budgets)]
     sharing = Counter(action.owed or action.name for action in system.actions)
 
     def has_one_step(action: Action) -> bool:
@@ -69,7 +71,9 @@ def may_miss_runs(system: System, prop: Temporal) -> bool:
         is_keyed = all(param.name in action.key for param in action.params)
         return is_keyed and not chooses and sharing[action.owed or action.name] == 1
 
-    throws = any(_is_unlimited_throw(a) or may_strike_forever(a) for a in system.actions)
+    throws = any(
+        _is_unlimited_throw(a, budgets) or may_strike_forever(a, budgets) for a in system.actions
+    )
     return throws or any(
         has_next(prop.formula)
         or action.fairness is Fairness.STRONG
@@ -78,21 +82,21 @@ def may_miss_runs(system: System, prop: Temporal) -> bool:
     )
 
 
-def _is_unlimited_throw(action: Action) -> bool:
+def _is_unlimited_throw(action: Action, budgets: Container[str]) -> bool:
     """Is it the step in which a process throws, without spending a budget?"""
     is_throw = action.origin.kind is Kind.FAULT and action.origin.fault in THROWING
-    return is_throw and _has_unrecorded(action.body)
+    return is_throw and _has_unrecorded(action.body, budgets)
 
 
-def _add_fair_throws(program: Program) -> Iterator[Action]:
+def _add_fair_throws(program: Program, budgets: Container[str]) -> Iterator[Action]:
     """Let a throw satisfy its thread's fairness, but only where the thread could move without it."""
     actions, numbers = program.actions, count(1)
     taken, fresh = names_of(actions), Fresh(action.body for action in actions)
     for action in actions:
         yield action
-        if _is_unlimited_throw(action):
-            tests = x.conjuncts(action.guard)
-            place = {c for c in tests if any(name.endswith(PC) for name in variables_in([c]))}
+        if _is_unlimited_throw(action, budgets):
+            tests, counters = x.conjuncts(action.guard), Purpose.COUNTER.select(program.variables)
+            place = {c for c in tests if counters.keys() & variables_in([c])}
             steps = [
                 other
                 for other in actions
@@ -125,29 +129,28 @@ def _restrict_throw(
     return replace(throw, body=(*s.substitute_in(trial, thread), *throw.body))
 
 
-def _flip(block: s.Block) -> s.Block:
+def _flip(block: s.Block, budgets: Container[str]) -> s.Block:
     flipped: list[s.Statement] = []
     for statement in block:
-        flipped.append(s.map_parts(statement, lambda e: e, _flip))
-        if _is_unrecorded(statement, block):
+        flipped.append(s.map_parts(statement, lambda e: e, lambda inner: _flip(inner, budgets)))
+        if _is_unrecorded(statement, block, budgets):
             flipped.append(assign(_PARITY, x.negation(_BEFORE)))
     return tuple(flipped)
 
 
-def _is_unrecorded(statement: s.Statement, block: s.Block) -> bool:
+def _is_unrecorded(statement: s.Statement, block: s.Block, budgets: Container[str]) -> bool:
     """Is this statement of the block a merge, or a throw without a budget?"""
     if not isinstance(statement, s.Mark):
         return False
     if statement.kind in THROWING:
-        return not spends_budget(block)
+        return not spends_budget(block, budgets)
     return is_merge(statement)
 
 
-def _has_unrecorded(block: s.Block) -> bool:
-    return any(
-        _is_unrecorded(st, block) or any(map(_has_unrecorded, s.blocks_of(st))) for st in block
-    )
+def _has_unrecorded(block: s.Block, budgets: Container[str]) -> bool:
+    blocks = (block, *(inner for st in s.walk(block) for inner in s.blocks_of(st)))
+    return any(_is_unrecorded(st, one, budgets) for one in blocks for st in one)
 
 
-def _may_stutter(action: Action) -> bool:
-    return _has_unrecorded(action.body) and not (consumes(action) or always_writes(action))
+def _may_stutter(action: Action, budgets: Container[str]) -> bool:
+    return _has_unrecorded(action.body, budgets) and not (consumes(action) or always_writes(action))

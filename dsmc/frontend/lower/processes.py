@@ -29,6 +29,7 @@ from dsmc.ir.system import (
     Origin,
     Param,
     Property,
+    Purpose,
     Storage,
     Variable,
     map_property,
@@ -131,19 +132,15 @@ class _Lowered:
         self._graph: Graph = flow(body, holder, process.thread, program)
         names = tuple(self._graph.names())
         self._locations = t.Enum(f"{self._prefix}point", names)
-        self.pc = self._store(PC, self._locations, x.Lit(self._graph.entry, self._locations))
+        entry = x.Lit(self._graph.entry, self._locations)
+        self.pc = self._store(PC, self._locations, Purpose.COUNTER, entry)
         self._stores = {
-            name: self._store(written(name), of, storage=self._storage(name))
+            name: self._store(written(name), of, self._graph.hidden.get(name, Purpose.DECLARED))
             for name, of in self._graph.stored.items()
         }
 
-    def _storage(self, name: str) -> Storage:
-        return Storage.CONTROL if name in self._graph.hidden else Storage.LOCAL
-
-    def _store(
-        self, name: str, of: t.Type, start: x.Lit | None = None,
-        storage: Storage = Storage.CONTROL,
-    ) -> _Store:  # fmt: skip
+    def _store(self, name: str, of: t.Type, purpose: Purpose, start: x.Lit | None = None) -> _Store:
+        storage = Storage.LOCAL if purpose is Purpose.DECLARED else Storage.CONTROL
         full = unique(f"{self._prefix}{name}", self._names)
         start = start or default(of)
         keys: tuple[x.Expr, ...] = (me(self._role),)
@@ -152,7 +149,8 @@ class _Lowered:
             held = t.Map(self._threads, of)
             start = x.Lit((start.value,) * self._process.count, held)
             keys = (*keys, self.thread)
-        return _Store(of_role(full, self._role, held, storage, start), keys, of)
+        variable = of_role(full, self._role, held, storage, start)
+        return _Store(replace(variable, purpose=purpose, subject=self._process.name), keys, of)
 
     # ------------------------------------------------------------ what it adds
 

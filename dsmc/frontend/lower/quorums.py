@@ -25,7 +25,7 @@ from dsmc.ir.names import SELF, own
 from dsmc.ir.ops import Op
 from dsmc.ir.protocol import MessageDecl, NetworkKind, Program, QuorumHandler, Step
 from dsmc.ir.simplify import simplify
-from dsmc.ir.system import Fairness, Kind, Origin, Param, Storage
+from dsmc.ir.system import Fairness, Kind, Origin, Param, Purpose, Storage
 
 _VOTER = own("voter")
 
@@ -189,7 +189,8 @@ class _Quorum:
         said = said_type(handler.pattern, handler.element.type)
         every = grouped_type(said, handler.pattern)
         keys = (me(role), *handler.pattern.same_fields)
-        self.variable = of_role(self.name, role, every, Storage.CONTROL, default(every))
+        votes = of_role(self.name, role, every, Storage.CONTROL, default(every))
+        self.variable = replace(votes, purpose=Purpose.QUORUM, subject=handler.pattern.kind)
         self.collection = Collection(read(self.variable, *keys), handler.pattern)
         self._clear = assign(self.variable, default(said), *keys)
         sender = x.Local(handler.pattern.sender, handler.pattern.sender_type)

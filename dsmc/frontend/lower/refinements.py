@@ -22,7 +22,7 @@ from dsmc.ir.access import variables_in
 from dsmc.ir.build import any_of, apply, assign, conj, default, internal, picks, read
 from dsmc.ir.fresh import Fresh, code_of, rename_locals
 from dsmc.ir.history import BROKEN, INITIAL, MOST, History, Observer, Occasion, Promise
-from dsmc.ir.names import SCRATCH, own
+from dsmc.ir.names import own
 from dsmc.ir.ops import Op
 from dsmc.ir.protocol import Program
 from dsmc.ir.retype import retype
@@ -82,7 +82,7 @@ def _relate(
     """Raises `InexpressibleError` if something is hidden, or if the abstract code has no relation."""
     abstract = retype(refines.abstract, dict(refines.roles))
     unmapped = [v for v in abstract.variables if v.name not in refines.variables]
-    if any(SCRATCH not in v.name for v in unmapped):
+    if any(v.purpose is not y.Purpose.SCRATCH for v in unmapped):
         raise InexpressibleError
 
     def qualify(e: x.Expr) -> x.Expr:

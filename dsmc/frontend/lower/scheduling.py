@@ -12,11 +12,11 @@ from dsmc.frontend.lower.patterns import rebind, wildcard
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
-from dsmc.ir.build import assign, me, of_role, read
+from dsmc.ir.build import assign, me, read, status_of
 from dsmc.ir.faults import MISCONFIGURE, MUTATE
 from dsmc.ir.names import ON_START, SELF, own
 from dsmc.ir.protocol import NetworkKind, Program, Step
-from dsmc.ir.system import Fairness, Storage, Variable
+from dsmc.ir.system import Fairness, Variable
 
 
 def schedule(program: Program) -> Program:
@@ -28,7 +28,7 @@ def schedule(program: Program) -> Program:
 
 def starting_of(role: t.Role) -> Variable:
     """`R.starting`: which nodes have yet to run `on start`?"""
-    return of_role(f"{role.name}.{own('starting')}", role, t.BOOL, Storage.INTERNAL, x.TRUE)
+    return status_of(role, "starting", x.TRUE)
 
 
 def _start_first(program: Program, role: t.Role) -> Program:

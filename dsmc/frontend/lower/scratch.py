@@ -15,7 +15,7 @@ from dsmc.ir import types as t
 from dsmc.ir.build import assign, default, internal, of_role, read
 from dsmc.ir.names import SCRATCH, written
 from dsmc.ir.protocol import Program
-from dsmc.ir.system import Action, Storage, Variable
+from dsmc.ir.system import Action, Purpose, Storage, Variable
 
 
 def scratch(program: Program) -> Program:
@@ -75,7 +75,8 @@ class _Allocator:
             name, held = f"{SCRATCH}.{written(local)}", t.Option(of) if _is_wrapped(of) else of
             if isinstance(role, t.Role):
                 name = unique(f"{role.name}.{name}", self._taken)
-                self.variables[key] = of_role(name, role, held, Storage.INTERNAL, default(held))
+                slot = of_role(name, role, held, Storage.INTERNAL, default(held))
             else:
-                self.variables[key] = internal(unique(name, self._taken), held, default(held))
+                slot = internal(unique(name, self._taken), held, default(held))
+            self.variables[key] = replace(slot, purpose=Purpose.SCRATCH)
         return self.variables[key]

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from itertools import pairwise
 
+from dsmc.base.frozen import replace
 from dsmc.base.source import Span
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck import calls, constants, expressions, members, names
@@ -11,11 +12,11 @@ from dsmc.frontend.typecheck.conversion import POISON, convert
 from dsmc.frontend.typecheck.scope import Env, Scope
 from dsmc.ir import expr as x
 from dsmc.ir import types as t
-from dsmc.ir.build import read
+from dsmc.ir.build import internal, read
 from dsmc.ir.names import SIGNED, SUSPECTS
 from dsmc.ir.ops import Op
 from dsmc.ir.protocol import Detector
-from dsmc.ir.system import Storage, Variable
+from dsmc.ir.system import Purpose, Variable
 
 
 def check_timers(scope: Scope) -> tuple[str, ...]:
@@ -94,9 +95,8 @@ def suspects(scope: Scope, observer: x.Expr | None, call: ast.Call, env: Env) ->
         return POISON
     result: x.Expr = x.FALSE
     for role in (node.type,) if isinstance(node.type, t.Role) else scope.roles:
-        name = f"{observer.type.name}.{SUSPECTS}.{role.name}"
         keys = [(observer, observer.type), (convert(scope, node, role, call.span), role)]
-        entry = _look_up(scope, name, [*keys], call.span, observer.type)
+        entry = _look_up(scope, role.name, [*keys], call.span, observer.type)
         nodes = x.Convert(x.whole(role), t.Set(node.type))
         is_one = x.Apply(Op.IN, (node, nodes), t.BOOL)
         result = entry if result == x.FALSE else x.Cond(is_one, entry, result, t.BOOL)
@@ -123,7 +123,7 @@ def signed(scope: Scope, call: ast.Call, env: Env) -> x.Expr:
     sender = scope.senders[kind.name]
     signer = convert(scope, each if many else nodes, sender, span, "the signer")
     keys = [(signer, sender), *zip(message.args, dict(kind.fields).values(), strict=True)]
-    entry = _look_up(scope, f"{SIGNED}.{kind.name}", keys, call.span)
+    entry = _look_up(scope, kind.name, keys, call.span)
     binder = x.Binder(each.name, each.type, nodes, x.TRUE)
     return x.Fold(x.Quantifier.FORALL, (binder,), entry, t.BOOL) if many else entry
 
@@ -135,7 +135,7 @@ def track_signatures(scope: Scope, kind: t.MessageKind, span: Span) -> bool:
         what = f"`{kind.name}` has more than {t.MAX_DENSE} values, too many to track its signatures"
         scope.problems.add("D306", span, what, help="sign a message with smaller fields")
         return False
-    _declare_table(scope, f"{SIGNED}.{kind.name}", [scope.senders[kind.name], *types], span)
+    _declare_table(scope, kind.name, [scope.senders[kind.name], *types], span)
     return True
 
 
@@ -158,21 +158,24 @@ def _arguments(scope: Scope, call: ast.Call, env: Env, usage: str) -> list[x.Exp
 
 def _look_up(
     scope: Scope,
-    name: str,
+    subject: str,
     keys: list[tuple[x.Expr, t.Type]],
     span: Span,
     owner: t.Role | None = None,
 ) -> x.Expr:
     """An entry in a table of truth values, which is declared by its first use."""
-    table = _declare_table(scope, name, [of for _, of in keys], span, owner)
+    table = _declare_table(scope, subject, [of for _, of in keys], span, owner)
     return read(table, *(value for value, _ in keys))
 
 
 def _declare_table(
-    scope: Scope, name: str, keys: list[t.Type], span: Span, owner: t.Role | None = None
+    scope: Scope, subject: str, keys: list[t.Type], span: Span, owner: t.Role | None = None
 ) -> Variable:
+    """Declare an owner's suspicions of a role or, without an owner, the signatures of a message."""
     of: t.Type = t.BOOL
     for key in reversed(keys):
         of = t.Map(key, of)
-    table = Variable(name, of, Storage.INTERNAL, owner=owner).at(span)
+    purpose = Purpose.DETECTOR if owner else Purpose.SIGNATURES
+    name = f"{owner.name}.{SUSPECTS}.{subject}" if owner else f"{SIGNED}.{subject}"
+    table = replace(internal(name, of, None, purpose, subject), owner=owner).at(span)
     return scope.variables.setdefault(name, table)

@@ -2,16 +2,18 @@
 
 from __future__ import annotations
 
+from dsmc.base.frozen import replace
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck import binding, constants, names, traffic
 from dsmc.frontend.typecheck.conversion import POISON, convert
 from dsmc.frontend.typecheck.scope import CONSTANT, Env, Mode, Scope
 from dsmc.ir import expr as x
 from dsmc.ir import types as t
+from dsmc.ir.build import internal
 from dsmc.ir.faults import MISCONFIGURE
 from dsmc.ir.names import CONFIGURED
 from dsmc.ir.signatures import join
-from dsmc.ir.system import Start, Storage, Variable
+from dsmc.ir.system import Purpose, Start
 
 
 def declare(scope: Scope, faults: ast.Faults | None) -> None:
@@ -36,7 +38,8 @@ def read(scope: Scope, ident: ast.Ident, env: Env) -> x.Expr:
         return value
     name = f"{env.role.name}.{CONFIGURED}.{ident.text}"
     start = Start(convert(scope, value, of, ident.span))
-    scope.variables[name] = Variable(name, t.Map(env.role, of), Storage.INTERNAL, start, env.role)
+    table = internal(name, t.Map(env.role, of), None, Purpose.SETTING, ident.text)
+    scope.variables[name] = replace(table, start=start, owner=env.role)
     return names.read_own(scope, scope.variables[name], env.me, env, ident.span)
 
 

@@ -38,7 +38,6 @@ from dsmc.frontend.typecheck.scope import CONSTANT, Env, Mode, Scope
 from dsmc.ir import expr as x
 from dsmc.ir import system as y
 from dsmc.ir import types as t
-from dsmc.ir.names import CONFIGURED
 from dsmc.ir.protocol import Program, RoleCode
 from dsmc.ir.stmt import Block
 
@@ -235,7 +234,7 @@ def _variables(scope: Scope, items: Items) -> tuple[y.Variable, ...]:
                     env = replace(role_env(of), ghost=member.storage == "ghost")
                     found.append(_started(scope, key, member, env, "self", parsed))
     made_up = [v for v in scope.variables.values() if v.storage is y.Storage.INTERNAL]
-    early = [v for v in made_up if CONFIGURED in v.name]  # initial values may read these
+    early = [v for v in made_up if v.purpose is y.Purpose.SETTING]  # initial values may read these
     return (*early, *variables.in_turn(scope, found), *(v for v in made_up if v not in early))
 
 

@@ -4,12 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
+from dsmc.base.frozen import replace
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck import types
 from dsmc.frontend.typecheck.scope import Scope
 from dsmc.ir import expr as x
 from dsmc.ir import types as t
-from dsmc.ir.names import AT, UP
+from dsmc.ir.build import up_of
+from dsmc.ir.names import AT
 from dsmc.ir.system import Start, Storage, Variable
 
 
@@ -44,11 +46,8 @@ def of_role(scope: Scope, role: t.Role, name: str) -> Variable | None:
 
 def up(scope: Scope, role: t.Role) -> Variable:
     """`p.up`: is the node running?"""
-    key = f"{role.name}.{UP}"
-    if key not in scope.variables:
-        of = t.Map(role, t.BOOL)
-        scope.variables[key] = Variable(key, of, Storage.INTERNAL, Start(x.TRUE), owner=role)
-    return scope.variables[key]
+    flag = replace(up_of(role), start=Start(x.TRUE))
+    return scope.variables.setdefault(flag.name, flag)
 
 
 def at_label(role: t.Role, label: str) -> x.Global:

@@ -8,6 +8,7 @@ docs/design/monitors.md for why `begin`, `read`, `commit` and `abort` may be rec
 from __future__ import annotations
 
 from collections.abc import Callable
+from functools import partial
 from math import prod
 
 from dsmc.histories.isolation.levels import SYNONYMS, implied
@@ -16,7 +17,6 @@ from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.build import apply, assign, conj, disj, fields_of, read
 from dsmc.ir.history import Observer
-from dsmc.ir.names import EARLY
 from dsmc.ir.ops import Op
 from dsmc.reduce.monitors.monitor import (
     Checks,
@@ -74,19 +74,19 @@ class DependencyMonitor(Monitor):
         parts = (*self.clients, *[t.Int(0, self._capacity - 1)] * (self._capacity > 1))
         self._slot = slot = t.Tuple(parts) if parts[1:] else parts[0]
         self._keys, self._slots = x.whole(key), x.whole(slot)
-        early = EARLY if self.is_sequential else ""
+        declare_early = partial(self.declare, early=self.is_sequential)
 
-        self._open = self.declare(f"open{early}", t.BOOL, self.clients)
-        self._used = self.declare(f"used{early}", t.Int(0, self._capacity), self.clients)
-        self._is_full = self.declare(f"full{early}", t.BOOL)
-        self._committed = self.declare(f"committed{early}", t.Set(slot))
+        self._open = declare_early("open", t.BOOL, self.clients)
+        self._used = declare_early("used", t.Int(0, self._capacity), self.clients)
+        self._is_full = declare_early("full", t.BOOL)
+        self._committed = declare_early("committed", t.Set(slot))
         #: Whether a read has no explanation, or is of a write that was aborted or overwritten.
-        self._doomed = self.declare(f"doomed{early}", t.Set(slot))
-        self._writes = self.declare(f"writes{early}", self._first.type, (slot, key))
+        self._doomed = declare_early("doomed", t.Set(slot))
+        self._writes = declare_early("writes", self._first.type, (slot, key))
         #: The keys whose first value was read, whose writes were read, and whose versions precede its own.
-        self._initial = self.declare(f"initial{early}", t.Set(key), (slot,))
-        self._sources = self.declare(f"sources{early}", t.Set(slot), (slot, key))
-        self._older = self.declare(f"older{early}", t.Set(slot), (slot, key))
+        self._initial = declare_early("initial", t.Set(key), (slot,))
+        self._sources = declare_early("sources", t.Set(slot), (slot, key))
+        self._older = declare_early("older", t.Set(slot), (slot, key))
 
     def translate(self, event: Event) -> s.Block:
         """See `Monitor`."""

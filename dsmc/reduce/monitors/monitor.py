@@ -13,7 +13,7 @@ from dsmc.ir import system as y
 from dsmc.ir import types as t
 from dsmc.ir.build import apply, assign, default, internal, read
 from dsmc.ir.history import History, Observer
-from dsmc.ir.names import own
+from dsmc.ir.names import EARLY, own
 from dsmc.ir.ops import Op
 from dsmc.ir.show import show
 
@@ -102,11 +102,15 @@ class Monitor(abc.ABC):
         """Would the guarantee be violated if the system were quiescent?"""
         return x.FALSE
 
-    def declare(self, name: str, of: t.Type, keys: tuple[t.Type, ...] = ()) -> y.Variable:
+    def declare(
+        self, name: str, of: t.Type, keys: tuple[t.Type, ...] = (), *, early: bool = False
+    ) -> y.Variable:
         """A new variable, with a value for each combination of `keys`."""
         for key in reversed(keys):
             of = t.Map(key, of)
-        self.variables.append(internal(f"{self.observer.variable}.{name}", of))
+        suffix, purpose = (EARLY, y.Purpose.EARLY) if early else ("", y.Purpose.AUXILIARY)
+        name = f"{self.observer.variable}.{name}{suffix}"
+        self.variables.append(internal(name, of, None, purpose))
         return self.variables[-1]
 
     def begin_action(self) -> None:

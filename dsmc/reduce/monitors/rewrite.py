@@ -12,7 +12,6 @@ from dsmc.ir import types as t
 from dsmc.ir.access import inline_names, of_property, variables_in
 from dsmc.ir.build import disj, me
 from dsmc.ir.history import Observer
-from dsmc.ir.names import PC
 from dsmc.ir.ops import Op
 from dsmc.ir.show import node_name
 from dsmc.ir.simplify import simplify, simplify_block
@@ -136,7 +135,7 @@ def _is_sequential(system: y.System, observer: Observer) -> bool:
             if observer.occasions[event.event].kind in NODE_EVENTS:
                 continue
             role = next((role for role in system.roles if role.name == action.origin.role), None)
-            counters = {name for name in s.assigned(action.body) if name.endswith(f".{PC}")}
+            counters = y.Purpose.COUNTER.select(system.variables).keys() & s.assigned(action.body)
             if role is None or narrow(event.args[1]) != simplify(me(role)) or not counters:
                 return False
             processes.setdefault(role, set()).update(counters)

@@ -19,7 +19,7 @@ from dsmc.ir import types as t
 from dsmc.ir.access import of_property, reads
 from dsmc.ir.build import any_of, conj, me, read
 from dsmc.ir.fresh import rename_locals
-from dsmc.ir.names import EARLY, PC, own
+from dsmc.ir.names import own
 from dsmc.ir.ops import Op
 from dsmc.ir.simplify import simplify, simplify_block
 from dsmc.ir.system import LOST
@@ -34,7 +34,7 @@ def find_processes(network: Network) -> Iterator[Process]:
     """The single-threaded processes that have local steps."""
     for variable in network.system.variables:
         match variable.type:
-            case t.Map(t.Role() as role, t.Enum()) if variable.name.endswith(f".{PC}"):
+            case t.Map(t.Role() as role, t.Enum()) if variable.purpose is y.Purpose.COUNTER:
                 process = Process(network, variable, role)
                 if process.local or process.receipts:
                     yield process
@@ -248,7 +248,8 @@ class Process:
         code, written = (s.Require(step.guard), *body), s.assigned(body)
         calls = (p for e in evaluated(code) for p in x.walk(e) if isinstance(p, x.Call))
         remote = (*self._remote_reads(code), *(network.functions[c.function].body for c in calls))
-        early = set() if self._crashes else {v for v in self._changing if v.endswith(EARLY)}
+        marked = y.Purpose.EARLY.select(network.system.variables).keys()
+        early = set() if self._crashes else marked & self._changing
         return not (
             (written - early) & (self._read | self._written)
             or (network.reads(*evaluated(code)) - early) & self._written

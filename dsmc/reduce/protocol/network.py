@@ -20,7 +20,7 @@ from dsmc.ir import types as t
 from dsmc.ir.access import head_of, looked_at, of_property, reads_state
 from dsmc.ir.build import conj, fields_of, is_node_of, narrowed, picks, ranging
 from dsmc.ir.faults import OMISSIONS, STOPPING
-from dsmc.ir.names import FROM, NETWORK, PLACE, SELF, UP, own
+from dsmc.ir.names import FROM, PLACE, SELF, UP, own
 from dsmc.ir.ops import Op
 from dsmc.ir.simplify import simplify, simplify_block
 from dsmc.ir.total import total
@@ -53,6 +53,8 @@ class Route(Frozen):
     case: int | None
     sender: t.Role
     receiver: t.Role
+    #: The kind of message, if the channel is a bag.
+    subject: str
 
     @property
     def is_fifo(self) -> bool:
@@ -73,9 +75,7 @@ class Route(Frozen):
     @property
     def kind(self) -> str:
         """The name of the message."""
-        if self.case is None:
-            return self.channel.name.removeprefix(f"{NETWORK}.")
-        return t.cases(self.element)[self.case][0]
+        return self.subject if self.case is None else t.cases(self.element)[self.case][0]
 
     @property
     def locals(self) -> tuple[x.Local, ...]:
@@ -230,8 +230,9 @@ class Network:
     def _routes_of(self, message: Envelope) -> Iterator[Route]:
         ends = (message.sender.type, message.receiver.type)
         roles = ((of,) if isinstance(of, t.Role) else self.system.roles for of in ends)
+        subject = self.system.variable(message.channel.name).subject
         for sender, receiver in itertools.product(*roles):
-            route = Route(message.channel, message.case, sender, receiver)
+            route = Route(message.channel, message.case, sender, receiver, subject)
             if route.carries(message) != x.FALSE:
                 yield route
 

@@ -15,7 +15,6 @@ from dsmc.engine.liveness.asked import tolerates_stuttering
 from dsmc.ir import system as y
 from dsmc.ir import types as t
 from dsmc.ir.labels import label_variable
-from dsmc.ir.names import NETWORK, PC
 from dsmc.reduce.dead import forgetful
 from dsmc.reduce.interface import (
     SYMMETRY_ALONE,
@@ -52,7 +51,7 @@ def saturate_requests(part: Reduced, goal: Goal) -> Reduced:
     if pacing is None:
         return part
     required = goal.list_required(source)
-    kinds = ", ".join(sorted(name.removeprefix(f"{NETWORK}.") for name in pacing.channels))
+    kinds = ", ".join(sorted(source.variable(name).subject for name in pacing.channels))
     labels = ", ".join(label_variable(source.variable(name)) for name in sorted(pacing.variables))
     record = Applied(
         ("saturation",),
@@ -75,7 +74,7 @@ def rewrite_protocol(part: Reduced, goal: Goal) -> Reduced:
         idles = any(isinstance(prop, NEED_IDLE_STEPS) for prop in traced)
         queues = any(isinstance(source.variable(name).type, t.Map) for name in source.channels)
         allowed = allowed.without(PROTOCOL if idles or queues else PROTOCOL[1:])
-    has_protocol = source.channels or any(v.name.endswith(PC) for v in source.variables)
+    has_protocol = source.channels or y.Purpose.COUNTER.select(source.variables)
     if not (allowed.protocol and has_protocol):
         return part
     from dsmc.reduce.protocol.rewrite import Rewriter

@@ -18,7 +18,7 @@ from dsmc.ir import types as t
 from dsmc.ir.access import reads
 from dsmc.ir.build import any_of, assign, conj, default, internal, me, picks, read
 from dsmc.ir.faults import BYZANTINE
-from dsmc.ir.names import FROM, PC, SELF, own
+from dsmc.ir.names import FROM, SELF, own
 from dsmc.ir.ops import Op
 from dsmc.ir.simplify import simplify
 from dsmc.reduce.dead import followed_by
@@ -170,7 +170,8 @@ class Tally:
             name for name in network.reads(*used) if any(name in st.writes for st in network.steps)
         }
         _require(self._reads_only_own(changing, *used), step, _SHARED)
-        is_process = any(name.endswith(PC) for name in network.reads(step.guard) | step.writes)
+        counters = y.Purpose.COUNTER.select(network.system.variables).keys()
+        is_process = counters & (network.reads(step.guard) | step.writes)
         _require(not is_process, step, "the message is received by a process")
         self._inputs |= changing
         self._tests |= dict.fromkeys(tests)

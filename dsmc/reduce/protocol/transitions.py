@@ -30,7 +30,7 @@ from dsmc.ir.build import (
     ranging,
     read,
 )
-from dsmc.ir.names import BUDGET, SELF, own
+from dsmc.ir.names import SELF, own
 from dsmc.ir.ops import Op
 from dsmc.ir.simplify import simplify, simplify_block
 from dsmc.reduce.dead import followed_by
@@ -156,7 +156,8 @@ def _has_large_updates(network: Network) -> bool:
 
 def _list_limited(network: Network) -> list[Step]:
     """The faults and recoveries that a budget limits. Each can cause only one more firing."""
-    faults = [st for st in network.steps if any(name.startswith(BUDGET) for name in st.writes)]
+    budgets = y.Purpose.BUDGET.select(network.system.variables).keys()
+    faults = [st for st in network.steps if budgets & st.writes]
     if any(step.crashes and step not in faults for step in network.steps):
         return faults
     return faults + [

@@ -15,10 +15,9 @@ from dsmc.ir.access import reads
 from dsmc.ir.build import apply, disj, me, picks, read, up_of
 from dsmc.ir.faults import BYZANTINE
 from dsmc.ir.labels import label_variable
-from dsmc.ir.names import BUDGET, SELF
+from dsmc.ir.names import SELF
 from dsmc.ir.ops import Op
 from dsmc.ir.simplify import simplify
-from dsmc.reduce.byzantine import TURNING
 from dsmc.reduce.dead import followed_by
 from dsmc.reduce.protocol.formulas import evaluated, has_mark
 from dsmc.reduce.protocol.network import Network, Step
@@ -61,7 +60,7 @@ class Sharing:
         self._network, self._prover = network, prover
         system = network.system
         self._check_system()
-        budgets = {v.name for v in system.variables if v.name.startswith(BUDGET)}
+        budgets = set(y.Purpose.BUDGET.select(system.variables))
         self.steps = [st for st in network.steps if not self._is_setup(st)]
         commuting = {name for name in budgets if self._is_only_spent(system.variable(name))}
         self._changing = {v for st in self.steps for v in st.writes} - {
@@ -102,7 +101,8 @@ class Sharing:
     def _is_setup(self, step: Step) -> bool:
         """Does a node turn Byzantine in it, which happens only before all other steps?"""
         is_turn = step.crashes and step.action.origin.fault == BYZANTINE
-        return is_turn and any(name.endswith(f".{TURNING}") for name in step.writes)
+        pending = y.Purpose.TURNING.select(self._network.system.variables).keys()
+        return is_turn and not pending.isdisjoint(step.writes)
 
     def _is_only_spent(self, variable: y.Variable) -> bool:
         """Does each step that uses a budget need one unit of it, and spend that?"""

@@ -14,9 +14,9 @@ from dsmc.ir import stmt as s
 from dsmc.ir import system as y
 from dsmc.ir import types as t
 from dsmc.ir.access import head_of, looked_at, reads_state
-from dsmc.ir.build import apply, assign, conj, implies, read
+from dsmc.ir.build import apply, assign, conj, implies, internal, read
 from dsmc.ir.labels import label_variable
-from dsmc.ir.names import BUDGET, own
+from dsmc.ir.names import own
 from dsmc.ir.ops import Op
 from dsmc.ir.total import total
 from dsmc.reduce.budgets import is_only_spent
@@ -65,7 +65,7 @@ class _Focus:
         self._ownership = Ownership(system, key)
         self._functions = {function.name: function for function in system.functions}
         self._checks_rest = any(isinstance(prop, y.AT_REST) for prop in properties)
-        self._focus = y.Variable(own("focus"), key, y.Storage.INTERNAL, y.Start(None, x.whole(key)))
+        self._focus = replace(internal(own("focus"), key), start=y.Start(None, x.whole(key)))
         self._flags = self._find_flags()
 
     def apply(self) -> y.System | None:
@@ -142,7 +142,7 @@ class _Focus:
         """Is it a budget of which more never disables a step, nor keeps the system from resting?"""
         own_steps = (action for action in self._system.actions if action.origin.kind.is_own)
         return (
-            name.startswith(BUDGET)
+            name in y.Purpose.BUDGET.select(self._system.variables)
             and is_only_spent(self._system, self._system.variable(name))
             and not any(name in s.assigned(action.body) for action in own_steps)
         )

@@ -282,7 +282,7 @@ class _Asked:
                 known = facts_of(left, e.op is Op.IMPLIES)
                 self._expr(left, facts=facts)
                 self._expr(right, tolerant=tolerant, facts=facts | known)
-            case x.Cond(x.IsCase(stored)) if is_optional_local(stored):
+            case x.Cond(x.IsCase(stored)) if is_optional_local(stored, self._system):
                 self._expr(stored)
             case x.Cond(condition, yes, no):
                 self._expr(condition, facts=facts)

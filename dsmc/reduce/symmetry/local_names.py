@@ -29,11 +29,11 @@ def make_locals_optional(system: y.System) -> y.System:
     return system
 
 
-def is_optional_local(e: x.Expr) -> bool:
+def is_optional_local(e: x.Expr, system: y.System) -> bool:
     """Is this the option that stands for a local name?"""
     while isinstance(e, x.Apply) and e.op is Op.GET:
         e = e.args[0]
-    return isinstance(e, x.Global) and e.name.endswith(OPTIONAL)
+    return isinstance(e, x.Global) and e.name in y.Purpose.OPTIONAL.select(system.variables)
 
 
 class _Optional:
@@ -47,12 +47,10 @@ class _Optional:
 
     def rewrite(self) -> y.System:
         system = self._system
-        variables = tuple(
-            replace(v, name=self._base.name, type=self._base.type, start=y.Start())
-            if v.name == self._name
-            else v
-            for v in system.variables
-        )
+        old = system.variable(self._name)
+        new = replace(old, name=self._base.name, type=self._base.type, start=y.Start())
+        new = replace(new, purpose=y.Purpose.OPTIONAL, subject=old.name)
+        variables = tuple(new if v is old else v for v in system.variables)
         actions = (replace(a, body=self._write(a.body)) for a in system.actions)
         return replace(
             system,

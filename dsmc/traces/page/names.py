@@ -2,39 +2,38 @@
 
 from __future__ import annotations
 
-import re
-
 from dsmc.ir import names
-from dsmc.ir.system import Storage, Variable
+from dsmc.ir.system import Purpose, Storage, Variable
 
-#: Descriptions by the last part of a generated name; None for bookkeeping.
-_DESCRIPTIONS = {
-    "pc": "position",
-    "said": "messages collected",
-    "rest": "loop values left",
+#: What follows the subject of a generated variable.
+_SUFFIXES = {
+    Purpose.BUDGET: "",
+    Purpose.COUNTER: "position",
+    Purpose.LOOP: "loop values left",
+    Purpose.QUORUM: "collected",
+    Purpose.RECEIVED: "messages collected",
+}
+#: Descriptions of a node's flags; None if the panel shows the flag otherwise.
+_FLAGS = {
     "starting": "yet to start",
     "lies": "is Byzantine",
     "forges": "may forge",
     "gone": "is down for good",
-    "detector_stable": "failure detector has stabilised",
-    **dict.fromkeys(("up", "had", "locked", "stopped")),
+    "up": None,
 }
-_HIDDEN_PARTS = (names.SCRATCH, names.own("kept"))
-_SHARED_PREFIXES = (names.SIGNED, names.DETECTOR_STABLE)
 
 
 def name_variable(variable: Variable) -> str | None:
     """The variable's name without its role; None if it tells a reader nothing."""
-    name = variable.short_name
+    name, purpose = names.written(variable.short_name), variable.purpose
     if variable.storage not in (Storage.CONTROL, Storage.INTERNAL):
-        return names.written(name)
-    if name.startswith(names.BUDGET):
-        return names.written(name.removeprefix(names.BUDGET))
-    is_bookkeeping = variable.owner is None and not name.startswith(_SHARED_PREFIXES)
-    if is_bookkeeping or any(part in name for part in _HIDDEN_PARTS):
-        return None
-    if quorum := re.match(rf"{names.own('quorum')}_([^~]+)", name):
-        return f"{quorum[1]} collected"
-    *scope, last = names.written(name).split(".")
-    description = _DESCRIPTIONS.get(last, last)
-    return description and " ".join([*scope, description])
+        return name
+    if purpose in _SUFFIXES:
+        return f"{names.written(variable.subject)} {_SUFFIXES[purpose]}".strip()
+    if variable.name == names.DETECTOR_STABLE:
+        return "failure detector has stabilised"
+    if purpose is Purpose.STATUS:
+        return _FLAGS.get(variable.subject, name)
+    is_shown = variable.owner or purpose is Purpose.SIGNATURES
+    is_bookkeeping = not is_shown or purpose in (Purpose.SCRATCH, Purpose.LOCK)
+    return None if is_bookkeeping else name.replace(".", " ")

@@ -9,7 +9,7 @@ from dsmc.base.source import NOWHERE, Span
 from dsmc.ir import names
 from dsmc.ir import types as t
 from dsmc.ir.show import show
-from dsmc.ir.system import System, Variable
+from dsmc.ir.system import Purpose, System, Variable
 from dsmc.ir.types import Type, Value
 from dsmc.traces.changes import Values, shown
 from dsmc.traces.model import Message, Step, Trace
@@ -22,7 +22,6 @@ from dsmc.traces.render.layout import Layout
 from dsmc.traces.render.shapes import Drawing
 from dsmc.traces.render.svg import serialise
 from dsmc.traces.titles import where
-from dsmc.traces.waiting import is_counter
 
 #: A shared map with at most this many keys gets its own card, with a row for each key.
 _EXPANDED_KEYS = 16
@@ -139,10 +138,10 @@ def _list_entries(variables: dict[Variable, str], state: Values) -> Iterator[tup
         entry: Data = {"lane": None, "group": "Shared", "storage": variable.storage.value}
         if variable.owner is not None:
             assert isinstance(of, t.Map)
-            describe = _show_counter if is_counter(variable) else shown
+            describe = _show_counter if variable.purpose is Purpose.COUNTER else shown
             for lane, own in enumerate(value, variable.owner.first):
                 yield entry | {"lane": lane, "name": name}, describe(of.value, own)
-        elif variable.name.startswith(names.BUDGET):
+        elif variable.purpose is Purpose.BUDGET:
             yield entry | {"group": "Faults left", "name": name}, show(of, value)
         elif isinstance(of, t.Map) and len(value) <= _EXPANDED_KEYS:
             for key, item in zip(t.values(of.key), value, strict=True):

@@ -18,23 +18,23 @@ from dsmc.frontend.lower.build import between
 from dsmc.frontend.lower.network.wire import can_be, mark, receiving
 from dsmc.ir import expr as x
 from dsmc.ir import types as t
-from dsmc.ir.build import conj, disj, exists, is_node_of, narrowed, of_role, read
+from dsmc.ir.build import conj, disj, exists, is_node_of, narrowed, read, status_of
 from dsmc.ir.faults import BYZANTINE, FORGING, REPLAYING
 from dsmc.ir.names import FROM, SELF, SIGNED, own
 from dsmc.ir.protocol import Fault, MessageDecl, Program, Step
-from dsmc.ir.system import Action, Fairness, Kind, Param, Storage, Variable
+from dsmc.ir.system import Action, Fairness, Kind, Param, Variable
 
 
 def lies_of(role: t.Role) -> Variable:
     """`R.lies`: which nodes say anything?"""
-    return of_role(f"{role.name}.{own('lies')}", role, t.BOOL, Storage.INTERNAL, x.FALSE)
+    return status_of(role, "lies")
 
 
 def track_powers(program: Program, role: t.Role, flags: Container[str]) -> tuple[Variable, ...]:
     """`R.forges` and `R.replays`, for the `flags` that only some Byzantine nodes of the role have."""
     faults = [f for f in program.faults if (f.name, f.role) == (BYZANTINE, role)]
     return tuple(
-        of_role(f"{role.name}.{own(name)}", role, t.BOOL, Storage.INTERNAL, x.FALSE)
+        status_of(role, name)
         for flag, name in ((FORGING, "forges"), (REPLAYING, "replays"))
         if flag in flags and len({flag in fault.flags for fault in faults}) > 1
     )

@@ -30,7 +30,7 @@ from dsmc.frontend.lower.roles import set_first
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
-from dsmc.ir.build import apply, assign, conj, lit, me, of_role, quantify, read, up_of
+from dsmc.ir.build import apply, assign, conj, lit, me, quantify, read, status_of, up_of
 from dsmc.ir.faults import BYZANTINE, CASCADE, FAULTS, FROM_START, INTERRUPTED, STOPPING
 from dsmc.ir.fresh import Fresh, code_of
 from dsmc.ir.history import RECOVERED
@@ -104,7 +104,7 @@ class _Crashing:
         role = code.role
         self._up = up_of(role)
         self._tried = Tried(role, program.variables)
-        self._gone = of_role(f"{role.name}.{own('gone')}", role, t.BOOL, Storage.INTERNAL, x.FALSE)
+        self._gone = status_of(role, "gone")
         self._disk = Disk(role, program.variables, self._fresh)
 
     # ------------------------------------------------------------ the program

@@ -12,7 +12,7 @@ from dsmc.ir.build import apply, assign, conj, read
 from dsmc.ir.fresh import Fresh
 from dsmc.ir.names import SELF, own
 from dsmc.ir.ops import Op
-from dsmc.ir.system import Start, Storage, Variable
+from dsmc.ir.system import Purpose, Start, Storage, Variable
 
 
 class Disk:
@@ -72,7 +72,9 @@ def _synced(variable: Variable) -> Variable:
         assert variable.owner is not None
         start = Start(read(variable, x.Local(node, variable.owner)), None, node)
     name = f"{variable.name}.{own('synced')}"
-    return replace(variable, name=name, storage=Storage.INTERNAL, start=start)
+    return replace(
+        variable, name=name, storage=Storage.INTERNAL, start=start, purpose=Purpose.AUXILIARY
+    )
 
 
 def _longest(of: t.Seq) -> int:

@@ -6,17 +6,16 @@ such a node may send, or get.
 
 from __future__ import annotations
 
+from dsmc.base.frozen import replace
 from dsmc.frontend.lower.build import Budget, build_condition, names_of, unique
 from dsmc.frontend.lower.faults.channel import Message, striking
 from dsmc.frontend.lower.network.wire import can_be
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
-from dsmc.ir import types as t
-from dsmc.ir.build import assign, conj, disj, is_node_of, narrowed, of_role, read
+from dsmc.ir.build import assign, conj, disj, is_node_of, narrowed, read, status_of
 from dsmc.ir.faults import OMISSIONS, OMIT_SEND
-from dsmc.ir.names import SELF, own
+from dsmc.ir.names import SELF
 from dsmc.ir.protocol import Fault, Program
-from dsmc.ir.system import Storage
 
 
 def omit(program: Program) -> Program:
@@ -32,8 +31,8 @@ def _one(program: Program, fault: Fault) -> Program:
     assert role is not None
     taken = names_of(program.variables)
     budget = Budget(fault, taken)
-    name = unique(f"{role.name}.{own('omits')}", taken)
-    who = of_role(name, role, t.BOOL, Storage.INTERNAL, x.FALSE)
+    who = status_of(role, "omits")
+    who = replace(who, name=unique(who.name, taken))
 
     def omitted(message: Message) -> tuple[x.Expr, s.Block] | None:
         sender, receiver, _ = message.parts()

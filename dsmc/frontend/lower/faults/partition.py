@@ -17,7 +17,7 @@ from dsmc.ir.faults import FLAP, SEPARATING, separated
 from dsmc.ir.names import CUT, FROM, TO, own
 from dsmc.ir.ops import Op
 from dsmc.ir.protocol import Fault, Program, Step
-from dsmc.ir.system import Fairness, Kind, Origin, Param, Variable
+from dsmc.ir.system import Fairness, Kind, Origin, Param, Purpose, Variable
 
 _NEW, _SIDE, _A, _B = own("new"), own("side"), own("a"), own("b")
 
@@ -29,7 +29,7 @@ def partition(program: Program) -> Program:
         return program
     nodes = node_type(program)
     pair = t.Tuple((nodes, nodes))
-    cut = internal(CUT, t.Set(pair))
+    cut = internal(CUT, t.Set(pair), None, Purpose.PARTITION)
     ends = x.Make(pair, (x.Local(FROM, nodes), x.Local(TO, nodes)))
     passes = x.negation(apply(Op.IN, ends, read(cut)))
     lasting = _Lasting(faults)
@@ -58,7 +58,9 @@ class _Lasting:
 
     def __init__(self, faults: list[Fault]) -> None:
         mixed = len(set(map(_heals, faults))) > 1
-        self.variables = (internal(f"{CUT}.heals", t.BOOL),) if mixed else ()
+        self.variables = (
+            (internal(f"{CUT}.heals", t.BOOL, None, Purpose.PARTITION),) if mixed else ()
+        )
 
     def made_by(self, fault: Fault) -> s.Block:
         """What a fault notes of itself."""

@@ -10,7 +10,7 @@ from dsmc.frontend.lower.build import all_nodes, restrict
 from dsmc.frontend.lower.faults.slow import add_flag_faults
 from dsmc.ir import expr as x
 from dsmc.ir import types as t
-from dsmc.ir.build import assign, me, of_role, read
+from dsmc.ir.build import assign, me, read, status_of
 from dsmc.ir.faults import PAUSE
 from dsmc.ir.names import SELF, own
 from dsmc.ir.protocol import Fault, Program, Step
@@ -26,7 +26,7 @@ def pause(program: Program) -> Program:
 
 
 def _pause_role(program: Program, role: t.Role, faults: list[Fault]) -> Program:
-    paused = of_role(f"{role.name}.{own('paused')}", role, t.BOOL, Storage.CONTROL, x.FALSE)
+    paused = replace(status_of(role, "paused"), storage=Storage.CONTROL)
     is_paused, nodes = read(paused, me(role)), (all_nodes(role),)
     steps = tuple(
         restrict(st, x.negation(is_paused), program) if st.origin.role == role.name else st

@@ -9,6 +9,8 @@ A synchronous handler runs inside its sender's step. It only records that it ran
 
 from __future__ import annotations
 
+from collections.abc import Container
+
 from dsmc.base.frozen import replace
 from dsmc.frontend.lower.build import (
     Budget,
@@ -22,11 +24,11 @@ from dsmc.frontend.lower.procs import append_to_exits
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
-from dsmc.ir.build import assign, conj, internal, me, of_role, read
+from dsmc.ir.build import assign, conj, internal, me, read, status_of
 from dsmc.ir.faults import SLOW
-from dsmc.ir.names import BUDGET, SELF, own
+from dsmc.ir.names import SELF, own
 from dsmc.ir.protocol import Fault, NetworkKind, Program, Step
-from dsmc.ir.system import Action, Fairness, Kind, Origin, Storage, Variable
+from dsmc.ir.system import Action, Fairness, Kind, Origin, Purpose, Variable
 
 #: Set within a step that ran a synchronous handler on a slow node; false between steps.
 _WAITED = internal(own("slow_receiver"), t.BOOL, x.FALSE)
@@ -44,7 +46,7 @@ def slow(program: Program) -> Program:
 
 def _of(program: Program, role: t.Role, faults: list[Fault]) -> Program:
     taken = names_of(program.steps)
-    who = of_role(f"{role.name}.{own(SLOW)}", role, t.BOOL, Storage.INTERNAL, x.FALSE)
+    who = status_of(role, SLOW)
     is_slow = read(who, me(role))
     steps: list[Step] = []
     for step in program.steps:
@@ -74,7 +76,9 @@ def slow_receivers(program: Program) -> Program:
         if _WAITED.name not in s.assigned(action.body):
             actions.append(action)
         elif action.origin.kind.is_work:
-            marked = replace(action, body=_mark_faults(action.body))
+            marked = replace(
+                action, body=_mark_faults(action.body, Purpose.BUDGET.select(program.variables))
+            )
             actions.append(end(marked, s.Require(x.negation(waited))))
             actions.append(make_unfair(end(marked, s.Require(waited), reset), SLOW, taken))
         else:
@@ -84,14 +88,14 @@ def slow_receivers(program: Program) -> Program:
     return replace(program, actions=tuple(actions), variables=(_WAITED, *program.variables))
 
 
-def _mark_faults(block: s.Block) -> s.Block:
+def _mark_faults(block: s.Block, budgets: Container[str]) -> s.Block:
     """Treat a branch that spends a fault budget as waiting, or fairness would force that fault on a
     step whose receiver is slow. It runs finitely often, so no fair run depends on it.
     """
     marked: list[s.Statement] = []
     for statement in block:
-        marked.append(s.map_parts(statement, lambda e: e, _mark_faults))
-        if isinstance(statement, s.Assign) and statement.place.base.name.startswith(BUDGET):
+        marked.append(s.map_parts(statement, lambda e: e, lambda b: _mark_faults(b, budgets)))
+        if isinstance(statement, s.Assign) and statement.place.base.name in budgets:
             marked.append(assign(_WAITED, x.TRUE))
     return tuple(marked)
 

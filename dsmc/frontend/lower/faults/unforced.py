@@ -10,7 +10,7 @@ split by the path through its body, into the runs with a fault and those without
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Container, Iterator
 from itertools import count
 
 from dsmc.base.diagnostics import Mistakes
@@ -25,10 +25,20 @@ from dsmc.ir import stmt as s
 from dsmc.ir.build import assign, conj, read
 from dsmc.ir.faults import STOPPING, THROWING
 from dsmc.ir.fresh import Fresh
-from dsmc.ir.names import BUDGET, own
+from dsmc.ir.names import own
 from dsmc.ir.protocol import Program
 from dsmc.ir.simplify import simplify, simplify_block
-from dsmc.ir.system import AT_REST, Action, Fairness, Fires, Kind, NoDeadlock, Property, Temporal
+from dsmc.ir.system import (
+    AT_REST,
+    Action,
+    Fairness,
+    Fires,
+    Kind,
+    NoDeadlock,
+    Property,
+    Purpose,
+    Temporal,
+)
 
 _FAULTS = (*THROWING, *STOPPING)
 
@@ -49,14 +59,14 @@ def unforce_faults(program: Program) -> Program:
     return declare_passed(replace(program, actions=actions, properties=properties))
 
 
-def may_strike_forever(action: Action) -> bool:
+def may_strike_forever(action: Action, budgets: Container[str]) -> bool:
     """Is it the faulty part of an action that was split by path, with a fault that has no budget?"""
-    return PASSED.name in s.assigned(action.body) and _has_unlimited_fault(action.body)
+    return PASSED.name in s.assigned(action.body) and _has_unlimited_fault(action.body, budgets)
 
 
-def spends_budget(block: s.Block) -> bool:
+def spends_budget(block: s.Block, budgets: Container[str]) -> bool:
     """Does the block of a fault count it against a budget?"""
-    return any(isinstance(st, s.Assign) and st.place.base.name.startswith(BUDGET) for st in block)
+    return any(isinstance(st, s.Assign) and st.place.base.name in budgets for st in block)
 
 
 def _split(action: Action, program: Program, taken: set[str]) -> Iterator[Action]:
@@ -103,7 +113,8 @@ def _split_by_path(
     last = (s.Require(read(PASSED)), assign(PASSED, x.FALSE))
     faulty = replace(action, body=append_to_exits(_record_faults(action.body), last))
     is_fair = action.fairness is not Fairness.NONE
-    if program.counts_merges and is_fair and _has_unlimited_fault(action.body):
+    budgets = Purpose.BUDGET.select(program.variables)
+    if program.counts_merges and is_fair and _has_unlimited_fault(action.body, budgets):
         owed, name = action.owed or action.name, unique(f"{action.name}_{own('fair')}", taken)
         trial = build_trial(free.body, Fresh([action.body]))
         yield replace(free, owed=owed)
@@ -117,10 +128,10 @@ def _is_fault(statement: s.Statement) -> bool:
     return isinstance(statement, s.Mark) and statement.kind in _FAULTS
 
 
-def _has_unlimited_fault(block: s.Block) -> bool:
-    if any(map(_is_fault, block)) and not spends_budget(block):
+def _has_unlimited_fault(block: s.Block, budgets: Container[str]) -> bool:
+    if any(map(_is_fault, block)) and not spends_budget(block, budgets):
         return True
-    return any(_has_unlimited_fault(inner) for st in block for inner in s.blocks_of(st))
+    return any(_has_unlimited_fault(inner, budgets) for st in block for inner in s.blocks_of(st))
 
 
 def _block_faults(block: s.Block) -> s.Block:

@@ -21,6 +21,7 @@ from dsmc.ir.faults import FAULTS
 from dsmc.ir.names import SELF, numbered
 from dsmc.ir.protocol import Program
 from dsmc.ir.simplify import simplify
+from dsmc.ir.system import Purpose
 from dsmc.ir.types import BOOL, Type
 
 #: Events that belong to the step before them.
@@ -117,11 +118,11 @@ class Builder:
         self.graph.stored[name] = of
         return x.Local(name, of)
 
-    def _keep_own(self, prefix: str, of: Type) -> x.Local:
+    def _keep_own(self, prefix: str, of: Type, purpose: Purpose) -> x.Local:
         """The same for a name of ours."""
         self._count += 1
         name = numbered(prefix, self._count)
-        self.graph.hidden.add(name)
+        self.graph.hidden[name] = purpose
         return self._keep(name, of)
 
     # ------------------------------------------------------------ statements
@@ -255,7 +256,7 @@ class Builder:
 
     def _for(self, statement: s.For, after: int, context: _Context) -> int:
         """Evaluating the domain is a step and takes the first element; each further one is a step."""
-        rest = self._keep_own("rest", loops.held(statement.domain.type))
+        rest = self._keep_own("rest", loops.held(statement.domain.type), Purpose.LOOP)
         self._keep(statement.name, statement.type)
         more = self._point(statement)
         body = self._block(statement.body, more, context.looping(after))
@@ -293,7 +294,7 @@ class Builder:
         place, noted = self._lasting(statement.mutex)
         give_back = mutexes.released(place, self._holder)
         if _is_within(statement, context):
-            had = self._keep_own("had", BOOL)
+            had = self._keep_own("had", BOOL, Purpose.LOCK)
             noted = (*noted, s.Let(had.name, mutexes.is_reading(place, self._holder)))
             give_back = s.If(had, (), (give_back,))
         release = self._point(statement)
@@ -314,7 +315,7 @@ class Builder:
         path: list[s.Step] = []
         for step in place.path:
             if isinstance(step, s.Key) and not self._is_constant(step.key):
-                kept = self._keep_own("locked", step.key.type)
+                kept = self._keep_own("locked", step.key.type, Purpose.LOCK)
                 keys.append(s.Let(kept.name, step.key))
                 step = s.Key(kept)
             path.append(step)
@@ -359,7 +360,7 @@ class Builder:
         """Add the edge that collects a message, then those that complete the quorum."""
         pattern = statement.pattern
         said, same = said_type(pattern, statement.element.type), pattern.same_fields
-        groups = self._keep_own("said", grouped_type(said, pattern))
+        groups = self._keep_own("said", grouped_type(said, pattern), Purpose.RECEIVED)
         held, bound = select(groups, same), (x.Local(statement.bound, statement.bound_type), *same)
         for name in bound:
             self._keep(name.name, name.type)

@@ -8,6 +8,7 @@ from dsmc.base.frozen import Node, replace
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir.build import conj
+from dsmc.ir.system import Purpose
 from dsmc.ir.types import Type
 
 #: The point where a process has ended.
@@ -74,7 +75,7 @@ class Graph:
     def __init__(self) -> None:
         self.points = [Point(0)]
         self.stored: dict[str, Type] = {}
-        self.hidden: set[str] = set()
+        self.hidden: dict[str, Purpose] = {}
         self.entry = DONE
         self.opening: s.Block = ()
 
@@ -121,7 +122,7 @@ class Graph:
         graph.entry = place[self.resolve(self.entry)]
         graph.opening = self.opening
         graph.find_live(self.stored)
-        graph.hidden = self.hidden & graph.stored.keys()
+        graph.hidden = self.hidden
         return graph
 
     def _copy(self, number: int, place: dict[int, int]) -> Point:

@@ -14,7 +14,7 @@ from dsmc.ir.build import apply, assign, conj, default, internal, read
 from dsmc.ir.names import FROM, NETWORK, SELF, own
 from dsmc.ir.ops import Op
 from dsmc.ir.protocol import Channel, MessageDecl, NetworkKind, Program, Step
-from dsmc.ir.system import Action, Param
+from dsmc.ir.system import Action, Param, Purpose
 
 QUEUES = f"{NETWORK}.{own('fifo')}"
 #: Each node that a queue may come from, in a step that takes a message of one of them.
@@ -33,7 +33,7 @@ class Fifo:
     def __init__(self, program: Program, messages: tuple[MessageDecl, ...]) -> None:
         self._program = program
         self._messages = messages
-        self._queues = internal(QUEUES, queues_type(program, messages))
+        self._queues = internal(QUEUES, queues_type(program, messages), None, Purpose.CHANNEL)
         self._nodes = t.NodeId(program.roles)
         self.variables = (self._queues,)
         self.channels = (Channel(QUEUES, messages, NetworkKind.FIFO),)

@@ -24,7 +24,7 @@ from dsmc.ir.build import assign, conj, internal, is_node_of, narrowed, read
 from dsmc.ir.names import MESSAGE, NETWORK, SELF, own
 from dsmc.ir.ops import Op
 from dsmc.ir.protocol import Channel, MessageDecl, NetworkKind, Program, Step
-from dsmc.ir.system import Action, Param, Variable
+from dsmc.ir.system import Action, Param, Purpose, Variable
 
 _KEPT = own("kept")
 
@@ -35,7 +35,8 @@ class Unordered:
     def __init__(self, program: Program, messages: tuple[MessageDecl, ...]) -> None:
         self._program = program
         self._bags = {
-            m.kind.name: internal(f"{NETWORK}.{m.kind.name}", t.Bag(record_of(m))) for m in messages
+            kind: internal(f"{NETWORK}.{kind}", t.Bag(record), None, Purpose.CHANNEL, kind)
+            for kind, record in ((m.kind.name, record_of(m)) for m in messages)
         }
         self._messages = messages
 
