@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Container, Iterable, Iterator, Mapping
 from typing import TypeAlias
 
 from dsmc.base.frozen import Frozen, replace
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
+from dsmc.ir import types as t
 from dsmc.ir.names import ENABLED
 from dsmc.ir.ops import Op
 from dsmc.ir.temporal import conditions
@@ -153,6 +154,17 @@ def reads(e: x.Expr) -> Iterator[Read]:
     for key in keys:
         if key is not None:
             yield from reads(key)
+
+
+def is_partitioned(loop: s.For, variables: Container[str]) -> bool:
+    """Does each iteration of a loop access only its own entries of some variables?
+
+    Only the elements of a set are distinct, so only they give each iteration its own key.
+    """
+    targets = (st.place.value for st in s.walk(loop.body) if isinstance(st, s.Assign))
+    places = (place for e in (*targets, *s.all_exprs(loop.body)) for place in reads(e))
+    own = (x.Local(loop.name, loop.type),) if isinstance(loop.domain.type, t.Set) else None
+    return all(place.keys[:1] == own for place in places if place.variable in variables)
 
 
 def _way(e: x.Expr) -> tuple[x.Global, Keys] | None:

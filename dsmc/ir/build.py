@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import functools
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 
 from dsmc.base.frozen import replace
 from dsmc.ir import expr as x
@@ -52,13 +52,16 @@ def me(role: t.Role) -> x.Local:
     return x.Local(SELF, role)
 
 
+def get(entries: x.Expr, key: x.Expr) -> x.Expr:
+    """`entries[key]`"""
+    assert isinstance(entries.type, t.Map)
+    return apply(Op.GET, entries, key, type=entries.type.value)
+
+
 def read(variable: Variable, *keys: x.Expr) -> x.Expr:
     """What a variable holds (at keys)."""
-    e: x.Expr = x.Global(variable.name, variable.type)
-    for key in keys:
-        assert isinstance(e.type, t.Map)
-        e = x.Apply(Op.GET, (e, key), e.type.value)
-    return e
+    whole: x.Expr = x.Global(variable.name, variable.type)
+    return functools.reduce(get, keys, whole)
 
 
 def assign(variable: Variable, value: x.Expr, *keys: x.Expr) -> s.Statement:
@@ -138,6 +141,19 @@ def ranging(local: x.Local) -> Param:
 def picks(params: Iterable[Param]) -> s.Block:
     """The statements that choose the parameters."""
     return tuple(s.Pick(p.name, p.type, p.domain, p.where) for p in params)
+
+
+def replace_part(whole: x.Expr, path: Sequence[s.Step], part: x.Expr) -> x.Expr:
+    """The value of `whole` after an assignment to the part at the end of a path."""
+    if not path:
+        return part
+    step, *rest = path
+    if isinstance(step, s.Key):
+        entry = replace_part(get(whole, step.key), rest, part)
+        return apply(Op.PUT, whole, step.key, entry, type=whole.type)
+    fields = list(fields_of(whole, step.case))
+    fields[step.index] = replace_part(fields[step.index], rest, part)
+    return x.Make(whole.type, tuple(fields), step.case)
 
 
 def fields_of(value: x.Expr, case: int = 0) -> tuple[x.Expr, ...]:

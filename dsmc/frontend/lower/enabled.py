@@ -19,8 +19,8 @@ from dsmc.frontend.lower.clients import said
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
-from dsmc.ir.access import reads, variables_in
-from dsmc.ir.build import apply, conj, disj, fields_of, quantify
+from dsmc.ir.access import is_partitioned, variables_in
+from dsmc.ir.build import apply, conj, disj, quantify, replace_part
 from dsmc.ir.names import ENABLED, is_own, numbered, written
 from dsmc.ir.ops import Op
 from dsmc.ir.protocol import Program
@@ -132,7 +132,8 @@ class Precondition:
         """Follow each path through a statement."""
         match statement:
             case s.Assign(place, value):
-                return _update(place, value)  # `then` is its variable
+                value = value if value.type == place.type else x.Convert(value, place.type)
+                return replace_part(place.base, place.path, value)  # `then` is its variable
             case s.If(condition, yes, no):
                 first, second = (self._of_block(block, then, exits) for block in (yes, no))
                 return first if first == second else x.Cond(condition, first, second, then.type)
@@ -143,7 +144,7 @@ class Precondition:
             case s.For(name, of, domain, body):
                 if then == x.TRUE and not _jumps_out(list(s.walk(body))):
                     each = self._of_block(body, then, exits)
-                    if _is_independent(statement, variables_in([each])):
+                    if is_partitioned(statement, variables_in([each]) & s.assigned(body)):
                         return quantify(x.Quantifier.FORALL, [Param(name, of, domain)], each)
                 return self._of_block(tuple(self._unroll(statement)), then, exits)
         raise self._refuse("whether it blocks depends on a `while` loop")
@@ -199,28 +200,6 @@ class Precondition:
 def _jumps_out(code: list[s.Statement]) -> bool:
     inner = {st.name for st in code if isinstance(st, s.Scoped)}
     return any(isinstance(st, s.Leave) and st.name not in inner for st in code)
-
-
-def _is_independent(loop: s.For, needed: set[str]) -> bool:
-    """Does no iteration change the part of a needed variable that another one reads?"""
-    shared = needed & s.assigned(loop.body)
-    targets = (st.place.value for st in s.walk(loop.body) if isinstance(st, s.Assign))
-    places = (place for e in (*targets, *s.all_exprs(loop.body)) for place in reads(e))
-    own = (x.Local(loop.name, loop.type),) if isinstance(loop.domain.type, t.Set) else None
-    return all(place.keys[:1] == own for place in places if place.variable in shared)
-
-
-def _update(place: s.Place, value: x.Expr) -> x.Expr:
-    """The value of the whole variable after an assignment to a place in it."""
-    value = value if value.type == place.type else x.Convert(value, place.type)
-    if not place.path:
-        return value
-    outer, last = replace(place, path=place.path[:-1]), place.path[-1]
-    if isinstance(last, s.Key):
-        return _update(outer, apply(Op.PUT, outer.value, last.key, value, type=outer.type))
-    fields = list(fields_of(outer.value, last.case))
-    fields[last.index] = value
-    return _update(outer, x.Make(outer.type, tuple(fields), last.case))
 
 
 def _quote_implicit(e: x.Expr) -> x.Expr:

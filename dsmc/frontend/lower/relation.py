@@ -11,8 +11,8 @@ from typing import TypeAlias
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
-from dsmc.ir.access import reads
-from dsmc.ir.build import any_of, apply, conj, fields_of, quantify, ranging
+from dsmc.ir.access import is_partitioned
+from dsmc.ir.build import any_of, apply, conj, get, quantify, ranging, replace_part
 from dsmc.ir.fresh import Fresh
 from dsmc.ir.ops import Op
 from dsmc.ir.total import Functions, total
@@ -95,7 +95,11 @@ class Relation:
             )
         new = x.Local(f"{base.name.rpartition('.')[2]}{self._fresh.suffix()}", base.type)
         body = self._run(rest, {**values, base.name: new}, finish)
-        updated = _update(values[base.name], assign.place.path, value, values)
+        path = [
+            s.Key(_read(step.key, values)) if isinstance(step, s.Key) else step
+            for step in assign.place.path
+        ]
+        updated = replace_part(values[base.name], path, value)
         return conj(*limits, x.Let(new.name, updated, body, t.BOOL))
 
     def _pick(self, pick: s.Pick, rest: s.Block, values: Values, finish: _Finish) -> x.Expr:
@@ -119,23 +123,18 @@ class Relation:
     def _loop(self, loop: s.For, rest: s.Block, values: Values, finish: _Finish) -> x.Expr:
         """Each iteration must give the final values to its own entries of some maps."""
         key, written = x.Local(loop.name, loop.type), s.assigned(loop.body)
-        statements = list(s.walk(loop.body))
-        accesses = [*s.all_exprs(loop.body)]
-        accesses += (st.place.value for st in statements if isinstance(st, s.Assign))
         if (
             loop.domain.type != t.Set(loop.type)
             or written & s.assigned(rest)
-            or any(isinstance(st, s.Leave) for st in statements)
-            or any(
-                r.keys[:1] != (key,) for e in accesses for r in reads(e) if r.variable in written
-            )
+            or any(isinstance(st, s.Leave) for st in s.walk(loop.body))
+            or not is_partitioned(loop, written)
             or any(t.parts(values[name].type)[0] != loop.type for name in written)
         ):
             raise InexpressibleError
 
         def compare(end: Values) -> x.Expr:
             pairs = ((end[name], self._after[name]) for name in sorted(written))
-            return conj(*(x.equal(_get(a, key), _get(b, key)) for a, b in pairs))
+            return conj(*(x.equal(get(a, key), get(b, key)) for a, b in pairs))
 
         each = self._run(loop.body, values, compare)
         if loop.domain != x.whole(loop.type):
@@ -149,22 +148,3 @@ def _read(e: x.Expr, values: Values) -> x.Expr:
     if isinstance(e, x.Global):
         return values[e.name]
     return x.map_children(lambda child: _read(child, values), e)
-
-
-def _get(entries: x.Expr, key: x.Expr) -> x.Expr:
-    return apply(Op.GET, entries, key, type=t.parts(entries.type)[1])
-
-
-def _update(old: x.Expr, path: tuple[s.Step, ...], new: x.Expr, values: Values) -> x.Expr:
-    """The value with the part at the end of a path replaced."""
-    if not path:
-        return new
-    step = path[0]
-    if isinstance(step, s.Key):
-        key = _read(step.key, values)
-        return apply(
-            Op.PUT, old, key, _update(_get(old, key), path[1:], new, values), type=old.type
-        )
-    fields = list(fields_of(old, step.case))
-    fields[step.index] = _update(fields[step.index], path[1:], new, values)
-    return x.Make(old.type, tuple(fields), step.case)
