@@ -97,6 +97,24 @@ def test_reductions_pass_in_combination(name):
     assert tested.passed > tested.inconclusive
 
 
+def test_sorting_by_round_may_reorder_the_changes_of_an_unbounded_variable():
+    (part,) = reduce(
+        """message Ask(t: 0..2)
+        role C[2] {
+          stable term: 0..2 = 0
+          stable log: seq<bool> = []
+          action ask when term < 2 { term += 1; send Ask(term) to S.1 }
+          action note when term > 0 and log == [] { log += true }
+        }
+        role S { stable term: 0..2 = 0; on Ask(t) { if t > term { term := t } } }
+        invariant known { S.1.term <= 2 }""",
+        allow("rounds"),
+    )
+    tested = audit_reductions([part], STEPS)
+    assert not tested.failure
+    assert tested.by_switch["rounds"]
+
+
 def test_the_tests_are_repeatable_and_follow_their_effort():
     short, again, long = (
         audit_reductions([apply_alone("quorums")], n) for n in (4000, 4000, 16000)

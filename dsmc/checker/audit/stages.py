@@ -8,6 +8,7 @@ from collections.abc import Iterator, Sequence
 from dsmc.base.frozen import Frozen
 from dsmc.ir import system as y
 from dsmc.ir.access import variables_in
+from dsmc.ir import types as t
 from dsmc.ir.faults import BYZANTINE
 from dsmc.ir.stmt import assigned
 from dsmc.reduce.interface import (
@@ -96,8 +97,12 @@ class Stage(Frozen):
         return {v.name for v in self.source.variables if not v.owner or v.owner.name in roles}
 
     def list_reordered(self) -> set[str]:
-        """Return the variables that may reach their last values through others in the target."""
-        return {v.name for v in self.source.variables if not v.owner and "rounds" in self.switches}
+        """Return the variables that may reach their last values through others in the target.
+
+        An unbounded variable is a single cell for all nodes, so it is like a shared one.
+        """
+        variables = self.source.variables if "rounds" in self.switches else ()
+        return {v.name for v in variables if not (v.owner and t.fixed(v.type))}
 
     def count_extra_steps(self) -> int:
         """Return how much longer a run may be in the target, where more nodes may have to turn Byzantine."""
