@@ -96,6 +96,11 @@ def test_a_long_spec_has_a_larger_budget(load, monkeypatch):
     assert len(compile_job(job).actions) == 151
 
 
+def test_a_long_chain_of_conditions_is_checked_in_linear_steps(load):
+    chain = " else ".join(f"if n == {i % 3} {{ n := 0 }}" for i in range(40))
+    assert compile_job(load(f"{COUNTER}action a {{ {chain} }}")).actions
+
+
 def test_a_file_with_too_many_tokens_is_rejected(load, monkeypatch):
     monkeypatch.setattr(parser, "MAX_TOKENS", 20)
     with pytest.raises(dsmc.SpecError, match="D419"):

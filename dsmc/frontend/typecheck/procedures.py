@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from dsmc.base.budget import spend
 from dsmc.base.frozen import Node, replace
 from dsmc.base.source import Span
 from dsmc.frontend.syntax import ast
@@ -116,12 +117,18 @@ def changes_ghosts_only(
     scope: Scope, written: Node, env: Env, within: tuple[str, ...] = ()
 ) -> bool:
     """Does a statement change ghost variables and nothing else? It is `within` these procedures."""
+    return _assigns_ghosts_only(scope, written, env, within) and not any(
+        results.find_callee(scope, part, env) for part in traffic.inside(written)
+    )
+
+
+def _assigns_ghosts_only(scope: Scope, written: Node, env: Env, within: tuple[str, ...]) -> bool:
+    """Ignores the procedures that expressions call."""
 
     def inside(part: Node) -> bool:
-        return changes_ghosts_only(scope, part, env, within)
+        return _assigns_ghosts_only(scope, part, env, within)
 
-    if any(results.find_callee(scope, part, env) for part in traffic.inside(written)):
-        return False
+    spend()
     match written:
         case ast.CallStatement(ast.Call(ast.Name(ident))):
             called = find(scope, ident.text, env)
