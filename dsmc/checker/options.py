@@ -89,6 +89,7 @@ def apply_settings(job: Job, options: Options) -> Options:
     """Fill in the model's `explore` settings where the options neither set nor exclude them."""
     excluded = set(options.explicit)
     if options.checkpoint:
+        options = replace(options, store="exact", order="breadth")  # no other search can be saved
         excluded |= {"order", "store", "strategy"}
     if options.config != SearchConfig(options.threads) or options.to_the_end or options.coverage:
         excluded.add("strategy")

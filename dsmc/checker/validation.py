@@ -28,10 +28,6 @@ def validate(options: Options) -> None:
         raise ValueError(
             f"the limit of states must not be negative, but is {options.limits.states}"
         )
-    if options.checkpoint and (options.store != "exact" or options.order != "breadth"):
-        raise ValueError(
-            "--checkpoint cannot be combined with --store fingerprint or --search depth"
-        )
 
 
 def reject_ignored(options: Options, given: Collection[str]) -> None:
@@ -54,14 +50,16 @@ def reject_ignored(options: Options, given: Collection[str]) -> None:
     }
     flags = ", ".join(flag for flag, value in of_states.items() if value)
     is_python, is_z3, is_lineage = o.engine == "python", o.engine == "z3", o.strategy == "lineage"
+    is_tuned = of_states["--store"] or of_states["--search"]
     conflicts = {
         "--workers needs --cluster; use --threads on one machine": o.workers and not o.cluster,
         "--cluster cannot be combined with --checkpoint": o.cluster and o.checkpoint,
         "--resume needs --checkpoint DIR": o.resume and not o.checkpoint,
         "--checkpoint cannot be combined with --engine python": o.checkpoint and is_python,
-        "--store and --search cannot be combined with --engine python": (
-            is_python and (of_states["--store"] or of_states["--search"])
+        "--checkpoint cannot be combined with --store fingerprint or --search depth": (
+            o.checkpoint and is_tuned
         ),
+        "--store and --search cannot be combined with --engine python": is_python and is_tuned,
         "--depth needs --engine z3": "depth" in given and not is_z3,
         f"--engine z3 cannot be combined with {flags}": flags and is_z3,
         "--rounds and --fault-rounds need --strategy lineage": (

@@ -227,16 +227,14 @@ def test_a_search_that_is_stopped_while_loading_keeps_its_checkpoint(spec, tmp_p
     assert read_files(tmp_path / "saved") == before
 
 
-@pytest.mark.parametrize(
-    "fields",
-    [
-        {"checkpoint": "saved", "store": "fingerprint"},
-        {"checkpoint": "saved", "order": "depth"},
-    ],
-)
-def test_options_that_would_give_wrong_results_are_rejected(fields):
-    with pytest.raises(ValueError, match="cannot be combined"):
-        Options(**fields)
+@pytest.mark.parametrize("fields", [{"store": "fingerprint"}, {"order": "depth"}])
+def test_a_saved_search_is_exact_and_breadth_first(spec, tmp_path, fields):
+    (job,) = load(spec("var x: 0..99\naction up when x < 99 { x += 1 }"))
+    options = Options(checkpoint=str(tmp_path / "saved"), threads=1, **fields)
+    assert not check(job, replace(options, limits=Limits(states=50))).statistics.complete
+    report = check(job, replace(options, resume=True))
+    assert (report.statistics.states, report.statistics.complete) == (100, True)
+    assert any(note.startswith("resumed") for note in report.notes)
 
 
 @pytest.mark.parametrize("count", [None, -1])
