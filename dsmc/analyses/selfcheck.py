@@ -29,8 +29,8 @@ from dsmc.traces.replay import ReplayError
 COUNTS = ("states", "transitions", "initial")
 #: How many threads show whether it matters that there are several.
 _THREADS = 4
-#: The audit of each reduction takes this many times its usual effort.
-_AUDIT_LENGTH = 5
+#: The audit of each reduction, and that of all together, take this many times the usual effort.
+_AUDIT_LENGTH, _LONGEST_AUDIT = 3, 20
 
 
 class Way(Frozen):
@@ -59,11 +59,13 @@ def _engine(name: str, **options: str | int) -> Way:
     return Way(name, replace(whole, **options))
 
 
-def _reduced(name: str, reductions: Reductions, engine: str = "c") -> Way:
+def _reduced(
+    name: str, reductions: Reductions, engine: str = "c", audit_length: int = _AUDIT_LENGTH
+) -> Way:
     """Reductions begin with the first state."""
     used = at_once(reductions)
     options = Options(reductions=used, threads=1, engine=engine, minimise=False)
-    return Way(name, replace(options, audit_length=_AUDIT_LENGTH))
+    return Way(name, replace(options, audit_length=audit_length))
 
 
 #: Each engine, and each reduction that has a flag.
@@ -78,7 +80,7 @@ WAYS = (
     _engine("depth first, fingerprints", engine="c", order="depth", store="fingerprint"),
     *(_reduced(SWITCHES[switch].title, only(switch)) for switch in FLAGS.values()),
     _reduced("partial order, property-guided", replace(only("partial_order"), led=True)),
-    _reduced("all reductions", Reductions()),
+    _reduced("all reductions", Reductions(), audit_length=_LONGEST_AUDIT),
     _reduced("all reductions, Python", Reductions(), engine="python"),
     Way("bounded model checking", Options(engine="z3"), "runs"),
     Way("proofs", Options(engine="z3"), "proof"),
