@@ -7,8 +7,8 @@ from collections.abc import Iterator, Sequence
 
 from dsmc.base.frozen import Frozen
 from dsmc.ir import system as y
-from dsmc.ir.access import variables_in
 from dsmc.ir import types as t
+from dsmc.ir.access import variables_in
 from dsmc.ir.faults import BYZANTINE
 from dsmc.ir.stmt import assigned
 from dsmc.reduce.interface import (
