@@ -35,7 +35,10 @@ class Evaluates(Frozen):
 
 
 class Satisfies(Frozen):
-    """No run of a step violates an assertion, a transition property or `no_range_error`."""
+    """No run of a step violates an assertion, a transition property or `no_range_error`.
+
+    For `reachable … by action`, no run of it completes.
+    """
 
     step: s.Block
     prop: y.Property

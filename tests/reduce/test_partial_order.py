@@ -142,6 +142,36 @@ def test_conditions_without_a_value(name: str) -> None:
     assert_same_in_c(ordered(system, wanted_of(system)).led(wanted_of(system)), wanted_of(system))
 
 
+BLOCKED = {
+    "require": "action a { z := 1; require x + z == 3 }\nreachable r by action a",
+    "pick": "action a { z := 1; pick k in 0..2 where k + x == 4 }\nreachable r by action a",
+    "cancelled assertion": """action never when closed { closed := false }
+action a {
+  either { z := 1 } or { z := 2 }
+  assert z == 2 and x < 2
+  require z == 2 or closed
+  z := 0
+}""",
+    "queue": """network fifo
+message M(v: 0..2)
+role A { on start { send M(1) to B.1; send M(2) to B.1 } }
+role B {
+  var n: 0..2 = 0
+  on M(v) { n := v }
+  action a { z := 1; require n + z == 3 }
+}
+reachable r by action a""",
+}
+
+
+@pytest.mark.parametrize("name", BLOCKED)
+def test_a_step_that_its_body_blocks_decides_nothing_yet(name: str) -> None:
+    text = "spec blocked\nvar x: 0..2 = 0\nvar z: 0..2 = 0\nvar closed: bool = false\n"
+    system = system_of(f"{text}action up when x < 2 {{ x += 1 }}\n{BLOCKED[name]}\n")
+    assert explore(PythonMachine(system), wanted_of(system)).decided
+    assert_enough(system)
+
+
 def test_late_messages() -> None:
     """What comes too late is in nobody's way; and the last never does."""
     text = (

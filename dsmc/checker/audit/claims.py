@@ -189,7 +189,7 @@ def _holds(trial: Trial, fact: c.Fact, written: Values, *, wanted: bool = False)
                 trial.obstacles.append(Obstacle(e, outcome.value[0] if wanted else not value, at))
             return holds
         case c.Satisfies(step, prop):
-            return _satisfies(trial, step, prop, written, is_premise=wanted)
+            return _satisfies(trial, step, prop, written)
         case c.Moves(step):
             ends = trial.run_all(step, written)
             return not all(trial.is_same(written, end.written) for end in ends)
@@ -197,11 +197,7 @@ def _holds(trial: Trial, fact: c.Fact, written: Values, *, wanted: bool = False)
             assert_never(fact)
 
 
-def _satisfies(
-    trial: Trial, step: s.Block, prop: y.Property, written: Values, *, is_premise: bool
-) -> bool:
-    """An assertion that fails in a blocked run is no violation, but the encoding may count it as one."""
-    trial.failed.clear()
+def _satisfies(trial: Trial, step: s.Block, prop: y.Property, written: Values) -> bool:
     try:
         ends = trial.run_all(step, written)
     except RangeError:
@@ -210,9 +206,9 @@ def _satisfies(
         raise
     match prop:
         case y.Assertion(_, number):
-            return number not in (
-                trial.failed if is_premise else [n for p in ends for n in p.failed]
-            )
+            return all(number not in end.failed for end in ends)
+        case y.Fires():
+            return not ends
         case y.Transition(_, e):
             return all(_holds_between(trial, e, written, end.written) for end in ends)
     return True

@@ -76,8 +76,6 @@ class Trial(World):
         self.definitions: dict[str, x.Expr] = {}
         self.assigned: dict[str, tuple[x.Expr, Point]] = {}
         self.obstacles: list[Obstacle] = []
-        #: The assertions that have failed in any run, blocked or not.
-        self.failed: set[int] = set()
         #: Called before each statement, and before each test of a `while`.
         self.visit: Callable[[s.Statement, Point], None] = lambda *_: None
         self._most_elements = random.choice((1, 2, 3, 8))
@@ -202,7 +200,6 @@ class Trial(World):
                 return [at] if self._require(condition, at) else []
             case s.Assert(condition, number):
                 failed = () if self._branch(condition, at) else (number,)
-                self.failed.update(failed)
                 return [at._replace(failed=at.failed + failed)]
             case s.Scoped(name, body):
                 ends = self._run(body, at)

@@ -122,13 +122,9 @@ class _Order:
                 yield from broken(expr)
             case y.Reachable(_, expr):
                 yield from reached(expr)
-            case y.Fires(_, names):
-                for n in self._live:
-                    if self._system.actions[n].name in names:
-                        yield self._guards[n]
             case y.Transition() | y.Quiescent() | y.NoDeadlock() | y.NoError() | y.Assertion():
                 return
-            case y.Law() | y.Scenario() | y.Temporal():
+            case y.Fires() | y.Law() | y.Scenario() | y.Temporal():
                 return
             case _:
                 assert_never(prop)
@@ -150,8 +146,13 @@ class _Order:
         return bool(self._ask(lambda asked: asked.moves(number)))
 
     def _forced(self, of: int, prop: y.Property) -> Iterator[Forced]:
-        if isinstance(prop, y.NoError | y.Assertion | y.Transition):
+        if isinstance(prop, y.NoError | y.Assertion | y.Transition | y.Fires):
             for place, number in enumerate(self._live):
+                if (
+                    isinstance(prop, y.Fires)
+                    and self._system.actions[number].name not in prop.actions
+                ):
+                    continue
                 makers = self._brings(prop, number)
                 if makers != NEVER:
                     yield Forced(of, place, self._places(makers))

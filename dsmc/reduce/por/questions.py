@@ -110,13 +110,19 @@ class Questions:
         return self._relations.makers(decides, live)
 
     def _decides(self, prop: y.Property, number: int) -> Iterator[Truth]:
-        """When does a step itself decide a property?"""
+        """When does a step itself decide a property?
+
+        The conditions must be exact: where one is true, no other step is sought that could make it so.
+        """
         for effect in self._relations.step(number).effects:
             match prop:
                 case y.NoError():
                     yield effect.error
                 case y.Assertion(_, assertion):
-                    yield from (where for of, where in effect.failed if of == assertion)
+                    failed = (where for of, where in effect.failed if of == assertion)
+                    yield sc.both((effect.taken, sc.either(failed)))
+                case y.Fires():
+                    yield effect.taken
                 case y.Transition(_, good):
                     holds = self._effects.of_step(good, effect)
                     yield sc.both((effect.taken, sc.negated(holds)))

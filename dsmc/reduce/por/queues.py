@@ -107,7 +107,7 @@ class QueueQuestions(Questions):
         """See `Questions`."""
         if number in self._faults:
             fails = isinstance(prop, y.NoError) and self._can_fail(number)
-            if not (fails or isinstance(prop, y.Transition)):
+            if not (fails or isinstance(prop, y.Transition | y.Fires)):
                 return NEVER
         elif super().bringing(prop, number, ()) == NEVER:
             return NEVER
