@@ -55,8 +55,9 @@ def restate_as_quiescence(system: y.System, goal: Goal) -> Reduced | None:
     if not prove_termination(Network(source)):
         return None
     smaller = source
+    # Once range errors have been excluded, the slice need not keep code that could cause one.
+    may_fail = any(isinstance(prop, y.NoError) for prop in goal.select(system))
     if goal.allowed.slices:
-        may_fail = any(isinstance(prop, y.NoError) for prop in goal.select(system))
         smaller = slice_with_fairness(source, may_fail=may_fail).system
     ghosts = _Ghosts(smaller)
     restated = [
@@ -72,7 +73,7 @@ def restate_as_quiescence(system: y.System, goal: Goal) -> Reduced | None:
         ("quiescence",),
         source,
         Identity(),  # lassos are found along its runs, not lifted
-        proves=list_names(result.properties),
+        proves=list_names(p for p in result.properties if may_fail or not isinstance(p, y.NoError)),
         exact=frozenset(),
         shortest=frozenset(),
         phrases=("every run ends, so only quiescent states are checked",),

@@ -144,6 +144,17 @@ def test_a_wrong_proof_of_termination_is_found(monkeypatch):
     assert "has a cycle" in audit_reductions([part], STEPS).failure
 
 
+def test_a_restatement_may_drop_range_errors_that_are_known_to_be_unreachable():
+    system = system_of(
+        f"{ENDING}var d: 0..1 = 1\nvar q: 0..1\naction divide when q == 0 {{ q := 1 div d }}"
+    )
+    goal = replace(make_goal(system, Reductions()), undecided=frozenset({"full"}))
+    part = quiescence.restate_as_quiescence(system, goal)
+    assert "q" not in {variable.name for variable in part.system.variables}
+    assert "no_range_error" not in part.applied[0].proves
+    assert not audit_reductions([part], STEPS).failure
+
+
 def test_a_wrong_restatement_is_found():
     part = apply_alone("quiescence")
     weaker = tuple(y.map_property(prop, lambda _: x.TRUE) for prop in part.system.properties)
