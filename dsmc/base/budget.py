@@ -10,7 +10,7 @@ import threading
 from collections.abc import Iterator
 from contextlib import contextmanager
 
-from dsmc.base.limits import due, poll
+from dsmc.base.limits import due, overtime, poll
 
 #: The budget of each phase, and what a character of source adds, so that a spec is never too large
 #: only for being long.
@@ -72,9 +72,10 @@ def count_steps(steps: int) -> Iterator[None]:
 
 @contextmanager
 def hurry() -> Iterator[None]:
-    """Make the budgets in the block small, for work that has to be done after a limit."""
+    """Allow work that has to be done after a time limit, but make its budgets small."""
     before, _local.is_hurried = _local.is_hurried, True
     try:
-        yield
+        with overtime():
+            yield
     finally:
         _local.is_hurried = before

@@ -80,8 +80,9 @@ def add_basis(report: Report, options: Options, cache: Cache | None) -> Report:
         stop = stop_of(error)
         notes = (*report.notes, f"not checked for warnings ({stop})")
         report = replace(report, notes=notes, interrupted=stop.cause is Cause.INTERRUPTED)
-    with hurry():
-        configuration = configuration or read_configuration(report.job)
+    if configuration is None:
+        with hurry():
+            configuration = read_configuration(report.job)
     return replace(
         report,
         warnings=_sort(found),

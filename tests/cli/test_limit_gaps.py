@@ -113,6 +113,12 @@ def test_components_are_not_expanded_again_after_a_limit(write, has_limit, expir
     assert set(has_limit) == {True}
 
 
+def test_the_report_of_a_limit_is_not_stopped_by_that_limit():
+    canceller = limits._local.canceller
+    with budget.hurry(), limits.enforce(1, spent=3):
+        assert canceller.scopes[0].find_excess(canceller.extension) is None
+
+
 def test_the_supervisor_has_the_limits_after_a_log_is_read(write, monkeypatch):
     beats = []
     monkeypatch.setattr(limits._local.canceller, "heartbeat", lambda *beat: beats.append(beat))
