@@ -85,13 +85,13 @@ def told(
     for event in events:
         if event.kind == "receive":
             receiver = event.values[1]
-        texts = [shown(of, value) for of, value in zip(event.types, event.values, strict=True)]
         if event.kind == "set":
+            text = shown(event.types[0], event.values[0])
             # A synchronous message is collected within the step of its sender.
-            yield Change(event.text, "", texts[0], receiver if event.text == "collected" else lane)
+            yield Change(event.text, "", text, receiver if event.text == "collected" else lane)
         if event.kind == "write" and before[event.text] == after[event.text]:
-            name = event.text + "".join(f"[{key}]" for key in texts[1:])
-            yield Change(name, texts[0], texts[0], None)
+            text, *keys = map(shown, event.types, event.values)
+            yield Change(event.text + "".join(f"[{key}]" for key in keys), text, text, None)
 
 
 def completes_quorum(system: System, step: TracedStep) -> bool:

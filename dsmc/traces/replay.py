@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Container, Iterable, Iterator, Sequence
+from weakref import WeakKeyDictionary
 
 from dsmc.backends.python.machine import Event, Owed, PythonMachine, TracedStep
 from dsmc.base.frozen import replace
@@ -40,6 +41,9 @@ from dsmc.traces.model import Change, Cut, Execution, Lane, Step, Trace
 from dsmc.traces.relevance import find_decisive, find_relevant, mark_relevance
 from dsmc.traces.titles import place, retitle, title, where
 from dsmc.traces.why import said
+
+#: Minimisation, validation and explanation replay the same steps, and decoding one may be slow.
+_replayed: WeakKeyDictionary[PythonMachine, dict[object, TracedStep]] = WeakKeyDictionary()
 
 
 class ReplayError(Exception):
@@ -115,8 +119,10 @@ def _step_to(
     machine: PythonMachine, here: State, there: State, owed: Owed | None = None
 ) -> TracedStep:
     """The step between two states; if it is owed to somebody, the one that is."""
-    for step in machine.steps_from(here):
+    known, key = _replayed.setdefault(machine, {}), (here, there, owed)
+    for step in [known[key]] if key in known else machine.steps_from(here):
         if step.target == there and owed in (None, step.owed):
+            known[key] = step
             return step
     raise ReplayError("no step leads from one state of the run to the next")
 

@@ -366,5 +366,4 @@ class Starts(Mapping[State, tuple[Event, ...]]):
 @functools.lru_cache(4096)  # states offer the same events again, such as each possible partition
 def _event(raw: tuple[str, tuple[Register, ...], tuple[Type, ...], str]) -> Event:
     kind, values, types, text = raw
-    plain = tuple(decode(of, v) for of, v in zip(types, values, strict=True))
-    return Event(kind, plain, types, text)
+    return Event(kind, tuple(map(decode, types, values)), types, text)
