@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import errno
+import os
 from collections.abc import Callable, Sequence
 from functools import partial
 from itertools import takewhile
@@ -121,6 +122,8 @@ def write_traces(
         return ""
 
     def is_free(base: Path, name: str) -> bool:
+        if os.path.lexists(base) and not base.is_dir():
+            return False
         if _is_among(base / f"{name}.{extensions[0]}", written):
             return False
         is_same_spec = _may_overwrite(base / f"{name}.json", traces[0].spec)

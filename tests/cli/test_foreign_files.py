@@ -43,6 +43,14 @@ def list_files():
     return {path for path in Path("out").rglob("*") if not path.is_dir()}
 
 
+def test_a_file_in_place_of_the_folder_of_traces_is_kept():
+    Path("out").mkdir()
+    Path("out/forgetful_commit").write_text("my notes")
+    assert run(f"check {COMMIT} --out out").exit_code == 1
+    assert Path("out/forgetful_commit").read_text() == "my notes"
+    assert Path("out/forgetful_commit-2/agreement.txt").is_file()
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize(
     "command",
