@@ -23,7 +23,7 @@ def validate(options: Options) -> None:
     for field, choices in _CHOICES.items():
         if (value := getattr(options, field)) not in choices:
             raise ValueError(f"{field} must be one of {choices}, not {value!r}")
-    # Other engines have always given a result with such a limit, so they still accept it.
+    # The other engines and strategies accept such a limit.
     if (options.limits.states or 0) < 0 and (options.engine, options.strategy) == _DEFAULT_SEARCH:
         raise ValueError(
             f"the limit of states must not be negative, but is {options.limits.states}"

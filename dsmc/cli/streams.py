@@ -50,4 +50,5 @@ def flush_output() -> None:
     sys.stdout.flush()
     raw = getattr(getattr(sys.stdout, "buffer", None), "raw", None)
     if isinstance(raw, _Output) and raw.failure:
+        raw.failure.filename = "standard output"
         raise raw.failure
