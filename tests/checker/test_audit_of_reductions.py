@@ -37,7 +37,7 @@ def make_goal(system, allowed):
 def reduce(text, allowed):
     system = system_of(text)
     goal = make_goal(system, allowed)
-    ordering = Ordering(goal.undecided, allowed, False, lambda: None, None)
+    ordering = Ordering(goal.undecided, allowed, lambda: None, None)
     return [ordering.less(part) for part in passes.reduce_system(system, goal)]
 
 
@@ -97,6 +97,24 @@ def test_reductions_pass_in_combination(name):
     assert tested.passed > tested.inconclusive
 
 
+def test_sorting_by_round_may_reorder_the_changes_of_an_unbounded_variable():
+    (part,) = reduce(
+        """message Ask(t: 0..2)
+        role C[2] {
+          stable term: 0..2 = 0
+          stable log: seq<bool> = []
+          action ask when term < 2 { term += 1; send Ask(term) to S.1 }
+          action note when term > 0 and log == [] { log += true }
+        }
+        role S { stable term: 0..2 = 0; on Ask(t) { if t > term { term := t } } }
+        invariant known { S.1.term <= 2 }""",
+        allow("rounds"),
+    )
+    tested = audit_reductions([part], STEPS)
+    assert not tested.failure
+    assert tested.by_switch["rounds"]
+
+
 def test_the_tests_are_repeatable_and_follow_their_effort():
     short, again, long = (
         audit_reductions([apply_alone("quorums")], n) for n in (4000, 4000, 16000)
@@ -124,6 +142,17 @@ def test_a_wrong_proof_of_termination_is_found(monkeypatch):
     monkeypatch.setattr(quiescence, "prove_termination", lambda _: True)
     part = restate(f"{ENDING}fair action back when m == 3 {{ m := 0 }}")
     assert "has a cycle" in audit_reductions([part], STEPS).failure
+
+
+def test_a_restatement_may_drop_range_errors_that_are_known_to_be_unreachable():
+    system = system_of(
+        f"{ENDING}var d: 0..1 = 1\nvar q: 0..1\naction divide when q == 0 {{ q := 1 div d }}"
+    )
+    goal = replace(make_goal(system, Reductions()), undecided=frozenset({"full"}))
+    part = quiescence.restate_as_quiescence(system, goal)
+    assert "q" not in {variable.name for variable in part.system.variables}
+    assert "no_range_error" not in part.applied[0].proves
+    assert not audit_reductions([part], STEPS).failure
 
 
 def test_a_wrong_restatement_is_found():
