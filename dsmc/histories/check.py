@@ -106,7 +106,7 @@ GUARANTEES = (
 WORKLOADS = (
     Workload(
         "counter_bounds",
-        "each read lies between the sums of the acknowledged and the attempted additions",
+        "each read lies between the sums of the acknowledged and the attempted additions; nil counts as 0",
         workloads.counter_bounds,
     ),
     Workload(

@@ -140,7 +140,7 @@ def test_a_truth_value_is_no_number(
 
 BEGINNINGS = [
     ("kv", "5", ""), ("kv", ":five", ""),
-    ("counter", "nil", "a counter cannot have the initial value nil"), ("counter", "0.5", ""),
+    ("counter", ":five", "a counter cannot have the initial value"), ("counter", "0.5", ""),
     ("set", "[1 2]", ""), ("queue", "1", "expected a list"), ("mutex", "1", "true or false"),
 ]  # fmt: skip
 

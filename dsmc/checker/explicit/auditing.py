@@ -77,7 +77,9 @@ def run_audit(
             audit = audit_system(machine, request.claims, steps // 4, seed=seed)
     found = replace(merge.nothing_explored(""), decided=audit.runs)
     if not (failure := audit.failure or tested.failure):
-        done = filter(None, (str(tested), f"{audit.steps:,} random steps" * bool(audit.steps), solved))
+        done = filter(
+            None, (str(tested), f"{audit.steps:,} random steps" * bool(audit.steps), solved)
+        )
         return found, f"passed: {', '.join(done)}"
     doubt = Doubt(DoubtKind.FAILED_AUDIT, tested.suspects or request.switches, failure)
     return replace(found, doubts=(doubt,)), f"failed: {failure}"

@@ -34,7 +34,7 @@ class Searches:
         self._job = replace(job, expectations=())
         self.options = Options(
             engine="python" if options.engine == "python" else "auto",
-            limits=Limits(options.limits.states),
+            limits=Limits(max(0, options.limits.states or 0) or None),
             threads=1,
             compiler=options.compiler,
             fair=options.fair,
