@@ -11,7 +11,6 @@ from dsmc.checker.explicit.incidents import STRICT
 from dsmc.engine.doubts import ReductionError
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
-from dsmc.ir import system as y
 from dsmc.reduce.interface import Goal
 from dsmc.reduce.passes import reduce_system
 from dsmc.reduce.plan import Reductions, at_once, only
@@ -167,20 +166,13 @@ def test_each_question_about_steps_has_a_claim():
         ("always", 1),
         ("dependent", 0),
         ("moves", 1),
-        ("stays", 1),
         ("bringing", NEVER),
         ("bringing", 0),
     ],
 )
 def test_a_wrong_answer_about_steps_is_refuted(monkeypatch, question, answer):
     text = FINITE + "reachable two { b == 2 }"
-    correct = getattr(Questions, question)
-
-    def reply(questions, *args):
-        is_exempt = question == "stays" and not isinstance(args[0], y.Invariant | y.Reachable)
-        return correct(questions, *args) if is_exempt else answer
-
-    monkeypatch.setattr(Questions, question, reply)
+    monkeypatch.setattr(Questions, question, lambda *_: answer)
     assert refute_claims(list_order_claims(text), 20_000).refuted is not None
 
 

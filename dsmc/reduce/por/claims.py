@@ -65,14 +65,6 @@ class Claims:
             self._report(c.After(is_enabled, ((),), c.Moves(self._steps[number])))
         return self.answer
 
-    def stays(self, prop: y.Property, live: Sequence[int]) -> int:
-        """A violation or a witness survives every step."""
-        if self.answer:
-            assert isinstance(prop, y.Invariant | y.Reachable)
-            outcome = Outcome.NOT_TRUE if isinstance(prop, y.Invariant) else Outcome.TRUE
-            self._report_stable(Evaluates(prop.expr, outcome), live)
-        return self.answer
-
     def bringing(self, prop: y.Property, number: int, live: Sequence[int]) -> int:
         """The step never violates the property, or the other steps cannot make it do so."""
         satisfies = c.Satisfies(self._steps[number], prop)
