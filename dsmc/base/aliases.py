@@ -207,12 +207,16 @@ class AliasImporter:
             vars(module).setdefault("__path__", [])  # a package that became a plain module
 
 
-def forward(module: str, home: str, *names: str) -> Callable[[str], object]:
-    """Return a module `__getattr__` that finds the given names in their current home."""
+def forward(module: str, home: str, *names: str, **others: str) -> Callable[[str], object]:
+    """Return a module `__getattr__` that finds the given names in their current home.
+
+    `others` gives the homes of further names.
+    """
+    homes = dict.fromkeys(names, home) | others
 
     def find(name: str) -> object:
-        if name not in names:
+        if name not in homes:
             raise AttributeError(f"module {module!r} has no attribute {name!r}")
-        return getattr(importlib.import_module(home), name)
+        return getattr(importlib.import_module(homes[name]), name)
 
     return find

@@ -11,7 +11,7 @@ import time
 from collections.abc import Callable, Collection, Sequence
 from contextlib import AbstractContextManager
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any, TypeVar
 
 import click
 
@@ -22,6 +22,12 @@ from dsmc.cli.viewing import Page
 from dsmc.engine.stop import Cause, stop_of
 from dsmc.reduce.plan import FLAGS, SWITCHES, Reductions, at_once
 
+if TYPE_CHECKING:
+    from dsmc.base.diagnostics import Mistakes
+    from dsmc.checker.cache.store import Cache
+    from dsmc.frontend.project import Job, Overrides
+
+T = TypeVar("T")
 OK, SURPRISE, MISTAKE, LIMIT, BUG = range(5)
 CLOSED_PIPE = 141  # as shells report SIGPIPE
 _WORST = (BUG, MISTAKE, SURPRISE, LIMIT, OK)
@@ -219,7 +225,7 @@ def models(command: Callable[..., Any]) -> Callable[..., Any]:
     return FILE(MODEL(DEFINE(FAULTS(with_jobs))))
 
 
-def take_first(jobs: Sequence[Any]) -> Any:
+def take_first(jobs: Sequence[Job]) -> Job:
     """Return the job of a command that shows one model, and say which if the file has several."""
     names = click.get_current_context().params["model"]
     if len(set(names)) > 1:
@@ -287,14 +293,14 @@ def worst(codes: Collection[int]) -> int:
     return next(code for code in _WORST if code in codes)
 
 
-def known_answers() -> Any:
+def known_answers() -> Cache | None:
     """What was found out before; None if nothing is kept."""
     from dsmc.checker.cache.store import cache
 
     return cache()
 
 
-def chosen(file: Path, names: Sequence[str], overrides: Any) -> tuple[Any, ...]:
+def chosen(file: Path, names: Sequence[str], overrides: Overrides) -> tuple[Job, ...]:
     """Return the jobs of the named models, or all jobs of the file. Raises `Mistakes`."""
     from dsmc.base.diagnostics import Diagnostic, Mistakes, did_you_mean
     from dsmc.base.source import NOWHERE
@@ -312,7 +318,7 @@ def chosen(file: Path, names: Sequence[str], overrides: Any) -> tuple[Any, ...]:
     return tuple(job for job in jobs if not names or job.name in names)
 
 
-def complain(mistakes: Any) -> None:
+def complain(mistakes: Mistakes) -> None:
     """Show what is wrong in the specs."""
     from dsmc.base.diagnostics.render import render_all
 
@@ -322,7 +328,7 @@ def complain(mistakes: Any) -> None:
     click.echo(f"{count} error{'s' * (count != 1)}.", err=True)
 
 
-def or_mistakes(action: Callable[[], Any], models: int = 1) -> Any:
+def or_mistakes(action: Callable[[], T], models: int = 1) -> T:
     """Run an action under the command's limits. On a spec error or a stop, report it and exit."""
     from dsmc.base.diagnostics import Mistakes
 

@@ -8,15 +8,19 @@ from collections.abc import Callable, Sequence
 from functools import partial
 from itertools import takewhile
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Protocol
 
 import click
 
+from dsmc.base.aliases import forward
 from dsmc.base.files import number_names, write_file
 from dsmc.cli.writing import within_memory
 from dsmc.traces.formats import FORMATS
 
 if TYPE_CHECKING:
+    from dsmc.checker.results import Result
+    from dsmc.frontend.project import Job
+    from dsmc.ir.system import System
     from dsmc.reports.stale_traces import Settled
     from dsmc.traces.model import Anomaly
 
@@ -25,6 +29,8 @@ _IMAGES = ("png", "pdf")
 #: The file extension of each format.
 _EXTENSIONS = FORMATS | {name: name for name in _IMAGES}
 _SELECTED = "dsmc.trace_formats"
+
+__getattr__ = forward(__name__, "dsmc.reports.html", "draw_svg")
 
 
 def _select_formats(
@@ -58,6 +64,22 @@ HISTORY_TRACE_FORMAT = _build_option(
 )
 
 
+class Drawable(Protocol):
+    """The results of one system, whose traces can be written."""
+
+    @property
+    def job(self) -> Job:
+        """The model, which names the folder."""
+
+    @property
+    def system(self) -> System:
+        """What it compiles to."""
+
+    @property
+    def results(self) -> Sequence[Result]:
+        """The results, with their traces."""
+
+
 class Pictures:
     """Writes files into a folder, if there is one. What is found matters more than its pictures: that one
     cannot be written is said at the `end`, when all is told.
@@ -74,7 +96,7 @@ class Pictures:
         self._refused: OSError | None = None
         self._written: set[Path] = set()
 
-    def of(self, report: Any) -> str:
+    def of(self, report: Drawable) -> str:
         """Write every trace of a report in the selected formats; where they are."""
         return self.drawn(lambda out: write_traces(report, out, self._written, self.extensions))
 
@@ -102,8 +124,22 @@ class Pictures:
             raise self._refused
 
 
+def update_traces(pictures: Pictures, *reports: Drawable) -> list[str]:
+    """Write the traces of the reports, remove the stale ones, and return what to say of the files."""
+    from dsmc.reports.stale_traces import find_settled
+
+    lines = []
+    for report in reports:
+        if written := pictures.of(report):
+            lines.append(f"traces: {written}")
+        settled = find_settled(report.job.name, report.system, report.results, traces=True)
+        if removed := pictures.remove_stale(settled):
+            lines.append(f"removed stale traces: {removed}")
+    return lines
+
+
 def write_traces(
-    report: Any,
+    report: Drawable,
     folder: Path,
     written: set[Path] | None = None,
     extensions: Sequence[str] = _DEFAULT,

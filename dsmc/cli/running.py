@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 import contextlib
+import functools
 from collections.abc import Callable, Iterable, Sequence
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Protocol, TypeAlias, TypeVar
+from typing import TYPE_CHECKING, Any, Generic, Protocol, TypeVar
 
 import click
 
@@ -27,144 +28,123 @@ from dsmc.cli.options import (
 )
 from dsmc.cli.pictures import Pictures
 from dsmc.cli.process.supervisor import forget_verdicts, keep
+from dsmc.cli.viewing import Page, get_scenario_folder, save_scenarios
 from dsmc.cli.writing import within_memory
 
 if TYPE_CHECKING:
+    from dsmc.analyses.prove import Proof
+    from dsmc.base.diagnostics import Diagnostic, Mistakes
+    from dsmc.checker.cache.store import Cache
+    from dsmc.checker.options import Options, Report
+    from dsmc.checker.tolerance.results import Tolerance
+    from dsmc.engine.search import Watcher
+    from dsmc.frontend.project import Job, Overrides
     from dsmc.reports.basis import Basis
+    from dsmc.reports.document import Document
 
+R = TypeVar("R")
 T = TypeVar("T")
-FindBasis: TypeAlias = Callable[[Any], "Basis"]
+A = TypeVar("A", bound="Answer")
 
 
-class Reporter(Protocol):
-    """Says what was found: of each model at once, or at the end."""
+class Answer(Protocol):
+    """The result of a check or an analysis of one model."""
 
-    def add(self, report: Any, basis: Basis) -> None:
-        """One model was checked."""
+    @property
+    def job(self) -> Job:
+        """The model."""
 
-    def mistaken(self, file: Path, mistakes: Any) -> None:
-        """A file has mistakes, which were said on standard error."""
-
-    def stopped(self, file: Path, error: KeyboardInterrupt | MemoryError) -> None:
-        """A limit stopped the work on a file before it had a result."""
-
-    def end(self) -> None:
-        """That was all."""
+    @property
+    def interrupted(self) -> bool:
+        """Whether Ctrl-C was pressed."""
 
 
-def _itself(report: Any) -> tuple[Any]:
-    return (report,)
+class Reporter(Generic[A]):
+    """Reports each result as the options ask: as text at once or as one JSON list, and in files.
 
-
-def _render(render: Callable[[Any], T], report: Any) -> T:
-    """Render a report, without its traces if they need too much memory."""
-    rendered = within_memory("the report's traces", partial(render, report))
-    if rendered is None and hasattr(report, "results"):
-        report = replace(report, results=tuple(replace(r, trace=None) for r in report.results))
-    return render(report) if rendered is None else rendered
-
-
-def _update_traces(pictures: Pictures, reports: Iterable[Any]) -> list[str]:
-    """Write the traces of the reports, remove the stale ones, and return what to say of the files."""
-    from dsmc.reports.stale_traces import find_settled
-
-    lines = []
-    for report in reports if pictures.wanted else ():
-        if written := pictures.of(report):
-            lines.append(f"traces: {written}")
-        settled = find_settled(report.job.name, report.system, report.results, traces=True)
-        if removed := pictures.remove_stale(settled):
-            lines.append(f"removed stale traces: {removed}")
-    return lines
-
-
-class AsText:
-    """Prints each report at once: its `text`, its basis, its `appendix`, and the files of the traces in
-    the reports that are `drawn`.
+    `build` returns the document for the terminal and the page. `write` writes the files into `out`,
+    and returns a line about each group of them.
     """
 
     def __init__(
         self,
-        text: Callable[[Any], str],
+        build: Callable[[A], Document],
+        as_data: Callable[[A], dict[str, Any]],
+        is_json: bool,
         out: Path | None = None,
-        drawn: Callable[[Any], Iterable[Any]] = _itself,
-        appendix: Callable[[Any], str] = lambda _: "",
+        write: Callable[[Pictures, A], list[str]] = lambda _, __: [],
     ) -> None:
-        self._text, self._drawn, self._appendix = text, drawn, appendix
-        self._pictures = Pictures(out)
+        self._build, self._as_data, self._is_json, self._write = build, as_data, is_json, write
+        self._pictures, self._page = Pictures(out), Page()
+        self._entries: list[dict[str, Any]] = []
 
-    def add(self, report: Any, basis: Basis) -> None:
-        """Print the report. That of a check states its own basis."""
-        from dsmc.checker.options import Report
+    def add(self, found: A, basis: Basis) -> None:
+        """Report the result for a model."""
+        document = functools.cache(partial(self._build, found))
+        if self._is_json:
+            data = _render(self._as_data, found, _drop_traces)
+            self._keep(data | basis.as_data() | data)  # its own keys keep their place and value
+        else:
+            from dsmc.reports.text import render_text
 
-        click.echo(_render(self._text, report), nl=False)
-        forget_verdicts()
-        for line in () if isinstance(report, Report) else basis.render_lines():
-            click.echo(f"  {line}")
-        click.echo(self._appendix(report), nl=False)
-        for line in _update_traces(self._pictures, self._drawn(report)):
-            click.echo(f"  {line}")
-        click.echo()
+            render = partial(render_text, basis=basis)
+            click.echo(_render(render, document(), partial(replace, traces=())), nl=False)
+            forget_verdicts()
+        files = self._write(self._pictures, found) if self._pictures.wanted else []
+        if not self._is_json:
+            click.echo("".join(f"  {line}\n" for line in files))
+        if self._page.wanted:
+            self._page.add(document(), basis)
 
-    def mistaken(self, file: Path, mistakes: Any) -> None:
-        """There is nothing more to say."""
-
-    def stopped(self, file: Path, error: KeyboardInterrupt | MemoryError) -> None:
-        """The message on standard error is enough."""
-
-    def end(self) -> None:
-        """Say so if pictures are missing."""
-        self._pictures.end()
-
-
-class AsJson:
-    """Prints one list of all reports, with what is wrong in the place of a file that has mistakes."""
-
-    def __init__(
-        self, data: Callable[[Any], Any], out: Path | None = None,
-        drawn: Callable[[Any], Iterable[Any]] = _itself,
-    ) -> None:  # fmt: skip
-        self._as_data, self._drawn = data, drawn
-        self._pictures = Pictures(out)
-        self._data: list[Any] = []
-
-    def add(self, report: Any, basis: Basis) -> None:
-        """Keep it for the end."""
-        data = _render(self._as_data, report)
-        self._append(data | basis.as_data() | data)  # its own keys keep their place and value
-        _update_traces(self._pictures, self._drawn(report))
-
-    def _append(self, entry: Any) -> None:
-        keep(entries={len(self._data): entry})
-        forget_verdicts()
-        self._data.append(entry)
-
-    def mistaken(self, file: Path, mistakes: Any) -> None:
-        """Keep it for the end."""
+    def add_errors(self, file: Path, errors: Mistakes) -> None:
+        """Record a file's errors, which were printed on standard error, in place of its results."""
         from dsmc.reports.json import mistakes_as_data
 
-        self._append(mistakes_as_data(file, mistakes))
+        self._keep(mistakes_as_data(file, errors))
+        self._page.add_errors(file, errors)
 
-    def stopped(self, file: Path, error: KeyboardInterrupt | MemoryError) -> None:
-        """Add an entry in place of the report."""
-        self._append(stop_as_data(file, error))
+    def add_stop(self, file: Path, error: KeyboardInterrupt | MemoryError) -> None:
+        """Record the limit that left a file without results."""
+        self._keep(stop_as_data(file, error))
+        self._page.add_stop(file, error)
+
+    def _keep(self, entry: dict[str, Any]) -> None:
+        if self._is_json:
+            keep(entries={len(self._entries): entry})
+            forget_verdicts()
+            self._entries.append(entry)
 
     def end(self) -> None:
-        """Print the list."""
-        click.echo(format_json(self._data), nl=False)
-        keep(is_json=False)
+        """Print the JSON list. Write errors come last, so that they lose no result."""
+        if self._is_json:
+            click.echo(format_json(self._entries), nl=False)
+            keep(is_json=False)
         self._pictures.end()
+        self._page.write()
 
 
-class _Asked:
+def _render(render: Callable[[R], T], report: R, shrink: Callable[[R], R]) -> T:
+    """Render a report, or what `shrink` leaves of it if its traces need too much memory."""
+    rendered = within_memory("the report's traces", partial(render, report))
+    return render(shrink(report)) if rendered is None else rendered
+
+
+def _drop_traces(found: A) -> A:
+    results = vars(found).get("results")
+    return (
+        replace(found, results=tuple(replace(r, trace=None) for r in results)) if results else found
+    )
+
+
+class _Asked(Generic[A]):
     """Runs the work on files and models. A diagnostic that several models share is printed once."""
 
-    def __init__(self, reporter: Reporter) -> None:
+    def __init__(self, reporter: Reporter[A]) -> None:
         self._reporter = reporter
-        self._known: set[Any] = set()
+        self._known: set[Diagnostic] = set()
         self.codes: list[int] = []
 
-    def of(self, file: Path, question: Callable[[], Any]) -> Any:
+    def of(self, file: Path, question: Callable[[], T]) -> T | None:
         """The answer; None if the file has errors or a limit was reached."""
         from dsmc.base.diagnostics import Mistakes
 
@@ -175,17 +155,21 @@ class _Asked:
         except (LimitReached, MemoryError) as error:
             click.echo(f"{file}: {describe_stop(error)}", err=True)
             self.codes.append(LIMIT)
-            self._reporter.stopped(file, error)
+            self._reporter.add_stop(file, error)
             return None
         except Mistakes as mistakes:
             self.codes.append(MISTAKE)
             if new := self._new(mistakes.diagnostics):
                 complain(Mistakes(new))
-                self._reporter.mistaken(file, Mistakes(new))
+                self._reporter.add_errors(file, Mistakes(new))
             return None
 
     def job(
-        self, job: Any, ask: Callable[[Any], Any], code: Callable[[Any], int], base: FindBasis
+        self,
+        job: Job,
+        ask: Callable[[Job], A],
+        code: Callable[[A], int],
+        base: Callable[[A], Basis],
     ) -> None:
         """Analyse a job and report the result. Raises `_Told`."""
         from dsmc.base.diagnostics.render import render
@@ -202,14 +186,14 @@ class _Asked:
         if found.interrupted:
             raise _Told
 
-    def _new(self, diagnostics: Iterable[Any]) -> tuple[Any, ...]:
+    def _new(self, diagnostics: Iterable[Diagnostic]) -> tuple[Diagnostic, ...]:
         """Return the diagnostics that were not printed yet."""
         new = tuple(one for one in diagnostics if one not in self._known)
         self._known.update(new)
         return new
 
 
-def _find_plain_basis(found: Any) -> Basis:
+def _find_plain_basis(found: Answer) -> Basis:
     from dsmc.reports.basis import find_basis
 
     return find_basis(found.job, getattr(found, "results", ()))
@@ -220,11 +204,11 @@ class _Told(KeyboardInterrupt):
 
 
 def each(
-    jobs: Sequence[Any],
-    ask: Callable[[Any], Any],
-    code: Callable[[Any], int],
-    reporter: Reporter,
-    base: FindBasis = _find_plain_basis,
+    jobs: Sequence[Job],
+    ask: Callable[[Job], A],
+    code: Callable[[A], int],
+    reporter: Reporter[A],
+    base: Callable[[A], Basis] = _find_plain_basis,
 ) -> int:
     """Analyse and report each job, and return the exit code.
 
@@ -242,15 +226,27 @@ def each(
 
 
 def run(
-    files: tuple[Path, ...], model: tuple[str, ...], overrides: Any, options: Any, reporter: Reporter,
-    cache: Any,
-) -> int:  # fmt: skip
+    files: tuple[Path, ...],
+    model: tuple[str, ...],
+    overrides: Overrides,
+    options: Options,
+    reporter: Reporter[Report],
+    cache: Cache | None,
+) -> int:
     """Check every job of the files; the exit code."""
     from dsmc.cli.process.progress import check_and_announce
     from dsmc.reports.basis import get_basis
 
     asked = _Asked(reporter)
-    check = partial(check_and_announce, options=options, cache=cache)
+    folder = get_scenario_folder()
+    reports: list[Report] = []
+
+    def check(job: Job) -> Report:
+        report = check_and_announce(job, options, cache)
+        if folder is not None:
+            reports.append(report)
+        return report
+
     try:
         for file in files:
             for job in asked.of(file, partial(chosen, file, model, overrides)) or ():
@@ -260,17 +256,31 @@ def run(
         if not isinstance(interrupt, _Told):
             click.echo("interrupted", err=True)
     reporter.end()
+    if folder is not None:
+        for report in reports:
+            within_memory("the scenarios", partial(save_scenarios, report, folder))
     return worst(asked.codes)
 
 
-def code_of(report: Any) -> int:
+def code_of(report: Report | Proof | Tolerance) -> int:
     """The code to exit with after a report that says what is not as expected."""
     if any(not surprise.unknown for surprise in report.surprises):
         return SURPRISE
     return LIMIT if report.surprises else OK
 
 
-def check_with_progress(job: Any, options: Any, cache: Any) -> Any:
+def show_progress(analyse: Callable[[Job, Watcher], A]) -> Callable[[Job], A]:
+    """Return the analysis with a progress line for its searches."""
+    from dsmc.cli.process.progress import progress
+
+    def analyse_job(job: Job) -> A:
+        with progress(job.name or job.path.stem) as watch:
+            return analyse(job, watch)
+
+    return analyse_job
+
+
+def check_with_progress(job: Job, options: Options, cache: Cache | None) -> Report:
     """Check a job, showing the progress of its search."""
     from dsmc.checker.api import check as check_job
     from dsmc.cli.process.progress import progress

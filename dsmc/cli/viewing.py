@@ -16,8 +16,8 @@ from dsmc.engine.stop import stop_of
 if TYPE_CHECKING:
     from dsmc.base.diagnostics import Mistakes
     from dsmc.checker.options import Report
-    from dsmc.cli.running import Reporter
     from dsmc.reports.basis import Basis
+    from dsmc.reports.document import Document
     from dsmc.traces.page.document import Section
 
 
@@ -75,6 +75,14 @@ class Page:
         self.wanted = self._opens or self._path is not None
         self.sections: list[Section] = []
 
+    def add(self, document: Document, basis: Basis) -> None:
+        """Show the results of a model."""
+        from dsmc.reports.html import render_section
+
+        render = partial(render_section, document, basis)
+        if section := within_memory("a section of the page", render):
+            self.sections.append(section)
+
     def add_errors(self, file: Path, errors: Mistakes) -> None:
         """Show a file's errors in place of its results."""
         from dsmc.base.diagnostics.render import render_all
@@ -120,49 +128,13 @@ def open_browser(url: str) -> None:
         click.echo(f"no browser was found; open {url}", err=True)
 
 
-class WithPage:
-    """Adds the page and the saved scenarios to a reporter.
-
-    `builder` names the function of `viewer.sections` that turns a report into a section.
-    """
-
-    def __init__(self, reporter: Reporter, builder: str) -> None:
-        self._reporter, self._builder, self._page = reporter, builder, Page()
-        self._folder: Path | None = _recall("save_scenarios")
-        self._to_save: list[Report] = []
-
-    def add(self, report: Any, basis: Basis) -> None:
-        """Add the results of a model."""
-        self._reporter.add(report, basis)
-        if self._folder is not None:
-            self._to_save.append(report)
-        if self._page.wanted:
-            from dsmc.reports import html as sections
-
-            build = partial(getattr(sections, self._builder), report)
-            if section := within_memory("a section of the page", build):
-                self._page.sections.append(sections.add_basis(section, basis))
-
-    def mistaken(self, file: Path, mistakes: Any) -> None:
-        """Add the errors of a file."""
-        self._reporter.mistaken(file, mistakes)
-        self._page.add_errors(file, mistakes)
-
-    def stopped(self, file: Path, error: KeyboardInterrupt | MemoryError) -> None:
-        """Add a file that a limit left without results."""
-        self._reporter.stopped(file, error)
-        self._page.add_stop(file, error)
-
-    def end(self) -> None:
-        """Write the files last, so that a write error loses no result."""
-        self._reporter.end()
-        self._page.write()
-        if self._folder is not None:
-            for report in self._to_save:
-                within_memory("the scenarios", partial(_save_scenarios, report, self._folder))
+def get_scenario_folder() -> Path | None:
+    """Return the folder that --save-scenarios names."""
+    folder: Path | None = _recall("save_scenarios")
+    return folder
 
 
-def _save_scenarios(report: Report, folder: Path) -> None:
+def save_scenarios(report: Report, folder: Path) -> None:
     """Write a file for each counterexample, never replacing one with other contents."""
     from dsmc.base.files import write_new_file
     from dsmc.traces.scenario_export import export_scenario, reproduces

@@ -9,12 +9,15 @@ import threading
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import redirect_stdout, suppress
 from pathlib import Path
-from typing import Any, TextIO, cast
+from typing import TYPE_CHECKING, Any, TextIO, cast
 
 import click
 
 from dsmc.base.resources import cores
 from dsmc.cli.options import MISTAKE, chosen, complain
+
+if TYPE_CHECKING:
+    from dsmc.frontend.project import Job, Overrides
 
 CLUSTER = click.option(
     "--cluster",
@@ -54,7 +57,7 @@ def parallel_options(command: Callable[..., Any]) -> Callable[..., Any]:
     return _JOBS(CLUSTER(with_workers))
 
 
-def stay_connected(cluster: str, workers: int, jobs: Iterable[Any] | None = None) -> str:
+def stay_connected(cluster: str, workers: int, jobs: Iterable[Job] | None = None) -> str:
     """Connect to the cluster, if any, until the command ends, and return it. On an error, exit.
 
     If no job is valid, return "" without starting Ray, so that the command reports their errors.
@@ -83,7 +86,9 @@ def stay_connected(cluster: str, workers: int, jobs: Iterable[Any] | None = None
     return cluster
 
 
-def load_quietly(files: Iterable[Path], models: Sequence[str], overrides: Any) -> Iterator[Any]:
+def load_quietly(
+    files: Iterable[Path], models: Sequence[str], overrides: Overrides
+) -> Iterator[Job]:
     """Yield the jobs of the files that have no errors, for `stay_connected`."""
     from dsmc.base.diagnostics import Mistakes
 

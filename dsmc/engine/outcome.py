@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 import enum
-from collections.abc import Callable
-from typing import Any, TypeAlias
+from collections.abc import Callable, Iterable
+from typing import Any, Self, TypeAlias
 
 from dsmc.base.frozen import Frozen, replace
 from dsmc.engine.machine import State
@@ -143,6 +143,35 @@ class Engine(Frozen):
     note: str = ""
 
 
+class ReductionList(str):
+    """The reductions in effect. Each item is the search that it begins, if any, and a phrase.
+
+    It is also its own text, because `Statistics.reductions` is a public string.
+    """
+
+    __slots__ = ("items",)
+    items: tuple[tuple[str, str], ...]
+
+    def __new__(cls, items: Iterable[tuple[str, str]] = ()) -> Self:
+        """Derive the text from the items."""
+        items = tuple((search, phrase) for search, phrase in items)
+        listed = super().__new__(cls, "; ".join(": ".join(filter(None, item)) for item in items))
+        listed.items = items
+        return listed
+
+    def __reduce__(self) -> tuple[object, ...]:
+        return ReductionList, (self.items,)
+
+    def attribute_to(self, search: str) -> ReductionList:
+        """Return the list under the name of a search."""
+        first = [(": ".join(filter(None, (search, own))), phrase) for own, phrase in self.items[:1]]
+        return ReductionList((*first, *self.items[1:]))
+
+    def chain(self, other: ReductionList) -> ReductionList:
+        """Return this list followed by another."""
+        return ReductionList((*self.items, *other.items))
+
+
 class Statistics(Frozen):
     """What was covered.
 
@@ -168,7 +197,7 @@ class Statistics(Frozen):
     preparation: float = 0.0
     unreduced: int = 0
     earlier: int = 0
-    reductions: str = ""
+    reductions: ReductionList = ReductionList()
     #: The same as data: the switches of `Reductions` that took effect.
     applied: tuple[str, ...] = ()
 

@@ -15,6 +15,7 @@ from typing import TypeAlias
 
 from dsmc.base.frozen import Frozen, replace
 from dsmc.engine.doubts import DoubtKind
+from dsmc.engine.outcome import ReductionList
 from dsmc.ir import expr as x
 from dsmc.ir import system as y
 from dsmc.reduce.plan import SWITCHES, Reductions
@@ -248,8 +249,8 @@ def list_switches(records: Iterable[Applied]) -> tuple[str, ...]:
     return tuple(switch for switch in SWITCHES if switch in used)
 
 
-def describe(parts: Sequence[Reduced], factor: float = 0) -> str:
-    """List the reductions in one line. `factor` is what symmetry saved, if that is known."""
+def describe(parts: Sequence[Reduced], factor: float = 0) -> ReductionList:
+    """List the reductions. `factor` is what symmetry saved, if that is known."""
     place = list(SWITCHES).index
     records = (record for part in parts for record in part.in_effect)
     rows = [(place(record.switches[0]), phrase) for record in records for phrase in record.phrases]
@@ -258,4 +259,5 @@ def describe(parts: Sequence[Reduced], factor: float = 0) -> str:
         saved = f"{factor:,.1f}" if factor else f"up to {most:,}"
         phrase = f"symmetry of {', '.join(types)} ({saved} times fewer states)"
         rows.append((place("symmetry"), phrase))
-    return "; ".join(dict.fromkeys(phrase for _, phrase in sorted(rows, key=lambda row: row[0])))
+    ordered = sorted(rows, key=lambda row: row[0])
+    return ReductionList(dict.fromkeys(("", phrase) for _, phrase in ordered))

@@ -48,6 +48,8 @@ class Finding(Frozen):
     detail: str = ""
     #: The place and title of each step of the counterexample.
     steps: tuple[tuple[Span, str], ...] = ()
+    #: The unmet expectation, without what was found instead.
+    subject: str = ""
 
     @property
     def text(self) -> str:

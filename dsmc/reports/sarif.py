@@ -94,7 +94,7 @@ def _describe_model(case: Case) -> dict[str, Any]:
 def _describe_finding(finding: Finding, scope: str) -> dict[str, Any]:
     """The fingerprint leaves out line numbers and counts, so that an alert survives edits."""
     span = finding.span
-    subject = re.sub(r"(\b|assert_line_)\d+\b", "", finding.message.partition("; found: ")[0])
+    subject = re.sub(r"(\b|assert_line_)\d+\b", "", finding.subject or finding.message)
     line = span.source.line(span.line).strip()
     identity = json.dumps([finding.rule, _to_uri(span.source.name), subject, finding.detail, line])
     result = {

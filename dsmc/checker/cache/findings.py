@@ -9,7 +9,7 @@ from dsmc.backends.python.machine import TracedStep
 from dsmc.checker.findings import Findings, Outcome
 from dsmc.checker.ledger import Bounded, CaseFound, Entry, Ledger, Open, Proved, RunFound
 from dsmc.engine.machine import State
-from dsmc.engine.outcome import NOT_TOLD, Engine, Pump, Run, Statistics
+from dsmc.engine.outcome import NOT_TOLD, Engine, Pump, ReductionList, Run, Statistics
 from dsmc.engine.stop import Cause, Stop
 from dsmc.traces.model import Need
 from dsmc.traces.scenario import Enacted
@@ -80,14 +80,18 @@ def _statistics_data(statistics: Statistics) -> dict[str, Any]:
     return plain | {
         "stopped": statistics.cause and statistics.cause.name,
         "engine": [engine.name, engine.compiler, engine.threads],
+        "reductions": statistics.reductions.items,
     }
 
 
-def _statistics(engine: Any, stopped: Any, applied: Any, **plain: Any) -> Statistics:
+def _statistics(
+    engine: Any, stopped: Any, reductions: Any, applied: Any, **plain: Any
+) -> Statistics:
     return Statistics(
         **plain,
         stopped=Stop(Cause[stopped]) if stopped else "",
         engine=Engine(*engine),
+        reductions=ReductionList(reductions),
         applied=tuple(applied),
     )
 

@@ -121,7 +121,7 @@ def _reduce_liveness(query: Query) -> Plan:
     config = replace(query.config, engine="c", depth_first=False, fingerprints=False)
     found, _ = yield from retry(replace(query, config=config), _search_for_lassos, skip_search())
     s = found.statistics
-    used = s.reductions and f"liveness: {s.reductions}"
+    used = s.reductions.attribute_to("liveness")
     found = replace(found, statistics=replace(s, reductions=used))
     return found.add(record_stop(query.temporal, s.stopped))
 

@@ -67,7 +67,7 @@ def check_quiescence(
         s,
         complete=s.complete and not has_error,
         stopped=stopped,
-        reductions="; ".join(filter(None, (describe([attempt.part]), s.reductions))),
+        reductions=describe([attempt.part]).chain(s.reductions),
         applied=(_SWITCH, *s.applied),
     )
     doubt = Doubt(DoubtKind.SPURIOUS_RUN, (_SWITCH,), properties=unknown)

@@ -32,10 +32,10 @@ def join_attempts(earlier: Sequence[Outcome], last: Outcome, notes: Sequence[str
 def join_liveness(safety: Outcome, last: Outcome) -> Outcome:
     """Report the counts of the liveness search, and the reductions of both."""
     before, after = safety.statistics, last.statistics
-    used = before.reductions and f"safety checked on {before.states:,} states: {before.reductions}"
+    used = before.reductions.attribute_to(f"safety checked on {before.states:,} states")
     statistics = replace(
         after,
-        reductions="; ".join(filter(None, (used, after.reductions))),
+        reductions=used.chain(after.reductions),
         applied=tuple(dict.fromkeys((*before.applied, *after.applied))),
     )
     notes = (*safety.notes, *last.notes)

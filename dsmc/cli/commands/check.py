@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 import sys
-from collections.abc import Callable
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING
 
 import click
 from click.core import ParameterSource
 
+from dsmc.base.frozen import replace
 from dsmc.cli.help import SectionedCommand
 from dsmc.cli.options import (
     CHECK_ENGINE,
@@ -32,11 +32,16 @@ from dsmc.cli.options import (
     known_answers,
     reductions,
 )
-from dsmc.cli.pictures import TRACE_FORMAT
-from dsmc.cli.running import AsJson, AsText, run
-from dsmc.cli.viewing import SAVE_SCENARIOS, WithPage, page_options
+from dsmc.cli.pictures import TRACE_FORMAT, update_traces
+from dsmc.cli.running import Reporter, run
+from dsmc.cli.viewing import SAVE_SCENARIOS, page_options
 from dsmc.cli.workers import CLUSTER, load_quietly, stay_connected
 from dsmc.reduce.plan import FLAGS
+
+if TYPE_CHECKING:
+    from dsmc.checker.options import Report
+    from dsmc.reduce.plan import Reductions
+    from dsmc.reports.document import Document
 
 
 def _folder(_: click.Context, __: click.Parameter, value: str | None) -> str:
@@ -169,7 +174,7 @@ def check(
     max_memory: int | None, store: str, order: str, checkpoint: str, resume: bool,
     to_the_end: bool, first: bool, no_cache: bool, no_minimise: bool, no_narrowing: bool, fairness: str,
     as_json: bool, engine: str, strategy: str, rounds: int | None, fault_rounds: int | None,
-    depth: int | None, threads: int, reductions: Any, explain_reductions: bool, coverage: bool,
+    depth: int | None, threads: int, reductions: Reductions, explain_reductions: bool, coverage: bool,
     no_hunt: bool, cluster: str, workers: int,
 ) -> None:  # fmt: skip
     """Check safety and liveness properties exhaustively.
@@ -180,8 +185,10 @@ def check(
     """
     from dsmc.checker.api import Options
     from dsmc.checker.validation import reject_ignored
+    from dsmc.cli.process.progress import get_shown_traces
     from dsmc.engine.outcome import Limits
     from dsmc.frontend.project import Overrides
+    from dsmc.reports.commands.check import build_check_document, coverage_text, reductions_text
     from dsmc.reports.json import as_data
 
     source = click.get_current_context().get_parameter_source
@@ -200,19 +207,11 @@ def check(
         raise click.UsageError(str(error)) from None
     overrides = Overrides(define, faults)
     stay_connected(cluster, workers, load_quietly(files, model, overrides))
-    reporter = AsJson(as_data, out) if as_json else AsText(_text(explain_reductions), out)
-    cache = None if no_cache else known_answers()
-    with_page = WithPage(reporter, "build_check_section")
-    sys.exit(run(files, model, overrides, options, with_page, cache))
 
+    def build(report: Report) -> Document:
+        document = build_check_document(report, printed=get_shown_traces())
+        explained = reductions_text(report) if explain_reductions else ""
+        return replace(document, details=coverage_text(report) + explained)
 
-def _text(explained: bool) -> Callable[[Any], str]:
-    """What is printed of a report."""
-    from dsmc.cli.process.progress import get_shown_traces
-    from dsmc.reports.commands.check import coverage_text, reductions_text, report_text
-
-    return lambda report: (
-        report_text(report, printed=get_shown_traces())
-        + coverage_text(report)
-        + (reductions_text(report) if explained else "")
-    )
+    reporter = Reporter(build, as_data, as_json, out, update_traces)
+    sys.exit(run(files, model, overrides, options, reporter, None if no_cache else known_answers()))

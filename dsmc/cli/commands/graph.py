@@ -5,7 +5,7 @@ from __future__ import annotations
 import sys
 from collections.abc import Sequence
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING
 
 import click
 
@@ -20,6 +20,10 @@ from dsmc.cli.options import (
     take_first,
 )
 from dsmc.cli.process.encoding import use_utf8
+
+if TYPE_CHECKING:
+    from dsmc.analyses.state_graph import Drawing
+    from dsmc.frontend.project import Job
 
 
 @click.command()
@@ -48,12 +52,12 @@ from dsmc.cli.process.encoding import use_utf8
 @MAX_TIME
 @MAX_MEMORY
 def graph(
-    jobs: Sequence[Any], property_: str | None, max_states: int, out: Path | None, **_limits: object
+    jobs: Sequence[Job], property_: str | None, max_states: int, out: Path | None, **_limits: object
 ) -> None:
     """Draw the state graph of a small model."""
     from dsmc.analyses.state_graph import check_suffix, draw, write_drawing
 
-    def drawn() -> Any:
+    def drawn() -> Drawing:
         check_suffix(out)
         return draw(take_first(jobs), property_, max_states)
 

@@ -7,7 +7,7 @@ import sys
 from collections.abc import Callable, Iterable, Sequence
 from functools import partial
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import click
 
@@ -27,6 +27,13 @@ from dsmc.cli.options import (
 from dsmc.cli.pictures import HISTORY_TRACE_FORMAT, Pictures, find_free_stem, write_cycle
 from dsmc.cli.process.supervisor import keep
 from dsmc.cli.viewing import Page, page_options
+
+if TYPE_CHECKING:
+    from dsmc.histories.findings import Finding
+    from dsmc.histories.judging import Recorded
+    from dsmc.histories.model import Operation, Transaction
+    from dsmc.traces.page.document import Cell
+    from dsmc.traces.render.happenings import Happenings
 
 _SECONDS = 60.0
 
@@ -119,7 +126,7 @@ def guarantees() -> None:
 _EXPECTED = ("linearizable", "serializable")
 
 
-def _code(asked: str, one: Any) -> int:
+def _code(asked: str, one: Finding) -> int:
     """Nothing is expected of all guarantees; but where none is known to hold, a limit was met."""
     from dsmc.histories.verdict import Undecided, Violated
 
@@ -135,7 +142,7 @@ def _folder(file: Path, files: Iterable[Path], out: Path) -> Path:
     return out / file.parent.resolve().relative_to(common)
 
 
-def _happened(recorded: Any, name: str) -> Any:
+def _happened(recorded: Recorded, name: str) -> Happenings:
     """What a history is made of, as one looks at it."""
     from dsmc.traces.render.happenings import of_operations, of_transactions
 
@@ -149,7 +156,7 @@ class _Report:
 
     def __init__(self, file: Path, folder: Path | None, page: Page, *, quiet: bool) -> None:
         self._page = page
-        self._rows: list[Any] = []
+        self._rows: list[tuple[Cell, Cell]] = []
         self._notes: list[str] = []
         self._file = file
         self.pictures = Pictures(folder, ("txt", "svg", "html", "dot"))
@@ -159,7 +166,7 @@ class _Report:
 
     def judge(
         self,
-        read: Callable[[], Any],
+        read: Callable[[], Recorded],
         guarantees: Sequence[str],
         seconds: float | None,
         memory: int | None,
@@ -197,7 +204,7 @@ class _Report:
 
                 self._page.sections.append(build_section(str(self._file), self._rows, self._notes))
 
-    def _judge(self, recorded: Any, name: str, seconds: float) -> None:
+    def _judge(self, recorded: Recorded, name: str, seconds: float) -> None:
         from dsmc.base.limits import overtime
         from dsmc.traces.render import history_text
 
@@ -218,8 +225,9 @@ class _Report:
         if name == "all":
             self._tell(history_text.summary(every, recorded.weaker(name)))
 
-    def _begin(self, recorded: Any, name: str) -> None:
+    def _begin(self, recorded: Recorded, name: str) -> None:
         """Report the size of the history, once."""
+        entries: Sequence[Transaction | Operation]
         if recorded.are_asked(name):
             what, entries = "transactions", recorded.transactions.transactions
         else:
@@ -234,11 +242,11 @@ class _Report:
                 click.echo(f"warning: nothing succeeded in {self._file}", err=True)
 
     def _report_skipped(self, skipped: dict[str, list[int]]) -> None:
-        from dsmc.traces.render.history_text import render_skipped
+        from dsmc.traces.render.history_text import describe_skipped
 
         self.data["skipped"] = [{"reason": why, "lines": lines} for why, lines in skipped.items()]
-        self._tell(text := render_skipped(skipped))
-        self._notes += text.splitlines()
+        self._notes = describe_skipped(skipped)
+        self._tell("".join(f"{note}\n" for note in self._notes))
 
     def _report_limit(self, guarantees: Iterable[str], why: str) -> None:
         """Report the guarantees that were not checked as unknown."""
@@ -257,7 +265,7 @@ class _Report:
         if not self._quiet:
             click.echo(text, nl=False)
 
-    def _draw(self, one: Any, recorded: Any, asked: str, folder: Path) -> str:
+    def _draw(self, one: Finding, recorded: Recorded, asked: str, folder: Path) -> str:
         """A page and a picture for a violation that was looked for itself; its report says it all."""
         from dsmc.base.files import write_file
         from dsmc.histories.verdict import Violated

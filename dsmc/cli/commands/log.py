@@ -6,7 +6,7 @@ import sys
 from collections.abc import Sequence
 from pathlib import Path
 from types import SimpleNamespace
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 import click
 
@@ -85,7 +85,7 @@ def log() -> None:
 )
 @JSON
 def check(
-    jobs: Sequence[Any],
+    jobs: Sequence[Job],
     logs: tuple[str, ...],
     rules: str | None,
     skew: float | None,

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 import click
 
@@ -14,6 +14,7 @@ from dsmc.cli.options import (
 )
 
 if TYPE_CHECKING:
+    from dsmc.frontend.project import Job
     from dsmc.ir.system import System
 
 
@@ -23,7 +24,7 @@ if TYPE_CHECKING:
     "--to", type=click.Choice(["core", "python", "c"]), default="core", show_default=True,
     help="Print the core transition system, or the Python or C code generated from it.",
 )  # fmt: skip
-def lower(jobs: Sequence[Any], to: str) -> None:
+def lower(jobs: Sequence[Job], to: str) -> None:
     """Print the transition system that a spec compiles to."""
     from dsmc.checker.api import compile_job
 

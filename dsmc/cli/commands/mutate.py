@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 import sys
 from collections.abc import Sequence
-from typing import Any
+from typing import TYPE_CHECKING
 
 import click
 
@@ -23,6 +23,13 @@ from dsmc.cli.options import (
 )
 from dsmc.cli.workers import parallel_options
 
+if TYPE_CHECKING:
+    from dsmc.analyses.mutation.run import Mutant, Mutated
+    from dsmc.checker.options import Options
+    from dsmc.engine.search import Watcher
+    from dsmc.frontend.project import Job
+    from dsmc.reports.basis import Basis
+
 
 @click.command()
 @many_checks
@@ -30,7 +37,7 @@ from dsmc.cli.workers import parallel_options
 @max_states("search")
 @MAX_TIME
 @MAX_MEMORY
-def mutate(jobs: Sequence[Any], options: Any, as_json: bool) -> None:
+def mutate(jobs: Sequence[Job], options: Options, as_json: bool) -> None:
     """Test the properties by injecting small bugs into the spec.
 
     Runs one search per mutant and model. A mutant is killed if it changes a verdict. Exits with 0
@@ -38,38 +45,31 @@ def mutate(jobs: Sequence[Any], options: Any, as_json: bool) -> None:
     """
     from dsmc.base.diagnostics import Mistakes
     from dsmc.base.diagnostics.render import render
+    from dsmc.reports.commands.mutate import as_data, build_document
+    from dsmc.reports.text import render_text
 
     found, bases = or_mistakes(
         lambda: (mutated := _mutated(jobs, options), _find_bases(jobs, mutated)), len(jobs)
     )
-    mistakes = Mistakes(found.mistakes)
     if found.mistakes:
-        complain(mistakes)
+        complain(Mistakes(found.mistakes))
     if as_json:
-        from dsmc.analyses.mutation.report import as_data
-        from dsmc.reports.json import mistakes_as_data
-
-        data = as_data(str(jobs[0].path), [job.name for job in jobs], found)
-        data["mistakes"] = mistakes_as_data(jobs[0].path, mistakes)["mistakes"]
-        data["configurations"] = [{"model": name, **one.as_data()} for name, one in bases.items()]
-        click.echo(json.dumps(data, indent=1, ensure_ascii=False))
+        click.echo(json.dumps(as_data(jobs, found, bases), indent=1, ensure_ascii=False))
     else:
-        click.echo(_text(found, bases), nl=False)
+        click.echo(render_text(build_document(found, bases)), nl=False)
     for warning in dict.fromkeys(w for basis in bases.values() for w in basis.warnings):
         click.echo(render(warning), err=True)
     sys.exit(_code(found))
 
 
-def _mutated(jobs: Sequence[Any], options: Any) -> Any:
+def _mutated(jobs: Sequence[Job], options: Options) -> Mutated:
     from dsmc.analyses.mutation.run import Fate, mutate
     from dsmc.base.frozen import replace
     from dsmc.cli.process.progress import progress
 
     with progress("mutants") as watch:
 
-        def tell(number: int, of: int, so_far: Sequence[Any]) -> Any:
-            if watch is None:
-                return None
+        def tell(number: int, of: int, so_far: Sequence[Mutant]) -> Watcher:
             alive = sum(mutant.fate is Fate.SURVIVED for mutant in so_far)
             note = f"mutant {number} of {of}, {alive} survived"
             return lambda now: watch(replace(now, note=note))
@@ -77,7 +77,7 @@ def _mutated(jobs: Sequence[Any], options: Any) -> Any:
         return mutate(jobs, options, tell)
 
 
-def _find_bases(jobs: Sequence[Any], found: Any) -> dict[str, Any]:
+def _find_bases(jobs: Sequence[Job], found: Mutated) -> dict[str, Basis]:
     from dsmc.reports.basis import find_basis
 
     return {
@@ -86,23 +86,7 @@ def _find_bases(jobs: Sequence[Any], found: Any) -> dict[str, Any]:
     }
 
 
-def _text(found: Any, bases: dict[str, Any]) -> str:
-    from dsmc.analyses.mutation.report import row, summary
-    from dsmc.analyses.mutation.run import Fate
-    from dsmc.reports.commands.check import table
-
-    colours = {Fate.KILLED: "green", Fate.SURVIVED: "red", Fate.UNKNOWN: "yellow"}
-    rows, several = [], len(bases) > 1
-    for mutant in found.mutants:
-        fate, *rest = row(mutant, models=several)
-        rows.append((click.style(fate, fg=colours[mutant.fate]), *rest))
-    told = table(rows, ("", "location", "change", "killed by")) if rows else ""
-    for name, basis in bases.items():
-        told += "".join(f"  {f'{name}: ' * several}{line}\n" for line in basis.render_lines())
-    return f"{told}{summary(found)}\n"
-
-
-def _code(found: Any) -> int:
+def _code(found: Mutated) -> int:
     from dsmc.analyses.mutation.run import Fate
 
     if found.mistakes:

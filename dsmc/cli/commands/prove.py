@@ -6,14 +6,19 @@ import sys
 from collections.abc import Sequence
 from functools import partial
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING
 
 import click
 
 from dsmc.base.frozen import replace
 from dsmc.cli.options import JSON, MAX_MEMORY, MAX_TIME, OUT, PROPERTY, models
-from dsmc.cli.pictures import TRACE_FORMAT
-from dsmc.cli.running import AsJson, AsText, code_of, each
+from dsmc.cli.pictures import TRACE_FORMAT, update_traces
+from dsmc.cli.running import Reporter, code_of, each
+
+if TYPE_CHECKING:
+    from dsmc.analyses.prove import Proof
+    from dsmc.frontend.project import Job
+    from dsmc.reports.basis import Basis
 
 
 @click.command()
@@ -29,7 +34,7 @@ from dsmc.cli.running import AsJson, AsText, code_of, each
 @TRACE_FORMAT
 @JSON
 def prove(
-    jobs: Sequence[Any],
+    jobs: Sequence[Job],
     properties: tuple[str, ...],
     most: int,
     max_time: float | None,
@@ -45,13 +50,13 @@ def prove(
     """
     from dsmc.analyses.prove import prove as prove_job
     from dsmc.reports.basis import find_basis
-    from dsmc.reports.commands.check import proof_text
+    from dsmc.reports.commands.check import build_proof_document
     from dsmc.reports.json import proof_data
 
-    def find_proof_basis(proof: Any) -> Any:
+    def find_proof_basis(proof: Proof) -> Basis:
         basis = find_basis(proof.job, proof.results)
         return replace(basis, warnings=(*basis.warnings, *proof.warnings))
 
-    reporter = AsJson(proof_data, out) if as_json else AsText(proof_text, out)
+    reporter = Reporter(build_proof_document, proof_data, as_json, out, update_traces)
     ask = partial(prove_job, properties=properties, most=most, seconds=max_time)
     sys.exit(each(jobs, ask, code_of, reporter, find_proof_basis))

@@ -7,7 +7,7 @@ from collections.abc import Iterator, Sequence
 from contextlib import closing
 from functools import partial
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING
 
 import click
 
@@ -24,11 +24,18 @@ from dsmc.cli.options import (
     SURPRISE,
     models,
 )
-from dsmc.cli.pictures import TRACE_FORMAT
-from dsmc.cli.running import AsJson, AsText, each
-from dsmc.cli.viewing import WithPage, page_options
+from dsmc.cli.pictures import TRACE_FORMAT, update_traces
+from dsmc.cli.running import Reporter, each
+from dsmc.cli.viewing import page_options
 from dsmc.cli.workers import parallel_options
 from dsmc.engine.stop import Cause, cause_of
+
+if TYPE_CHECKING:
+    from dsmc.analyses.simulation import Simulation
+    from dsmc.base.diagnostics import Mistakes
+    from dsmc.checker.options import Options
+    from dsmc.engine.simulate import Plan
+    from dsmc.frontend.project import Job
 
 
 @click.command()
@@ -75,7 +82,7 @@ from dsmc.engine.stop import Cause, cause_of
 @parallel_options
 @JSON
 def simulate(
-    jobs: Sequence[Any],
+    jobs: Sequence[Job],
     runs: int,
     depth: int,
     seed: int,
@@ -99,12 +106,11 @@ def simulate(
     from dsmc.checker.options import Options
     from dsmc.engine.outcome import Limits
     from dsmc.engine.simulate import Plan
-    from dsmc.reports.commands.check import simulation_text
+    from dsmc.reports.commands.check import build_simulation_document
     from dsmc.reports.json import simulation_data
 
     plan = Plan(runs, depth, seed, scheduler, max_time)
-    printer = AsJson(simulation_data, out) if as_json else AsText(simulation_text, out)
-    reporter = WithPage(printer, "build_check_section")
+    reporter = Reporter(build_simulation_document, simulation_data, as_json, out, update_traces)
     options = Options(
         properties,
         Limits(memory=max_memory),
@@ -120,13 +126,13 @@ def simulate(
     sys.exit(each(jobs, run, _code, reporter))
 
 
-def _take_next(results: Iterator[Any]) -> Any:
+def _take_next(results: Iterator[Simulation | Mistakes]) -> Simulation:
     if isinstance(result := next(results), Exception):
         raise result
     return result
 
 
-def _simulated(job: Any, *, plan: Any, options: Any, tests: Path | None) -> Any:
+def _simulated(job: Job, *, plan: Plan, options: Options, tests: Path | None) -> Simulation:
     from dsmc.analyses.simulation import simulate as simulate_job
     from dsmc.analyses.simulation import write_tests
     from dsmc.base.frozen import replace
@@ -146,7 +152,7 @@ def _simulated(job: Any, *, plan: Any, options: Any, tests: Path | None) -> Any:
     return replace(simulation, tests=written)
 
 
-def _code(found: Any) -> int:
+def _code(found: Simulation) -> int:
     """Runs that show nothing wrong are all that was asked for."""
     if found.surprises:
         return SURPRISE

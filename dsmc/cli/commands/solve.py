@@ -7,10 +7,11 @@ import sys
 from collections.abc import Sequence
 from functools import partial
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING
 
 import click
 
+from dsmc.base.frozen import replace
 from dsmc.cli.options import (
     LIMIT,
     MAX_MEMORY,
@@ -24,9 +25,14 @@ from dsmc.cli.options import (
     max_states,
     warn_of_override,
 )
-from dsmc.cli.pictures import TRACE_FORMAT
-from dsmc.cli.running import AsJson, AsText, each
+from dsmc.cli.pictures import TRACE_FORMAT, Pictures, update_traces
+from dsmc.cli.running import Reporter, each, show_progress
 from dsmc.cli.workers import parallel_options
+
+if TYPE_CHECKING:
+    from dsmc.analyses.solve.run import Table
+    from dsmc.checker.options import Options
+    from dsmc.frontend.project import Job
 
 
 def _names(_: click.Context, __: click.Parameter, value: tuple[str, ...]) -> tuple[str, ...]:
@@ -77,7 +83,7 @@ def _ranges(_: click.Context, __: click.Parameter, value: tuple[str, ...]) -> di
 @TRACE_FORMAT
 @NO_CACHE
 def solve(
-    jobs: Sequence[Any], options: Any, names: tuple[str, ...], ranges: dict[str, range],
+    jobs: Sequence[Job], options: Options, names: tuple[str, ...], ranges: dict[str, range],
     properties: tuple[str, ...], traces: bool, out: Path | None, no_cache: bool, as_json: bool,
 ) -> None:  # fmt: skip
     """Find the constant values for which a property holds.
@@ -85,7 +91,8 @@ def solve(
     Checks every combination of values, then looks for a simple condition such as `R + W > N` that
     describes the results. Exits with 0, or with 3 if a result is unknown.
     """
-    from dsmc.base.frozen import replace
+    from dsmc.analyses.solve.run import solve as analyse
+    from dsmc.reports.commands.solve import as_data, build_document, find_solution_basis
 
     other = [name for name in ranges if name not in names]
     if other:
@@ -97,86 +104,15 @@ def solve(
         raise click.UsageError(f"{both[0]} cannot be both set with -D and varied with --for")
     asked = replace(options, properties=properties)
     cache = None if no_cache else known_answers()
-    ask = partial(_solved, names=names, ranges=ranges, options=asked, cache=cache)
-    text = partial(_text, traces=traces)
-    reporter = AsJson(_as_data, out, _drawn) if as_json else AsText(text, out, _drawn, _conclude)
-    sys.exit(each(jobs, ask, lambda table: LIMIT if table.is_open else OK, reporter, _find_basis))
+    reporter = Reporter(
+        partial(build_document, traces=traces), as_data, as_json, out, _write_traces
+    )
+    ask = show_progress(lambda job, watch: analyse(job, names, ranges, asked, watch, cache))
+    sys.exit(each(jobs, ask, lambda t: LIMIT if t.is_open else OK, reporter, find_solution_basis))
 
 
-def _solved(job: Any, *, names: Sequence[str], ranges: Any, options: Any, cache: Any) -> Any:
-    from dsmc.analyses.solve.run import solve as asked
-    from dsmc.cli.process.progress import progress
-
-    with progress(job.name or job.path.stem) as watch:
-        return asked(job, names, ranges, options, watch, cache)
-
-
-def _find_basis(table: Any) -> Any:
-    """State the values that were tried. Other constants may depend on them, so they stay as written."""
-    from dsmc.checker.configuration import read_configuration
-    from dsmc.reports.basis import Basis
-
-    tried = {name: sorted({row.values[name] for row in table.rows}) for name in table.names}
-    values = {name: " or ".join(map(str, numbers)) for name, numbers in tried.items()}
-    warnings = (warning for row in table.rows if row.report for warning in row.report.warnings)
-    return Basis(read_configuration(table.job, values), tuple(dict.fromkeys(warnings)))
-
-
-def _drawn(table: Any) -> list[Any]:
-    """The runs behind the boundaries."""
-    from dsmc.base.frozen import replace
-
-    shown = [(row.report, row.result(a.property)) for a in table.answers for row in a.boundary]
-    return [replace(report, results=(result,)) for report, result in shown]
-
-
-def _as_data(table: Any) -> dict[str, Any]:
-    from dsmc.analyses.solve.report import as_data
-    from dsmc.reports.json import of_job
-
-    values = dict(_find_basis(table).configuration.constants)  # `constants` names the varied ones
-    return {**of_job("solution", table.job), **as_data(table), "constant_values": values}
-
-
-# ---------------------------------------------------------------- in words
-
-
-def _text(table: Any, *, traces: bool) -> str:
-    from dsmc.reports.commands.check import table as columns
-    from dsmc.traces.render.text import render
-
-    shown = [row.result(a.property).trace for a in table.answers for row in a.boundary]
-    told = [render(trace) for trace in shown if trace is not None] if traces else []
-    head = (*table.names, *(answer.property for answer in table.answers))
-    told += [click.style(_title(table), bold=True)]
-    told += [columns([_row(row, table) for row in table.rows], head)]
-    return "\n".join(told)
-
-
-def _conclude(table: Any) -> str:
-    from dsmc.analyses.solve.report import mistakes, sentence, unknown
-
-    told = []
-    for answer in table.answers:
-        told += [sentence(answer, table), *(f"  {line}" for line in unknown(answer, table))]
-    told += [f"  {line}" for line in mistakes(table)]
-    every = len(table.rows) + table.left
-    left = f"{table.stopped}: {table.left} of {every} combinations were not tried"
-    return "\n".join([*told, *[left] * (table.left > 0), ""])
-
-
-def _title(table: Any) -> str:
-    name = next(row.report.system.name for row in table.rows if row.report is not None)
-    return f"{name}: {table.job.name}" if table.job.name else name
-
-
-def _row(row: Any, table: Any) -> tuple[str, ...]:
-    results = [row.result(answer.property) for answer in table.answers]
-    return (*map(str, row.values.values()), *map(_cell, results))
-
-
-def _cell(result: Any) -> str:
-    """A verdict; why it is not known is said below the table."""
-    from dsmc.reports.commands.check import brief
-
-    return "not checked" if result is None else brief(result)
+def _write_traces(pictures: Pictures, table: Table) -> list[str]:
+    """Write the runs behind the boundaries."""
+    shown = ((row.report, row.result(a.property)) for a in table.answers for row in a.boundary)
+    reports = (replace(report, results=(result,)) for report, result in shown if report)
+    return update_traces(pictures, *reports)

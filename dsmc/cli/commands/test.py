@@ -5,7 +5,7 @@ from __future__ import annotations
 import sys
 from collections.abc import Callable
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import click
 
@@ -24,6 +24,9 @@ from dsmc.cli.options import (
 from dsmc.cli.pictures import TRACE_FORMAT, Pictures
 from dsmc.cli.viewing import Page, page_options
 from dsmc.cli.workers import parallel_options, stay_connected
+
+if TYPE_CHECKING:
+    from dsmc.reduce.plan import Reductions
 
 
 def _refuse_spec(_: click.Context, __: click.Parameter, path: Path | None) -> Path | None:
@@ -98,7 +101,7 @@ def test(
     as_json: bool,
     engine: str,
     threads: int,
-    reductions: Any,
+    reductions: Reductions,
     vacuity: str,
 ) -> None:
     """Check models against their `expect` lines.

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
+from dsmc.base.frozen import replace
 from dsmc.cli.options import (
     LIMIT,
     MAX_MEMORY,
@@ -23,14 +24,15 @@ from dsmc.cli.options import (
     max_states,
     worst,
 )
-from dsmc.cli.pictures import TRACE_FORMAT, Pictures
-from dsmc.cli.running import AsJson, AsText, code_of, each
-from dsmc.cli.viewing import WithPage, page_options
+from dsmc.cli.pictures import TRACE_FORMAT, Pictures, update_traces
+from dsmc.cli.running import Reporter, code_of, each, show_progress
+from dsmc.cli.viewing import page_options
 from dsmc.cli.workers import parallel_options
 
 if TYPE_CHECKING:
     from dsmc.checker.options import Options
     from dsmc.checker.tolerance.results import Tolerance
+    from dsmc.engine.search import Watcher
     from dsmc.frontend.project import Job
 
 #: The time limit with the default faults, whose combination can be far too large to explore.
@@ -93,44 +95,37 @@ def tolerate(
     Reports the largest budgets under which it holds and the smallest that violate it. Exits with 1
     only if a model's `tolerates` expectation is not met, and with 3 if a result is unknown.
     """
-    from dsmc.base.frozen import replace
-    from dsmc.reports.commands.tolerate import render_data, render_pins, render_text
+    from dsmc.reports.commands.tolerate import build_document, render_data
 
     lattices = Pictures(out)
 
-    def to_appendix(found: Tolerance) -> str:
-        written = "".join(f"  lattice: {files}\n" for files in _write_lattices(found, lattices))
-        return (render_pins(found) if pin else "") + written
+    def write(pictures: Pictures, found: Tolerance) -> list[str]:
+        written = [f"lattice: {files}" for files in _write_lattices(found, lattices)]
+        return written + update_traces(pictures, *_list_runs(found))
 
-    def to_data(found: Tolerance) -> dict[str, Any]:
-        _write_lattices(found, lattices)
-        return render_data(found)
-
-    as_text = AsText(partial(render_text, traces=traces), out, _list_runs, to_appendix)
-    reporter = AsJson(to_data, out, _list_runs) if as_json else as_text
+    reporter = Reporter(
+        partial(build_document, traces=traces, pin=pin), render_data, as_json, out, write
+    )
     analyse = partial(_analyse, replace(options, properties=properties), is_overridden)
-    code = each(jobs, analyse, _choose_exit_code, WithPage(reporter, "build_tolerance_section"))
+    code = each(jobs, show_progress(analyse), _choose_exit_code, reporter)
     lattices.end()
     sys.exit(code)
 
 
-def _analyse(options: Options, is_overridden: bool, job: Job) -> Tolerance:
-    from dsmc.base.frozen import replace
+def _analyse(options: Options, is_overridden: bool, job: Job, watch: Watcher) -> Tolerance:
     from dsmc.checker.api import check_program
     from dsmc.checker.configuration import list_fault_clauses
     from dsmc.checker.options import apply_settings
     from dsmc.checker.tolerance.lattice import add_default_faults
     from dsmc.checker.tolerance.pins import compare_pins
     from dsmc.checker.tolerance.search import find_tolerance
-    from dsmc.cli.process.progress import progress
 
     options = apply_settings(job, options)
     is_default = not (is_overridden or list_fault_clauses(job))
     if is_default:
         job, seconds = add_default_faults(job), options.limits.seconds or _DEFAULT_SECONDS
         options = replace(options, limits=replace(options.limits, seconds=seconds))
-    with progress(job.name or job.path.stem) as watch:
-        found = find_tolerance(job, options, check_program, watch)
+    found = find_tolerance(job, options, check_program, watch)
     return found if is_overridden or is_default else compare_pins(found, options.properties)
 
 
@@ -148,8 +143,6 @@ def _write_lattices(found: Tolerance, pictures: Pictures) -> list[str]:
 
 def _list_runs(found: Tolerance) -> Iterator[SimpleNamespace]:
     """Yield the traces of each smallest budget as a report, whose job is named after their folder."""
-    from dsmc.base.frozen import replace
-
     for point in dict.fromkeys(point for p in found.profiles for point in p.smallest):
         budget = "_".join(re.findall(r"\w+", found.lattice.describe(point).replace("at most", "")))
         job = replace(found.job, name=f"{found.job.name or found.system.name}/{budget[:200]}")

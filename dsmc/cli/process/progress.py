@@ -13,7 +13,7 @@ import threading
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 import click
 
@@ -24,7 +24,8 @@ from dsmc.base.resources import resident_bytes
 from dsmc.cli.process.supervisor import forget_verdicts, keep
 
 if TYPE_CHECKING:
-    from dsmc.checker.options import Options
+    from dsmc.checker.cache.store import Cache
+    from dsmc.checker.options import Options, Report
     from dsmc.checker.results import Result
     from dsmc.engine.search import Progress, Watcher
     from dsmc.frontend.project import Job
@@ -162,7 +163,8 @@ class _Announcements:
     def add(self, result: Result) -> None:
         from dsmc.checker.expectations import unexpected
         from dsmc.engine.outcome import Verdict
-        from dsmc.reports.commands.check import brief, is_counterexample
+        from dsmc.reports.commands.check import is_counterexample
+        from dsmc.reports.document import brief
         from dsmc.traces.render.text import render
 
         if result.name in self._known or result.verdict is Verdict.UNKNOWN:
@@ -185,7 +187,7 @@ class _Announcements:
         keep(verdicts={result.name: data}, traces={result.name: text})
 
 
-def check_and_announce(job: Job, options: Options, cache: Any) -> Any:
+def check_and_announce(job: Job, options: Options, cache: Cache | None) -> Report:
     """Check a job, and show its progress and its verdicts on the way."""
     from dsmc.checker.api import check
 

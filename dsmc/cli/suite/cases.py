@@ -25,7 +25,8 @@ from dsmc.frontend.typecheck.models import ExpectAll, ExpectCount, ExpectPropert
 from dsmc.ir.system import Assertion
 from dsmc.reports.basis import get_basis
 from dsmc.reports.cases import UNCOVERED, UNDECIDED, UNMET, Case, Finding, Status
-from dsmc.reports.commands.check import report_text, title
+from dsmc.reports.commands.check import build_check_document, report_text
+from dsmc.reports.document import title
 from dsmc.reports.json import as_data
 from dsmc.reports.stale_traces import find_settled
 
@@ -99,9 +100,9 @@ def _summarise_report(report: Report, settings: Settings, seconds: float) -> Cas
 
 
 def _build_section(report: Report) -> Section:
-    from dsmc.reports.html import add_basis, build_check_section
+    from dsmc.reports.html import render_section
 
-    return add_basis(build_check_section(report), get_basis(report))
+    return render_section(build_check_document(report), get_basis(report))
 
 
 def make_error_case(subject: Job | Path, mistakes: Mistakes) -> Case:
@@ -135,8 +136,9 @@ def _describe_diagnostic(subject: Job | Path, diagnostic: Diagnostic) -> Finding
 
 def _describe_surprise(report: Report, surprise: Surprise) -> Finding:
     job = report.job
-    message = f"{job.name or job.path.stem}: expected: {surprise.expected}; found: {surprise.found}"
-    finding = Finding(UNDECIDED if surprise.unknown else UNMET, message, _find_line(job, surprise))
+    subject = f"{job.name or job.path.stem}: expected: {surprise.expected}"
+    rule, span = UNDECIDED if surprise.unknown else UNMET, _find_line(job, surprise)
+    finding = Finding(rule, f"{subject}; found: {surprise.found}", span, subject=subject)
     result = next((r for r in report.results if r.name == surprise.property), None)
     return finding if result is None else _add_counterexample(finding, result)
 

@@ -17,8 +17,8 @@ from dsmc.base.escaping import escape_workflow_commands
 from dsmc.cli.pictures import Pictures
 from dsmc.cli.process.supervisor import keep
 from dsmc.reports.cases import Case, Skipped, Status, format_counts, summarise
-from dsmc.reports.commands.check import table
 from dsmc.reports.json import FORMAT, mistakes_as_data
+from dsmc.reports.text import table
 
 
 class Console:

@@ -1,1 +1,1 @@
-"""Results in the browser: the sections of `--html`, and the server of `dsmc explore`."""
+"""The server of `dsmc explore`."""

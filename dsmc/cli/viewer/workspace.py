@@ -15,7 +15,8 @@ from dsmc.engine.outcome import Limits
 from dsmc.frontend.compile import load
 from dsmc.frontend.project import Job, Overrides
 from dsmc.reports.basis import get_basis
-from dsmc.reports.html import add_basis, build_check_section
+from dsmc.reports.commands.check import build_check_document
+from dsmc.reports.html import render_section
 from dsmc.traces.model import Trace
 from dsmc.traces.page.document import Data, pack_sections
 from dsmc.traces.page.trace_view import view_trace
@@ -78,8 +79,8 @@ def check_model(file: Path, model: str, overrides: Overrides, seconds: float) ->
     try:
         job = Workspace(file, model, overrides).find_job(model)
         report = check(job, Options(limits=Limits(seconds=seconds)), cache=known_answers())
-        section = build_check_section(report, _view_with_path)
-        return pack_sections([add_basis(section, get_basis(report))])
+        document = build_check_document(report)
+        return pack_sections([render_section(document, get_basis(report), _view_with_path)])
     except Mistakes as errors:
         return {"errors": render_all(errors.diagnostics)}
     except (KeyboardInterrupt, MemoryError) as error:

@@ -1,9 +1,10 @@
-"""What people see: reports as text, and tables. Colour only on a terminal."""
+"""The documents of `check`, `simulate` and `prove`."""
 
 from __future__ import annotations
 
 import textwrap
 from collections.abc import Iterator, Mapping, Sequence
+from pathlib import PurePath
 from typing import TYPE_CHECKING
 
 import click
@@ -14,9 +15,9 @@ from dsmc.base.source import COMMAND_LINE, Span
 from dsmc.checker.api import Report, within
 from dsmc.checker.coverage.annotate import Row, never_received, pages
 from dsmc.checker.expectations import is_ruled_out
-from dsmc.checker.results import LogEntry, Result
+from dsmc.checker.results import LogEntry, Result, Surprise
 from dsmc.engine.liveness.graph import many
-from dsmc.engine.outcome import Engine, Verdict
+from dsmc.engine.outcome import Engine, ReductionList, Verdict
 from dsmc.ir import types as t
 from dsmc.ir.names import shown
 from dsmc.ir.system import Action, NoError, System
@@ -24,18 +25,17 @@ from dsmc.reduce.declined import Declined
 from dsmc.reduce.plan import SWITCHES
 from dsmc.reduce.symmetry.detect import explain_asymmetry
 from dsmc.reports.basis import get_basis
-from dsmc.traces.render.text import render
+from dsmc.reports.document import Alert, Cell, Document, Table, build_cell, title
+from dsmc.reports.text import render_text, table
 from dsmc.traces.why import said
 
 if TYPE_CHECKING:
     from dsmc.analyses.prove import Proof
     from dsmc.analyses.simulation import Simulation, Tests
-    from dsmc.checker.tolerance.results import Tolerance
     from dsmc.engine.simulate import Simulated
     from dsmc.frontend.project import Job
     from dsmc.traces.model import Trace
 
-_COLOURS = {Verdict.HOLDS: "green", Verdict.VIOLATED: "red", Verdict.UNKNOWN: "yellow"}
 _NO_PROPERTIES = "the spec has no properties; add one, such as `invariant NAME { … }`"
 #: Other attempts are mentioned if they took this many seconds.
 _NOTICEABLE = 5.0
@@ -44,21 +44,49 @@ _WIDTH = 110
 #: The variants that search changed programs, and decide no property of the report.
 _OTHER_PROGRAMS = ("coverage", "fault analysis")
 
-__getattr__ = forward(__name__, "dsmc.cli.process.progress", "progress")
+__getattr__ = forward(
+    __name__, "dsmc.reports.document", "brief", "outcome", progress="dsmc.cli.process.progress"
+)
+
+
+def build_check_document(
+    report: Report, *, traces: bool = True, printed: Mapping[str, Trace] | None = None
+) -> Document:
+    """Return the counterexamples, the verdicts, and the search behind them."""
+    notes, used = _unused_handlers(report), report.statistics.reductions
+    for note in report.notes:
+        notes += _list_reductions(used) if note == used and len(note) > _WIDTH else [note]
+    notes += [_rounds(report) or _covered(report), *_other_searches(report)]
+    document = _build_verdicts(report, notes, get_basis(report).render_lines())
+    return replace(
+        document,
+        notes=[*document.notes, *_explosion(report)],
+        traces=list(_traces(report, printed)) if traces else (),
+        states_basis=True,
+    )
 
 
 def report_text(
     report: Report, *, traces: bool = True, printed: Mapping[str, Trace] | None = None
 ) -> str:
-    """A report: the traces of what went wrong, a line for each property, what was covered."""
-    told = _traces(report, printed) if traces else ()
-    return "\n".join([*told, _summary(report)]) + _explosion(report)
+    """Return the report of a check as text."""
+    return render_text(build_check_document(report, traces=traces, printed=printed))
 
 
-def _explosion(report: Report) -> str:
+def simulation_text(simulation: Simulation) -> str:
+    """Return the report of a simulation as text."""
+    return render_text(build_simulation_document(simulation))
+
+
+def proof_text(proof: Proof) -> str:
+    """Return the report of a proof as text."""
+    return render_text(build_proof_document(proof))
+
+
+def _explosion(report: Report) -> list[str]:
     found = report.explosion
     if found is None:
-        return ""
+        return []
     verified: dict[tuple[str, ...], list[str]] = {}
     for result in report.results:
         verified.setdefault(result.verified, []).append(result.name)
@@ -76,8 +104,10 @@ def _explosion(report: Report) -> str:
         ],
         "to try next": list(found.advice),
     }
-    blocks = ("\n    ".join([f"  {head}:", *lines]) for head, lines in sections.items() if lines)
-    return "\n" + "\n".join(blocks) + "\n"
+    notes = [""]
+    for head, lines in sections.items():
+        notes += [f"{head}:", *(f"  {line}" for line in lines)] if lines else []
+    return notes
 
 
 def is_counterexample(job: Job, result: Result) -> bool:
@@ -88,18 +118,18 @@ def is_counterexample(job: Job, result: Result) -> bool:
 
 def _traces(
     report: Report | Simulation | Proof, printed: Mapping[str, Trace] | None = None
-) -> Iterator[str]:
+) -> Iterator[Trace | str]:
     """Yield the counterexamples. Of those already `printed`, only the required faults are new."""
     for result in report.results:
         if (trace := result.trace) is None or not is_counterexample(report.job, result):
             continue
         early = (printed or {}).get(trace.name)
         if early is None:
-            yield render(trace)
+            yield trace
         elif _measure(trace) < _measure(early):
-            yield f"A smaller counterexample to {trace.name} was found.\n{render(trace)}"
+            yield from (f"A smaller counterexample to {trace.name} was found.", trace)
         elif _needs_other_steps(trace, early):
-            yield f"The fault analysis of {trace.name} used another counterexample.\n{render(trace)}"
+            yield from (f"The fault analysis of {trace.name} used another counterexample.", trace)
         elif trace.needs and not early.needs:
             yield "".join([f"{trace.name}:\n", *(f"  {need.text}\n" for need in trace.needs)])
 
@@ -115,13 +145,8 @@ def _measure(trace: Trace) -> tuple[int, int]:
     return trace.length, sum(bool(step.fault) for step in trace.steps)
 
 
-def simulation_text(simulation: Simulation) -> str:
-    """A simulation: traces, verdicts, and how often each action was taken."""
-    return "\n".join([*_traces(simulation), summarise_simulation(simulation), _actions(simulation)])
-
-
-def summarise_simulation(simulation: Simulation) -> str:
-    """Return the verdicts of a simulation and the runs behind them."""
+def build_simulation_document(simulation: Simulation) -> Document:
+    """Return the counterexamples, the verdicts, and how often each action was taken."""
     plan, found = simulation.plan, simulation.simulated
     rate = found.steps / max(found.seconds, 1e-9)
     runs = f"{found.runs:,} run{'s' * (found.runs != 1)} of up to {plan.depth:,} steps"
@@ -130,11 +155,11 @@ def summarise_simulation(simulation: Simulation) -> str:
         f"{runs} ({plan.scheduler}, seed {plan.seed}): {found.steps:,} steps,"
         f" {found.states:,} distinct states{stopped}",
         f"in {found.seconds:.2f} s{_engine(found.engine, rate, 'steps')}",
-        *filter(None, [found.engine.note]),
+        found.engine.note,
+        *(_describe_tests(simulation.tests) if simulation.tests else ()),
     ]
-    return _told(
-        simulation, [*covered, *(_describe_tests(simulation.tests) if simulation.tests else ())]
-    )
+    document = _build_verdicts(simulation, covered)
+    return replace(document, traces=list(_traces(simulation)), details=f"\n{_actions(simulation)}")
 
 
 def _describe_tests(tests: Tests) -> list[str]:
@@ -151,19 +176,16 @@ def _describe_tests(tests: Tests) -> list[str]:
     ]
 
 
-def proof_text(proof: Proof) -> str:
-    """What was proved; how what is violated is violated, and why what is not proved is not."""
-    unproved = [
-        render(r.trace) for r in proof.results
-        if r.trace is not None and r.verdict is Verdict.UNKNOWN
-    ]  # fmt: skip
+def build_proof_document(proof: Proof) -> Document:
+    """Return the verdicts, with the counterexamples to the properties and to induction."""
+    unproved = [r.trace for r in proof.results if r.trace and r.verdict is Verdict.UNKNOWN]
     left_out = f" ({proof.left_out:,} more were not tried)" if proof.left_out else ""
     covered = [
         f"k-induction up to k = {proof.k}, in {proof.seconds:.2f} s",
         f"{many(proof.candidates, 'candidate')} for auxiliary invariants{left_out},"
         f" from {many(proof.sample, 'state')}",
     ]
-    return "\n".join([*_traces(proof), *unproved, _told(proof, covered)])
+    return replace(_build_verdicts(proof, covered), traces=[*_traces(proof), *unproved])
 
 
 def _actions(simulation: Simulation) -> str:
@@ -187,26 +209,9 @@ def _never(found: Simulated, number: int) -> str:
     return click.style("never taken" if found.enabled[number] else "never enabled", fg="yellow")
 
 
-def title(report: Report | Simulation | Proof | Tolerance) -> str:
-    """What was checked."""
-    name = report.job.name
-    return f"{report.system.name}: {name}" if name else report.system.name
-
-
-def _summary(report: Report) -> str:
-    based = _rounds(report) or _covered(report)
-    notes: list[str] = []
-    for note in report.notes:
-        is_long_list = note == report.statistics.reductions and len(note) > _WIDTH
-        notes += _list_reductions(note) if is_long_list else [note]
-    covered = [*_unused_handlers(report), *notes, based, *_other_searches(report)]
-    return _told(report, covered, get_basis(report).render_lines())
-
-
-def _list_reductions(used: str) -> Iterator[str]:
+def _list_reductions(used: ReductionList) -> Iterator[str]:
     """One reduction per line, under a heading for each search."""
-    for number, item in enumerate(used.split("; ")):
-        search, _, reduction = item.rpartition(": ")
+    for number, (search, reduction) in enumerate(used.items):
         if search or not number:
             yield f"{search}, with reductions:" if search else "reductions:"
         yield from textwrap.wrap(reduction, _WIDTH, initial_indent="  ", subsequent_indent="    ")
@@ -244,23 +249,33 @@ def _rounds(report: Report) -> str:
     )
 
 
-def _told(
+def _build_verdicts(
     report: Report | Simulation | Proof, covered: list[str], basis: Sequence[str] = ()
-) -> str:
-    """The verdicts, what they are based on, and what was expected."""
-    width = max((len(r.name) for r in report.results), default=0)
-    lines = [click.style(title(report), bold=True)]
-    for r in report.results:
-        text = outcome(r, expected=is_ruled_out(report.job, r))
-        lines.append(f"  {r.name:<{width}}  {text}")
+) -> Document:
+    """Return the verdicts, what they are based on, and the unmet expectations."""
+    job = report.job
+    rows = [(r.name, build_cell(r, expected=is_ruled_out(job, r))) for r in report.results]
+    notes: list[str | Alert] = []
     if not report.results and all(isinstance(p, NoError) for p in report.system.properties):
-        lines.append(click.style(f"  {_NO_PROPERTIES}", fg="yellow"))
-    lines += [f"  {line}" for line in (*covered, _bounds(report.system), *basis) if line]
-    lines += [
-        click.style(f"  expected: {s.expected}; found: {s.found}", fg="red") for s in report.surprises
-        if report.job.expectations or not s.property
-    ]  # fmt: skip
-    return "\n".join(lines) + "\n"
+        notes.append(Alert(_NO_PROPERTIES, "yellow"))
+    notes += filter(None, (*covered, _bounds(report.system), *basis))
+    unmet = (s for s in report.surprises if job.expectations or not s.property)
+    notes += [Alert(f"expected: {s.expected}; found: {s.found}", "red") for s in unmet]
+
+    def export(trace: Trace) -> str:
+        from dsmc.traces.scenario_export import export_scenario
+
+        return export_scenario(job, trace, PurePath(report.system.file).name)
+
+    verdicts = Table(("property", "verdict"), rows, is_list=True)
+    summary = _summarise(report.surprises) if job.expectations else Cell("")
+    return Document(title(report), verdicts, notes, summary=summary, export=export)
+
+
+def _summarise(surprises: Sequence[Surprise]) -> Cell:
+    if not surprises:
+        return Cell("as expected", "holds")
+    return Cell("not as expected", "unknown" if all(s.unknown for s in surprises) else "violated")
 
 
 def coverage_text(report: Report) -> str:
@@ -321,23 +336,6 @@ def _at(span: Span) -> str:
     return f" ({span.source.name}:{span.line})" if span.source.name else ""
 
 
-def outcome(result: Result, *, expected: bool = False) -> str:
-    """A verdict in words; green if it is `expected`."""
-    word = click.style(result.word, fg=_COLOURS[Verdict.HOLDS if expected else result.verdict])
-    steps = (
-        f" in {result.steps} step{'s' * (result.steps != 1)}" if result.steps is not None else ""
-    )
-    vacuous = f", {click.style(result.vacuity.text, fg='yellow')}" if result.vacuity else ""
-    note = result.note or ("" if result.shortest else "may not be the shortest")
-    return f"{word}{steps}{vacuous}" + (f" ({note})" if note else "")
-
-
-def brief(result: Result) -> str:
-    """A verdict for a table, without its reasons."""
-    vacuity = result.vacuity and replace(result.vacuity, reasons=())
-    return outcome(replace(result, note="", vacuity=vacuity))
-
-
 def _covered(report: Report) -> str:
     statistics, cached = report.statistics, report.cached
     if statistics.engine.name == "z3":
@@ -383,17 +381,3 @@ def _inside(of: t.Type) -> Iterator[t.Type]:
     yield of
     for part in t.parts(of):
         yield from _inside(part)
-
-
-def table(rows: list[tuple[str, ...]], head: tuple[str, ...]) -> str:
-    """Rows in columns; numbers to the right."""
-    widths = [max(len(click.unstyle(row[i])) for row in (head, *rows)) for i in range(len(head))]
-    lines = []
-    for row in (head, *rows):
-        cells = []
-        for cell, width in zip(row, widths, strict=True):
-            gap = " " * (width - len(click.unstyle(cell)))
-            number = click.unstyle(cell).replace(",", "").replace(".", "").isdigit()
-            cells.append(gap + cell if number else cell + gap)
-        lines.append("  ".join(cells).rstrip())
-    return "\n".join(lines) + "\n"

@@ -1,7 +1,8 @@
-"""The result of `dsmc tolerate` as text, JSON and Graphviz source."""
+"""The result of `dsmc tolerate` as a document, JSON and Graphviz source."""
 
 from __future__ import annotations
 
+from functools import partial
 from typing import Any
 
 import click
@@ -14,31 +15,38 @@ from dsmc.checker.tolerance.pins import describe_pin
 from dsmc.checker.tolerance.results import Profile, Tolerance
 from dsmc.engine.liveness.graph import many
 from dsmc.engine.outcome import Verdict
-from dsmc.reports.commands.check import brief, outcome, table, title
+from dsmc.reports.document import Document, Table, build_cell, title
 from dsmc.reports.json import of_job
+from dsmc.traces.model import Trace
 from dsmc.traces.render.json import as_data
-from dsmc.traces.render.text import render
 
 #: A larger lattice is unreadable, so only its boundary is drawn.
 _MAX_DRAWN = 36
 _COLOURS = {Verdict.HOLDS: "#d7f0dc", Verdict.VIOLATED: "#fadbd8", Verdict.UNKNOWN: "#fdf0c8"}
 
 
-def render_text(found: Tolerance, *, traces: bool) -> str:
-    """Return the table of boundaries, optionally with the counterexamples."""
-    lines: list[str] = []
-    rows: list[tuple[str, ...]] = []
+def build_document(found: Tolerance, *, traces: bool, pin: bool) -> Document:
+    """Return the boundary of each property, and the lattices in which the verdict varies."""
+    rows, page_rows = [], []
+    shown: list[Trace | str] = []
     for profile in found.profiles:
         for number, (word, point, result) in enumerate(profile.list_boundary()):
             budget = describe_budget(profile, word, point)
-            verdict = outcome(result) if result.verdict is Verdict.UNKNOWN else brief(result)
+            verdict = build_cell(result, is_brief=result.verdict is not Verdict.UNKNOWN)
             rows.append(("" if number else result.name, verdict, budget))
+            page_rows.append((f"{result.name} {budget}", verdict))
             if traces and result.trace and not is_witness(profile.prop):
-                lines += [click.style(f"{result.name} {budget}", bold=True), render(result.trace)]
-    lines.append(click.style(title(found), bold=True))
-    lines.append(table(rows, ("property", "verdict", "faults")).rstrip("\n"))
-    lines += [f"  {note}" for note in list_notes(found)]
-    return "\n".join(lines) + "\n"
+                shown += [click.style(f"{result.name} {budget}", bold=True), result.trace]
+    varying = (profile for profile in found.profiles if len(profile.list_boundary()) > 1)
+    return Document(
+        title(found),
+        Table(("property", "verdict", "faults"), rows),
+        list_notes(found),
+        shown,
+        conclusion=render_pins(found) if pin else "",
+        page_table=Table(("property and faults", "verdict"), page_rows),
+        lattices=[(f"Fault budgets of {p.prop.name}", partial(render_dot, p)) for p in varying],
+    )
 
 
 def render_pins(found: Tolerance) -> str:

@@ -86,15 +86,15 @@ def line(finding: Finding) -> str:
     return f"  {finding.guarantee:<{_NAME}}  {word(finding.verdict):<8}{said}".rstrip() + "\n"
 
 
-def render_skipped(skipped: Mapping[str, Sequence[int]]) -> str:
+def describe_skipped(skipped: Mapping[str, Sequence[int]]) -> list[str]:
     """One line per reason for which input was skipped."""
-    text = ""
+    notes = []
     for reason, lines in skipped.items():
         shown = ", ".join(map(str, lines[:_SHOWN_LINES]))
         if len(lines) > _SHOWN_LINES:
             shown += f" and {len(lines) - _SHOWN_LINES} more (--json lists all)"
-        text += f"skipped line{'s' * (len(lines) > 1)} {shown}: {reason}\n"
-    return text
+        notes.append(f"skipped line{'s' * (len(lines) > 1)} {shown}: {reason}")
+    return notes
 
 
 def as_data(finding: Finding) -> dict[str, Any]:

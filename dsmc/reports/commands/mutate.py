@@ -1,0 +1,37 @@
+"""The document and the JSON data of `mutate`."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from typing import Any
+
+import click
+
+from dsmc.analyses.mutation import report
+from dsmc.analyses.mutation.run import Fate, Mutated
+from dsmc.frontend.project import Job
+from dsmc.reports.basis import Basis, diagnostic_data
+from dsmc.reports.document import Document, Table
+
+_COLOURS = {Fate.KILLED: "green", Fate.SURVIVED: "red", Fate.UNKNOWN: "yellow"}
+
+
+def build_document(found: Mutated, bases: Mapping[str, Basis]) -> Document:
+    """Return a row for each mutant, and the basis of each model."""
+    rows, several = [], len(bases) > 1
+    for mutant in found.mutants:
+        fate, *rest = report.row(mutant, models=several)
+        rows.append((click.style(fate, fg=_COLOURS[mutant.fate]), *rest))
+    table = Table(("", "location", "change", "killed by"), rows) if rows else None
+    notes = [
+        f"{name}: " * several + line for name, one in bases.items() for line in one.render_lines()
+    ]
+    return Document("", table, notes, conclusion=f"{report.summary(found)}\n", states_basis=True)
+
+
+def as_data(jobs: Sequence[Job], found: Mutated, bases: Mapping[str, Basis]) -> dict[str, Any]:
+    """Return the one object that covers all models."""
+    return report.as_data(str(jobs[0].path), [job.name for job in jobs], found) | {
+        "mistakes": list(map(diagnostic_data, found.mistakes)),
+        "configurations": [{"model": name, **one.as_data()} for name, one in bases.items()],
+    }

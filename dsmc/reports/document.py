@@ -1,0 +1,112 @@
+"""The document that a command builds from its result, and that `text` and `html` render.
+
+Any text in it may be coloured with `click.style`. The page drops those colours.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from typing import Protocol
+
+import click
+
+from dsmc.base.frozen import Frozen, replace
+from dsmc.checker.results import Result
+from dsmc.engine.outcome import Verdict
+from dsmc.frontend.project import Job
+from dsmc.ir.system import System
+from dsmc.traces.model import Trace
+
+_COLOURS = {Verdict.HOLDS: "green", Verdict.VIOLATED: "red", Verdict.UNKNOWN: "yellow"}
+
+
+class Subject(Protocol):
+    """The result of a check or an analysis of one system."""
+
+    @property
+    def job(self) -> Job:
+        """The model."""
+
+    @property
+    def system(self) -> System:
+        """What it compiles to."""
+
+
+class Cell(Frozen):
+    """A verdict. `status` is the value of a `Verdict`, and chooses its mark on the page.
+
+    The page states a `result` in full, in place of the text, and links to its trace.
+    """
+
+    text: str
+    status: str = ""
+    result: Result | None = None
+
+
+class Table(Frozen):
+    """Rows under a head. The terminal indents a list of verdicts and omits its head."""
+
+    head: tuple[str, ...]
+    rows: Sequence[Sequence[str | Cell]]
+    is_list: bool = False
+
+
+class Alert(Frozen):
+    """A note that is coloured as a whole."""
+
+    text: str
+    colour: str
+
+
+class Document(Frozen):
+    """The report on one model.
+
+    The terminal shows the traces, title, table, notes, details, basis and conclusion, in that order.
+    The page shows the title, summary, table, notes, basis and lattices.
+    """
+
+    title: str
+    table: Table | None
+    notes: Sequence[str | Alert] = ()
+    #: The counterexamples to print, and the lines that introduce them.
+    traces: Sequence[Trace | str] = ()
+    details: str = ""
+    conclusion: str = ""
+    #: Whether the notes include the basis already.
+    states_basis: bool = False
+    summary: Cell = Cell("")
+    #: Replaces `table` on the page, which has room for more.
+    page_table: Table | None = None
+    #: The caption of each lattice of fault budgets, and a function that returns its DOT source.
+    lattices: Sequence[tuple[str, Callable[[], str]]] = ()
+    #: Returns the scenario that the page offers with a trace.
+    export: Callable[[Trace], str] | None = None
+
+
+def build_cell(result: Result, *, expected: bool = False, is_brief: bool = False) -> Cell:
+    """Return the cell for a result. An `expected` violation is marked like a property that holds."""
+    text = brief(result) if is_brief else outcome(result, expected=expected)
+    return Cell(text, (Verdict.HOLDS if expected else result.verdict).value, result)
+
+
+def title(report: Subject) -> str:
+    """What was checked."""
+    name = report.job.name
+    return f"{report.system.name}: {name}" if name else report.system.name
+
+
+def outcome(result: Result, *, expected: bool = False) -> str:
+    """A verdict in words; green if it is `expected`."""
+    word = click.style(result.word, fg=_COLOURS[Verdict.HOLDS if expected else result.verdict])
+    steps = (
+        f" in {result.steps} step{'s' * (result.steps != 1)}" if result.steps is not None else ""
+    )
+    vacuous = f", {click.style(result.vacuity.text, fg='yellow')}" if result.vacuity else ""
+    note = result.note or ("" if result.shortest else "may not be the shortest")
+    return f"{word}{steps}{vacuous}" + (f" ({note})" if note else "")
+
+
+def brief(result: Result) -> str:
+    """A verdict for a table, without its reasons."""
+    vacuity = result.vacuity and replace(result.vacuity, reasons=())
+    return outcome(replace(result, note="", vacuity=vacuity))
