@@ -7,7 +7,6 @@ from typing import Any, Self
 
 from dsmc.backends.observing import numbered
 from dsmc.backends.python.machine import PythonMachine
-from dsmc.base.frozen import replace
 from dsmc.engine.machine import State
 from dsmc.engine.outcome import Run
 
@@ -19,7 +18,7 @@ class Renumbering:
     """
 
     def __init__(self, machine: PythonMachine, runs: Iterable[Run]) -> None:
-        states = {s for run in runs for s in (*run.states, run.target) if s is not None}
+        states = {s for run in runs for s in run.path}
         observers = machine.system.observers
         self._origins = [
             numbered(one).list_origins(machine.decode(state)[one.variable] for state in states)
@@ -57,5 +56,4 @@ class Renumbering:
                 values[name] = numbers.get(values[name], values[name])
             return machine.encode(values)
 
-        target = None if run.target is None else renumber(run.target)
-        return replace(run, states=tuple(map(renumber, run.states)), target=target)
+        return run.with_path(map(renumber, run.path))

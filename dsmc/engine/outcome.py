@@ -101,6 +101,18 @@ class Run(Frozen):
         """How many steps it takes."""
         return len(self.states) - 1 + self.in_step
 
+    @property
+    def path(self) -> tuple[State, ...]:
+        """The states, followed by the target if there is one."""
+        return self.states if self.target is None else (*self.states, self.target)
+
+    def with_path(self, path: Iterable[State]) -> Run:
+        """Return the same kind of run along another `path`."""
+        states = tuple(path)
+        if self.target is None:
+            return replace(self, states=states)
+        return replace(self, states=states[:-1], target=states[-1])
+
 
 #: The run of a property that is decided, but `untold`.
 NOT_TOLD = Run(())

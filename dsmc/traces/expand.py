@@ -85,7 +85,7 @@ class Expansion:
 
     def _list_steps(self, run: Run) -> list[TracedStep]:
         return [
-            min((st for st in self._reduced.steps_from(here) if st.target == there), key=_cost)
+            min(self._reduced.list_steps_between(here, there), key=_cost)
             for here, there in zip(run.states, run.states[1:], strict=False)
         ]
 

@@ -12,7 +12,7 @@ from itertools import islice
 
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.caching import cached_property
-from dsmc.base.frozen import Frozen, replace
+from dsmc.base.frozen import Frozen
 from dsmc.engine.doubts import Doubt, DoubtKind, ReductionError
 from dsmc.engine.machine import State
 from dsmc.engine.outcome import Run
@@ -95,10 +95,9 @@ class Lifter:
             return less.encode(permuted_state(less.system, less.decode(state), by))
 
         for by in islice(list_permutations(self._part.hints.symmetric), 1, _RENAMINGS):
-            states = tuple(rename(state, by) for state in run.states)
-            target = None if run.target is None else rename(run.target, by)
+            renamed = run.with_path(rename(state, by) for state in run.path)
             with suppress(ReplayError):
-                return _undo(stage, full, less, replace(run, states=states, target=target), name)
+                return _undo(stage, full, less, renamed, name)
         return None
 
 

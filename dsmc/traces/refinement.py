@@ -128,13 +128,11 @@ class _Explainer:
             while path[-1] in levels.get(number, ()):
                 path.append(levels[number][path[-1]])
             states = [state for state in reversed(path) if state is not None]
-            actions = tuple(self._name(self._find_step(a, b)) for a, b in pairwise(states))
+            taken = (self._machine.list_steps_between(a, b)[0] for a, b in pairwise(states))
+            actions = tuple(map(self._name, taken))
             steps.append(self._describe(self._machine.decode(last), actions))
             last = states[0]
         return steps[::-1]
-
-    def _find_step(self, source: State, target: State) -> TracedStep:
-        return next(step for step in self._machine.steps_from(source) if step.target == target)
 
     # ------------------------------------------------------------ words
 

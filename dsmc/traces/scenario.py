@@ -112,8 +112,7 @@ class _Play:
         for stage in reversed(stages):
             while position not in stage.came_from:
                 after, position = position.state, stage.inside[position]
-                candidates = self._machine.steps_from(position.state)
-                steps.append(next(step for step in candidates if step.target == after))
+                steps.append(self._machine.list_steps_between(position.state, after)[0])
             position, taken = stage.came_from[position]
             steps += [taken] if taken else []
         undefined = (*self._undefined, _CUT_SHORT) if self._has_error else self._undefined

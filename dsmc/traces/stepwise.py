@@ -7,11 +7,9 @@ begins in the first initial state from which that can be done.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
-from typing import Any
+from collections.abc import Callable, Iterator, Sequence
 
-from dsmc.backends.python.machine import PythonMachine, TracedStep
-from dsmc.base.frozen import replace
+from dsmc.backends.python.machine import PythonMachine
 from dsmc.engine.machine import State
 from dsmc.engine.outcome import Run
 from dsmc.ir import types as t
@@ -49,15 +47,13 @@ class Lift:
         return found
 
     def _runs(self, run: Run) -> Iterator[Run]:
-        ways = [*run.states[1:], *([run.target] if run.target is not None else [])]
         for first in self._full.initial()[0]:
-            states = self._followed(first, run.states[0], ways)
-            if states is not None and run.target is None:
-                yield replace(run, states=states)
-            elif states is not None:
-                yield replace(run, states=states[:-1], target=states[-1])
+            if states := self._followed(first, run.states[0], run.path[1:]):
+                yield run.with_path(states)
 
-    def _followed(self, full: State, less: State, ways: list[State]) -> tuple[State, ...] | None:
+    def _followed(
+        self, full: State, less: State, ways: Sequence[State]
+    ) -> tuple[State, ...] | None:
         """The states that lie above those of a run; None if one does not."""
         if not self._alike(full, less):
             return None
@@ -73,7 +69,7 @@ class Lift:
     def _step(self, full: State, less: State, target: State) -> State | None:
         """Where the step leads in the full system that is one to the target in the reduced."""
         taken, possible = self._less.steps_from(less), self._full.steps_from(full, self._actions)
-        if [_choice(step) for step in taken] != [_choice(step) for step in possible]:
+        if [step.key for step in taken] != [step.key for step in possible]:
             return None
         place = next(i for i, step in enumerate(taken) if step.target == target)
         above = possible[place].target
@@ -95,15 +91,11 @@ class EventLift(Lift):
     """For a reduced system with additional choices. Matches steps by action, effect and events."""
 
     def _step(self, full: State, less: State, target: State) -> State | None:
-        taken = next(step for step in self._less.steps_from(less) if step.target == target)
+        taken = self._less.list_steps_between(less, target)[0]
         steps = (st for st in self._full.steps_from(full) if st.action.name == taken.action.name)
         # Slicing and reordering can change the events, so equal ones are only preferred.
         targets = (st.target for st in sorted(steps, key=lambda st: st.events != taken.events))
         return next((to for to in targets if to is not None and self._alike(to, target)), None)
-
-
-def _choice(step: TracedStep) -> tuple[str, Any]:
-    return step.action.name, step.labels
 
 
 def is_reset(of: Type, full: Value, less: Value) -> bool:

@@ -11,7 +11,7 @@ import functools
 from collections import Counter
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import suppress
-from typing import Any, TypeAlias
+from typing import Any, NamedTuple, TypeAlias
 
 from dsmc.backends.acting import actor
 from dsmc.backends.acting import labels as labels_of
@@ -57,6 +57,16 @@ class Event(Frozen):
     text: str = ""
 
 
+class StepKey(NamedTuple):
+    """An action's name and the values of its labels, which identify a step apart from its states.
+
+    Steps that differ only in a choice inside the action have the same key.
+    """
+
+    action: str
+    labels: tuple[tuple[str, Value, Type], ...]
+
+
 class TracedStep(Frozen):
     """A successor with its story. `target` is None where the step has no result: `error` says why.
 
@@ -68,6 +78,11 @@ class TracedStep(Frozen):
     events: tuple[Event, ...]
     target: State | None
     error: str = ""
+
+    @property
+    def key(self) -> StepKey:
+        """What to take in order to repeat the step from another state."""
+        return StepKey(self.action.name, self.labels)
 
     @property
     def owed(self) -> Owed | None:
@@ -183,6 +198,15 @@ class PythonMachine:
                 where = f", in {computed}" if computed else ""
                 found.append((number, labels, events, None, f"{error.reason}{where}"))
         return [self._story(*step) for step in found]
+
+    def list_steps_between(self, here: State, there: State) -> list[TracedStep]:
+        """Return the steps that lead from one state to another."""
+        return [step for step in self.steps_from(here) if step.target == there]
+
+    def follow_key(self, state: State, key: StepKey) -> list[TracedStep]:
+        """Return the steps from a state that have a key."""
+        action = self.system.actions[self._numbers[key.action]]
+        return [step for step in self.steps_from(state, [action]) if step.labels == key.labels]
 
     def choices(self, state: State, found: list[Any] | None = None) -> list[Choice]:
         """See `Walkable`."""
@@ -321,7 +345,7 @@ class PythonMachine:
         """Does the step between two states take a message, or change the order of some? What arrives as a
         copy stays where it is.
         """
-        step = next(step for step in self.steps_from(here) if step.target == there)
+        step = self.list_steps_between(here, there)[0]
         kinds = [event.kind for event in step.events]
         return sum(kind in _TAKING for kind in kinds) > kinds.count("duplicate")
 

@@ -79,7 +79,7 @@ class Sample:
         while (parent := self._parents[run[-1]]) is not None:
             run.append(parent)
         return [
-            next(s.action.origin.title for s in self.machine.steps_from(here) if s.target == there)
+            self.machine.list_steps_between(here, there)[0].action.origin.title
             for here, there in pairwise(reversed(run))
         ]
 

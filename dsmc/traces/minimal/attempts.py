@@ -6,7 +6,7 @@ import functools
 from collections.abc import Iterable, Sequence
 from typing import NamedTuple
 
-from dsmc.backends.python.machine import PythonMachine, TracedStep
+from dsmc.backends.python.machine import PythonMachine, StepKey, TracedStep
 from dsmc.base.frozen import Frozen
 from dsmc.engine.judge import is_within
 from dsmc.engine.machine import State
@@ -44,7 +44,6 @@ class Attempts:
         self.machine = machine
         self.prop = prop
         self._goal = goal
-        self._actions = {action.name: action for action in machine.system.actions}
         self._known: dict[tuple[State, Act], list[tuple[State, Act]]] = {}
         self._initial = machine.initial()[0]
         self._budget = budget
@@ -121,7 +120,7 @@ class Attempts:
     def _taken(self, state: State, act: Act) -> Iterable[tuple[State, Act]]:
         if not is_within(self.machine, state):
             return
-        for step in self.machine.steps_from(state, [self._actions[act.action]]):
-            if step.target is not None and step.labels == act.labels:
+        for step in self.machine.follow_key(state, StepKey(act.action, act.labels)):
+            if step.target is not None:
                 done = act_of(step)
                 yield step.target, act if done == act else done
