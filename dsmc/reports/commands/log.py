@@ -5,6 +5,7 @@ from __future__ import annotations
 from pathlib import Path
 
 from dsmc.analyses.conformance.report import LogReport, LogVerdict
+from dsmc.base.aliases import forward
 from dsmc.base.diagnostics import Mistakes
 from dsmc.base.escaping import show_controls
 from dsmc.base.files import format_json, write_named_file
@@ -13,6 +14,8 @@ from dsmc.engine.stop import stop_of
 from dsmc.frontend.project import Job
 from dsmc.reports.basis import Basis
 from dsmc.traces.page.document import Cell, Section
+
+__getattr__ = forward(__name__, "dsmc.cli.commands.log", "write_pictures")
 
 FORMAT = "dsmc-log-1"
 _STATUS = {
