@@ -178,6 +178,24 @@ def test_steps_that_are_wrongly_independent_are_found():
     assert "does not commute" in audit_reductions([corrupted], STEPS).failure
 
 
+@pytest.mark.parametrize(
+    "goal",
+    [
+        "action last { z := 1; require n + z == 3 }\nreachable taken by action last",
+        "action last { z := 1; assert n < 2 }",
+    ],
+)
+def test_a_stubborn_set_that_ignores_how_a_step_comes_to_decide_is_found(goal):
+    text = f"var n: 0..2\nvar z: 0..1\naction up when n < 2 {{ n += 1 }}\n{goal}"
+    (part,) = reduce(text, allow("partial_order"))
+    assert not audit_reductions([part], STEPS).failure
+    led = part.hints.led
+    forced = tuple(replace(one, makers=0) for one in led.order.forced)
+    order = replace(led.order, forced=forced, depends=(0,) * len(led.order.depends))
+    corrupted = replace(part, hints=replace(part.hints, led=replace(led, order=order)))
+    assert "decide" in audit_reductions([corrupted], STEPS).failure
+
+
 def test_a_probe_of_an_observer_is_no_claim_of_its_monitor():
     system = system_of(SPECS["sessions"][0])
     variable = system.variable(system.observers[0].variable)

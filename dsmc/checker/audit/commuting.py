@@ -119,6 +119,11 @@ class Commuter:
                 raise MismatchError(f"a run outside a stubborn set decides `{missed[0]}`")
         for action in inside if run else ():
             after, failed = stepper.take(action, last)
+            at_first = stepper.take(action, first)[1] if failed else failed
+            if (
+                new := failed.intersection(self._claims) - at_first
+            ) and stepper.error not in at_first:
+                raise MismatchError(f"a run outside a stubborn set lets a step decide `{min(new)}`")
             states = {first}
             for step in (action, *(step for step, _ in run)) if after else ():
                 taken = [stepper.take(step, state) for state in states]

@@ -141,7 +141,10 @@ class Stepper:
         for name in wanted:
             number = self.names.index(name)
             self.effort.spend(1)
-            if number in machine.state_deciders:
+            if isinstance(prop := self.system.properties[number], y.Fires):
+                named = (n for n in self.every if actions[n].name in prop.actions)
+                is_decided = self.is_within(state) and any(self.take(n, state)[0] for n in named)
+            elif number in machine.state_deciders:
                 is_decided = machine.state_deciders[number]([state]) >= 0
             elif violates := (machine.rest_deciders | machine.stuck_deciders).get(number):
                 kinds = (action.origin.kind for action in actions)

@@ -248,7 +248,8 @@ class Trial(World):
         return list(members(domain.type, self.value(domain, at)))
 
     def _iterate(self, loop: s.For, at: Point) -> list[Point]:
-        done, going = [], [at]
+        done: list[Point] = []
+        going = [at]
         for element in self._list_elements(loop.domain, at):
             ends = [e for p in going for e in self._run(loop.body, _bind(p, loop.name, element))]
             done += (end for end in ends if end.leaving is not None)
