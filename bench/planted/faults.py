@@ -142,4 +142,85 @@ SIDE_CONDITIONS = {
         Edit("reduce.monitors.broadcast", '"once": has(delivered, message),', '"once": x.FALSE,'),
     ),
 }
-FAULTS = HISTORICAL | FALSE_PROOFS | SIDE_CONDITIONS
+
+#: Side conditions that were chosen without sight of the generator.
+CHOSEN_BLIND = {
+    "dead messages: an assertion is an effect": (
+        Edit("reduce.protocol.inert", "return conj(condition, rest)", "return rest"),
+    ),
+    "local steps: no other step writes what is read": (
+        Edit(
+            "reduce.protocol.local",
+            "or (network.reads(*evaluated(code)) - early) & self._written",
+            "or False",
+        ),
+    ),
+    "quorums: no surplus vote is collected": (
+        Edit(
+            "reduce.protocol.quorums",
+            "return self._is_inductive(below, self._invariant)",
+            "return True",
+        ),
+    ),
+    "rounds: a clock never decreases": (
+        Edit("reduce.rounds.closure", "if culprit is None:", "if True:"),
+    ),
+    "saturation: a shorter log releases its cursor": (
+        Edit(
+            "reduce.protocol.saturation",
+            "block = (s.Let(old.name, limit), *block, shrinks)",
+            "pass",
+        ),
+    ),
+    "symmetry: no jump leaves a loop": (
+        Edit("reduce.symmetry.commute", "if jump is not None:", "if False:"),
+    ),
+    "dead values: a test precedes the change of control": (
+        Edit(
+            "reduce.dead",
+            "case s.If(condition, yes, no) if not moved:",
+            "case s.If(condition, yes, no):",
+        ),
+    ),
+    "slices: a removed action cannot fail": (
+        Edit("reduce.slice", " or not self._quiet(action)", ""),
+    ),
+    "subsystems: a property concerns one at a time": (
+        Edit("reduce.subsystems.focus", "if (op is Op.OR) == sought or (", "if True or ("),
+    ),
+    "loss as delay: nothing inspects the channel": (
+        Edit(
+            "reduce.late",
+            "bags.intersection(system.channels) - noticed",
+            "bags.intersection(system.channels)",
+        ),
+    ),
+    "Byzantine nodes: a further turn undoes no violation": (
+        Edit(
+            "reduce.byzantine",
+            "return has_spare and all(map(self._survives_a_turn, conditions))",
+            "return has_spare",
+        ),
+    ),
+    "safe states: no range error follows": (
+        Edit("reduce.safe_states", "and errors.are_impossible()", ""),
+    ),
+    "monitors: a refused write was not read": (
+        Edit(
+            "reduce.monitors.sessions",
+            "code.append(self.alarm_if(has(read(self._exposed), write)))",
+            "pass",
+        ),
+    ),
+    "quiescence: a trigger lasts until its goal": (
+        Edit(
+            "reduce.quiescence",
+            "return is_defined and self._prover.proves_after(before, steps, after)",
+            "return is_defined",
+        ),
+    ),
+    "partial order: sends on one link are dependent": (
+        Edit("reduce.por.queues", "or _overlap(self.appends, other.appends)", ""),
+    ),
+}
+FAULTS = HISTORICAL | FALSE_PROOFS | SIDE_CONDITIONS | CHOSEN_BLIND
