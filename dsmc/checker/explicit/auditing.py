@@ -13,9 +13,6 @@ from dsmc.engine.doubts import Doubt, DoubtKind, blame
 from dsmc.engine.outcome import Explored, Verdict
 from dsmc.reduce.interface import Reduced, list_switches
 
-#: After this many transitions, the audit can afford runs of the unreduced system, which test the engine too.
-_LARGE = 1_000_000
-
 
 def audit_round(query: Query, found: Explored, parts: Sequence[Reduced]) -> Steps[Explored]:
     """Audit what reduced systems have proved. Unless the audit passes, only runs remain of the result.
@@ -63,7 +60,7 @@ def run_audit(
 
     Raises `ReductionError` if a claim in the ledger is refuted.
     """
-    from dsmc.checker.audit import Audit, audit_system
+    from dsmc.checker.audit import audit_system
     from dsmc.checker.audit.effort import scale_effort, scale_extra_effort
     from dsmc.checker.audit.reductions import audit_reductions
 
@@ -71,15 +68,11 @@ def run_audit(
     steps = scale_effort(machine.system, request.transitions) * request.length
     extra = scale_extra_effort(machine.system, request.switches) if request.is_escalated else 0
     tested = audit_reductions(request.parts, steps + extra, seed)
-    audit = Audit("", {}, "", 0, 0)
-    if request.transitions * request.length >= _LARGE:
-        with blame(*request.switches):
-            audit = audit_system(machine, request.claims, steps // 4, seed=seed)
+    with blame(*request.switches):
+        audit = audit_system(machine, request.claims, steps // 8, seed=seed)
     found = replace(merge.nothing_explored(""), decided=audit.runs)
     if not (failure := audit.failure or tested.failure):
-        done = filter(
-            None, (str(tested), f"{audit.steps:,} random steps" * bool(audit.steps), solved)
-        )
+        done = filter(None, (str(tested), f"{audit.steps:,} random steps", solved))
         return found, f"passed: {', '.join(done)}"
     doubt = Doubt(DoubtKind.FAILED_AUDIT, tested.suspects or request.switches, failure)
     return replace(found, doubts=(doubt,)), f"failed: {failure}"
