@@ -206,8 +206,6 @@ SEPARATING = (PARTITION, FLAP) = ("partition", "flap")
 BYZANTINE = "byzantine"
 #: Its modifiers.
 FORGING, REPLAYING, FROM_START = FAULTS[BYZANTINE].words
-#: Ends the title of a step during which its node crashes.
-INTERRUPTED = ", interrupted by a crash"
 #: The faults that make a labelled statement throw.
 THROWING = (FAIL, LOSE_REPLY) = ("fail", "lose reply of")
 CORRUPT = "corrupt"

@@ -124,18 +124,69 @@ class Fairness(enum.Enum):
     STRONG = "strong fair"
 
 
+class Construct(enum.Enum):
+    """The code that an action runs, where later stages must tell it apart."""
+
+    OTHER = enum.auto()
+    START = enum.auto()
+    RESTART = enum.auto()
+    TICK = enum.auto()
+    DETECTOR = enum.auto()
+    HANDLER = enum.auto()
+    QUORUM = enum.auto()  # a quorum handler takes a message
+    LATE_QUORUM = enum.auto()  # it runs on the messages that it already has
+    # Statements of a process:
+    RECEIVE = enum.auto()
+    ATOMIC = enum.auto()
+    EFFECT = enum.auto()  # a send, or an event of a history
+    CONTROL = enum.auto()  # `for`, `while` or `require`
+    LOOP_END = enum.auto()
+
+
+class Variant(enum.Enum):
+    """How a fault changes a copy of an action. The value ends its title."""
+
+    INTERRUPTED = ", interrupted by a crash"
+    UNGUARDED = ", ignoring its guard"
+    SLOW = ""
+
+
 class Origin(Node):
-    """Where an action comes from and how a trace speaks of it.
+    """Where an action comes from. `text` names or quotes its code.
 
     `node` is the parameter that is the acting node (of `role`), or empty; `fault` the name of the
     fault that the step commits.
     """
 
     kind: Kind
-    title: str
+    text: str
     node: str = ""
     role: str = ""
     fault: str = ""
+    construct: Construct = Construct.OTHER
+    #: The kind of message that the code waits for.
+    receives: str = ""
+    #: The labels of the statement, outermost first, and of the point where its process stands.
+    labels: tuple[str, ...] = ()
+    point: str = ""
+    variants: tuple[Variant, ...] = ()
+    #: Of an interrupted action: the fault that interrupts it, and the action that runs to its end.
+    interrupted_by: str = ""
+    whole: str = ""
+
+    @property
+    def title(self) -> str:
+        """What traces call the action."""
+        return ": ".join((*self.labels, self.text)) + "".join(v.value for v in self.variants)
+
+    @property
+    def is_interrupted(self) -> bool:
+        """Does the node crash during the step?"""
+        return Variant.INTERRUPTED in self.variants
+
+    def vary(self, variant: Variant, fault: str) -> Origin:
+        """Return the origin of a copy of the action that commits a fault."""
+        return replace(self, kind=Kind.FAULT, fault=fault, variants=(*self.variants, variant))
 
 
 class Param(Node):

@@ -27,7 +27,7 @@ from dsmc.ir.build import (
     up_of,
 )
 from dsmc.ir.labels import label_variable
-from dsmc.ir.names import CUT, CUT_BY
+from dsmc.ir.names import CUT
 from dsmc.ir.ops import Op
 from dsmc.ir.simplify import simplify
 from dsmc.ir.system import LOST
@@ -146,7 +146,7 @@ def _find_plain_crashes(network: Network) -> Iterator[Step]:
     """The crashes between steps, provided that extra messages in flight disable nothing."""
     if {route.channel.name for route in network.routes} == set(network.system.channels):
         for step in network.steps:
-            is_plain = step.crashes and step.locals and CUT_BY not in step.action.name
+            is_plain = step.crashes and step.locals and not step.action.origin.is_interrupted
             if is_plain and step.action.origin.fault in ("crash", "restart"):
                 yield step
 
@@ -168,9 +168,8 @@ class _Crash:
         #: What the crash does to variables, apart from its budget.
         bookkeeping = self._budgets | ignoring | set(system.channels)
         self._effect = tuple(st for st in step.body if not _only_writes(st, bookkeeping))
-        self._suffix = f"_{CUT_BY}_{self._fault}"
         ours = (a for a in system.actions if a.origin.role == role.name)
-        self.cuts = {action.name for action in ours if self._suffix in action.name}
+        self.cuts = {action.name for action in ours if action.origin.interrupted_by == self._fault}
 
     def list_obstacles(self) -> Iterator[tuple[str, Span]]:
         """How the crash may affect another node, or bring about a violation or a witness."""
@@ -249,7 +248,8 @@ class _Crash:
             return False  # it loses messages
         faults = (st.action.origin for st in _find_plain_crashes(network))
         is_ambiguous = sum((o.role, o.fault) == (self.role.name, self._fault) for o in faults) > 1
-        whole = [st.body for st in network.steps if st.action.name == cut.replace(self._suffix, "")]
+        names = {action.origin.whole for action in system.actions if action.name == cut}
+        whole = [st.body for st in network.steps if st.action.name in names]
         if is_ambiguous or network.reads(*evaluated(self._effect)):
             return False
         if not (whole and all(map(always_completes, whole))):

@@ -16,7 +16,7 @@ Names = dict[str, Value]
 
 def awaited(system: System, world: World, action: Action, role: t.Role, names: Names) -> str:
     """Why an action that takes a message does not: none is on its way, or none that fits."""
-    kind = action.origin.title.rpartition("receive ")[2]
+    kind = action.origin.receives
     count = _on_the_way(world, action, role, names)
     if count is None:
         queues = list_queues(system, world, role.first + names[action.origin.node])

@@ -11,10 +11,10 @@ from dsmc.base.frozen import replace
 from dsmc.engine.machine import State
 from dsmc.ir import expr as x
 from dsmc.ir import types as t
-from dsmc.ir.names import UP, own
+from dsmc.ir.names import UP
 from dsmc.ir.show import node_name, show
 from dsmc.ir.stmt import Mark
-from dsmc.ir.system import Action, Storage, System, Variable
+from dsmc.ir.system import Action, Construct, Storage, System, Variable
 from dsmc.ir.types import Type, Value
 from dsmc.traces.model import Change
 
@@ -102,7 +102,7 @@ def completes_quorum(system: System, step: TracedStep) -> bool:
         return any(m.text == "collected" for m in marks) and all(m.kind != "send" for m in marks)
 
     siblings = (a for a in system.actions if a.origin.span == step.action.origin.span)
-    is_late = all(own(word) in step.action.name for word in ("quorum", "late"))
+    is_late = step.action.origin.construct is Construct.LATE_QUORUM
     is_quorum = is_late or any(map(only_collects, siblings))
     return is_quorum and all(event.text != "collected" for event in step.events)
 

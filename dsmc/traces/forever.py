@@ -9,10 +9,9 @@ from dsmc.base.frozen import Frozen, replace
 from dsmc.engine.outcome import Run
 from dsmc.ir import types as t
 from dsmc.ir.evaluate import World
-from dsmc.ir.faults import SLOW
-from dsmc.ir.names import CUT, UP, own
+from dsmc.ir.names import CUT, UP
 from dsmc.ir.show import node_name, show
-from dsmc.ir.system import Fairness, Kind
+from dsmc.ir.system import Construct, Fairness, Kind, Variant
 from dsmc.ir.types import Value
 from dsmc.traces.broken import States
 from dsmc.traces.model import Lane, Message
@@ -137,7 +136,8 @@ def _missed(machine: PythonMachine, told: Told) -> list[Missed]:
     return [
         Missed(
             _title(step), step.action.fairness, tuple(at),
-            tuple(place for place in places if place not in at), own(SLOW) in step.action.name,
+            tuple(place for place in places if place not in at),
+            Variant.SLOW in step.action.origin.variants,
         )
         for identity, (step, at) in found.items() if identity not in done
     ]  # fmt: skip
@@ -173,7 +173,10 @@ def _title(step: TracedStep) -> str:
     """`on Ask from Client.2` of Server.1"""
     origin, key = step.action.origin, step.action.key
     rest = [(n, show(of, v)) for n, v, of in step.labels if n in key and n != origin.node]
-    if rest and (origin.kind is Kind.HANDLER or origin.title.startswith("on ")):
+    if rest and (
+        origin.kind is Kind.HANDLER
+        or (origin.receives and origin.construct is not Construct.RECEIVE)
+    ):
         said = f"{origin.title} from {rest[0][1]}"
     else:
         named = ", ".join(f"{n} = {v}" for n, v in rest)

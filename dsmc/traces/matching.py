@@ -18,7 +18,6 @@ from dsmc.ir import system as y
 from dsmc.ir import types as t
 from dsmc.ir.faults import (
     BYZANTINE,
-    INTERRUPTED,
     MUTATE,
     OMISSIONS,
     OMIT_SEND,
@@ -27,7 +26,7 @@ from dsmc.ir.faults import (
     THROWING,
     restrict_cut,
 )
-from dsmc.ir.names import CUT_BY, SELF, own
+from dsmc.ir.names import SELF
 from dsmc.ir.simplify import simplify
 from dsmc.ir.types import Value
 from dsmc.traces.faulty import fault_in
@@ -164,9 +163,9 @@ def _split(step: TracedStep) -> tuple[Event | None, Remainder]:
     parts = [event for event in step.events if event.kind == "receive" or event.kind in STOPPING]
     first = next((e.kind for e in step.events if e.kind in ("send", "receive")), "")
     # A forged message is sent and received in the receiver's step.
-    is_forged = step.action.origin.fault == BYZANTINE and step.action.origin.title not in _CALLED
+    is_forged = step.action.origin.fault == BYZANTINE and bool(step.action.origin.receives)
     receipt = parts.pop(0) if first == "receive" or is_forged else None
-    return receipt, Remainder(tuple(parts), CUT_BY in step.action.name)
+    return receipt, Remainder(tuple(parts), step.action.origin.is_interrupted)
 
 
 def _is_part(system: y.System, event: Event, line: y.Take) -> bool:
@@ -208,7 +207,7 @@ def _affects(step: TracedStep, system: y.System, line: y.Take) -> bool:
 
 def _is_global_tick(line: y.Take, origin: y.Origin) -> bool:
     """Clocks without drift tick together, and a detector stabilises, in a step of no node."""
-    called = _CALLED.get(origin.title, origin.title)
+    called = _CALLED.get(origin.text, origin.text)
     return line.sort == "fault" and line.name == called in ("tick", "stabilise") and not origin.role
 
 
@@ -217,19 +216,17 @@ def _may_fit(line: y.Take, action: y.Action) -> bool:
     origin = action.origin
     if line.role and origin.role != line.role:
         return _is_global_tick(line, origin)
-    title = origin.title.removesuffix(INTERRUPTED)
+    title = "" if origin.labels else origin.text
     # Faults derive these variants from the node's own steps.
-    is_variant = title != origin.title or origin.fault in (MUTATE, *THROWING)
+    is_variant = origin.is_interrupted or origin.fault in (MUTATE, *THROWING)
     match line.sort:
         case "action":
-            return (origin.kind in _PLAIN or is_variant) and title.partition(", ")[0] == line.name
+            return (origin.kind in _PLAIN or is_variant) and title == line.name
         case "process":
-            name = action.name.partition(f"_{CUT_BY}")[0]
-            name, slow, _ = name.partition(f"_{own(SLOW)}")
-            is_code = origin.kind in _OF_PROCESS or is_variant or bool(slow)
-            return is_code and (not line.name or name.partition("~")[0].endswith(f".{line.name}"))
+            is_code = origin.kind in _OF_PROCESS or is_variant or y.Variant.SLOW in origin.variants
+            return is_code and line.name in ("", origin.point)
         case _:
-            names = (title, _CALLED.get(title))
+            names = () if y.Variant.UNGUARDED in origin.variants else (title, _CALLED.get(title))
             return line.name in names or (line.name == origin.fault == "duplicate")
 
 

@@ -162,6 +162,11 @@ class Step(Frozen):
     #: The events that it emits, such as `won(2)`; `won(2) at Server.2` if another node does.
     emits: tuple[str, ...] = ()
     abstract: AbstractStep | None = None
+    #: The effects that its title states.
+    stated: tuple[str, ...] = ()
+    #: Whether its node crashes during it, and the title without that remark, if the title has it.
+    is_interrupted: bool = False
+    interrupted_in: str = ""
 
 
 class Need(Frozen):

@@ -4,11 +4,11 @@ to fold.
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import product
 
 from dsmc.base.frozen import replace
+from dsmc.frontend.lower.flow.titles import LONG_BLOCK
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
@@ -18,8 +18,8 @@ from dsmc.traces.changes import HIDDEN, Values, shown
 from dsmc.traces.flows import Flow, list_flows
 from dsmc.traces.model import Change, Step, Trace
 
-#: The source text of unlabelled statements that only steer a process.
-_CONTROL_FLOW = re.compile(r"(end of )?(for|while|require) |atomic block$")
+#: The statements that only steer a process, unless they have a label.
+_CONTROL_FLOW = (y.Construct.CONTROL, y.Construct.LOOP_END)
 
 
 def find_relevant(
@@ -165,7 +165,8 @@ def _is_silent(trace: Trace, system: y.System, action: y.Action, step: Step) -> 
     effects = (step.sent, step.received, step.said, step.emits, step.fault, step.error)
     if action.origin.kind is not y.Kind.STEP or any(effects):
         return False
-    steers = _CONTROL_FLOW.match(step.title) is not None
+    steers = action.origin.construct in _CONTROL_FLOW and not action.origin.labels
+    steers |= step.title == LONG_BLOCK
     if trace.diagnosis is None and not (steers or step.incidental):
         return False
     if len(step.changes) > len(step.incidental) and not (steers and trace.diagnosis):

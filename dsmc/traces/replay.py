@@ -16,6 +16,7 @@ from dsmc.ir.show import node_name, show
 from dsmc.ir.stmt import EMIT
 from dsmc.ir.system import (
     Assertion,
+    Construct,
     Fires,
     Kind,
     NoError,
@@ -39,7 +40,7 @@ from dsmc.traces.forgery import find_forger
 from dsmc.traces.ledger import Ledger, Traffic
 from dsmc.traces.model import Change, Cut, Execution, Lane, Step, Trace
 from dsmc.traces.relevance import find_decisive, find_relevant, mark_relevance
-from dsmc.traces.titles import place, retitle, title, where
+from dsmc.traces.titles import add_title, place, where
 from dsmc.traces.why import said
 
 #: Minimisation, validation and explanation replay the same steps, and decoding one may be slow.
@@ -266,8 +267,7 @@ class _Teller:
         cut = self._cut(step)
         down, up = turned(self._system, before, after) if after is not None else ([], [])
         found = Step(
-            number, self._lane_of(step),
-            title(self._lanes, step, traffic, self._ledger.messages, cut), _sort(step),
+            number, self._lane_of(step), "", _sort(step),
             fault_in(step), shown(step.action.name), place(where(step), self._system.file),
             *_numbers(traffic),
             self._changes(step, before, after) if after is not None else (),
@@ -276,7 +276,7 @@ class _Teller:
             _said(step.events, others=self._list_delegators(step)),
             emits=self._list_emits(step.events, self._lane_of(step)),
         )  # fmt: skip
-        return replace(found, title=retitle(self._lanes, step, found, self._ledger.messages))
+        return add_title(self._lanes, step, found, traffic, self._ledger.messages)
 
     def _list_emits(self, events: Sequence[Event], lane: int | None) -> tuple[str, ...]:
         found = []
@@ -373,4 +373,6 @@ def _verdict(prop: Property) -> str:
 
 def _sort(step: TracedStep) -> str:
     origin = step.action.origin
-    return fault_in(step) or ("restart" if origin.title == "restart" else origin.kind.value)
+    return fault_in(step) or (
+        "restart" if origin.construct is Construct.RESTART else origin.kind.value
+    )

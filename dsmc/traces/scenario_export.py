@@ -21,7 +21,7 @@ from dsmc.frontend.syntax.format import format_source
 from dsmc.frontend.syntax.parser import parse
 from dsmc.frontend.typecheck.expansion import list_items
 from dsmc.ir import system as y
-from dsmc.ir.names import is_own, written
+from dsmc.ir.names import is_own
 from dsmc.ir.show import show
 from dsmc.traces.changes import apart, chosen
 from dsmc.traces.model import Change, Step, Trace
@@ -150,7 +150,7 @@ def _propose(trace: Trace, taken: TracedStep, step: Step) -> Iterator[str]:
     """Yield lines that may match a step, the most precise first."""
     origin = taken.action.origin
     node = "" if step.lane is None else trace.lanes[step.lane].name
-    title = origin.title.removeprefix("on ") if origin.title == "on start" else origin.title
+    title = "start" if origin.construct is y.Construct.START else origin.title
     if origin.kind in (y.Kind.ACTION, y.Kind.REQUEST, y.Kind.TIMEOUT) and _NAME.fullmatch(title):
         call = f"{node}.{title}".removeprefix(".")
         params = {p.name for p in taken.action.params if not is_own(p.name)} - {origin.node}
@@ -170,10 +170,8 @@ def _propose(trace: Trace, taken: TracedStep, step: Step) -> Iterator[str]:
         yield f"partition {step.cut.text}" if step.cut.pairs else "heal"
     is_environment = step.fault or origin.kind in (y.Kind.RECOVERY, y.Kind.FAULT)
     if node and not is_environment:
-        label = written(taken.action.name.rpartition(".")[2])
-        label = next(iter(re.findall(rf"^[\w.]+\.{re.escape(label)}(?=: )", title)), label)
-        if _NAME.fullmatch(label) and title.startswith(label):
-            yield f"{node} step {label}"
+        if origin.labels[:1] == (origin.point,):
+            yield f"{node} step {origin.point}"
         yield f"{node} step"
     elif is_environment:
         words = ("crash", "byzantine", "fault") if step.fault else ("restart", "tick")

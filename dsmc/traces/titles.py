@@ -2,27 +2,21 @@
 
 from __future__ import annotations
 
-import re
 from pathlib import PurePath
 
 from dsmc.backends.python.machine import Event, TracedStep
+from dsmc.base.frozen import replace
 from dsmc.base.source import COMMAND_LINE, Span
 from dsmc.ir import stmt as s
-from dsmc.ir.faults import BYZANTINE, CORRUPT, DELAY, INTERRUPTED, OMIT_RECEIVE, OMIT_SEND, STOPPING
-from dsmc.ir.names import CUT_BY, is_own, written
+from dsmc.ir.faults import BYZANTINE, CORRUPT, DELAY, OMIT_RECEIVE, OMIT_SEND, STOPPING
+from dsmc.ir.names import is_own, written
 from dsmc.ir.show import show, show_message
-from dsmc.ir.system import Kind
+from dsmc.ir.system import Construct, Kind, Origin, Variant
 from dsmc.traces.ledger import Traffic
 from dsmc.traces.model import Cut, Lane, Message, Step
 
-#: How the title of a step that takes a message begins; a label may stand before it.
-_RECEIPT = re.compile(r"([\w.]+: )?(on|receive) ")
-
-#: A statement of a process whose effects say more than its text: its label, and what follows it.
-_STATEMENT = re.compile(
-    rf"([\w.]+: )?(?:atomic(?: block| \{{.*\}})|(?:send|broadcast|reply|begin|end|refused|unknown) .*?"
-    rf"|\w+\.\w+(?:\(.*\))?)({INTERRUPTED})?"
-)
+#: The statements of a process whose effects say more than their text.
+_SUMMARISED = (Construct.ATOMIC, Construct.EFFECT, Construct.LOOP_END)
 #: A title lists effects while it stays this short.
 _LONGEST = 64
 
@@ -33,45 +27,49 @@ _LOST = {
 }  # fmt: skip
 
 
-def title(
-    lanes: tuple[Lane, ...], step: TracedStep, traffic: Traffic, messages: list[Message],
-    cut: Cut | None,
-) -> str:  # fmt: skip
-    """What happens in a step."""
-    origin = step.action.origin
-    for event in step.events:
+def add_title(
+    lanes: tuple[Lane, ...],
+    traced: TracedStep,
+    step: Step,
+    traffic: Traffic,
+    messages: list[Message],
+) -> Step:
+    """Return the step with a title that says what happens in it."""
+    origin, stated = traced.action.origin, _summarise(lanes, traced, step, messages)
+    step = replace(step, is_interrupted=origin.is_interrupted)
+    for event in traced.events:
         if event.kind == "caption":
-            return event.text.format(*map(show, event.types, event.values))
-    thrown = throws(step.events)
+            return replace(step, title=event.text.format(*map(show, event.types, event.values)))
+    thrown = throws(traced.events)
     if thrown and origin.fault:
-        return thrown
-    said = _of_the_network(lanes, step, traffic, messages, cut)
-    said = said or _of_a_node(lanes, step, traffic, messages)
-    return "; ".join(part for part in (said, thrown, _stops(step)) if part)
+        return replace(step, title=thrown)
+    if not (said := _of_the_network(lanes, traced, traffic, messages, step.cut)):
+        origin = replace(origin, text="; ".join(stated) or origin.text)
+        plain, origin = origin, _of_a_node(lanes, traced, origin, traffic, messages)
+        said = origin.title + (_detail(traced) if origin is plain else "")
+        step = replace(step, stated=stated)
+        if origin.is_interrupted:
+            others = tuple(v for v in origin.variants if v is not Variant.INTERRUPTED)
+            step = replace(step, interrupted_in=replace(origin, variants=others).title)
+    return replace(step, title="; ".join(filter(None, (said, thrown, _stops(traced)))))
 
 
-def retitle(
+def _summarise(
     lanes: tuple[Lane, ...], traced: TracedStep, step: Step, messages: list[Message]
-) -> str:
-    """The title of a step, with a block, event or send of a process replaced by what it did."""
-    written = traced.action.origin.title
-    match = _STATEMENT.fullmatch(written)
-    is_name = written.removesuffix(INTERRUPTED) in traced.action.name  # as in `rpc.resend`
-    if match is None or is_name or not step.title.startswith(written):
-        return step.title
+) -> tuple[str, ...]:
+    """Return the effects that replace the text of a block, event or send of a process."""
+    construct = traced.action.origin.construct
+    if construct not in _SUMMARISED:
+        return ()
     sent: dict[str, list[str]] = {}
     for m in (messages[number] for number in step.sent):
         if m.source == step.lane and m.copy_of is None:
             sent.setdefault(m.label, []).append(lanes[m.receiver].name)
-    effects = step.said or [f"sends {text} to {', '.join(to)}" for text, to in sent.items()]
+    effects = step.said or tuple(f"sends {text} to {', '.join(to)}" for text, to in sent.items())
     names = dict.fromkeys(one.name for one in step.changes if one.was and not one.ghost)
-    if not effects and names and written.removeprefix(match[1] or "").startswith("atomic"):
-        effects = [f"updates {', '.join(names)}"]
-    if not effects:
-        return step.title
-    what = "; ".join(effects)
-    what = what if len(what) <= _LONGEST else effects[0]
-    return f"{match[1] or ''}{what}{match[2] or ''}{step.title.removeprefix(written)}"
+    if not effects and names and construct is Construct.ATOMIC:
+        effects = (f"updates {', '.join(names)}",)
+    return effects if len("; ".join(effects)) <= _LONGEST else effects[:1]
 
 
 def throws(events: tuple[Event, ...]) -> str:
@@ -170,39 +168,37 @@ def _reordered(lanes: tuple[Lane, ...], event: Event) -> str:
 
 
 def _of_a_node(
-    lanes: tuple[Lane, ...], step: TracedStep, traffic: Traffic, messages: list[Message]
-) -> str:
-    origin = step.action.origin
+    lanes: tuple[Lane, ...],
+    step: TracedStep,
+    origin: Origin,
+    traffic: Traffic,
+    messages: list[Message],
+) -> Origin:
+    """Return the origin with a text that says what is received, from whom and how."""
     if origin.fault == "outage" and not origin.node:
-        return f"outage of {origin.role}"
-    receipt = _RECEIPT.match(origin.title)
+        return replace(origin, text=f"outage of {origin.role}")
     first = next((event.kind for event in step.events if event.kind in ("send", "receive")), "")
     is_caller = first == "send" and origin.fault != BYZANTINE  # of a synchronous handler
-    if traffic.received and receipt and not is_caller:
-        return receipt[0] + _receipt(lanes, step, messages[traffic.received[0]])
-    detail = _detail(step)
-    return f"{origin.title} ({detail})" if detail else origin.title
-
-
-def _receipt(lanes: tuple[Lane, ...], step: TracedStep, message: Message) -> str:
-    """What is received, from whom, and what is said in addition."""
-    added = step.action.origin.title.partition(", ")[2]
-    text = f"{message.label} from {lanes[message.sender].name}"
-    if step.action.origin.fault == "duplicate":
-        added = "a copy stays in flight"
-    if step.action.origin.fault == BYZANTINE:
-        added = "forged"
+    if not (traffic.received and origin.receives) or is_caller:
+        return origin
+    message = messages[traffic.received[0]]
+    verb = "receive" if origin.construct is Construct.RECEIVE else "on"
+    text = f"{verb} {message.label} from {lanes[message.sender].name}"
+    remark = {"duplicate": "a copy stays in flight", BYZANTINE: "forged"}.get(origin.fault)
     if message.source != message.sender:
-        added = f"{message.forgery} by {lanes[message.source].name}"
-    return f"{text}, {added}" if added else text
+        remark = f"{message.forgery} by {lanes[message.source].name}"
+    return (
+        replace(origin, text=f"{text}, {remark}", variants=())
+        if remark
+        else replace(origin, text=text)
+    )
 
 
 def _detail(step: TracedStep) -> str:
     """The parameters of the step that the title does not say."""
     origin = step.action.origin
-    if origin.kind is Kind.HANDLER or CUT_BY in step.action.name:
+    if origin.kind is Kind.HANDLER or origin.is_interrupted:
         return ""
     params = {p.name for p in step.action.params if not is_own(p.name)} - {origin.node}
-    return ", ".join(
-        f"{written(n)} = {show(of, value)}" for n, value, of in step.labels if n in params
-    )
+    shown = [f"{written(n)} = {show(of, value)}" for n, value, of in step.labels if n in params]
+    return f" ({', '.join(shown)})" if shown else ""

@@ -23,7 +23,7 @@ from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.evaluate import World, convert, evaluate, members, rank
 from dsmc.ir.faults import BYZANTINE
-from dsmc.ir.names import CUT_BY, MESSAGE
+from dsmc.ir.names import MESSAGE
 from dsmc.ir.ops import RangeError
 from dsmc.ir.show import show, show_message
 from dsmc.ir.system import Action, Param, System
@@ -88,7 +88,7 @@ class Explainer:
         self._lines, line = lines, lines[-1]
         found = []
         for action in self._system.actions:
-            is_variant = CUT_BY in action.name or action.origin.fault == BYZANTINE
+            is_variant = action.origin.is_interrupted or action.origin.fault == BYZANTINE
             if not is_variant and self._can_emit(action.body):
                 attempts = islice(self._execute(action), _MOST_EXECUTIONS)
                 complete = (one for one in attempts if one.emitted == len(lines))

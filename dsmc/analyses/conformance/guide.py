@@ -11,13 +11,12 @@ from dsmc.analyses.conformance.local import LocalGraphs, Vertex
 from dsmc.analyses.conformance.nodes import Local, Message
 from dsmc.analyses.conformance.timeline import Positions
 from dsmc.base.limits import poll
-from dsmc.ir.names import CUT_BY
 from dsmc.ir.system import Action
 
 
 def weigh(action: Action) -> int:
     """Return the cost of a step. A whole step and then a crash is cheaper than an interrupted one."""
-    return 1 if action.origin.kind.is_own else 5 if CUT_BY in action.name else 3
+    return 1 if action.origin.kind.is_own else 5 if action.origin.is_interrupted else 3
 
 
 class Guide:

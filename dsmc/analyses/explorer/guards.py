@@ -8,7 +8,6 @@ from itertools import product
 
 from dsmc.backends.python.machine import TracedStep
 from dsmc.base.frozen import replace
-from dsmc.frontend.lower.clocks import TICK
 from dsmc.ir import expr as x
 from dsmc.ir import names as n
 from dsmc.ir import stmt as s
@@ -16,7 +15,7 @@ from dsmc.ir.evaluate import World, evaluate
 from dsmc.ir.faults import BYZANTINE, CASCADE, DRIFT, MISCONFIGURE
 from dsmc.ir.ops import Op, RangeError
 from dsmc.ir.show import show, show_message
-from dsmc.ir.system import Action, Kind, Origin, Purpose, System
+from dsmc.ir.system import Action, Construct, Kind, Origin, Purpose, System
 from dsmc.traces.blocked import Names, choices
 from dsmc.traces.changes import find_lock, shown
 from dsmc.traces.impossible import impossible
@@ -38,8 +37,6 @@ _FLAGS = {
     "paused": ("needs the node to be paused", "needs the node to resume"),
     "starting": ("has already run", "needs `on start` to run first"),
 }
-#: Parts of the names of interrupted steps, and of steps that only set a suspicion or a constant.
-_UNLISTED = (n.CUT_BY, *map(n.own, ("suspect", "trust", "stabilise", MISCONFIGURE)))
 
 
 def list_disabled(system: System, world: World, enabled: Iterable[TracedStep]) -> list[Data]:
@@ -57,10 +54,15 @@ def list_disabled(system: System, world: World, enabled: Iterable[TracedStep]) -
 
 def _is_listed(action: Action) -> bool:
     """A handler is listed without its faulty variants and the step that only collects a vote."""
-    if any(word in action.name for word in _UNLISTED):
+    origin = action.origin
+    if (
+        origin.is_interrupted
+        or origin.construct is Construct.DETECTOR
+        or origin.fault == MISCONFIGURE
+    ):
         return False
     collects = any(isinstance(st, s.Mark) and st.text == "collected" for st in action.body)
-    is_variant = action.origin.fault or (collects and n.own("quorum") in action.name)
+    is_variant = origin.fault or (collects and origin.construct is Construct.QUORUM)
     return not (is_variant and find_receipt(action))
 
 
@@ -144,7 +146,7 @@ def explain_conjunct(
 
 
 def _is_tick(origin: Origin) -> bool:
-    return origin.fault == DRIFT or (origin.kind is Kind.RECOVERY and origin.title == TICK)
+    return origin.fault == DRIFT or origin.construct is Construct.TICK
 
 
 def _describe_implicit(system: System, origin: Origin, part: x.Expr) -> str:

@@ -16,12 +16,15 @@ from typing import Any
 
 from dsmc.base.frozen import Frozen
 from dsmc.base.limits import poll
-from dsmc.ir.system import Variable
+from dsmc.ir.system import Origin, Variable
 
 #: Fields that a search does not look at. It is given `expanded` as a part of `within`.
 _QUOTED = frozenset({"doc", "shown", "file", "expanded"})
-#: Fields that generated names imply. Checkpoints of earlier releases were labelled without them.
-_IMPLIED: dict[type, set[str]] = {Variable: {"purpose", "subject"}}
+#: Fields that names and code imply. Checkpoints of earlier releases were labelled without them.
+_IMPLIED: dict[type, set[str]] = {
+    Variable: {"purpose", "subject"},
+    Origin: {"construct", "receives", "labels", "point", "variants", "interrupted_by", "whole"},
+}
 
 
 def key_of(*values: Any) -> str:

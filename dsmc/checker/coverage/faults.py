@@ -27,7 +27,7 @@ def list_committed(action: y.Action, faults: Sequence[Fault]) -> list[Fault]:
     kinds = {"", *(told_kind(mark, mark.kind) for mark in marks if len(mark.args) == 3)}
     labels = {mark.text for mark in marks if mark.kind == origin.fault}
     if origin.fault == MUTATE:
-        labels = {origin.title.partition(",")[0].removeprefix("on ")}
+        labels = {origin.receives or origin.text}
     found = [
         fault
         for fault in faults

@@ -13,7 +13,6 @@ from dsmc.ir.faults import (
     BYZANTINE,
     CORRUPT,
     FAULTS,
-    INTERRUPTED,
     OMISSIONS,
     SLOW,
     STOPPING,
@@ -158,9 +157,8 @@ def _way(trace: Trace, number: int) -> str:
 
 def _moment(trace: Trace, step: Step) -> str:
     """When a node stops, by what it did before."""
-    during, cut, _ = step.title.partition(INTERRUPTED)
-    if cut:
-        return f"in `{during}`"
+    if step.interrupted_in:
+        return f"in `{step.interrupted_in}`"
     for earlier in reversed(trace.steps[1 : step.number]):
         if earlier.lane == step.lane:
             return f"after `{earlier.title}`"

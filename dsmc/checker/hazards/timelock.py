@@ -19,7 +19,6 @@ from dsmc.checker.hazards.sample import SAMPLE_STEPS, Sample, build_machine, is_
 from dsmc.engine.growing import LOOK
 from dsmc.engine.machine import State
 from dsmc.engine.sampling import sample_successors
-from dsmc.frontend.lower.clocks import TICK
 from dsmc.ir import expr as x
 from dsmc.ir import system as y
 from dsmc.ir import types as t
@@ -34,7 +33,7 @@ _STEPS_SHOWN = 5
 
 def list_ticks(system: y.System) -> list[y.Action]:
     """Return the steps in which time passes. Those of drifting clocks have a node as their parameter."""
-    return [action for action in system.actions if action.origin.title == TICK]
+    return [action for action in system.actions if action.origin.construct is y.Construct.TICK]
 
 
 def find_stopped_time(sample: Sample, names: Collection[str]) -> Iterator[Diagnostic]:

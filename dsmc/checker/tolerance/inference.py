@@ -11,7 +11,6 @@ from dsmc.engine.outcome import Verdict
 from dsmc.frontend.lower.build import Budget
 from dsmc.ir import system as y
 from dsmc.ir.faults import DRIFT
-from dsmc.ir.names import CUT_BY
 from dsmc.traces.model import Trace
 
 
@@ -48,7 +47,7 @@ def _count_used(lattice: Lattice, point: Point, trace: Trace) -> Point:
         next((v.name for v in Budget(axis.faults[0], set()).variables), "") for axis in lattice.axes
     ]
     is_cut = len(trace.states) < len(trace.steps)  # the last step has no resulting state
-    is_interrupted = any(CUT_BY in step.action for step in trace.steps)
+    is_interrupted = any(step.is_interrupted for step in trace.steps)
     used = list(point)
     for index, (axis, counter) in enumerate(zip(lattice.axes, counters, strict=True)):
         # A step that a crash interrupts may be enabled only by a later fault, which it never spends.

@@ -12,11 +12,12 @@ from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.access import looked_at, reads_state  # noqa: F401 (its home in earlier releases)
 from dsmc.ir.build import apply, assign, conj, internal, lit, me, read, up_of
+from dsmc.ir.faults import SLOW
 from dsmc.ir.fresh import Fresh
 from dsmc.ir.names import BUDGET, FROM, SELF, TO, own
 from dsmc.ir.ops import Op
 from dsmc.ir.protocol import Fault, Program, Step
-from dsmc.ir.system import LOST, Action, Fairness, Kind, Param, Purpose, Variable
+from dsmc.ir.system import LOST, Action, Fairness, Kind, Param, Purpose, Variable, Variant
 from dsmc.ir.total import total
 
 _Code = TypeVar("_Code", Step, Action)
@@ -34,12 +35,13 @@ def evaluate_for_errors(values: Iterable[x.Expr], fresh: Fresh) -> s.Block:
 
 def make_unfair(code: _Code, suffix: str, taken: set[str], kind: Kind = Kind.REQUEST) -> _Code:
     """A copy of a step that need never be taken."""
+    variants = (Variant.SLOW,) if suffix == SLOW else ()
     return replace(
         code,
         name=unique(f"{code.name}_{own(suffix)}", taken),
         fairness=Fairness.NONE,
         owed="",
-        origin=replace(code.origin, kind=kind),
+        origin=replace(code.origin, kind=kind, variants=(*code.origin.variants, *variants)),
     )
 
 

@@ -18,7 +18,7 @@ from dsmc.ir.faults import DRIFT
 from dsmc.ir.names import SELF, own
 from dsmc.ir.ops import Op
 from dsmc.ir.protocol import Clock, Program, Step
-from dsmc.ir.system import Fairness, Kind, Origin
+from dsmc.ir.system import Construct, Fairness, Kind, Origin
 
 _OTHER = own("other")
 TICK = "time passes"
@@ -44,7 +44,7 @@ def _alone(clock: Clock, all_: Sequence[Clock], word: str, taken: set[str]) -> S
     """A tick of one node's clock."""
     now, role = _Hand(clock, SELF), clock.role
     guard = conj(now.goes_on, *(now.may_pass(other) for other in all_))
-    origin = Origin(Kind.RECOVERY, TICK, SELF, role.name).at(clock.span)
+    origin = Origin(Kind.RECOVERY, TICK, SELF, role.name, "", Construct.TICK).at(clock.span)
     name = unique(f"{role.name}.{own(word)}", taken)
     return Step(
         name, (all_nodes(role),), None, guard, (now.tick,), Fairness.WEAK, origin, key=(SELF,)
@@ -64,7 +64,7 @@ def _together(those: Sequence[Clock], all_: Sequence[Clock], taken: set[str]) ->
     body = tuple(
         s.For(h.node.name, h.role, x.whole(h.role), (s.If(h.goes_on, (h.tick,)),)) for h in hands
     )
-    origin = Origin(Kind.RECOVERY, TICK).at(those[0].span)
+    origin = Origin(Kind.RECOVERY, TICK, construct=Construct.TICK).at(those[0].span)
     return Step(
         unique(own("tick"), taken), (), None, guard, body, Fairness.WEAK, origin
     ).at(those[0].span)  # fmt: skip

@@ -19,7 +19,7 @@ from dsmc.ir.faults import BYZANTINE
 from dsmc.ir.names import DETECTOR_STABLE, SELF, own
 from dsmc.ir.ops import Op
 from dsmc.ir.protocol import Detector, Hook, Program, RoleCode, Step
-from dsmc.ir.system import Fairness, Kind, Origin, Purpose, Storage, Variable
+from dsmc.ir.system import Construct, Fairness, Kind, Origin, Purpose, Storage, Variable
 
 _STABLE = internal(DETECTOR_STABLE, t.BOOL, x.FALSE, Purpose.DETECTOR)
 
@@ -40,7 +40,7 @@ def detectors(program: Program) -> Program:
         if program.detector is Detector.PERFECT:
             codes = tuple(map(one.trust_on_restart, codes))
     if program.detector is not Detector.PERFECT:
-        origin = Origin(Kind.RECOVERY, "stabilise")
+        origin = Origin(Kind.RECOVERY, "stabilise", construct=Construct.DETECTOR)
         accurate = program.detector is Detector.EVENTUALLY_PERFECT
         title = "makes no new mistakes" if accurate else "keeps suspecting crashed nodes"
         guard = x.negation(read(_STABLE))
@@ -89,7 +89,9 @@ class _Suspects:
             conj(condition, other, x.negation(now) if suspects else now),
             (assign(self._variable, x.Lit(suspects, t.BOOL), *keys), caption(title, self._node)),
             Fairness.NONE if wrongly else Fairness.WEAK,
-            Origin(kind, verb, SELF, self.observer.name).at(self._variable.span),
+            Origin(kind, verb, SELF, self.observer.name, "", Construct.DETECTOR).at(
+                self._variable.span
+            ),
             key=(SELF, self._node.name),
         ).at(self._variable.span)
 

@@ -248,7 +248,7 @@ class _Lowered:
         receive = edge.receive and _reading(edge.receive, reads)
         name = unique(f"{self._prefix}{self._graph.names()[number]}", self._taken)
         fairness = Fairness.NONE if edge.fault else Fairness.WEAK
-        origin = self._origin(edge)
+        origin = self._origin(point, edge)
         params = self._params()
         return Step(
             name, params, receive, guard, body, fairness, origin,
@@ -297,10 +297,20 @@ class _Lowered:
                     return (s.Mark("write", (place.value, *keys), place.base.name),)
         return ()
 
-    def _origin(self, edge: Edge) -> Origin:
+    def _origin(self, point: Point, edge: Edge) -> Origin:
         kind = Kind.HANDLER if edge.receive else Kind.TIMEOUT if edge.timeout else Kind.STEP
         kind = Kind.FAULT if edge.fault else kind
-        return Origin(kind, edge.title, SELF, self._role.name, edge.fault).at(edge.span)
+        origin = Origin(
+            kind,
+            edge.title,
+            SELF,
+            self._role.name,
+            edge.fault,
+            edge.construct,
+            edge.receives,
+            edge.labels,
+        )
+        return replace(origin, point=next(iter(point.labels), "")).at(edge.span)
 
     def _params(self) -> tuple[Param, ...]:
         params: tuple[Param, ...] = (all_nodes(self._role),)

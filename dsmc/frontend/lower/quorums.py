@@ -25,7 +25,7 @@ from dsmc.ir.names import SELF, own
 from dsmc.ir.ops import Op
 from dsmc.ir.protocol import MessageDecl, NetworkKind, Program, QuorumHandler, Step
 from dsmc.ir.simplify import simplify
-from dsmc.ir.system import Fairness, Kind, Origin, Param, Purpose, Storage
+from dsmc.ir.system import Construct, Fairness, Kind, Origin, Param, Purpose, Storage
 
 _VOTER = own("voter")
 
@@ -222,6 +222,7 @@ class _Quorum:
         step = _step(self.role, handler, f"{self.name}_{own('late')}", guard, body)
         values = (Param(v.name, v.type, x.whole(v.type)) for v in handler.pattern.same_fields)
         params = (*step.params, *values)
+        step = replace(step, origin=replace(step.origin, construct=Construct.LATE_QUORUM))
         return replace(step, params=params, receive=None, key=tuple(p.name for p in params))
 
     def count(self, message: s.Pattern) -> s.Statement:
@@ -263,8 +264,9 @@ def _step(
     role: t.Role, handler: QuorumHandler, name: str, guard: x.Expr, body: s.Block, owed: str = ""
 ) -> Step:
     """A step that takes a message: what is `owed` is that one of these steps takes it."""
-    origin = Origin(Kind.HANDLER, f"on {handler.pattern.kind}", SELF, role.name).at(handler.span)
+    kind = handler.pattern.kind
+    origin = Origin(Kind.HANDLER, f"on {kind}", SELF, role.name, "", Construct.QUORUM, kind)
     return Step(
-        name, (all_nodes(role),), handler.pattern, guard, body, Fairness.WEAK, origin,
+        name, (all_nodes(role),), handler.pattern, guard, body, Fairness.WEAK, origin.at(handler.span),
         key=(SELF, handler.pattern.sender), owed=owed,
     ).at(handler.span)  # fmt: skip

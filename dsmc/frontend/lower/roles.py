@@ -14,7 +14,7 @@ from dsmc.ir import types as t
 from dsmc.ir.fresh import Fresh, code_of
 from dsmc.ir.names import SELF, own
 from dsmc.ir.protocol import Handler, Program, RoleAction, RoleCode, Step
-from dsmc.ir.system import Fairness, Kind, Origin, Start, Variable
+from dsmc.ir.system import Construct, Fairness, Kind, Origin, Start, Variable
 
 
 def roles(program: Program) -> Program:
@@ -35,10 +35,11 @@ def roles(program: Program) -> Program:
 
 def _handler(role: t.Role, handler: Handler, taken: set[str]) -> Step:
     kind = handler.pattern.kind
-    origin = Origin(Kind.HANDLER, f"on {kind}", SELF, role.name).at(handler.span)
+    origin = Origin(Kind.HANDLER, f"on {kind}", SELF, role.name, "", Construct.HANDLER, kind)
     return Step(
         unique(f"{role.name}.{own('on')}_{kind}", taken), (all_nodes(role),), handler.pattern,
-        handler.when, handler.body, Fairness.WEAK, origin, key=(SELF, handler.pattern.sender),
+        handler.when, handler.body, Fairness.WEAK, origin.at(handler.span),
+        key=(SELF, handler.pattern.sender),
     ).at(handler.span)  # fmt: skip
 
 

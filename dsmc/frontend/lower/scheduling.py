@@ -16,7 +16,7 @@ from dsmc.ir.build import assign, me, read, status_of
 from dsmc.ir.faults import MISCONFIGURE, MUTATE
 from dsmc.ir.names import ON_START, SELF, own
 from dsmc.ir.protocol import NetworkKind, Program, Step
-from dsmc.ir.system import Fairness, Variable
+from dsmc.ir.system import Construct, Fairness, Variable
 
 
 def schedule(program: Program) -> Program:
@@ -45,9 +45,8 @@ def _start_first(program: Program, role: t.Role) -> Program:
     def constrain(step: Step) -> Step:
         if step.name == name:
             body = (assign(starting, x.FALSE, me(role)), *step.body)
-            return replace(
-                step, guard=pending, body=body, origin=replace(step.origin, title="on start")
-            )
+            origin = replace(step.origin, text="on start", construct=Construct.START)
+            return replace(step, guard=pending, body=body, origin=origin)
         network = step.receive and program.message(step.receive.kind).network
         is_code = step.origin.role == role.name and step.origin.fault != MISCONFIGURE
         if not is_code or network is NetworkKind.SYNCHRONOUS:

@@ -21,7 +21,7 @@ from dsmc.ir.faults import DRIFT
 from dsmc.ir.names import DUE, SELF, numbered, own
 from dsmc.ir.ops import Op
 from dsmc.ir.protocol import Fault, Program
-from dsmc.ir.system import Action, Fairness, Kind, Origin, Storage, Variable
+from dsmc.ir.system import Action, Construct, Fairness, Kind, Origin, Storage, Variable
 
 
 def timers(program: Program) -> Program:
@@ -30,7 +30,9 @@ def timers(program: Program) -> Program:
     if not (program.timers or timed or program.deadlines):
         return program
     time = _Time(program, [v for v in program.variables if v.name in (*program.timers, *timed)])
-    actions = [a for a in program.actions if a.origin.title != TICK] + time.ticks()
+    actions = [
+        a for a in program.actions if a.origin.construct is not Construct.TICK
+    ] + time.ticks()
     program = replace(program, actions=tuple(actions), watched=(*program.watched, *timed))
     for fault in program.faults:
         if fault.name == DRIFT and program.timers:
@@ -45,7 +47,7 @@ class _Time:
 
     def ticks(self) -> list[Action]:
         """The ticks of the clocks, extended to everything that counts down."""
-        ticks = [a for a in self._program.actions if a.origin.title == TICK]
+        ticks = [a for a in self._program.actions if a.origin.construct is Construct.TICK]
         drifting = {tick.origin.role: tick for tick in ticks if tick.origin.role}
         if self._counting and drifting:
             message = "a drifting clock cannot be combined with timers or bounded delay"
@@ -53,7 +55,9 @@ class _Time:
             help = "replace the clock with a `timer`; the fault `drift` applies to timers too"
             raise Mistakes((Diagnostic("D523", message, span, "", help),))
         if self._counting:
-            origin = Origin(Kind.RECOVERY, TICK).at(self._counting[0].span)
+            origin = Origin(Kind.RECOVERY, TICK, construct=Construct.TICK).at(
+                self._counting[0].span
+            )
             still = Action(own("tick"), (), (), x.FALSE, (), Fairness.WEAK, origin).at(origin.span)
             tick = ticks[0] if ticks else still
             guard = disj(tick.guard, *map(self._runs, self._counting))

@@ -202,7 +202,7 @@ class Process:
 
     def _stops_or_restarts(self, step: Step) -> bool:
         origin = step.action.origin
-        restarts = origin.kind is y.Kind.RECOVERY and origin.title == "restart"
+        restarts = origin.kind is y.Kind.RECOVERY and origin.construct is y.Construct.RESTART
         return origin.role == self._role.name and (step.crashes or restarts)
 
     def _note_watched(self, e: x.Expr) -> x.Expr:

@@ -16,7 +16,6 @@ from dsmc.ir import stmt as s
 from dsmc.ir import system as y
 from dsmc.ir import types as t
 from dsmc.ir.access import Read, head_of, reads, reads_state, variables_in
-from dsmc.ir.names import CUT_BY
 from dsmc.ir.total import total
 from dsmc.reduce.dead import followed_by
 from dsmc.reduce.declined import decline
@@ -65,7 +64,9 @@ class _Analysis:
         self._network, system = network, network.system
         routed = {route.channel.name for route in network.routes}.difference(system.watched)
         bags = Unnoticed(system).bags & routed
-        whole = (st for st in network.steps if not st.crashes and CUT_BY not in st.action.name)
+        whole = (
+            st for st in network.steps if not st.crashes and not st.action.origin.is_interrupted
+        )
         self._steps = [st for st in whole if st.action.name not in network.transport]
         self.senders = [
             st

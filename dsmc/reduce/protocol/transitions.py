@@ -163,7 +163,8 @@ def _list_limited(network: Network) -> list[Step]:
     return faults + [
         st
         for st in network.steps
-        if st.action.origin.kind is y.Kind.RECOVERY and st.action.origin.title == "restart"
+        if st.action.origin.kind is y.Kind.RECOVERY
+        and st.action.origin.construct is y.Construct.RESTART
     ]
 
 

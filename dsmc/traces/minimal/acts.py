@@ -6,7 +6,6 @@ from typing import TypeAlias
 
 from dsmc.backends.python.machine import TracedStep
 from dsmc.base.frozen import Frozen
-from dsmc.ir.names import CUT_BY
 from dsmc.ir.types import Role, Type, Value
 from dsmc.traces.faulty import fault_in
 
@@ -23,16 +22,14 @@ class Act(Frozen):
     labels: tuple[Label, ...]
     actor: Actor = None
     fault: str = ""
-
-    @property
-    def is_interrupted(self) -> bool:
-        """Does a crash strike in the middle of it?"""
-        return CUT_BY in self.action
+    #: Whether a crash strikes in the middle of it.
+    is_interrupted: bool = False
 
 
 def act_of(step: TracedStep) -> Act:
     """What a step does."""
-    return Act(step.action.name, step.labels, _actor(step), fault_in(step))
+    action = step.action
+    return Act(action.name, step.labels, _actor(step), fault_in(step), action.origin.is_interrupted)
 
 
 def _actor(step: TracedStep) -> Actor:

@@ -93,7 +93,7 @@ def view_step(trace: Trace, step: Step) -> Data:
         "lane": step.lane,
         "title": step.title,
         "fault": bool(step.fault or step.error),
-        "effects": [effect for effect in effects if not words.is_in_title(step, effect)],
+        "effects": [effect for effect in effects if effect not in step.stated],
         "crashed": step.crashed,
         "restarted": step.restarted,
         "partition": step.cut and step.cut.text,

@@ -44,7 +44,7 @@ def describe_step(trace: Trace, step: Step) -> Iterator[Caption]:
     lost = [n for n in step.lost if trace.message(n).sent != step.number]
     title = "initial state" if not step.number and step.title == "start" else step.title
     yield Caption(title, Style(RED if step.fault else INK, bold=True), (*earlier, *forged, *lost))
-    if events := [event for event in step.said if not words.is_in_title(step, event)]:
+    if events := [event for event in step.said if event not in step.stated]:
         yield Caption("; ".join(events), Style(PURPLE))
     yield from (Caption(m, Style(RED if step.fault else GREEN)) for m in words.marks(trace, step))
     if not step.number:
@@ -104,7 +104,7 @@ def describe_traffic(trace: Trace, step: Step) -> Iterator[Caption]:
         ends = [(words.who(trace, m.receiver), _FATES[m.fate]) for m in messages]
         text = words.sending(trace, step, sender, label, [name for name, _ in ends])
         is_plain = not any(fate for _, fate in ends) and not step.fault
-        if ending or not (is_plain or words.is_in_title(step, text)):
+        if ending or not (is_plain or text in step.stated):
             if len({fate for _, fate in ends}) == 1:
                 text += ends[0][1].replace("(", "(all " if len(ends) > 1 else "(")
             else:

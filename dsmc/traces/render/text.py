@@ -37,7 +37,7 @@ def _step(trace: Trace, step: Step, width: int) -> list[str]:
     head = f"{step.number:>4} {mark} {name:<{width}}  {step.title}{place}"
     inside = [*step.said, *words.marks(trace, step), *_changes(trace, step)]
     inside += [*words.sends(trace, step), *words.drops(trace, step)]
-    inside = [effect for effect in inside if not words.is_in_title(step, effect)]
+    inside = [effect for effect in inside if effect not in step.stated]
     if step.error:
         inside.append(f"error: {step.error}")
     abstract = words.describe_abstract(step)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 
-from dsmc.ir.faults import BYZANTINE, INTERRUPTED
+from dsmc.ir.faults import BYZANTINE
 from dsmc.traces.model import Change, Message, Step, Trace
 
 ARROW = "→"
@@ -15,12 +15,6 @@ def summarise(doc: str) -> str:
     """The first sentence of a doc comment, on one line."""
     paragraph = " ".join(doc.strip().split("\n\n")[0].split())
     return re.split(r"(?<=[.!?])(?<!\b\w\.\w\.)(?<!\bal\.) (?=[A-Z`])", paragraph)[0]
-
-
-def is_in_title(step: Step, effect: str) -> bool:
-    """Does the title of a step already state this effect?"""
-    parts = step.title.replace(INTERRUPTED, "").split("; ")
-    return effect in (*parts, parts[0].partition(": ")[2])
 
 
 def who(trace: Trace, lane: int | None) -> str:

@@ -53,7 +53,8 @@ def made_up(program: Program, decl: MessageDecl, step: Step) -> list[Action]:
     params = (step.params[0], by, *said, *step.params[1:])
     told = tuple(mark(what, decl, program, sender, me, fields) for what in ("send", "receive"))
     action = receiving(step, params, sender, fields, disj(*lies), told)
-    origin = replace(action.origin, kind=Kind.FAULT, fault=BYZANTINE)
+    whole = action.origin.whole and f"{action.origin.whole}_{own('made_up')}"
+    origin = replace(action.origin, kind=Kind.FAULT, fault=BYZANTINE, whole=whole)
     return [replace(
         action, name=f"{step.name}_{own('made_up')}", origin=origin, fairness=Fairness.NONE, key=(), owed=""
     )]  # fmt: skip

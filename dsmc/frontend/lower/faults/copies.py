@@ -136,7 +136,8 @@ def _again(action: Action, fault: Fault, holding: set[str], taken: set[str]) -> 
         return []
     copied = s.Mark("duplicate", received[0].args)
     body = (copied, *(st for st in action.body if st not in less))
-    origin = replace(action.origin, kind=Kind.FAULT, fault="duplicate")
+    whole = action.origin.whole and f"{action.origin.whole}_{own('again')}"
+    origin = replace(action.origin, kind=Kind.FAULT, fault="duplicate", whole=whole)
     name = unique(f"{action.name}_{own('again')}", taken)
     return [replace(action, name=name, body=body, origin=origin, fairness=Fairness.NONE)]
 

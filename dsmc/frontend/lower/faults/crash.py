@@ -31,13 +31,23 @@ from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.build import apply, assign, conj, lit, me, quantify, read, status_of, up_of
-from dsmc.ir.faults import BYZANTINE, CASCADE, FAULTS, FROM_START, INTERRUPTED, STOPPING
+from dsmc.ir.faults import BYZANTINE, CASCADE, FAULTS, FROM_START, STOPPING
 from dsmc.ir.fresh import Fresh, code_of
 from dsmc.ir.history import RECOVERED
 from dsmc.ir.names import CUT_BY, SELF, TO, own
 from dsmc.ir.ops import Op
 from dsmc.ir.protocol import Fault, Hook, Program, RoleCode, Step
-from dsmc.ir.system import LOST, Fairness, Kind, Origin, Param, Storage, Variable
+from dsmc.ir.system import (
+    LOST,
+    Construct,
+    Fairness,
+    Kind,
+    Origin,
+    Param,
+    Storage,
+    Variable,
+    Variant,
+)
 
 _TITLES = {"outage": "outage", BYZANTINE: "turns byzantine"}
 #: Each node that an outage stops.
@@ -242,10 +252,6 @@ class _Crashing:
 
     # ------------------------------------------------------------ steps
 
-    def _origin(self, fault: _Fault, title: str, node: str) -> Origin:
-        name = fault.fault.name
-        return Origin(Kind.FAULT, title, node, self._role.name, name).at(fault.fault.span)
-
     def _fault_step(self, fault: _Fault) -> Step:
         outage = fault.fault.name == "outage"
         node = x.Local(_NODE, self._role)
@@ -253,10 +259,12 @@ class _Crashing:
         someone = x.Fold(x.Quantifier.EXISTS, (binder,), read(self._up, node), t.BOOL)
         up = someone if outage else read(self._up, me(self._role))
         name = unique(f"{self._role.name}.{own(fault.fault.name)}", self._taken)
+        acting = "" if outage else SELF
+        origin = Origin(Kind.FAULT, fault.title, acting, self._role.name, fault.fault.name)
         return Step(
             name, () if outage else (all_nodes(self._role),),
             None, conj(fault.budget.left, up, fault.fault.when), self._fails(fault), Fairness.NONE,
-            self._origin(fault, fault.title, "" if outage else SELF),
+            origin.at(fault.fault.span),
         ).at(fault.fault.span)  # fmt: skip
 
     def _restart_step(self) -> Step:
@@ -269,7 +277,9 @@ class _Crashing:
         events = (_event(RECOVERED, node),) if observed else ()
         body = (assign(self._up, x.TRUE, node), *events, *hooks)
         place = next((hook.span for hook in self._code.on_restart), self._code.span)
-        origin = Origin(Kind.RECOVERY, "restart", SELF, self._role.name).at(place)
+        origin = Origin(Kind.RECOVERY, "restart", SELF, self._role.name, "", Construct.RESTART).at(
+            place
+        )
         return Step(
             f"{self._role.name}.{own('comes_back')}", (all_nodes(self._role),), None, conj(down, *gone),
             body, Fairness.WEAK, origin, key=(SELF,),
@@ -312,11 +322,11 @@ class _Crashing:
         if not stops_in(cut):
             return None
         body = self._tried.stopped(cut, failing) if refused_later(cut) else stopped(cut, failing)
-        origin = self._origin(fault, step.origin.title + INTERRUPTED, SELF)
+        origin = step.origin.vary(Variant.INTERRUPTED, fault.fault.name)
         return replace(
             step, name=unique(f"{step.name}_{CUT_BY}_{fault.fault.name}", self._taken),
             guard=conj(fault.budget.left, step.guard), body=body,
-            fairness=Fairness.NONE, origin=origin.at(step.origin.span),
+            fairness=Fairness.NONE, origin=replace(origin, interrupted_by=origin.fault, whole=step.name),
         )  # fmt: skip
 
 

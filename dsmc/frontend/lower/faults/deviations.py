@@ -17,7 +17,7 @@ from dsmc.ir.faults import MISCONFIGURE, MUTATE
 from dsmc.ir.names import CONFIGURED, SELF, own
 from dsmc.ir.ops import Op
 from dsmc.ir.protocol import Fault, NetworkKind, Program, Step
-from dsmc.ir.system import Action, Fairness, Kind, Origin, Param
+from dsmc.ir.system import Action, Construct, Fairness, Kind, Origin, Param, Variant
 
 _Code = TypeVar("_Code", Step, Action)
 
@@ -36,14 +36,13 @@ def _mutate(program: Program, fault: Fault, budget: Budget) -> Program:
     taken = names_of((*program.steps, *program.actions))
 
     def ignore_guard(code: _Code) -> _Code:
-        title = f"{code.origin.title}, ignoring its guard"
         return replace(
             code,
             name=unique(f"{code.name}_{own(MUTATE)}", taken),
             guard=conj(budget.left, x.negation(code.guard), fault.when),
             body=(*budget.spend, *code.body),
             fairness=Fairness.NONE,
-            origin=replace(code.origin, kind=Kind.FAULT, fault=MUTATE, title=title),
+            origin=code.origin.vary(Variant.UNGUARDED, MUTATE),
         )
 
     if fault.role is None:
@@ -51,10 +50,9 @@ def _mutate(program: Program, fault: Fault, budget: Budget) -> Program:
         return replace(program, actions=(*program.actions, *actions))
     role, steps = fault.role.name, list(program.steps)
     for step in program.steps:
-        handles = (
-            step.name.startswith(f"{role}.{own('on')}_")
-            and step.origin.title == f"on {fault.label}"
-        )
+        origin = step.origin
+        is_handler = origin.construct is Construct.HANDLER and not origin.variants
+        handles = is_handler and (origin.role, origin.receives) == (role, fault.label)
         if handles and program.message(fault.label).network is NetworkKind.SYNCHRONOUS:
             message = "the handler of a synchronous message cannot be mutated"
             raise Mistakes((Diagnostic("D405", message, fault.span, "", "use another network"),))

@@ -10,7 +10,7 @@ from __future__ import annotations
 from dsmc.base.frozen import Frozen, replace
 from dsmc.frontend.lower.flow import loops, mutexes
 from dsmc.frontend.lower.flow.graph import DONE, THROWN, Edge, Graph, Point
-from dsmc.frontend.lower.flow.titles import title, unlabelled
+from dsmc.frontend.lower.flow.titles import classify, title, unlabelled
 from dsmc.frontend.lower.procs import atomic
 from dsmc.frontend.lower.quorums import Collection, grouped_type, said_type, select, store
 from dsmc.ir import expr as x
@@ -21,7 +21,7 @@ from dsmc.ir.faults import FAULTS
 from dsmc.ir.names import SELF, numbered
 from dsmc.ir.protocol import Program
 from dsmc.ir.simplify import simplify
-from dsmc.ir.system import Purpose
+from dsmc.ir.system import Construct, Purpose
 from dsmc.ir.types import BOOL, Type
 
 #: Events that belong to the step before them.
@@ -105,8 +105,10 @@ class Builder:
         return len(self.graph.points) - 1
 
     def _edge(self, at: int, statement: s.Statement | s.Arm | s.Collect, edge: Edge) -> None:
-        named = edge.title or title(statement)
-        self.graph.points[at].steps.append(replace(edge, title=named).at(statement.span))
+        if edge.construct is Construct.OTHER and not edge.fault:
+            edge = replace(edge, construct=classify(statement))
+        edge = replace(edge, title=edge.title or title(statement))
+        self.graph.points[at].steps.append(edge.at(statement.span))
 
     def _one(self, statement: s.Statement, edge: Edge) -> int:
         at = self._point(statement)
@@ -183,7 +185,7 @@ class Builder:
             )
         point = self.graph.points[self.graph.resolve(first)]
         point.labels.append(statement.label)
-        point.steps = [replace(e, title=f"{statement.label}: {e.title}") for e in point.steps]
+        point.steps = [replace(e, labels=(statement.label, *e.labels)) for e in point.steps]
         return entry
 
     # ------------------------------------------------------------ jumps
@@ -274,7 +276,8 @@ class Builder:
         sets = ((statement.name, taken), (rest.name, loops.without(left, taken)))
         take = Edge(body, x.negation(empty), (s.Let(statement.name, element),), sets=sets)
         self._edge(at, statement, take)
-        self._edge(at, statement, Edge(after, empty, title=f"end of {title(statement)}"))
+        end = Edge(after, empty, title=f"end of {title(statement)}", construct=Construct.LOOP_END)
+        self._edge(at, statement, end)
 
     def _choose(
         self, statement: s.Statement, branches: tuple[s.Block, ...], after: int, context: _Context
@@ -341,7 +344,7 @@ class Builder:
                 edge = Edge(entry, timeout=True, title="timeout")
             else:
                 kept = self._bound(arm.pattern)
-                edge = Edge(entry, arm.when, (), arm.pattern, kept, f"receive {arm.pattern.kind}")
+                edge = _receiving(arm.pattern, Edge(entry, arm.when, (), arm.pattern, kept))
             self._edge(at, arm, edge)
         # Every exit clears the collections, even one that loops straight back here.
         cleared = tuple((name, default(self.graph.stored[name])) for name in sorted(point.fresh))
@@ -368,7 +371,6 @@ class Builder:
         collection = Collection(held, pattern)
         sender = x.Local(pattern.sender, pattern.sender_type)
         new, enough = collection.new_from(sender), collection.enough(statement.count, 1)
-        named = f"receive {pattern.kind}"
         waits, number = conj(new, x.negation(enough)), collection.number(1)
         more = collection.with_one(sender, statement.element)
         if self._program.message(pattern.kind).discards_repeats:
@@ -378,8 +380,8 @@ class Builder:
         kept = tuple((name.name, name) for name in bound)
         stored = ((groups.name, store(groups, same, more)),)
         told = s.Mark("set", (number,), "collected")
-        self._edge(at, statement, Edge(at, waits, (told,), pattern, stored, named))
-        self._edge(at, statement, Edge(body, conj(new, enough), (every,), pattern, kept, named))
+        edges = [Edge(at, waits, (told,), pattern, stored)]
+        edges.append(Edge(body, conj(new, enough), (every,), pattern, kept))
         if collection.may_complete_silently(statement.count):
             every = s.Let(statement.bound, collection.all(statement.bound_type))
             complete = collection.enough(statement.count, 0)
@@ -387,7 +389,14 @@ class Builder:
             if same:
                 picks = (s.Pick(name.name, name.type, x.whole(name.type)) for name in same)
                 complete, late = x.TRUE, (*picks, s.Require(complete), every)
-            self._edge(at, statement, Edge(body, complete, late, None, kept, named))
+            edges.append(Edge(body, complete, late, None, kept))
+        for edge in edges:
+            self._edge(at, statement, _receiving(pattern, edge))
+
+
+def _receiving(pattern: s.Pattern, edge: Edge) -> Edge:
+    kind = pattern.kind
+    return replace(edge, title=f"receive {kind}", construct=Construct.RECEIVE, receives=kind)
 
 
 def _is_within(lock: s.Lock, context: _Context) -> bool:

@@ -8,7 +8,7 @@ from dsmc.base.frozen import Node, replace
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir.build import conj
-from dsmc.ir.system import Purpose
+from dsmc.ir.system import Construct, Purpose
 from dsmc.ir.types import Type
 
 #: The point where a process has ended.
@@ -33,6 +33,10 @@ class Edge(Node):
     timeout: bool = False
     caught: int | None = None
     unwind: s.Block = ()
+    #: See `Origin`.
+    construct: Construct = Construct.OTHER
+    receives: str = ""
+    labels: tuple[str, ...] = ()
 
     def moved(self, place: Callable[[int], int]) -> Edge:
         """The step between other points."""
@@ -171,13 +175,10 @@ class Graph:
 
     def names(self) -> list[str]:
         """A name for each point: its label, or its line."""
-        found: list[str] = []
-        for number, point in enumerate(self.points):
-            name = point.labels[0] if point.labels else f"line_{point.line}"
-            name = "stopped" if number == DONE else name
-            count = sum(1 for other in found if other.partition("~")[0] == name)
-            found.append(f"{name}~{count + 1}" if count else name)
-        return found
+        names = [point.labels[0] if point.labels else f"line_{point.line}" for point in self.points]
+        names[DONE] = "stopped"
+        counts = (names[:number].count(name) for number, name in enumerate(names))
+        return [f"{name}~{n + 1}" if n else name for name, n in zip(names, counts, strict=True)]
 
 
 def _composed(first: Edge, end: Edge) -> Edge:
@@ -192,12 +193,10 @@ def _composed(first: Edge, end: Edge) -> Edge:
         if isinstance(statement, s.Let):
             known[statement.name] = x.substitute(statement.value, known)
     told = isinstance(next((st for st in end.body if not s.is_emit(st)), None), s.Event)
-    titles = (
-        (first.title, end.title)
-        if told or (first.receive or first.timeout)
-        else (end.title, first.title)
-    )
+    rivals = (first, end) if told or first.receive or first.timeout else (end, first)
+    named = next((edge for edge in rivals if edge.title or edge.labels), first)
     return replace(
         first, target=end.target, guard=conj(first.guard, x.substitute(end.guard, known)),
-        body=first.body + end.body, sets=(*first.sets, *end.sets), title=titles[0] or titles[1],
+        body=first.body + end.body, sets=(*first.sets, *end.sets), title=named.title,
+        construct=named.construct, receives=named.receives, labels=named.labels,
     )  # fmt: skip

@@ -5,9 +5,11 @@ from __future__ import annotations
 import re
 
 from dsmc.ir import stmt as s
+from dsmc.ir.system import Construct
 
 #: A longer `atomic` block is not quoted. A trace titles its step by what it did.
 _LONGEST_BLOCK = 60
+LONG_BLOCK = "atomic block"
 
 
 def title(statement: s.Statement | s.Arm | s.Collect) -> str:
@@ -15,11 +17,25 @@ def title(statement: s.Statement | s.Arm | s.Collect) -> str:
     lines = [line.split("#", 1)[0].strip() for line in _cut_body(statement).split("\n")]
     if isinstance(statement, s.Atomic):
         text = _joined(lines)
-        return text if len(text) <= _LONGEST_BLOCK else "atomic block"
+        return text if len(text) <= _LONGEST_BLOCK else LONG_BLOCK
     head = next((n for n, line in enumerate(lines, 1) if line.endswith("{")), len(lines))
     has_body = isinstance(statement, s.Arm | s.Collect) or s.blocks_of(statement)
     text = " ".join(filter(None, lines[:head] if has_body else lines)).rstrip("{").strip()
     return text.partition(" {")[0] if isinstance(statement, s.Lock) else text
+
+
+def classify(statement: s.Statement | s.Arm | s.Collect) -> Construct:
+    """Return the construct of a step that is titled by this statement."""
+    match statement:
+        case s.Atomic():
+            return Construct.ATOMIC
+        case s.Send() | s.Broadcast() | s.Event():
+            return Construct.EFFECT
+        case s.For() | s.While() | s.Require():
+            return Construct.CONTROL
+        case s.If() | s.Await() if statement.span.text.startswith("require "):
+            return Construct.CONTROL
+    return Construct.OTHER
 
 
 def unlabelled(statement: s.Labelled) -> str:
