@@ -17,6 +17,7 @@ from dsmc.checker.api import Options, Report, check, compile_job, load
 from dsmc.engine.outcome import Limits
 from dsmc.frontend.project import Overrides
 from dsmc.ir.system import System
+from tests.support import verify
 from tests.support.common import IMPATIENT
 from tests.support.tiers import (  # noqa: F401 - hooks
     pytest_addoption,
@@ -36,6 +37,7 @@ os.environ["DSMC_STRICT_REDUCTIONS"] = "1"  # no fallback may hide a defect, in 
 os.environ["DSMC_PROGRESS"] = "0"  # output must not depend on the load
 os.environ["DSMC_CACHE"] = ""  # collection and module fixtures must not use the user's cache either
 gc.set_threshold(100_000)  # most allocations are acyclic trees and states
+verify.install()
 raise_interpreter_limits()  # as the command line does for the internal functions
 
 settings.register_profile(

@@ -21,157 +21,201 @@ class Takes(enum.Enum):
     CODE = "a handler or action"
 
 
+class Trait(enum.Flag):
+    """What the rest of dsmc needs to know about a fault."""
+
+    STOPS = enum.auto()  # a node, which loses its volatile state
+    PERMANENT = enum.auto()  # the node never recovers
+    THROWS = enum.auto()  # a labelled statement
+    REMOVES = enum.auto()  # this and the next four: a message in flight
+    COPIES = enum.auto()
+    MOVES = enum.auto()
+    ALTERS = enum.auto()
+    DELAYS = enum.auto()
+    IMMEDIATE = enum.auto()  # without a condition, it can strike in the initial state
+    MONOTONE = enum.auto()  # a larger budget keeps every run
+    IN_ROUNDS = enum.auto()  # lineage-driven search supports it
+    SCRIPTED = enum.auto()  # a scenario can name it, followed by a node
+
+
 class FaultForm(Frozen):
-    """A row: what the fault takes, the words that may be added, what it means, what one and several of them
-    are called. Do runs of rounds know it (see `lineage`)?
-    """
+    """A fault's argument, modifiers, meaning, singular and plural nouns, and traits."""
 
     takes: Takes
     words: tuple[str, ...]
     doc: str
-    nouns: tuple[str, str] = ("", "")
+    nouns: tuple[str, str]
+    traits: Trait
+    #: Whether it takes groups of nodes.
     groups: bool = False
-    in_rounds: bool = False
+    #: If it needs messages in flight: what they can do, as in "none can be lost".
+    verb: str = ""
 
 
+_OF_NODE = Trait.IMMEDIATE | Trait.SCRIPTED | Trait.MONOTONE
 FAULTS: dict[str, FaultForm] = {
     "crash": FaultForm(
         Takes.ROLE,
         ("between steps",),
         "A node stops permanently and loses its volatile state.",
         ("crash", "crashes"),
-        in_rounds=True,
+        _OF_NODE | Trait.STOPS | Trait.PERMANENT | Trait.IN_ROUNDS,
     ),
     "restart": FaultForm(
         Takes.ROLE,
         ("between steps",),
         "A node stops, loses its volatile state, and recovers later.",
         ("restart", "restarts"),
-        in_rounds=True,
+        _OF_NODE | Trait.STOPS | Trait.IN_ROUNDS,
     ),
     "outage": FaultForm(
         Takes.ROLE,
         ("between steps",),
         "All nodes of a role stop at once and recover later.",
         ("outage", "outages"),
-        in_rounds=True,
+        _OF_NODE | Trait.STOPS | Trait.IN_ROUNDS,
     ),
     "lose": FaultForm(
         Takes.MESSAGE,
         (),
         "One copy of a message in flight is lost.",
         ("loss", "losses"),
-        in_rounds=True,
+        Trait.REMOVES | Trait.MONOTONE | Trait.IN_ROUNDS,
+        verb="be lost",
     ),
     "lose reply of": FaultForm(
         Takes.LABEL,
         (),
         "The labelled statement takes effect, but its caller sees a failure.",
         ("lost reply", "lost replies"),
+        Trait.THROWS | Trait.MONOTONE,
     ),
     "duplicate": FaultForm(
         Takes.MESSAGE,
         (),
         "A message in flight is delivered twice, or any number of times if the fault has no limit.",
         ("duplicate", "duplicates"),
-        in_rounds=True,
+        Trait.COPIES | Trait.MONOTONE | Trait.IN_ROUNDS,
+        verb="be duplicated",
     ),
     "reorder": FaultForm(
         Takes.MESSAGE,
         (),
         "A message overtakes earlier messages on a FIFO channel.",
         ("reordering", "reorderings"),
-        in_rounds=True,
+        Trait.MOVES | Trait.MONOTONE | Trait.IN_ROUNDS,
+        verb="be reordered",
     ),
     "partition": FaultForm(
         Takes.NOTHING,
         ("asymmetric", "heals"),
         "The nodes are split into groups that cannot exchange messages.",
         ("partition", "partitions"),
+        Trait.MONOTONE | Trait.IN_ROUNDS,
         groups=True,
-        in_rounds=True,
     ),
     "fail": FaultForm(
         Takes.LABEL,
         (),
         "The labelled statement throws instead of running.",
         ("failure", "failures"),
+        Trait.THROWS | Trait.MONOTONE,
     ),
     "omit send": FaultForm(
         Takes.ROLE,
         (),
         "A faulty node may drop any message that it sends. The limit counts faulty nodes.",
         ("send omission", "send omissions"),
+        Trait.REMOVES | Trait.MONOTONE,
+        verb="be omitted",
     ),
     "omit receive": FaultForm(
         Takes.ROLE,
         (),
         "A faulty node may drop any message instead of receiving it. The limit counts faulty nodes.",
         ("receive omission", "receive omissions"),
+        Trait.REMOVES | Trait.MONOTONE,
+        verb="be omitted",
     ),
     "flap": FaultForm(
         Takes.NOTHING,
         ("asymmetric",),
         "A partition repeatedly forms and heals, up to the limit.",
         ("flapping partition", "flapping partitions"),
+        Trait.MONOTONE | Trait.IN_ROUNDS,
         groups=True,
-        in_rounds=True,
     ),
     "slow": FaultForm(
         Takes.ROLE,
         (),
         "A node is no longer subject to fairness, so its steps may be delayed indefinitely.",
         ("slow node", "slow nodes"),
+        _OF_NODE,
     ),
     "drift": FaultForm(
         Takes.NOTHING,
         (),
         "Clocks differ by at most the limit, or timers gain or lose that many ticks in total.",
         ("clock drift", "clock drift"),
+        Trait.SCRIPTED,
     ),
     "corrupt": FaultForm(
         Takes.MESSAGE,
         (),
         "The contents of a message in flight are altered. A `signed` message is discarded instead.",
         ("corruption", "corruptions"),
+        Trait.ALTERS | Trait.MONOTONE,
+        verb="change",
     ),
     "byzantine": FaultForm(
         Takes.ROLE,
         ("forging", "replaying", "from start"),
         "A node stops following the protocol and may send any message to any node at any time.",
         ("byzantine node", "byzantine nodes"),
+        _OF_NODE | Trait.STOPS | Trait.PERMANENT,
     ),
     "pause": FaultForm(
         Takes.ROLE,
         (),
         "A node takes no steps and misses its deadlines until it resumes.",
         ("pause", "pauses"),
+        _OF_NODE,
     ),
     "delay": FaultForm(
         Takes.MESSAGE,
         (),
         "A message in flight may exceed its delay bound.",
         ("late message", "late messages"),
+        Trait.DELAYS | Trait.MONOTONE,
     ),
     "misconfigure": FaultForm(
         Takes.CONSTANT,
         (),
         "A node switches to another of the values given by `in`.",
         ("misconfiguration", "misconfigurations"),
+        Trait.SCRIPTED | Trait.MONOTONE,
     ),
     "cascade": FaultForm(
         Takes.ROLE,
         (),
         "A node crashes while more messages than `over` allows are in flight to it.",
         ("overload crash", "overload crashes"),
+        Trait.STOPS | Trait.PERMANENT | Trait.MONOTONE,
+        verb="pile up",
     ),
     "mutate": FaultForm(
         Takes.CODE,
         (),
         "A handler or action runs although its guard is false.",
         ("ignored guard", "ignored guards"),
+        Trait.MONOTONE,
     ),
 }
+
+
+def list_faults(traits: Trait) -> tuple[str, ...]:
+    """Return the names of the faults that have any of the traits."""
+    return tuple(name for name, form in FAULTS.items() if form.traits & traits)
 
 
 def separated(
@@ -201,13 +245,13 @@ def restrict_cut(
 #: The faults by which nodes lose messages: each node may lose as many as it likes.
 OMISSIONS = (OMIT_SEND, OMIT_RECEIVE) = ("omit send", "omit receive")
 #: The faults that cut nodes off from each other.
-SEPARATING = (PARTITION, FLAP) = ("partition", "flap")
+SEPARATING = tuple(name for name, form in FAULTS.items() if form.groups)
+PARTITION, FLAP = "partition", "flap"
 #: A node that says anything no longer does what its code says.
 BYZANTINE = "byzantine"
 #: Its modifiers.
 FORGING, REPLAYING, FROM_START = FAULTS[BYZANTINE].words
-#: The faults that make a labelled statement throw.
-THROWING = (FAIL, LOSE_REPLY) = ("fail", "lose reply of")
+FAIL, LOSE_REPLY = "fail", "lose reply of"
 CORRUPT = "corrupt"
 SLOW = "slow"
 DRIFT = "drift"
@@ -216,5 +260,8 @@ DELAY = "delay"
 MISCONFIGURE = "misconfigure"
 CASCADE = "cascade"
 MUTATE = "mutate"
-#: The faults that stop nodes: they forget what is volatile.
-STOPPING = ("crash", "restart", "outage", BYZANTINE, CASCADE)
+STOPPING, THROWING = list_faults(Trait.STOPS), list_faults(Trait.THROWS)
+#: The steps that a scenario names like faults: the end of a pause, and those of failure detectors.
+REACTIONS = ("resume", "suspect", "trust", "stabilise")
+#: The traits of the faults that only change which messages are in flight, or their order.
+TRANSPORT = Trait.REMOVES | Trait.COPIES | Trait.MOVES

@@ -48,7 +48,7 @@ def without_losses(system: y.System) -> y.System:
         decline("late", reason, loss.origin.span)
     # Later analyses know by its origin that a crash interrupts a delivery.
     origins = {
-        action: twin.origin
+        action: replace(twin.origin, whole=action.origin.whole)
         for action, twin in twins.items()
         if twin in left_out and twin.origin.fault in STOPPING
     }

@@ -15,6 +15,7 @@ from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
 from dsmc.ir import temporal as f
+from dsmc.ir.faults import Trait, list_faults
 from dsmc.reduce.protocol.result import Rewriting
 from dsmc.reduce.symmetry.detect import find_group, symmetry
 from dsmc.reduce.symmetry.permute import (
@@ -131,5 +132,7 @@ def discard_dead_fairly(source: y.System, system: y.System) -> Discarded | None:
 
 def _has_endless_fault(system: y.System) -> bool:
     budgets = y.Purpose.BUDGET.select(system.variables).keys()
-    faults = (a for a in system.actions if a.origin.fault in ("duplicate", "reorder"))
+    faults = (
+        a for a in system.actions if a.origin.fault in list_faults(Trait.COPIES | Trait.MOVES)
+    )
     return any(budgets.isdisjoint(s.assigned(action.body)) for action in faults)

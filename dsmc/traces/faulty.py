@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from dsmc.backends.python.machine import TracedStep
-from dsmc.ir.faults import STOPPING
+from dsmc.ir.faults import STOPPING, THROWING
 
-_INSIDE = frozenset({"fail", "lose reply of", *STOPPING})
+_INSIDE = frozenset({*THROWING, *STOPPING})
 
 
 def fault_in(step: TracedStep) -> str:

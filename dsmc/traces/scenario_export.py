@@ -21,6 +21,7 @@ from dsmc.frontend.syntax.format import format_source
 from dsmc.frontend.syntax.parser import parse
 from dsmc.frontend.typecheck.expansion import list_items
 from dsmc.ir import system as y
+from dsmc.ir.faults import REACTIONS, STOPPING, Trait, list_faults
 from dsmc.ir.names import is_own
 from dsmc.ir.show import show
 from dsmc.traces.changes import apart, chosen
@@ -36,7 +37,7 @@ _REVIEW = (
 )
 
 #: Steps that a scenario calls by their title.
-_STEP_WORDS = ("pause", "resume", "drift", "misconfigure", "suspect", "trust", "stabilise")
+_STEP_WORDS = {*list_faults(Trait.SCRIPTED), *REACTIONS} - {*STOPPING}
 
 
 def export_scenario(job: Job, trace: Trace, spec_path: str) -> str:
@@ -164,7 +165,7 @@ def _propose(trace: Trace, taken: TracedStep, step: Step) -> Iterator[str]:
                 if event.kind == "receive":
                     yield f"{receiver} on {text} from {sender}"
                 else:
-                    word = "corrupt" if origin.fault == "corrupt" else event.kind
+                    word = origin.fault if origin.fault in list_faults(Trait.ALTERS) else event.kind
                     yield f"{word} {text} from {sender} to {receiver}"
     if step.cut is not None and (step.cut.groups or not step.cut.pairs):
         yield f"partition {step.cut.text}" if step.cut.pairs else "heal"

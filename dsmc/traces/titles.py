@@ -46,8 +46,8 @@ def add_title(
     if not (said := _of_the_network(lanes, traced, traffic, messages, step.cut)):
         origin = replace(origin, text="; ".join(stated) or origin.text)
         plain, origin = origin, _of_a_node(lanes, traced, origin, traffic, messages)
-        said = origin.title + (_detail(traced) if origin is plain else "")
-        step = replace(step, stated=stated)
+        detail = _detail(traced) if origin is plain else ""  # it qualifies the last effect
+        said, step = origin.title + detail, replace(step, stated=stated[:-1] if detail else stated)
         if origin.is_interrupted:
             others = tuple(v for v in origin.variants if v is not Variant.INTERRUPTED)
             step = replace(step, interrupted_in=replace(origin, variants=others).title)

@@ -13,7 +13,7 @@ from dsmc.backends.acting import labels
 from dsmc.backends.python.machine import PythonMachine, RawStep
 from dsmc.engine.machine import State
 from dsmc.ir import types as t
-from dsmc.ir.faults import OMISSIONS
+from dsmc.ir.faults import Trait, list_faults
 from dsmc.ir.names import PLACE
 from dsmc.ir.ops import RangeError
 from dsmc.ir.system import Action, Kind
@@ -92,7 +92,7 @@ class Moves:
     def _only_discards(self, action: Action) -> bool:
         """Is it the loss of a message that may just as well stay in flight?"""
         domain = action.params[0].domain if action.params else None
-        is_loss = action.origin.fault in ("lose", *OMISSIONS) and not action.origin.node
+        is_loss = action.origin.fault in list_faults(Trait.REMOVES) and not action.origin.node
         return is_loss and getattr(domain, "name", "") in self._bags.values()
 
     def list_starts(self) -> Iterator[Point]:

@@ -20,7 +20,13 @@ from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.access import looked_at
 from dsmc.ir.build import conj, internal, narrowed, read
-from dsmc.ir.faults import CASCADE, DELAY, OMISSIONS
+from dsmc.ir.faults import (
+    BYZANTINE,
+    STOPPING,
+    TRANSPORT,
+    Trait,
+    list_faults,
+)
 from dsmc.ir.names import CUT, MESSAGE, own
 from dsmc.ir.ops import Op
 from dsmc.ir.protocol import NetworkKind, Program
@@ -30,8 +36,8 @@ from dsmc.ir.system import Action, Purpose, Storage, System
 POST = "post"
 #: The variable that says which node takes the steps.
 ACTING = own("acting")
-_CRASHES = ("crash", "restart", "outage", CASCADE)
-_COVERED_BY_INBOX = ("lose", "duplicate", "reorder", DELAY, *OMISSIONS)
+_CRASHES = set(STOPPING) - {BYZANTINE}
+_COVERED_BY_INBOX = list_faults(TRANSPORT | Trait.DELAYS)
 
 
 class SlicedAction(NamedTuple):

@@ -11,12 +11,12 @@ from dsmc.checker.results import Result
 from dsmc.engine.outcome import Verdict
 from dsmc.ir.faults import (
     BYZANTINE,
-    CORRUPT,
     FAULTS,
-    OMISSIONS,
     SLOW,
     STOPPING,
     THROWING,
+    Trait,
+    list_faults,
 )
 from dsmc.ir.show import show
 from dsmc.traces.model import Need, Step, Trace
@@ -24,7 +24,7 @@ from dsmc.traces.titles import throws
 
 #: What a node is after a fault that does not stop it.
 _TURNED = {BYZANTINE: "byzantine", SLOW: "slow"}
-_LOSSES = ("lose", CORRUPT, *OMISSIONS)
+_LOSSES = list_faults(Trait.REMOVES | Trait.ALTERS)
 #: There may be faults, but the run has none.
 NO_FAULT = Need("", (), 0, Verdict.VIOLATED.value, "needs no fault")
 

@@ -13,11 +13,9 @@ from dsmc.checker.hazards.sample import Sample
 from dsmc.checker.hazards.searches import Searches
 from dsmc.frontend.lower import lower
 from dsmc.ir import expr as x
-from dsmc.ir.faults import DRIFT, FAULTS, PAUSE, SLOW, Takes
+from dsmc.ir.faults import DRIFT, FAULTS, Takes, Trait, list_faults
 from dsmc.ir.protocol import Fault, NetworkKind, Program
 
-#: Without a condition or a state constraint, these can strike a node in the initial state.
-_IMMEDIATE = ("crash", "restart", "outage", "byzantine", PAUSE, SLOW)
 _REASONS = {
     Takes.MESSAGE: "no message that it could affect is ever in flight",
     Takes.LABEL: "no step runs the labelled statement",
@@ -28,11 +26,12 @@ _REASONS = {
 def list_doubtful(program: Program) -> list[Fault]:
     """Return the faults that do not obviously occur. The drift of clocks is no step of its own."""
     has_clocks = any(code.clocks for code in program.codes)
+    immediate = list_faults(Trait.IMMEDIATE)
     return [
         fault
         for fault in program.faults
         if fault.limit != 0
-        and not (fault.name in _IMMEDIATE and fault.when == program.within == x.TRUE)
+        and not (fault.name in immediate and fault.when == program.within == x.TRUE)
         and not (fault.name == DRIFT and has_clocks)
     ]
 

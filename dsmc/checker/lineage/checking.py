@@ -30,7 +30,7 @@ from dsmc.ir import stmt as s
 from dsmc.ir import system as y
 from dsmc.ir.access import find_observed_channels
 from dsmc.ir.expr import TRUE
-from dsmc.ir.faults import FAULTS
+from dsmc.ir.faults import FAULTS, Trait, list_faults
 from dsmc.ir.protocol import Program
 from dsmc.ir.system import System
 from dsmc.smt.solving import Clock, GaveUp
@@ -81,7 +81,8 @@ def _unfit(system: System) -> str:
     """What of a spec has no meaning in runs of rounds."""
     marks = (st for a in system.actions for st in s.walk(a.body) if isinstance(st, s.Mark))
     told = (*(m.kind for m in marks), *(a.origin.fault for a in system.actions))
-    unknown = next((name for name in told if name in FAULTS and not FAULTS[name].in_rounds), "")
+    unsupported = FAULTS.keys() - list_faults(Trait.IN_ROUNDS)
+    unknown = next((name for name in told if name in unsupported), "")
     if unknown:
         return f"fault `{unknown}`"
     if y.Purpose.DETECTOR.select(system.variables):

@@ -12,6 +12,7 @@ from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.evaluate import evaluate, members, sort_key
+from dsmc.ir.faults import STOPPING
 from dsmc.ir.names import MESSAGE
 from dsmc.ir.system import Action, Kind, Param, Purpose
 
@@ -97,9 +98,7 @@ class Possible:
 def is_cut(action: Action) -> bool:
     """Is it a step in the middle of which a node stops? Here nodes stop between rounds."""
     told = (st for st in s.walk(action.body) if isinstance(st, s.Mark))
-    return action.origin.kind is Kind.FAULT and any(
-        st.kind in ("crash", "restart", "outage") for st in told
-    )
+    return action.origin.kind is Kind.FAULT and any(st.kind in STOPPING for st in told)
 
 
 def channel_of(channels: Sequence[str], action: Action) -> str:

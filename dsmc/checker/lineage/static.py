@@ -8,6 +8,7 @@ from dsmc.checker.lineage.facts import Fact
 from dsmc.checker.lineage.gates import Gate, Names
 from dsmc.checker.lineage.slots import Slot, Slots
 from dsmc.checker.lineage.writes import Writing
+from dsmc.ir.faults import TRANSPORT, list_faults
 from dsmc.ir.system import Action
 
 
@@ -57,4 +58,4 @@ class Static:
         return [a for a in gate.actions if not self._is_of_message(a)]
 
     def _is_of_message(self, action: Action) -> bool:
-        return action.origin.fault in ("lose", "duplicate", "reorder") and not action.origin.node
+        return action.origin.fault in list_faults(TRANSPORT) and not action.origin.node

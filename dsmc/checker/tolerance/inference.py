@@ -10,7 +10,7 @@ from dsmc.checker.tolerance.lattice import Axis, Lattice, Point
 from dsmc.engine.outcome import Verdict
 from dsmc.frontend.lower.build import Budget
 from dsmc.ir import system as y
-from dsmc.ir.faults import DRIFT
+from dsmc.ir.faults import Trait, list_faults
 from dsmc.traces.model import Trace
 
 
@@ -23,7 +23,7 @@ def is_witness(prop: y.Property) -> bool:
 
 def _is_monotone(prop: y.Property, axis: Axis) -> bool:
     """Does a run that decides the property do so at every budget that covers its faults?"""
-    return axis.kind != DRIFT and prop.name not in axis.observed_by
+    return axis.kind in list_faults(Trait.MONOTONE) and prop.name not in axis.observed_by
 
 
 def list_implied(lattice: Lattice, point: Point, result: Result) -> Iterator[Point]:

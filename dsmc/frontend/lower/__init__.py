@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import functools
 from collections.abc import Callable, Iterator
 
 from dsmc.base.frozen import Node, replace
@@ -58,9 +59,12 @@ PASSES: tuple[Pass, ...] = (
 def lower(program: Program, passes: tuple[Pass, ...] | None = None) -> System:
     """The system of a checked spec: variables, actions and properties, nothing else. Raises `Mistakes`."""
     with limit_size("lowering it", _list_sources(program)):
-        for one in passes or PASSES:
-            program = one(program)
-        return _system(program)
+        return _system(functools.reduce(run_pass, passes or PASSES, program))
+
+
+def run_pass(program: Program, one: Pass) -> Program:
+    """Apply one pass. The tests wrap this to verify each result."""
+    return one(program)
 
 
 def _list_sources(program: Program) -> Iterator[Source]:

@@ -28,7 +28,6 @@ from dsmc.ir.faults import (
     DRIFT,
     FAULTS,
     MISCONFIGURE,
-    OMISSIONS,
     REPLAYING,
     FaultForm,
     Takes,
@@ -314,10 +313,10 @@ def check_in_flight(
         (
             Span(fault.span.source, fault.span.start, fault.span.start + len(fault.name)),
             [known[fault.message]] if fault.message else list(messages),
-            _STRIKES[fault.name],
+            FAULTS[fault.name].verb,
         )
         for fault in found
-        if fault.name in _STRIKES
+        if FAULTS[fault.name].verb
     ]
     for span, meant, what in struck:
         if meant and all(m.network is NetworkKind.SYNCHRONOUS for m in meant):
@@ -333,7 +332,3 @@ def check_in_flight(
 
 
 _QUEUE = NetworkKind.FIFO
-_STRIKES = {
-    "lose": "be lost", "duplicate": "be duplicated", "reorder": "be reordered",
-    "corrupt": "change", CASCADE: "pile up", **dict.fromkeys(OMISSIONS, "be omitted"),
-}  # fmt: skip

@@ -14,7 +14,7 @@ from dsmc.ir import expr as x
 from dsmc.ir import system as y
 from dsmc.ir import temporal as f
 from dsmc.ir import types as t
-from dsmc.ir.faults import separated
+from dsmc.ir.faults import FAULTS, REACTIONS, Takes, Trait, list_faults, separated
 from dsmc.ir.names import SELF
 from dsmc.ir.temporal import Formula
 from dsmc.ir.types import Value
@@ -150,23 +150,8 @@ def action_names(scope: Scope) -> list[str]:
 # ---------------------------------------------------------------- scenarios
 
 #: The words that begin a fault step, by what follows them.
-_NODE_FAULTS = (
-    "crash",
-    "restart",
-    "outage",
-    "byzantine",
-    "slow",
-    "pause",
-    "resume",
-    "misconfigure",
-    "drift",
-    "tick",
-    "fault",
-    "suspect",
-    "trust",
-    "stabilise",
-)
-_MESSAGE_FAULTS = ("lose", "duplicate", "reorder", "corrupt", "delay")
+_NODE_FAULTS = (*list_faults(Trait.SCRIPTED), "tick", "fault", *REACTIONS)
+_MESSAGE_FAULTS = tuple(name for name, form in FAULTS.items() if form.takes is Takes.MESSAGE)
 
 
 def _scenario(scope: Scope, node: ast.Scenario, doc: str) -> y.Property | None:

@@ -17,7 +17,7 @@ from dsmc.ir import stmt as s
 from dsmc.ir import system as y
 from dsmc.ir import types as t
 from dsmc.ir.access import head_of, of_property, reads, told, variables_in
-from dsmc.ir.faults import OMISSIONS
+from dsmc.ir.faults import TRANSPORT, Trait, list_faults
 from dsmc.ir.names import own
 from dsmc.ir.ops import Op
 from dsmc.ir.simplify import simplify
@@ -31,7 +31,7 @@ from dsmc.reduce.por.stubborn import NoOrderError
 Location: TypeAlias = tuple[object, ...]
 
 #: These faults read whole queues, so the solver is not asked about them. Only their conditions can fail.
-_TRANSPORT = ("lose", "duplicate", "reorder", "corrupt", *OMISSIONS)
+_TRANSPORT = list_faults(TRANSPORT | Trait.ALTERS)
 #: Changes in the surrogate whenever a message is received.
 _RECEIVED = x.Global(own("received"), t.BOOL)
 

@@ -19,7 +19,7 @@ from dsmc.ir import system as y
 from dsmc.ir import types as t
 from dsmc.ir.access import head_of, looked_at, of_property, reads_state
 from dsmc.ir.build import conj, fields_of, is_node_of, narrowed, picks, ranging
-from dsmc.ir.faults import OMISSIONS, STOPPING
+from dsmc.ir.faults import STOPPING, TRANSPORT, list_faults
 from dsmc.ir.names import FROM, PLACE, SELF, UP, own
 from dsmc.ir.ops import Op
 from dsmc.ir.simplify import simplify, simplify_block
@@ -27,7 +27,7 @@ from dsmc.ir.total import total
 from dsmc.reduce.protocol.formulas import evaluated, has_mark, rewrite
 
 #: Faults that remove, copy or move one message and never change its content.
-_TRANSPORT = ("lose", "duplicate", "reorder", *OMISSIONS)
+_TRANSPORT = list_faults(TRANSPORT)
 
 
 class Envelope(Frozen):

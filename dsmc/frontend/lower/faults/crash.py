@@ -31,7 +31,7 @@ from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.build import apply, assign, conj, lit, me, quantify, read, status_of, up_of
-from dsmc.ir.faults import BYZANTINE, CASCADE, FAULTS, FROM_START, STOPPING
+from dsmc.ir.faults import BYZANTINE, CASCADE, FAULTS, FROM_START, STOPPING, Trait
 from dsmc.ir.fresh import Fresh, code_of
 from dsmc.ir.history import RECOVERED
 from dsmc.ir.names import CUT_BY, SELF, TO, own
@@ -86,7 +86,7 @@ class _Fault(Frozen):
     @property
     def lasts(self) -> bool:
         """Does the node stay down for ever?"""
-        return self.fault.name in ("crash", BYZANTINE, CASCADE)
+        return Trait.PERMANENT in FAULTS[self.fault.name].traits
 
     @property
     def title(self) -> str:
