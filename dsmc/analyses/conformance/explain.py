@@ -6,6 +6,7 @@ were never sent if need be. The executions that come closest to the line say wha
 
 from __future__ import annotations
 
+import functools
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
@@ -15,18 +16,20 @@ from typing import Any, NamedTuple
 from dsmc.analyses.conformance.reading import Entry
 from dsmc.analyses.conformance.replay import Replay
 from dsmc.analyses.explorer.guards import explain_conjunct
+from dsmc.backends.limits import MAX_ROUNDS
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.limits import poll
 from dsmc.frontend.lower.network.fifo import QUEUES
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
-from dsmc.ir.evaluate import World, convert, evaluate, members, rank
+from dsmc.ir.evaluate import World, convert, evaluate, members
+from dsmc.ir.execute import Ends, Interpreter, update_variable
 from dsmc.ir.faults import BYZANTINE
 from dsmc.ir.names import MESSAGE
 from dsmc.ir.ops import RangeError
 from dsmc.ir.show import show, show_message
-from dsmc.ir.system import Action, Param, System
+from dsmc.ir.system import Action, Origin, Param, System
 from dsmc.ir.types import Value
 from dsmc.traces.titles import place
 from dsmc.traces.why import Why
@@ -38,15 +41,15 @@ NO_MESSAGE, _FALSE, _OTHER_EVENT, _OTHER_VALUE = 2, 3, 4, 20
 
 
 class _Execution(NamedTuple):
-    """A forced execution. `emitted` counts the expected lines, and `leaving` is the target of a jump."""
+    """A forced execution. `emitted` counts the expected lines."""
 
     state: dict[str, Value]
     names: dict[str, Value]
+    origin: Origin
     title: str
     obstacles: tuple[str, ...] = ()
     distance: int = 0
     emitted: int = 0
-    leaving: str | None = None
 
     def add(self, distance: int, *obstacles: str) -> _Execution:
         return self._replace(
@@ -61,10 +64,11 @@ def show_event(system: System, event: str, values: Sequence[Value | None]) -> st
     return f"{event}({', '.join(shown)})" if shown else event
 
 
-class Explainer:
+class Explainer(Interpreter[_Execution]):
     """Explains lines at the end of one run. `relaxed` is the system with unordered channels."""
 
     def __init__(self, machine: PythonMachine, relaxed: System, run: Replay) -> None:
+        super().__init__(MAX_ROUNDS)
         self._system, self._nodes = relaxed, t.NodeId(relaxed.roles)
         self._functions = {function.name: function for function in relaxed.functions}
         self._state = {v.name: t.default(v.type) for v in relaxed.variables}
@@ -90,7 +94,7 @@ class Explainer:
         for action in self._system.actions:
             is_variant = action.origin.is_interrupted or action.origin.fault == BYZANTINE
             if not is_variant and self._can_emit(action.body):
-                attempts = islice(self._execute(action), _MOST_EXECUTIONS)
+                attempts = islice(self._force(action), _MOST_EXECUTIONS)
                 complete = (one for one in attempts if one.emitted == len(lines))
                 if best := min(complete, key=lambda one: one.distance, default=None):
                     found.append((best, place(action.origin.span, self._system.file)))
@@ -111,8 +115,8 @@ class Explainer:
     def _can_emit(self, block: s.Block) -> bool:
         return any(s.is_emit(st) and st.text == self._lines[-1].event for st in s.walk(block))
 
-    def _execute(self, action: Action) -> Iterator[_Execution]:
-        start = _Execution(self._state, {}, f"`{action.origin.title}`")
+    def _force(self, action: Action) -> Iterator[_Execution]:
+        start = _Execution(self._state, {}, action.origin, f"`{action.origin.title}`")
         lets = tuple(s.Let(name, value) for name, value in action.names)
         wheres = tuple(s.Require(param.where) for param in action.params)
         # Only synchronous handlers emit for another node than the acting one.
@@ -124,11 +128,9 @@ class Explainer:
         for names in self._choose(action.params, {}):
             # A loop may be long, or endless where the guard is false.
             with suppress(RangeError, RecursionError):
-                for named in self._run(lets, start._replace(names=names), action):
+                for named in self.run(lets, start._replace(names=names)):
                     if not is_own or self._is_ours(action, named.names):
-                        yield from self._run(
-                            (*wheres, s.Require(action.guard), *action.body), named, action
-                        )
+                        yield from self.run((*wheres, s.Require(action.guard), *action.body), named)
 
     def _is_ours(self, action: Action, names: dict[str, Value]) -> bool:
         role, index = t.node_role(self._nodes, self._lines[-1].node)
@@ -176,80 +178,60 @@ class Explainer:
                 )
                 yield (0, *ends, *message[1:])
 
-    def _run(self, block: s.Block, at: _Execution, action: Action) -> Iterator[_Execution]:
+    def _evaluate(self, e: x.Expr, at: _Execution) -> Value:
+        return evaluate(e, World(self._functions, at.state), at.names)
+
+    def execute(self, statement: s.Statement, at: _Execution) -> Ends[_Execution]:
+        """A range error ends only its own path. Nothing matters after the last line."""
         poll()
-        if not block or at.leaving is not None or at.emitted == len(self._lines):
-            yield at
-            return
         with suppress(RangeError):
-            for after in self._run_statement(block[0], at, action):
-                yield from self._run(block[1:], after, action)
+            if at.emitted == len(self._lines):
+                yield at, None
+            elif isinstance(statement, s.Mark):
+                yield self._mark(statement, at), None
+            else:
+                yield from super().execute(statement, at)
 
-    def _run_statement(
-        self, statement: s.Statement, at: _Execution, action: Action
-    ) -> Iterator[_Execution]:
-        world = World(self._functions, at.state)
+    def assign(self, statement: s.Assign, at: _Execution) -> _Execution:
+        """Channels are left alone."""
+        name, value_of = statement.place.base.name, functools.partial(self._evaluate, at=at)
+        if name in self._system.channels:
+            return at
+        new = update_variable(statement.place, at.state[name], value_of(statement.value), value_of)
+        return at._replace(state={**at.state, name: new})
 
-        def value_of(e: x.Expr) -> Any:
-            return evaluate(e, world, at.names)
+    def bind(self, name: str, value: x.Expr, at: _Execution) -> _Execution:
+        """See `Interpreter`."""
+        return at._replace(names={**at.names, name: self._evaluate(value, at)})
 
-        match statement:
-            case s.Assign(target, value) if target.base.name not in self._system.channels:
-                name = target.base.name
-                new = _update(
-                    at.state[name], target.base.type, target.path, value_of(value), value_of
-                )
-                yield at._replace(state={**at.state, name: new})
-            case s.Let(name, value):
-                yield at._replace(names={**at.names, name: value_of(value)})
-            case s.Pick(name, _, domain, where):
-                for member in members(domain.type, value_of(domain)):
-                    yield self._require(
-                        where, at._replace(names={**at.names, name: member}), action
-                    )
-            case s.Require(condition):
-                yield self._require(condition, at, action)
-            case s.Choose(branches):
-                for branch in branches:
-                    yield from self._run(branch, at, action)
-            case s.If(condition, then, orelse):
-                holds = value_of(condition)
-                taken, other = (then, orelse) if holds else (orelse, then)
-                yield from self._run(taken, at, action)
-                if self._can_emit(other) or any(
-                    s.is_emit(st) or isinstance(st, s.Leave) for st in s.walk(taken)
-                ):
-                    yield from self._run(
-                        other, self._deny(condition, at, action, holds=holds), action
-                    )
-            case s.For(name, of, domain, body):
-                rounds = (
-                    (s.Let(name, x.Lit(v, of)), *body)
-                    for v in members(domain.type, value_of(domain))
-                )
-                yield from self._run(tuple(st for one in rounds for st in one), at, action)
-            case s.While(condition, body) if body and value_of(condition):
-                yield from self._run((*body, statement), at, action)
-            case s.Scoped(name, body):
-                for after in self._run(body, at, action):
-                    yield after._replace(leaving=None) if after.leaving == name else after
-            case s.Leave(name):
-                yield at._replace(leaving=name)
-            case s.Mark(s.EMIT, (node, *args), event):
-                assert isinstance(node.type, t.Role)
-                is_ours = node.type.first + value_of(node) == self._lines[-1].node
-                yield self._emit(event, [value_of(arg) for arg in args], at) if is_ours else at
-            case s.Mark("receive", args) if (
-                MESSAGE in at.names and at.title == f"`{action.origin.title}`"
-            ):
-                yield self._receive(args[2].type, tuple(map(value_of, args)), at)
-            case _:
-                yield at
+    def list_elements(self, statement: s.Pick | s.For, at: _Execution) -> list[Value]:
+        """See `Interpreter`."""
+        return list(members(statement.domain.type, self._evaluate(statement.domain, at)))
 
-    def _require(self, condition: x.Expr, at: _Execution, action: Action) -> _Execution:
+    def branch(
+        self, statement: s.If | s.While, at: _Execution
+    ) -> Iterator[tuple[bool, _Execution]]:
+        """The other branch of an `if` is forced too, where that may change what is emitted."""
+        condition = statement.condition
+        if isinstance(statement, s.While):
+            goes_on = statement.body and at.emitted < len(self._lines)
+            with suppress(RangeError):
+                yield bool(goes_on and self._evaluate(condition, at)), at
+            return
+        holds = bool(self._evaluate(condition, at))
+        yield holds, at
+        then, orelse = statement.then, statement.orelse
+        taken, other = (then, orelse) if holds else (orelse, then)
+        if self._can_emit(other) or any(
+            s.is_emit(st) or isinstance(st, s.Leave) for st in s.walk(taken)
+        ):
+            yield not holds, self._deny(condition, at) if holds else self.require(condition, at)
+
+    def require(self, condition: x.Expr, at: _Execution) -> _Execution:
+        """Each false conjunct is an obstacle, and never blocks."""
         world = World(self._functions, at.state)
         for part in x.conjuncts(condition):
-            found = explain_conjunct(self._system, action.origin, part, world, at.names)
+            found = explain_conjunct(self._system, at.origin, part, world, at.names)
             if found and not found["value"]:
                 text = f"`{found['text']}` is false" if part.span.text else found["text"]
                 at = at.add(
@@ -257,13 +239,22 @@ class Explainer:
                 )
         return at
 
-    def _deny(
-        self, condition: x.Expr, at: _Execution, action: Action, *, holds: bool
-    ) -> _Execution:
-        if not holds:
-            return self._require(condition, at, action)
+    def _deny(self, condition: x.Expr, at: _Execution) -> _Execution:
         why = Why(World(self._functions, at.state)).true(condition, at.names)
         return at.add(_FALSE, " ".join(map(str.strip, why)) or "another branch is taken")
+
+    def _mark(self, mark: s.Mark, at: _Execution) -> _Execution:
+        value_of = functools.partial(self._evaluate, at=at)
+        match mark:
+            case s.Mark(s.EMIT, (node, *args), event):
+                assert isinstance(node.type, t.Role)
+                if node.type.first + value_of(node) == self._lines[-1].node:
+                    return self._emit(event, list(map(value_of, args)), at)
+            case s.Mark("receive", args) if (
+                MESSAGE in at.names and at.title == f"`{at.origin.title}`"
+            ):
+                return self._receive(args[2].type, tuple(map(value_of, args)), at)
+        return at
 
     def _emit(self, event: str, values: Sequence[Value], at: _Execution) -> _Execution:
         line, shown = self._lines[at.emitted], show_event(self._system, event, values)
@@ -310,15 +301,3 @@ def _fits(value: Value, source: t.Type, target: t.Type) -> bool:
     if isinstance(source, t.Int) and isinstance(target, t.Int):
         return bool(target.low <= value <= target.high)
     return source == target
-
-
-def _update(old: Any, of: Any, path: Sequence[s.Step], new: Value, value_of: Any) -> Value:
-    """Return a value with the part at a path replaced."""
-    if not path:
-        return new
-    step, *rest = path
-    if isinstance(step, s.Key):
-        index, inner = rank(of.key, value_of(step.key)), of.value
-    else:
-        index, inner = step.index + 1, t.field_types(of, step.case)[step.index]
-    return (*old[:index], _update(old[index], inner, rest, new, value_of), *old[index + 1 :])

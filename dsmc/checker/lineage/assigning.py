@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+import functools
 
 from dsmc.checker.lineage.conditions import Note
 from dsmc.checker.lineage.facts import Test, equal
@@ -11,10 +11,9 @@ from dsmc.checker.lineage.reasons import Reasons
 from dsmc.checker.lineage.slots import Slot, Slots, Values
 from dsmc.checker.lineage.things import Made, Scope, Thing, exactly
 from dsmc.ir import stmt as s
-from dsmc.ir import types as t
-from dsmc.ir.evaluate import make, rank
+from dsmc.ir.evaluate import rank
+from dsmc.ir.execute import update_variable
 from dsmc.ir.expr import Expr
-from dsmc.ir.types import Value
 from dsmc.smt.monotone import TRUE, Id
 
 
@@ -32,7 +31,9 @@ class Assigning:
         if name in self._slots.budgets:
             return scope
         thing = self._reasons.thing(value, scope)
-        values = {**scope.values, name: self._updated(place, thing.value, scope)}
+        value_of = functools.partial(self._reasons.value, scope=scope)
+        updated = update_variable(place, scope.values[name], thing.value, value_of)
+        values = {**scope.values, name: updated}
         if self._slots.is_bag(name):
             return scope.wrote(values, self._messages.changed(name, value, scope, values, note))
         ranks, keys = self._keys(place, scope)
@@ -75,29 +76,6 @@ class Assigning:
             return self._reasons.all([exactly(old), exactly(thing), *exact])
 
         return {slot: Made(self._slots.value(values, slot), why)}
-
-    def _updated(self, place: s.Place, value: Value, scope: Scope) -> Value:
-        """The variable with a value at a place."""
-        old = scope.values[place.base.name]
-        return self._with(place.base.type, old, place.path, value, scope)
-
-    def _with(
-        self, of: t.Type, old: Value, path: Sequence[s.Step], value: Value, scope: Scope
-    ) -> Value:
-        if not path:
-            return value
-        step, rest = path[0], path[1:]
-        match step, of:
-            case s.Key(key), t.Map(wanted, inner):
-                at = rank(wanted, self._reasons.value(key, scope))
-                part = self._with(inner, old[at], rest, value, scope)
-                return (*old[:at], part, *old[at + 1 :])
-            case s.Part(index, case), t.Option() | t.Tuple() | t.Record() | t.Message():
-                inner = t.field_types(of, case)[index]
-                part = self._with(inner, old[index + 1], rest, value, scope)
-                return make(of, [*old[1 : index + 1], part, *old[index + 2 :]], old[0])
-            case _:
-                raise AssertionError((step, of))
 
 
 def _entry(thing: Thing, ranks: tuple[int, ...]) -> Thing:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
 
-from dsmc.base.frozen import Frozen
+from dsmc.backends.limits import MAX_ROUNDS
 from dsmc.checker.lineage.assigning import Assigning
 from dsmc.checker.lineage.conditions import Condition
 from dsmc.checker.lineage.gates import Names
@@ -15,15 +15,14 @@ from dsmc.checker.lineage.writes import without_budgets
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
-from dsmc.ir.access import looked_at
+from dsmc.ir.access import head_of, looked_at
 from dsmc.ir.evaluate import members
+from dsmc.ir.execute import Interpreter
 from dsmc.ir.expr import Expr
 from dsmc.ir.ops import Op, RangeError
 from dsmc.ir.system import Action, Param, System
 from dsmc.ir.types import Value
 from dsmc.smt.monotone import Id
-
-MAX_ROUNDS = 10_000
 
 
 class Told:
@@ -38,17 +37,11 @@ class Told:
         self.written = scope.written
 
 
-class _Now(Frozen):
-    """A point of a body: `leaving` is None where it goes on."""
-
-    scope: Scope
-    leaving: str | None = None
-
-
-class Teller:
+class Teller(Interpreter[Scope]):
     """Tells what becomes of actions."""
 
     def __init__(self, system: System, slots: Slots) -> None:
+        super().__init__(MAX_ROUNDS)
         self.reasons = self._reasons = Reasons(system, slots)
         self._assigning = Assigning(self.reasons, slots)
         self._slots = slots
@@ -70,7 +63,7 @@ class Teller:
         """The variables on which it depends what becomes of an action."""
         if action.name not in self._mentions:
             places = (st.place.base for st in s.walk(action.body) if isinstance(st, s.Assign))
-            expressions = (*_head(action), *s.all_exprs(action.body), *places)
+            expressions = (*head_of(action), *s.all_exprs(action.body), *places)
             found = looked_at(expressions, self._reasons.functions)
             self._mentions[action.name] = tuple(
                 name for name in found if name not in self._slots.budgets
@@ -101,8 +94,8 @@ class Teller:
             if not true and not free:
                 return Told(scope, False, [condition])
             (self._path if free else heads).append(condition)
-            for end in self._run(action.body, _Now(inner)) if true else ():
-                return Told(end.scope, True, heads, self._path)
+            for end in self.run(action.body, inner) if true else ():
+                return Told(end, True, heads, self._path)
         return Told(scope, False, [*heads, *self._path])
 
     def _there(self, param: Param) -> Expr:
@@ -154,88 +147,31 @@ class Teller:
             self._note(lambda: self._reasons.truth(e, scope, wanted=true), variables)
         return true
 
-    def _run(self, block: s.Block, now: _Now) -> Iterator[_Now]:
-        if not block or now.leaving is not None:
-            yield now
-            return
-        for after in self._step(block[0], now):
-            yield from self._run(block[1:], after)
+    def assign(self, statement: s.Assign, at: Scope) -> Scope:
+        """See `Interpreter`."""
+        return self._assigning.assigned(statement.place, statement.value, at, self._note)
 
-    def _inside(self, block: s.Block, now: _Now) -> Iterator[_Now]:
-        """A block whose names end with it."""
-        for after in self._run(block, now):
-            scope = after.scope
-            yield _Now(Scope(scope.values, now.scope.names, scope.written), after.leaving)
+    def bind(self, name: str, value: Expr, at: Scope) -> Scope:
+        """See `Interpreter`."""
+        return at.named(name, self._reasons.thing(value, at))
 
-    def _step(self, statement: s.Statement, now: _Now) -> Iterator[_Now]:
-        scope = now.scope
-        match statement:
-            case s.Assign(place, value):
-                yield _Now(self._assigning.assigned(place, value, scope, self._note))
-            case s.Let(name, value):
-                yield _Now(scope.named(name, self._reasons.thing(value, scope)))
-            case s.Pick(name, _, domain, where):
-                self._note(lambda: self._reasons.exact(domain, scope))
-                for element in self._members(domain, scope):
-                    inner = scope.named(name, Known(element))
-                    if self._tested(where, inner):
-                        yield _Now(inner)
-            case s.Choose(branches):
-                for branch in branches:
-                    yield from self._inside(branch, now)
-            case s.If(condition, then, orelse):
-                true = self._tested(condition, scope, _touched(statement))
-                yield from self._inside(then if true else orelse, now)
-            case s.For(name, _, domain, body):
-                self._note(lambda: self._reasons.exact(domain, scope), _touched(statement))
-                yield from self._loop(name, self._members(domain, scope), body, now)
-            case s.While(condition, body):
-                yield from self._rounds(condition, body, now, _touched(statement))
-            case s.Require(condition):
-                if self._tested(condition, scope):
-                    yield now
-            case s.Scoped(name, body):
-                for after in self._inside(body, now):
-                    yield _Now(after.scope, None if after.leaving == name else after.leaving)
-            case s.Leave(name):
-                yield _Now(scope, name)
-            case s.Mark() | s.Assert():
-                yield now
-            case _:
-                raise AssertionError(statement)
+    def list_elements(self, statement: s.Pick | s.For, at: Scope) -> list[Value]:
+        """The path depends on the exact value of the domain."""
+        domain = statement.domain
+        self._note(lambda: self._reasons.exact(domain, at), _touched(statement))
+        return list(dict.fromkeys(members(domain.type, self._reasons.value(domain, at))))
 
-    def _members(self, domain: Expr, scope: Scope) -> list[Value]:
-        whole = self._reasons.value(domain, scope)
-        return list(dict.fromkeys(members(domain.type, whole)))
+    def require(self, condition: Expr, at: Scope) -> Scope | None:
+        """See `Interpreter`."""
+        return at if self._tested(condition, at) else None
 
-    def _loop(self, name: str, elements: list[Value], body: s.Block, now: _Now) -> Iterator[_Now]:
-        if not elements or now.leaving is not None:
-            yield now
-            return
-        named = _Now(now.scope.named(name, Known(elements[0])))
-        for after in self._inside(body, named):
-            scope = after.scope
-            kept = Scope(scope.values, now.scope.names, scope.written)
-            yield from self._loop(name, elements[1:], body, _Now(kept, after.leaving))
+    def branch(self, statement: s.If | s.While, at: Scope) -> Iterator[tuple[bool, Scope]]:
+        """See `Interpreter`."""
+        yield self._tested(statement.condition, at, _touched(statement)), at
 
-    def _rounds(
-        self, condition: Expr, body: s.Block, now: _Now, touched: frozenset[str] | None,
-        count: int = 0,
-    ) -> Iterator[_Now]:  # fmt: skip
-        if count > MAX_ROUNDS:
-            raise RangeError("the loop does not end")
-        if now.leaving is not None or not self._tested(condition, now.scope, touched):
-            yield now
-            return
-        for after in self._inside(body, now):
-            yield from self._rounds(condition, body, after, touched, count + 1)
-
-
-def _head(action: Action) -> Iterator[Expr]:
-    for param in action.params:
-        yield from (param.domain, param.where)
-    yield from (value for _, value in action.names)
-    yield action.guard
+    def end_block(self, before: Scope, after: Scope) -> Scope:
+        """See `Interpreter`."""
+        return after.only(before.names)
 
 
 def _touched(statement: s.Statement) -> frozenset[str] | None:
