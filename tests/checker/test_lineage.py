@@ -366,6 +366,28 @@ def test_work_is_left_only_where_a_choice_changes_something(lowered: Lowered) ->
     assert_broken(lowered(CHOICES, "lose"), "never", 4, 4, faults=1)
 
 
+REPEATS = """
+spec repeats
+message Go
+message Check
+role A { start { send Go to B.1; send Check to C.1 } }
+role C { on Check { send Check to B.1 } }
+role B {
+  var q: seq<0..1, 2> = [1, 1]
+  var n: 0..2 = 0
+  var got: bool = false
+  var ok: bool = true
+  on Go { got := true }
+  on Check { for v in q { n += v }; if n == 2 { ok := got } }
+}
+quiescent fine { B.1.ok }
+"""
+
+
+def test_a_loop_visits_equal_elements_of_a_sequence(lowered: Lowered) -> None:
+    assert_broken(lowered(REPEATS, "lose at most 1"), "fine", 4, 4, faults=1)
+
+
 def is_fixed(action: Action) -> bool:
     """Do the choices of its parameters not depend on the state?"""
     parts = (e for p in action.params for e in (p.domain, p.where))

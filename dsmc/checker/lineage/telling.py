@@ -159,7 +159,8 @@ class Teller(Interpreter[Scope]):
         """The path depends on the exact value of the domain."""
         domain = statement.domain
         self._note(lambda: self._reasons.exact(domain, at), _touched(statement))
-        return list(dict.fromkeys(members(domain.type, self._reasons.value(domain, at))))
+        elements = members(domain.type, self._reasons.value(domain, at))
+        return list(dict.fromkeys(elements) if isinstance(statement, s.Pick) else elements)
 
     def require(self, condition: Expr, at: Scope) -> Scope | None:
         """See `Interpreter`."""
