@@ -121,8 +121,8 @@ def _step_to(
 ) -> TracedStep:
     """The step between two states; if it is owed to somebody, the one that is."""
     known, key = _replayed.setdefault(machine, {}), (here, there, owed)
-    for step in [known[key]] if key in known else machine.steps_from(here):
-        if step.target == there and owed in (None, step.owed):
+    for step in [known[key]] if key in known else machine.list_steps_between(here, there):
+        if owed in (None, step.owed):
             known[key] = step
             return step
     raise ReplayError("no step leads from one state of the run to the next")
