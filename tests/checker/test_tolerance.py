@@ -12,7 +12,7 @@ from dsmc.checker.tolerance.search import find_tolerance
 from dsmc.engine.outcome import Limits, Verdict
 from dsmc.engine.search import time_limit
 from dsmc.frontend.project import Overrides
-from dsmc.ir.faults import FAULTS
+from dsmc.ir.faults import FAULTS, Takes
 
 PLAIN = Options(minimise=False, handler_coverage=False)
 
@@ -39,13 +39,11 @@ eventually always latest { B.1.last == 1 }
 reachable skips { B.1.got == 1 and B.1.last == 1 }
 scenario twice impossible { ...; B on Put(0); ...; B on Put(0) }
 """
-#: What follows the name of each fault. A new fault needs an entry, and an argument for monotonicity.
+#: What follows the name of each fault.
+ARGUMENTS = {Takes.ROLE: "B", Takes.MESSAGE: "Put", Takes.NOTHING: "", Takes.LABEL: "second"}
 TARGETS = {
-    **dict.fromkeys(("crash", "restart", "outage", "slow", "pause", "omit receive"), "B"),
-    **dict.fromkeys(("lose", "duplicate", "reorder", "corrupt", "delay"), "Put"),
-    **dict.fromkeys(("partition", "flap", "drift"), ""),
+    **{name: ARGUMENTS.get(form.takes) for name, form in FAULTS.items()},
     **dict.fromkeys(("omit send", "byzantine"), "A"),
-    **dict.fromkeys(("fail", "lose reply of"), "second"),
     "misconfigure": "LIMIT in 0..1",
     "cascade": "B over 1",
     "mutate": "Put",

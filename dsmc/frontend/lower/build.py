@@ -17,7 +17,7 @@ from dsmc.ir.fresh import Fresh
 from dsmc.ir.names import BUDGET, FROM, SELF, TO, own
 from dsmc.ir.ops import Op
 from dsmc.ir.protocol import Fault, Program, Step
-from dsmc.ir.system import LOST, Action, Fairness, Kind, Param, Purpose, Variable, Variant
+from dsmc.ir.system import LOST, Action, Fairness, Kind, Origin, Param, Purpose, Variable, Variant
 from dsmc.ir.total import total
 
 _Code = TypeVar("_Code", Step, Action)
@@ -35,13 +35,14 @@ def evaluate_for_errors(values: Iterable[x.Expr], fresh: Fresh) -> s.Block:
 
 def make_unfair(code: _Code, suffix: str, taken: set[str], kind: Kind = Kind.REQUEST) -> _Code:
     """A copy of a step that need never be taken."""
-    variants = (Variant.SLOW,) if suffix == SLOW else ()
+    origin: Origin = code.origin
+    variants = (*origin.variants, Variant.SLOW) if suffix == SLOW else origin.variants
     return replace(
         code,
         name=unique(f"{code.name}_{own(suffix)}", taken),
         fairness=Fairness.NONE,
         owed="",
-        origin=replace(code.origin, kind=kind, variants=(*code.origin.variants, *variants)),
+        origin=replace(origin, kind=kind, variants=variants),
     )
 
 

@@ -25,7 +25,7 @@ from dsmc.ir.names import ENABLED, is_own, numbered, written
 from dsmc.ir.ops import Op
 from dsmc.ir.protocol import Program
 from dsmc.ir.simplify import simplify, simplify_block
-from dsmc.ir.system import Action, Fires, Param, Property, map_property
+from dsmc.ir.system import Action, Fires, Param, Property, Variant, map_property
 
 #: The most nodes in the condition of one action.
 _MAX_SIZE = 10_000
@@ -65,6 +65,7 @@ def enabled(program: Program) -> Program:
 def _is_part(action: Action, declared: Action) -> bool:
     """Is it the declared action, or a copy that takes over some of its steps, as for a slow node?"""
     origin = replace(action.origin, kind=declared.origin.kind)
+    origin = replace(origin, variants=tuple(v for v in origin.variants if v is not Variant.SLOW))
     return origin == declared.origin and origin.span == declared.origin.span
 
 
