@@ -11,6 +11,7 @@ from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
 from dsmc.checker.api import Options, check, load
 from dsmc.checker.audit import audit_system
+from dsmc.checker.audit.effort import Effort
 from dsmc.checker.explicit.incidents import STRICT
 from dsmc.cli import main
 from dsmc.engine.doubts import ReductionError
@@ -203,14 +204,15 @@ def test_a_check_continues_without_a_wrong_encoding(spec, widened_none, monkeypa
 
 
 @pytest.mark.parametrize(
-    ("large", "failure"),
-    [(0, "contradicts the verdict on `small`"), (1_000, "reduced system misses")],
+    ("walks", "failure"),
+    [(True, "contradicts the verdict on `small`"), (False, "reduced system misses")],
 )
-def test_a_check_continues_without_a_reduction_that_loses_runs(spec, monkeypatch, large, failure):
+def test_a_check_continues_without_a_reduction_that_loses_runs(spec, monkeypatch, walks, failure):
     def drop_last_action(system):
         return replace(system, actions=system.actions[:-1])
 
-    monkeypatch.setattr("dsmc.checker.explicit.auditing._LARGE", large)
+    if not walks:
+        monkeypatch.setattr("dsmc.checker.audit.Effort", lambda _: Effort(0))
     monkeypatch.setattr(passes, "without_losses", drop_last_action)
     monkeypatch.delenv(STRICT)
     (job,) = load(
