@@ -5,9 +5,11 @@ import pytest
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
 from dsmc.engine.search import explore
+from dsmc.ir.expr import TRUE
 from dsmc.reduce.interface import Goal, list_names, list_switches
 from dsmc.reduce.passes import reduce_system
 from dsmc.reduce.plan import Reductions, at_once
+from dsmc.reduce.protocol.quorums import Quorum
 from tests.support.common import ROOT, system_of
 
 
@@ -67,3 +69,88 @@ def test_a_read_does_not_overtake_a_write_that_a_server_records_in_its_transacti
 
 def test_a_reset_does_not_discard_the_message_that_releases_a_lock():
     assert "tallies" in reduce_violated(read_case("reset_under_lock"), "i")
+
+
+#: A synchronous handler queues `B` between two steps of the process that queues `A`.
+SHARED_QUEUE = """
+network fifo
+message A
+message B
+message Call synchronous
+var ready: bool = false
+role Sink {
+  stable first: 0..2 = 0
+  on A from P.1 when first == 0 { first := 1 }
+  on B from P.1 when first == 0 { first := 2 }
+}
+role P[2] {
+  process { if self == P.1 { ready := true; send A to Sink.1 } else { PEER } }
+  on Call { send B to Sink.1 }
+}
+role Other { process { OTHER } }
+invariant ordered { Sink.1.first != 2 }
+"""
+
+
+@pytest.mark.parametrize("caller", ["PEER", "OTHER"])
+def test_a_local_send_does_not_overtake_one_of_a_synchronous_handler(caller):
+    text = SHARED_QUEUE.replace(caller, "await ready; send Call to P.1")
+    reduce_violated(text.replace("PEER", "skip").replace("OTHER", "skip"), "ordered")
+
+
+def test_a_send_that_a_synchronous_handler_relays_is_not_local():
+    text = """
+    network fifo
+    message Item(k: 1..2)
+    message Call(k: 1..2) synchronous
+    var ready: bool = false
+    role Sink {
+      stable first: 0..2 = 0
+      on Item(k) when first == 0 { first := k }
+    }
+    role Relay { on Call(k) { send Item(k) to Sink.1 } }
+    role Early { process { ready := true; send Call(1) to Relay.1 } }
+    role Late { process { await ready; send Call(2) to Relay.1 } }
+    invariant ordered { Sink.1.first != 2 }
+    """
+    reduce_violated(text, "ordered")
+
+
+#: A hook of one node calls a handler that writes `x` between two steps of another node's process.
+CALLING_HOOK = """
+message Call synchronous
+var bad: bool = false
+role P[2] {
+  var x: 0..1 = 0
+  var y: 0..1 = 0
+  process { if self == P.1 { atomic { bad := false; x := 0 }; y := x; bad := y == 1 } }
+  on HOOK { if self == P.2 { send Call to P.1 } }
+  on Call { x := 1 }
+}
+faults { FAULT at most 1 }
+invariant good { not bad }
+"""
+
+
+@pytest.mark.parametrize(
+    ("hook", "fault"), [("crash", "crash P.2"), ("restart", "restart P.2"), ("restart", "outage P")]
+)
+def test_a_local_step_does_not_overtake_a_handler_that_a_hook_calls(hook, fault):
+    reduce_violated(CALLING_HOOK.replace("HOOK", hook).replace("FAULT", fault), "good")
+
+
+def test_a_quorum_chooses_among_all_senders_unless_each_is_known_to_count(monkeypatch):
+    """The solver may fail to prove that a vote still matches the pattern."""
+    monkeypatch.setattr(Quorum, "_lasting", lambda *_: TRUE)
+    text = """
+    message Vote
+    role Voter[3] { start { send Vote to Leader.1 } }
+    role Leader {
+      stable members: set<Voter> = {Voter.2, Voter.3}
+      stable won: bool = false
+      action add when won { members += Voter.1 }
+      on 2 of Vote from p in members when not won { won := true }
+    }
+    invariant loses { not Leader.1.won }
+    """
+    assert "quorums" in reduce_violated(text, "loses")

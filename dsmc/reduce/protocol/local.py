@@ -19,7 +19,7 @@ from dsmc.ir import types as t
 from dsmc.ir.access import of_property, reads
 from dsmc.ir.build import any_of, conj, me, read
 from dsmc.ir.fresh import rename_locals
-from dsmc.ir.names import EARLY, PC, own
+from dsmc.ir.names import EARLY, FROM, PC, own
 from dsmc.ir.ops import Op
 from dsmc.ir.simplify import simplify, simplify_block
 from dsmc.ir.system import LOST
@@ -56,7 +56,10 @@ class Process:
         own_steps = [step for steps in points.values() for step in steps]
         self._names = {step.action.name for step in own_steps if not step.crashes}
         self._crashes = any(map(self._stops_or_restarts, others))
-        self._is_alone = not any(step.action.origin.role == role.name for step in others)
+        self._is_alone = not (
+            any(st.action.origin.role == role.name or self._list_queuing(st.body) for st in others)
+            or any(self._list_queuing(step.body) - {self._node} for step in own_steps)
+        )
         system = network.system
         visible = (p for p in system.properties if not isinstance(p, y.AT_REST))
         foreign = [system.within, *(e for prop in visible for e in of_property(prop))]
@@ -66,8 +69,8 @@ class Process:
         self._watched: set[int] = set()
         self._read = network.reads(*map(self._note_watched, foreign))
         self._written = {v for st in others if not self._stops_or_restarts(st) for v in st.writes}
-        for step in own_steps:
-            if not self._stops_or_restarts(step):
+        for step in (*own_steps, *filter(self._stops_or_restarts, others)):
+            if step.action.origin.fault != "outage":  # which resets the process of every node
                 self._written |= self._remote_writes(step.body)
         self._changing = {name for step in network.steps for name in step.writes}
         private = {
@@ -225,6 +228,17 @@ class Process:
         places = (next(reads(st.place.value)) for st in s.walk(block) if isinstance(st, s.Assign))
         return {p.variable for p in places if not self._is_own(p.variable, p.keys)}
 
+    def _list_queuing(self, block: s.Block) -> set[x.Expr]:
+        """The role's nodes that send on FIFO links in a block, perhaps from a synchronous handler."""
+        network = self._network
+        routes = (route for route in network.routes if route.is_fifo and route.sender == self._role)
+        sent = filter(None, map(network.sent_by, s.walk(block)))
+        return {
+            simplify(route.bind(message)[FROM])
+            for route, message in itertools.product(routes, sent)
+            if route.carries(message) != x.FALSE
+        }
+
     def _without_sends(self, block: s.Block) -> s.Block:
         """The block with each send that commutes with all other steps replaced by what it evaluates."""
         network = self._network
@@ -232,7 +246,8 @@ class Process:
         result: s.Block = ()
         for st in map(without_drop, block):  # a later crash drops the message just the same
             sent = network.sent_by(st)
-            if sent and sent.channel.name in channels and (sent.case is None or self._is_alone):
+            owns_queue = self._is_alone and self._list_queuing((st,)) == {self._node}
+            if sent and sent.channel.name in channels and (sent.case is None or owns_queue):
                 result += tuple(s.Let("", e) for e in (sent.sender, sent.receiver, *sent.fields))
             else:
                 result += (s.map_parts(st, lambda e: e, self._without_sends),)

@@ -425,6 +425,19 @@ class Transitions:
             self._prover, self._quorum, firing, lambda route, _: self._dead.get(route, x.FALSE)
         )
 
+    def _all_available_count(self) -> bool:
+        """Does every message that a firing may choose match the pattern? Then any senders will do."""
+        quorum = self._quorum
+        return all(
+            self._prover.proves(
+                implies(
+                    conj(quorum.ready, lasting, x.equal(quorum.entry(one.sender), one.entry)),
+                    quorum.counts(one.sender),
+                )
+            )
+            for one, lasting in quorum.lasting.items()
+        )
+
     def _transition(
         self, step: Step, guards: Mapping[Collector, x.Expr], takes_none: bool
     ) -> y.Action:
@@ -476,7 +489,8 @@ class Transitions:
             return x.Fold(x.Quantifier.SET, (binder,), one, members.type)
 
         yield s.Require(compare_size(Op.GE, self._available))
-        if self._only_counts and takes_none and isinstance(member.type, t.Role):
+        are_alike = self._only_counts and takes_none and isinstance(member.type, t.Role)
+        if are_alike and self._all_available_count():
             other = x.Local(own("earlier"), member.type)  # all quorums lead to the same state
             indices = (x.Apply(Op.INDEX, (one,), t.Int(0, most - 1)) for one in (other, member))
             earlier = select(other, apply(Op.LT, *indices))
