@@ -127,8 +127,8 @@ def is_out_of_time(report):
 
 
 def _add_finer_monitors(system, wanted, false_alarms):
-    names = [prop.name for prop in system.properties]
-    first = [names.index(observer.properties[0]) for observer in system.observers]
+    names = {observer.properties[0] for observer in system.observers}
+    first = [number for number, prop in enumerate(system.properties) if prop.name in names]
     return add_monitors(system, wanted, [*first, *false_alarms])
 
 
