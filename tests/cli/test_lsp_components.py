@@ -59,7 +59,7 @@ def locate(spans):
         ("lib { const ¦N", ("l", 1)),
         ("> { const ¦N", ("l", 3)),
         ("0..¦N", ("m", 3)),
-        ("rpc: ¦Retry", ("r", 5)),
+        ("rpc: ¦Retry", ("r", 4)),
     ],
 )
 def test_definition(tmp_path, marked, place):

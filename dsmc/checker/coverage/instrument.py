@@ -47,7 +47,7 @@ def instrumented(marked: Marked, system: y.System) -> Instrumented:
 def instrument_points(marked: Marked, system: y.System, spans: Container[Span]) -> Instrumented:
     """Turn only the marks at some places into assertions, also in the initial state and in faults."""
     properties = [p for p in system.properties if isinstance(p, y.NoError | y.Assertion)]
-    chosen = [point for point in marked.points if point.span in spans]
+    chosen = dict.fromkeys(point for point in marked.points if point.span in spans)
     numbers = {point: n for n, point in enumerate(chosen, len(properties))}
 
     def rewrite(block: s.Block) -> s.Block:
