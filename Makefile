@@ -14,12 +14,13 @@ MADE := $(VENV)/stamp-made
 RUN := $(VENV)/stamp-run
 DEV := $(VENV)/stamp-dev
 
-.PHONY: help demo test test-slow check format golden bench bench-all bench-cluster bench-postgres bench-lineage docs fuzz test-many test-minimums wheel clean
+.PHONY: help demo test test-slow durations check format golden bench bench-all bench-cluster bench-postgres bench-lineage docs fuzz test-many test-minimums wheel clean
 
 help:
 	@echo "make demo            find a bug in two-phase commit and draw it in out/"
-	@echo "make test            run the quick tests (about 5 minutes)"
+	@echo "make test            run the quick tests (about 3 minutes)"
 	@echo "make test-slow       run the other tests and models"
+	@echo "make durations       measure the quick tests, and defer those that take too long"
 	@echo "make check           check formatting, lint, types and import contracts"
 	@echo "make format          format the code and specs"
 	@echo "make golden          regenerate counterexamples/ and tests/golden/"
@@ -62,6 +63,9 @@ test: $(DEV)
 
 test-slow: $(DEV)
 	$(PYTEST) --tier slow
+
+durations: $(DEV)
+	$(PYTEST) --tier measure
 
 check: $(DEV)
 	$(BIN)/ruff format --check .

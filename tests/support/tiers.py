@@ -14,7 +14,7 @@ from tests.support.common import is_evening
 
 DEFERRED = Path(__file__).with_name("deferred.txt")
 #: A test that takes more seconds than this is deferred.
-QUICK_SECONDS = 0.12
+QUICK_SECONDS = 0.15
 
 
 def pytest_addoption(parser):
@@ -48,7 +48,7 @@ def pytest_terminal_summary(terminalreporter, config):
         seconds = defaultdict(float)
         for reports in terminalreporter.stats.values():
             for report in reports:
-                if isinstance(report, pytest.TestReport):
+                if isinstance(report, pytest.TestReport) and "smoke" not in report.keywords:
                     seconds[report.nodeid] += report.duration
         write_deferred(seconds)
 
