@@ -68,7 +68,7 @@ class Outcome(Frozen):
 
 def summarise(found: Explored, ledger: Ledger) -> Outcome:
     """Return the outcome of one search by an engine, given the evidence that it yields."""
-    graph_note = found.lives.note if found.lives else ""
+    graph_note = found.temporal.note if found.temporal else ""
     return Outcome(ledger, found.statistics, found.pump, found.notes, graph_note)
 
 

@@ -23,7 +23,7 @@ from typing import TypeAlias
 from dsmc.base.frozen import Frozen, replace
 from dsmc.checker.coverage.vacuity import Probed
 from dsmc.checker.results import Result
-from dsmc.engine.outcome import NOT_TOLD, Explored, Lived, Run, Verdict
+from dsmc.engine.outcome import NOT_TOLD, Explored, Run, TemporalResult, Verdict
 from dsmc.ir import system as y
 from dsmc.reduce.interface import Reduced, list_switches
 from dsmc.traces.scenario import Enacted
@@ -174,13 +174,13 @@ def record_search(
     for number, run in (found.decided if lifted is None else lifted).items():
         keeps_length = part is None or run is NOT_TOLD or asked.get(number) in part.shortest
         entries[number] = RunFound(run, keeps_length)
-    for number, result in found.lives.found.items() if found.lives else ():
+    for number, result in found.temporal.found.items() if found.temporal else ():
         is_whole_graph = statistics.complete and part is None
         entries[number] = _record_temporal(result, proof, shortest=is_whole_graph)
     return Ledger(entries)
 
 
-def _record_temporal(result: Lived, proof: Proved, *, shortest: bool) -> Entry:
+def _record_temporal(result: TemporalResult, proof: Proved, *, shortest: bool) -> Entry:
     match result.verdict:
         case Verdict.HOLDS:
             return proof

@@ -118,23 +118,23 @@ class Run(Frozen):
 NOT_TOLD = Run(())
 
 
-class Lived(Frozen):
-    """What was found of a property of whole runs, and a run that breaks it."""
+class TemporalResult(Frozen):
+    """The verdict on a temporal property in one state graph, and the lasso that violates it."""
 
     verdict: Verdict
     note: str = ""
     run: Run | None = None
 
 
-class Lives(Frozen):
-    """What was found of the properties of whole runs, by number, and on what it rests."""
+class TemporalResults(Frozen):
+    """The results of the temporal properties, by number, and a note on the graph."""
 
-    found: dict[int, Lived]
+    found: dict[int, TemporalResult]
     note: str = ""
 
 
-#: Decides that from what a search knows of its states, and why these are not all.
-Whole: TypeAlias = Callable[[Any, str], Lives]
+#: Checks the temporal properties, given a search's state table and why it stopped early.
+Whole: TypeAlias = Callable[[Any, str], TemporalResults]
 
 
 class Pump(Frozen):
@@ -243,4 +243,4 @@ class Explored(Frozen):
     pump: Pump | None = None
     notes: tuple[str, ...] = ()
     #: The results of the temporal properties, if the engine checked them on its state graph.
-    lives: Lives | None = None
+    temporal: TemporalResults | None = None

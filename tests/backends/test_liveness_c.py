@@ -10,8 +10,8 @@ from dsmc.backends.c.search.driver import Driver
 from dsmc.backends.c.search.explore import explore
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.checker.api import Options, check, compile_job
-from dsmc.checker.explicit.temporal import lives, lives_in_c
-from dsmc.engine.outcome import Limits, Lives, Verdict
+from dsmc.checker.explicit.temporal import check_temporal, check_temporal_in_c
+from dsmc.engine.outcome import Limits, TemporalResults, Verdict
 from dsmc.engine.search import INTERRUPTED, OUT_OF_MEMORY, memory_limit, states_limit
 from dsmc.frontend.project import Job
 from tests.support import random_systems
@@ -89,7 +89,7 @@ def test_threads(impatient: None, threads: int) -> None:
     assert fast is not None
     verdicts = {lived.verdict for lived in fast.found.values()}
     assert verdicts == {Verdict.HOLDS, Verdict.VIOLATED}
-    assert fast.found == lives(PythonMachine(system)).found
+    assert fast.found == check_temporal(PythonMachine(system)).found
 
 
 # ---------------------------------------------------------------- limits
@@ -99,7 +99,7 @@ def test_threads(impatient: None, threads: int) -> None:
 def test_of_a_part(most: int) -> None:
     """What a part of the states decides is so; the rest is unknown, and why."""
     system = system_of(LARGE)
-    part, whole = explored_in_c(system, most=most).lives, in_c(system, most=100_000)
+    part, whole = explored_in_c(system, most=most).temporal, in_c(system, most=100_000)
     assert part is not None
     assert whole is not None
     for number, lived in part.found.items():
@@ -114,10 +114,10 @@ def limited(limits: Limits) -> set[tuple[Verdict, str]]:
     """What is found under limits that hold for the checking liveness only."""
     system = system_of(LARGE)
 
-    def whole(driver: Driver, stopped: str) -> Lives:
-        return lives_in_c(driver, system, stopped, fair=True, limits=limits)
+    def whole(driver: Driver, stopped: str) -> TemporalResults:
+        return check_temporal_in_c(driver, system, stopped, fair=True, limits=limits)
 
-    found = explore(PythonMachine(system), frozenset(), to_the_end=True, whole=whole).lives
+    found = explore(PythonMachine(system), frozenset(), to_the_end=True, whole=whole).temporal
     assert found is not None
     return {(lived.verdict, lived.note) for lived in found.found.values()}
 

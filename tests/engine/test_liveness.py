@@ -12,8 +12,8 @@ from hypothesis import strategies as st
 
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.checker.api import Options, check, compile_job, load
-from dsmc.checker.explicit.temporal import lives, temporal
-from dsmc.engine.outcome import Limits, Lived, Verdict
+from dsmc.checker.explicit.temporal import check_temporal, temporal
+from dsmc.engine.outcome import Limits, TemporalResult, Verdict
 from dsmc.frontend.project import Job
 from dsmc.ir import system as y
 from dsmc.traces.replay import replay
@@ -65,7 +65,9 @@ def test_is_decided_alike_without_fairness(job: Job) -> None:
     assert_agree(compile_job(job), fair=False)
 
 
-@pytest.mark.parametrize(("engine", "where"), [("python", "lives"), ("c", "lives_in_c")])
+@pytest.mark.parametrize(
+    ("engine", "where"), [("python", "check_temporal"), ("c", "check_temporal_in_c")]
+)
 def test_ctrl_c_between_the_search_and_the_runs(
     engine: str, where: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -81,7 +83,7 @@ def test_ctrl_c_between_the_search_and_the_runs(
 def assert_agree(system: y.System, *, fair: bool = True) -> None:
     """Verdicts are those of brute force, and lassos are fair runs that break what they shall."""
     machine = PythonMachine(system)
-    found = lives(machine, fair=fair)
+    found = check_temporal(machine, fair=fair)
     slow = lassos.slow(system, fair=fair)
     for number, prop in temporal(system):
         lived = found.found[number]
@@ -97,7 +99,7 @@ def assert_agree(system: y.System, *, fair: bool = True) -> None:
             assert_verdict(slow, prop, lived)
 
 
-def assert_verdict(slow: lassos.Slow, prop: y.Temporal, lived: Lived) -> None:
+def assert_verdict(slow: lassos.Slow, prop: y.Temporal, lived: TemporalResult) -> None:
     broken = lived.verdict is Verdict.VIOLATED
     if prop.form != "ltl":
         assert lassos.violated(slow, prop) == broken
@@ -128,7 +130,7 @@ def test_a_formula_and_its_opposite(text: str, fair: bool) -> None:
     )
     lines = [line for line in opposite.splitlines() if "opposite" in line]
     system = system_of(text + lines[0] + "\n")
-    found = lives(PythonMachine(system), fair=fair).found
+    found = check_temporal(PythonMachine(system), fair=fair).found
     verdicts = {p.name: found[n].verdict for n, p in temporal(system)}
     assert Verdict.VIOLATED in (verdicts["ltl0"], verdicts["opposite"])
 

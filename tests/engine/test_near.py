@@ -14,7 +14,7 @@ from hypothesis import strategies as st
 
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.checker.api import compile_job
-from dsmc.checker.explicit.temporal import lives
+from dsmc.checker.explicit.temporal import check_temporal
 from dsmc.engine.liveness.graph import Graph
 from dsmc.engine.liveness.near import EACH, near, sizes, starts
 from dsmc.engine.outcome import Verdict
@@ -33,7 +33,7 @@ def everywhere() -> Iterator[None]:
 
 
 def verdicts(system: System) -> dict[int, Verdict]:
-    found = lives(PythonMachine(system)).found
+    found = check_temporal(PythonMachine(system)).found
     return {number: lived.verdict for number, lived in found.items()}
 
 
@@ -90,7 +90,7 @@ def test_many_initial_states() -> None:
     )
     found = in_c(system, most=400_000)
     assert found is not None
-    assert found.found == lives(PythonMachine(system)).found
+    assert found.found == check_temporal(PythonMachine(system)).found
     assert found.found[0].verdict is Verdict.VIOLATED
     assert "that matter" in found.note
 

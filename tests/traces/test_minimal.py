@@ -9,7 +9,7 @@ import pytest
 
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.checker.api import compile_job, load
-from dsmc.checker.explicit.temporal import lives
+from dsmc.checker.explicit.temporal import check_temporal
 from dsmc.engine.lookout import Lookout
 from dsmc.engine.outcome import Limits, Run
 from dsmc.engine.search import explore
@@ -89,7 +89,7 @@ def test_lassos(job: Job) -> None:
     """The way into the round may change; that it is a fair run and breaks the property does not."""
     machine = PythonMachine(compile_job(job))
     slow = lassos.slow(machine.system)
-    for number, lived in lives(machine, fair=True).found.items():
+    for number, lived in check_temporal(machine, fair=True).found.items():
         if lived.run is not None:
             prop = machine.system.properties[number]
             found = minimal(machine, number, lived.run).run

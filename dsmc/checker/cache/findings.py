@@ -1,4 +1,4 @@
-"""What was found out about a system, as data that can be kept: states, not traces."""
+"""The stored form of `Findings`, for the cache and for checkpoints. It holds states, not traces."""
 
 from __future__ import annotations
 

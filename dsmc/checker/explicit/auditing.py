@@ -4,13 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
 from dsmc.checker.explicit.attempt import Auditing, Query, Steps
-from dsmc.checker.explicit.proved import Ledger
-from dsmc.checker.findings import Outcome, skip_search
-from dsmc.checker.ledger import record_runs
-from dsmc.engine.doubts import Doubt, DoubtKind, blame
+from dsmc.checker.findings import Outcome
 from dsmc.reduce.interface import Reduced, list_switches
 
 _UNAUDITED = (
@@ -51,28 +47,3 @@ def _list_claims(query: Query, found: Outcome) -> frozenset[int]:
     if query.error in ledger.runs:
         return frozenset()
     return ledger.proved & (query.wanted - query.limits.aside | {query.error})
-
-
-def run_audit(
-    machine: PythonMachine, request: Auditing, ledger: Ledger, seed: int
-) -> tuple[Outcome, str]:
-    """Return the runs and the doubt that an audit finds, and its outcome for the log.
-
-    Raises `ReductionError` if a claim in the ledger is refuted.
-    """
-    from dsmc.checker.audit import audit_system
-    from dsmc.checker.audit.effort import scale_effort, scale_extra_effort
-    from dsmc.checker.audit.reductions import audit_reductions
-
-    solved = ledger.audit(request, seed)
-    steps = scale_effort(machine.system, request.transitions) * request.length
-    extra = scale_extra_effort(machine.system, request.switches) if request.is_escalated else 0
-    tested = audit_reductions(request.parts, steps + extra, seed)
-    with blame(*request.switches):
-        audit = audit_system(machine, request.claims, steps // 8, seed=seed)
-    found = skip_search().add(record_runs(audit.runs))
-    if not (failure := audit.failure or tested.failure):
-        done = filter(None, (str(tested), f"{audit.steps:,} random steps", solved))
-        return found, f"passed: {', '.join(done)}"
-    doubt = Doubt(DoubtKind.FAILED_AUDIT, tested.suspects or request.switches, failure)
-    return found.doubt(doubt), f"failed: {failure}"

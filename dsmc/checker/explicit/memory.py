@@ -1,4 +1,4 @@
-"""What earlier checks of a job found out, and keeping what this one does."""
+"""Reads and writes the cached findings and the last counterexamples of one job."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ class Memory:
 
     @cached_property
     def _key(self) -> str:
-        """What was asked. What ends a search early has no part in it: such an answer is not kept."""
+        """The cache key. It omits the limits of time and memory, because stopped checks are not stored."""
         from dsmc.checker.cache.key import key_of
 
         limits = Limits(self._options.limits.states)
@@ -43,7 +43,7 @@ class Memory:
         )
 
     def recalled(self) -> Findings | None:
-        """What was found out about the same question."""
+        """Return the cached findings, unless the model expects a length that they do not establish."""
         found = from_data(self._cache.answers.get(self._key), self._steps_from)
         if found is None:
             return None
@@ -51,16 +51,16 @@ class Memory:
         return None if inexact & self._subject.expected_lengths else found
 
     def keep(self, found: Findings) -> None:
-        """Keep what is final. How sure a search by fingerprints is, only the search itself says."""
+        """Store final findings. Those from fingerprints would lose the note on their error bound."""
         if self._options.store == "exact" and found.is_final:
             self._cache.answers.put(self._key, as_data(found, self._steps_from))
 
     def still_violated(self) -> dict[int, Run]:
-        """The last counterexamples that still are such."""
+        """Return the last counterexamples that still replay."""
         return dict(still_violated(self._cache.last, self._subject.job, self._subject.machine))
 
     def remember(self, results: tuple[Result, ...]) -> None:
-        """Keep the counterexamples, whatever becomes of the spec."""
+        """Store the counterexamples, to replay them after the spec has changed."""
         remember(self._cache.last, self._subject.job, results)
 
     def _steps_from(self, state: State) -> list[TracedStep]:

@@ -17,7 +17,7 @@ from dsmc.checker.explicit.attempt import (
     Reason,
 )
 from dsmc.checker.explicit.costs import TICK_WORK
-from dsmc.checker.explicit.proved import Ledger
+from dsmc.checker.explicit.proved import PendingClaims
 from dsmc.checker.explicit.reduced.ordering import Ordering, first_states, half_of
 from dsmc.checker.explicit.reduced.pausable import Pausable
 from dsmc.engine.doubts import blame
@@ -43,13 +43,13 @@ class Preparer:
         self._query = query
         self._seconds_left = seconds_left
         self._proofs = proofs
-        self.ledger = Ledger()
+        self.claims = PendingClaims()
         self._solver: tuple[Preparation, Pausable[Prepared]] | None = None
 
     @no_overtime()
     def prepare(self, request: Preparation) -> Prepared:
         """Reduce the system, or continue the solver's analysis. Raises `ReductionError`."""
-        with self.ledger.collect():
+        with self.claims.collect():
             return self._prepare(request)
 
     def _prepare(self, request: Preparation) -> Prepared:
@@ -110,7 +110,7 @@ class Preparer:
                 raise NoOrderError(f"the analysis exceeded {MAX_SOLVER_WORK:g} units of work")
 
         ordering = self._make_ordering(request, tick)
-        with self.ledger.collect():
+        with self.claims.collect():
             parts = tuple(map(ordering.less, request.parts))
         check_cancelled()  # answers from the cache count without a tick
         return Prepared(parts, tuple(ordering.notes))

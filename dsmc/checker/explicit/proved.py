@@ -12,7 +12,7 @@ if TYPE_CHECKING:
     from dsmc.smt.claims import Proved
 
 
-class Ledger:
+class PendingClaims:
     """The claims that have not been audited yet, each with the switches of the analysis that made it."""
 
     def __init__(self) -> None:

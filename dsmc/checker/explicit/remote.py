@@ -60,8 +60,8 @@ def search_remotely(
                 if isinstance(error, RayTaskError) or not isinstance(error, RayError):
                     raise
                 continue
-            found: Outcome
-            found, renumbering = unpack_reply(reply)
+            answer: tuple[Outcome, Renumbering] = unpack_reply(reply)
+            found, renumbering = answer
             renumbering.adopt(machine)
             found = found.map_runs(partial(renumbering.translate, machine))
             if stop and stop.cause is Cause.INTERRUPTED:  # the search may have ended before it

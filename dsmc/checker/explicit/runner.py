@@ -28,7 +28,7 @@ from dsmc.checker.explicit.attempt import (
     Snapshot,
     follow,
 )
-from dsmc.checker.explicit.auditing import run_audit
+from dsmc.checker.explicit.audits import run_audit
 from dsmc.checker.explicit.costs import estimate_cost
 from dsmc.checker.explicit.hunts import restrict_faults, run_randomly
 from dsmc.checker.explicit.incidents import warn
@@ -36,13 +36,13 @@ from dsmc.checker.explicit.placement import find_obstacle, note_obstacle
 from dsmc.checker.explicit.plan import plan_searches
 from dsmc.checker.explicit.preparing import Preparer
 from dsmc.checker.explicit.supervisors import Deadline
-from dsmc.checker.explicit.temporal import lives, lives_in_c
+from dsmc.checker.explicit.temporal import check_temporal, check_temporal_in_c
 from dsmc.checker.findings import Outcome, skip_search, summarise
 from dsmc.checker.ledger import Bounded, Ledger, is_witness, record_runs, record_search
 from dsmc.checker.results import LogEntry
 from dsmc.engine.doubts import Doubt, DoubtKind, ReductionError
 from dsmc.engine.milestones import list_milestones
-from dsmc.engine.outcome import Engine, Explored, Limits, Lives, Statistics
+from dsmc.engine.outcome import Engine, Explored, Limits, Statistics, TemporalResults
 from dsmc.engine.search import Progress, Watcher
 from dsmc.engine.stop import Abandoned, Cause, Stop, cause_of, stop_of
 from dsmc.engine.time_left import TimeLeft
@@ -335,10 +335,10 @@ class _Execution:
         if attempt.after is not None:
             s = attempt.after
             limits = replace(limits, states=s.states) if s.stopped else limits
-            graph = lives(
+            graph = check_temporal(
                 self._machine, fair=query.fair, limits=limits, watch=watch, stopped=s.stopped
             )
-            return Explored({}, replace(s, engine=Engine(), seconds=0.0), lives=graph)
+            return Explored({}, replace(s, engine=Engine(), seconds=0.0), temporal=graph)
         return tiers.search(
             self._machine,
             attempt.properties,
@@ -362,10 +362,10 @@ class _Execution:
     ) -> Outcome:
         return _Execution(Runner(query.limits, watch), machine, query, "", "")._search(attempt)
 
-    def _check_liveness(self, driver: Any, stopped: str) -> Lives:
+    def _check_liveness(self, driver: Any, stopped: str) -> TemporalResults:
         """Decide temporal properties on the C engine's state table, before it is freed."""
         limits, fair = self._runner.restrict(self._query.limits), self._query.fair
-        return lives_in_c(driver, self._machine.system, stopped, fair=fair, limits=limits)
+        return check_temporal_in_c(driver, self._machine.system, stopped, fair=fair, limits=limits)
 
     def _check_quiescence(self, attempt: Attempt) -> Outcome:
         from dsmc.checker.explicit.quiescent import check_quiescence
@@ -389,8 +389,8 @@ class _Execution:
     def _audit(self, request: Auditing) -> Outcome:
         began = time.perf_counter()
         try:
-            ledger, seed = self.preparer.ledger, next(self._audits)
-            found, outcome = run_audit(self._machine, request, ledger, seed)
+            claims, seed = self.preparer.claims, next(self._audits)
+            found, outcome = run_audit(self._machine, request, claims, seed)
         except (KeyboardInterrupt, MemoryError) as error:
             found, outcome = skip_search(stop_of(error)), stop_of(error)
         except ReductionError as error:

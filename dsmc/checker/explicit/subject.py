@@ -1,4 +1,4 @@
-"""What is checked."""
+"""The system that a check searches, with its vacuity probes and what its model expects."""
 
 from __future__ import annotations
 
@@ -12,9 +12,7 @@ from dsmc.ir.system import System
 
 
 class Subject(Frozen):
-    """The system of a job, or another one in its place; the same with probes behind its properties,
-    and the reference of that.
-    """
+    """A job's system or a variant of it, the same with probes, and the Python machine for that."""
 
     job: Job
     system: System
@@ -23,7 +21,7 @@ class Subject(Frozen):
 
     @property
     def is_counted(self) -> bool:
-        """Is it expected how many states there are?"""
+        """Whether the model expects a number of states or transitions."""
         return any(isinstance(e, ExpectCount) for e in self.job.expectations)
 
     @property
@@ -34,8 +32,10 @@ class Subject(Frozen):
         return frozenset(n for n, p in enumerate(self.system.properties) if p.name in names)
 
     def seeks_errors(self, chosen: tuple[str, ...]) -> bool:
-        """Does the search go on for range errors where all else is decided? If they are asked for, by
-        being `chosen` or in an expectation; or if all is expected to hold, and nothing else could fail.
+        """Return whether the search continues for range errors once all else is decided.
+
+        It does if they are `chosen` or named in an expectation, or if everything is expected to hold
+        and nothing else could fail.
         """
         name = self.system.properties[self.machine.error].name
         if chosen:
@@ -47,12 +47,12 @@ class Subject(Frozen):
 
     @property
     def _can_only_err(self) -> bool:
-        """Do all properties ask for what is reachable?"""
+        """Whether the search has only witnesses to look for."""
         good = (y.Reachable, y.Fires, y.NoError, *y.APART)
         return all(isinstance(p, good) for p in self.system.properties)
 
 
 def subject(job: Job, system: System) -> Subject:
-    """The subject that a job's system is."""
+    """Add the probes to a system, and generate its machine."""
     with_probes = probed(system)
     return Subject(job, system, with_probes, PythonMachine(with_probes.system))

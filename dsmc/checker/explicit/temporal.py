@@ -1,4 +1,4 @@
-"""What holds of whole runs: decided on the graph of all states, after the search for states."""
+"""Checks temporal properties on the state graph, after the search that visits its states."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from dsmc.engine.liveness.formula import broken
 from dsmc.engine.liveness.graph import NOBODY
 from dsmc.engine.liveness.lasso import Lasso
 from dsmc.engine.machine import State
-from dsmc.engine.outcome import Limits, Lived, Lives, Run, Verdict, Whole
+from dsmc.engine.outcome import Limits, Run, TemporalResult, TemporalResults, Verdict, Whole
 from dsmc.engine.search import (
     Watcher,
     is_full,
@@ -35,42 +35,47 @@ from dsmc.traces.lift import Lifter
 if TYPE_CHECKING:
     from dsmc.backends.c.search.driver import Driver
 
-#: Properties of whole runs, with their numbers.
+#: Temporal properties with their numbers.
 Asked: TypeAlias = Sequence[tuple[int, Temporal]]
 
 _CUT_OFF = "a range error cut off some runs"
 _BOUND = "a run beyond the `explore while` bound may violate it"
-#: What a search with fewer reductions would run into as well.
+#: The stops that a search with fewer reductions would meet too.
 LIMITS = (Cause.TIME_LIMIT, Cause.INTERRUPTED, Cause.MEMORY_LIMIT, Cause.OUT_OF_MEMORY)
 
 
-def lives(
-    machine: PythonMachine, *, fair: bool = True, limits: Limits = Limits(),  # noqa: B008
-    watch: Watcher | None = None, stopped: str = "",
-) -> Lives:  # fmt: skip
-    """Decide all properties of whole runs, on one graph that the reference builds. Why the search before it
-    `stopped`, if it did: then so does this, for the same reason.
+def check_temporal(
+    machine: PythonMachine,
+    *,
+    fair: bool = True,
+    limits: Limits = Limits(),  # noqa: B008
+    watch: Watcher | None = None,
+    stopped: str = "",
+) -> TemporalResults:
+    """Check all temporal properties on one graph that the Python engine builds.
+
+    If the search before it `stopped` early, an incomplete graph reports that reason.
     """
-    tick = _clock(limits)
+    tick = _make_limit_check(limits)
     conditions = conditions_of(machine.system)
     labelled = build(machine, conditions, fair=fair, limits=limits, watch=watch)
     if labelled.stopped and stopped:
         labelled = replace(labelled, stopped=stopped)
-    built = _Built(labelled)
+    built = _BuiltGraph(labelled)
     decider = Decider(lambda: built.labelled.graph, tick=tick)
-    return _lives(machine.system, built, decider, _how("Python", fair=fair))
+    return _check_all(machine.system, built, decider, _describe_method("Python", fair=fair))
 
 
-def lives_in_c(
+def check_temporal_in_c(
     driver: Driver, system: System, stopped: str = "", *, fair: bool, limits: Limits
-) -> Lives:
-    """The same, on the graph of the states that a search in C has found; why it `stopped`, if it did."""
+) -> TemporalResults:
+    """Check them on the states that a C search has stored. `stopped` is why it ended early."""
     from dsmc.backends.c.liveness.whole import WholeRuns
 
     whole = WholeRuns(driver, system, stopped, fair=fair, limits=limits)
     try:
-        decider = Decider(lambda: whole.labelled.graph, whole.breaking, _clock(limits))
-        return _lives(system, whole, decider, _how("C", fair=fair))
+        decider = Decider(lambda: whole.labelled.graph, whole.breaking, _make_limit_check(limits))
+        return _check_all(system, whole, decider, _describe_method("C", fair=fair))
     finally:
         whole.close()
 
@@ -84,7 +89,7 @@ def decide_reduced(
     *,
     fair: bool,
 ) -> Whole:
-    """Return what decides temporal properties after a search of a reduced system on `machine`.
+    """Return the check of temporal properties after a search of a reduced system on `machine`.
 
     A property whose lasso is not confirmed in the original stays unknown.
     """
@@ -92,29 +97,39 @@ def decide_reduced(
     from dsmc.backends.c.liveness.whole import WholeRuns
     from dsmc.traces.lift_lasso import explore_along
 
-    seconds_left, tick = TimeLeft(limits.seconds), _clock(limits)
+    seconds_left, tick = TimeLeft(limits.seconds), _make_limit_check(limits)
     properties = {prop.name: prop for _, prop in temporal(original.system)}
     conditions = {condition: n for n, condition in enumerate(conditions_of(original.system))}
 
-    def confirm(name: str, lasso: Run) -> Lived:
+    def confirm(name: str, lasso: Run) -> TemporalResult:
         left = replace(limits, seconds=seconds_left(), states=None)
-        built = _Built(explore_along(original, machine, part, lifter, name, lasso, left, fair=fair))
+        built = _BuiltGraph(
+            explore_along(original, machine, part, lifter, name, lasso, left, fair=fair)
+        )
         decider = Decider(lambda: built.labelled.graph, tick=tick)
-        lived = _lived(built, decider, properties[name], conditions)
-        return lived if lived.run or cause_of(lived.note) in LIMITS else Lived(Verdict.UNKNOWN)
+        result = _check_property(built, decider, properties[name], conditions)
+        return (
+            result
+            if result.run or cause_of(result.note) in LIMITS
+            else TemporalResult(Verdict.UNKNOWN)
+        )
 
-    def decide(driver: Driver, stopped: str) -> Lives:
+    def decide(driver: Driver, stopped: str) -> TemporalResults:
         if stopped or not is_whole(driver, part.system):
-            return Lives({})
+            return TemporalResults({})
         left = replace(limits, seconds=seconds_left())
         with closing(
             WholeRuns(driver, part.system, "", fair=fair, limits=left, hints=part.hints)
         ) as whole:
             decider = Decider(lambda: whole.labelled.graph, whole.breaking, tick)
-            reduced = _lives(part.system, whole, decider, _how("C", fair=fair, reduced=True))
+            reduced = _check_all(
+                part.system, whole, decider, _describe_method("C", fair=fair, reduced=True)
+            )
         found = {
-            number: confirm(part.system.properties[number].name, lived.run) if lived.run else lived
-            for number, lived in reduced.found.items()
+            number: confirm(part.system.properties[number].name, result.run)
+            if result.run
+            else result
+            for number, result in reduced.found.items()
         }
         return replace(reduced, found=found)
 
@@ -124,51 +139,51 @@ def decide_reduced(
 def find_lasso_along(original: PythonMachine, name: str, states: Collection[State]) -> Run | None:
     """Look for a fair lasso that violates the named property and passes only through some states."""
     conditions = conditions_of(original.system)
-    built = _Built(build(original, conditions, only=states))
+    built = _BuiltGraph(build(original, conditions, only=states))
     prop = next(prop for _, prop in temporal(original.system) if prop.name == name)
     numbers = {condition: n for n, condition in enumerate(conditions)}
-    return _lived(built, Decider(lambda: built.labelled.graph), prop, numbers).run
+    return _check_property(built, Decider(lambda: built.labelled.graph), prop, numbers).run
 
 
-def _clock(limits: Limits) -> Callable[[], None]:
-    """Raises `LimitError` once a limit of time or memory is met, from now on."""
+def _make_limit_check(limits: Limits) -> Callable[[], None]:
+    """Return a function that raises `LimitError` at a time or memory limit, counted from now."""
     began = time.perf_counter()
 
-    def look() -> None:
+    def check() -> None:
         poll()
         if limits.seconds is not None and time.perf_counter() - began >= limits.seconds:
             raise LimitError(time_limit(limits.all_seconds))
         if is_full(limits):
             raise LimitError(memory_limit(limits.memory or 0))
 
-    return look
+    return check
 
 
-def _how(engine: str, *, fair: bool, reduced: bool = False) -> str:
-    how = "with" if reduced else "without"
-    return f"in {engine}, {how} reductions{'' if fair else ', without fairness'}"
+def _describe_method(engine: str, *, fair: bool, reduced: bool = False) -> str:
+    method = "with" if reduced else "without"
+    return f"in {engine}, {method} reductions{'' if fair else ', without fairness'}"
 
 
-class _Source(Protocol):
-    """What properties are decided on."""
+class _Graph(Protocol):
+    """A state graph that may be built on demand."""
 
     @property
     def labelled(self) -> Labelled:
         """The graph. Raises `MemoryError`, or `KeyboardInterrupt`."""
 
     def state(self, number: int) -> State:
-        """The state of a number in a lasso."""
+        """Return the state of a node in a lasso."""
 
     def owed(self, number: int) -> tuple[Any, ...]:
-        """The obligation of a number in a lasso."""
+        """Return the fairness constraint of an edge label in a lasso."""
 
     @property
     def size(self) -> str:
-        """How much of it was looked at, in words."""
+        """How much of it was examined, in words."""
 
 
-class _Built(Frozen):
-    """A graph that is there."""
+class _BuiltGraph(Frozen):
+    """A graph that is built already."""
 
     labelled: Labelled
 
@@ -183,45 +198,49 @@ class _Built(Frozen):
         return self.labelled.graph.told
 
 
-def _lives(system: System, source: _Source, decider: Decider, how: str) -> Lives:
+def _check_all(system: System, source: _Graph, decider: Decider, method: str) -> TemporalResults:
     asked = temporal(system)
     numbers = {condition: n for n, condition in enumerate(conditions_of(system))}
-    found: dict[int, Lived] = {}
+    found: dict[int, TemporalResult] = {}
     try:
         for number, prop in asked:
-            found[number] = _lived(source, decider, prop, numbers)
+            found[number] = _check_property(source, decider, prop, numbers)
     except (KeyboardInterrupt, MemoryError) as end:
-        found = {n: Lived(Verdict.UNKNOWN, stop_of(end)) for n, _ in asked} | found
-    return Lives(found, _told(source, asked, found, how))
+        found = {n: TemporalResult(Verdict.UNKNOWN, stop_of(end)) for n, _ in asked} | found
+    return TemporalResults(found, _describe_graph(source, asked, found, method))
 
 
-def _told(source: _Source, asked: Asked, found: dict[int, Lived], how: str) -> str:
-    """What the verdicts rest on."""
-    told = [(number, prop.name) for number, prop in asked if prop.form]
-    names = ", ".join(name for _, name in told)
-    is_open = all(found[number].verdict is Verdict.UNKNOWN for number, _ in told)
-    return f"{names}: {'checked on' if is_open else 'decided on'} {source.size} {how}"
+def _describe_graph(
+    source: _Graph, asked: Asked, found: dict[int, TemporalResult], method: str
+) -> str:
+    """Say on which graph the properties were checked."""
+    written = [(number, prop.name) for number, prop in asked if prop.form]
+    names = ", ".join(name for _, name in written)
+    is_open = all(found[number].verdict is Verdict.UNKNOWN for number, _ in written)
+    return f"{names}: {'checked on' if is_open else 'decided on'} {source.size} {method}"
 
 
-def _lived(source: _Source, decider: Decider, prop: Temporal, numbers: dict[Expr, int]) -> Lived:
+def _check_property(
+    source: _Graph, decider: Decider, prop: Temporal, numbers: dict[Expr, int]
+) -> TemporalResult:
     try:
         decided = decider.decide(broken(prop.formula, numbers.__getitem__))
     except LimitError as limit:
-        return Lived(Verdict.UNKNOWN, limit.args[0])
+        return TemporalResult(Verdict.UNKNOWN, limit.args[0])
     if decided.lasso is not None:
-        run = _run(source, decided.lasso) if prop.form else None  # nobody asks for that of a probe
-        return Lived(Verdict.VIOLATED, run=run)
+        run = _convert_lasso(source, decided.lasso) if prop.form else None  # a probe needs no trace
+        return TemporalResult(Verdict.VIOLATED, run=run)
     if decided.is_open:
-        return Lived(Verdict.UNKNOWN, _why_open(source.labelled))
-    return Lived(Verdict.HOLDS)
+        return TemporalResult(Verdict.UNKNOWN, _explain_unknown(source.labelled))
+    return TemporalResult(Verdict.HOLDS)
 
 
-def _why_open(labelled: Labelled) -> str:
+def _explain_unknown(labelled: Labelled) -> str:
     return labelled.stopped or (_CUT_OFF if labelled.cuts_off else _BOUND)
 
 
-def _run(source: _Source, lasso: Lasso) -> Run:
-    """The lasso as a run; staying in a state for ever is no step."""
+def _convert_lasso(source: _Graph, lasso: Lasso) -> Run:
+    """Turn a lasso into a run, without its stuttering steps."""
     whole = lasso.stem.then(lasso.cycle)
     taken = [(t, label) for s, t, label in whole.steps if s != t]
     states = [whole.nodes[0], *(target for target, _ in taken)]

@@ -61,7 +61,7 @@ class _Order:
     def __init__(self, instances: Instances, wanted: frozenset[int], ask: _Ask) -> None:
         self._system = instances.system
         self._guards = instances.guards
-        self._wanted = [(n, p) for n, p in enumerate(self._system.properties) if n in wanted]
+        self._wanted = [p for n, p in enumerate(self._system.properties) if n in wanted]
         self._ask = ask
         live = ask(lambda asked: asked.live(MOST))
         self._live = [n for n in range(len(self._guards)) if live >> n & 1]
@@ -74,9 +74,9 @@ class _Order:
     def found(self) -> Stubborn:
         """What is known of the steps that may ever be possible; there are no others."""
         guards = tuple(self._numbers(self._guards[n]) for n in self._live)
-        goals = [goal for wanted in self._wanted for goal in self._goals(*wanted)]
-        forced = tuple(one for wanted in self._wanted for one in self._forced(*wanted))
-        rests = tuple(one for wanted in self._wanted for one in self._rests(*wanted))
+        goals = [goal for prop in self._wanted for goal in self._goals(prop)]
+        forced = tuple(one for prop in self._wanted for one in self._forced(prop))
+        rests = tuple(one for prop in self._wanted for one in self._rests(prop))
         depends = map(self._depends, self._live)
         actions = tuple(self._system.actions[n] for n in self._live)
         return Stubborn(
@@ -111,9 +111,9 @@ class _Order:
 
     # ------------------------------------------------------------ what is looked for
 
-    def _goals(self, of: int, prop: y.Property) -> Iterator[Goal]:
+    def _goals(self, prop: y.Property) -> Iterator[Goal]:
         for conditions in self._alternatives(prop):
-            yield Goal(of, self._numbers(conditions))
+            yield Goal(self._numbers(conditions))
 
     def _alternatives(self, prop: y.Property) -> Iterator[Sequence[x.Expr]]:
         match prop:
@@ -128,7 +128,7 @@ class _Order:
             case _:
                 assert_never(prop)
 
-    def _rests(self, of: int, prop: y.Property) -> Iterator[Rest]:
+    def _rests(self, prop: y.Property) -> Iterator[Rest]:
         match prop:
             case y.Quiescent(_, good):
                 kinds = [action.origin.kind.is_work for action in self._system.actions]
@@ -139,12 +139,12 @@ class _Order:
         actions = sum(1 << n for n, is_one in enumerate(kinds) if is_one)
         move = sum(1 << n for n in self._live if actions >> n & 1 and self._moves(n))
         places = self._places(actions), self._places(move)
-        yield Rest(of, *places, tuple(map(self._numbers, broken(good))))
+        yield Rest(*places, tuple(map(self._numbers, broken(good))))
 
     def _moves(self, number: int) -> bool:
         return bool(self._ask(lambda asked: asked.moves(number)))
 
-    def _forced(self, of: int, prop: y.Property) -> Iterator[Forced]:
+    def _forced(self, prop: y.Property) -> Iterator[Forced]:
         if isinstance(prop, y.NoError | y.Assertion | y.Transition | y.Fires):
             for place, number in enumerate(self._live):
                 if (
@@ -154,7 +154,7 @@ class _Order:
                     continue
                 makers = self._brings(prop, number)
                 if makers != NEVER:
-                    yield Forced(of, place, self._places(makers))
+                    yield Forced(place, self._places(makers))
 
     def _brings(self, prop: y.Property, number: int) -> int:
         return self._ask(lambda asked: asked.bringing(prop, number, self._live))

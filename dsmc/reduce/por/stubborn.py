@@ -32,16 +32,14 @@ class NoOrderError(Exception):
 
 
 class Goal(Frozen):
-    """Conditions that are true where a property `of` the system is decided."""
+    """Conditions that are true where a property is decided."""
 
-    of: int
     conditions: tuple[int, ...]
 
 
 class Forced(Frozen):
     """An action that may itself decide something, and those that can bring that about."""
 
-    of: int
     action: int
     makers: int
 
@@ -51,7 +49,6 @@ class Rest(Frozen):
     Some always change something where they are possible: these `move`.
     """
 
-    of: int
     actions: int
     move: int
     alternatives: tuple[tuple[int, ...], ...]

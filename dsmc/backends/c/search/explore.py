@@ -201,7 +201,7 @@ class _Search:
                 explored, statistics=replace(explored.statistics, stopped=stop_of(error))
             )
         self._save_after(*(lived.note for lived in lives.found.values()))
-        return replace(explored, lives=lives)
+        return replace(explored, temporal=lives)
 
     @overtime()
     def _save_after(self, *stops: str) -> None:

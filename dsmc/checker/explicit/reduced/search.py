@@ -24,7 +24,16 @@ from dsmc.checker.ledger import record_search
 from dsmc.engine.doubts import Doubt, DoubtKind, ReductionError, blame
 from dsmc.engine.liveness.asked import temporal
 from dsmc.engine.milestones import SliceProgress
-from dsmc.engine.outcome import NOT_TOLD, Explored, Limits, Lives, Pump, Run, Verdict, Whole
+from dsmc.engine.outcome import (
+    NOT_TOLD,
+    Explored,
+    Limits,
+    Pump,
+    Run,
+    TemporalResults,
+    Verdict,
+    Whole,
+)
 from dsmc.engine.pumps import find_pump
 from dsmc.engine.search import FIRST_FOUND, FindRun, Progress, Watcher
 from dsmc.engine.stop import Cause, cause_of
@@ -100,20 +109,20 @@ class _Search:
         none = frozenset[int]()
         own = replace(limits, enough=none, aside=none, untold=frozenset(self._numbers))
         found = self._explore(own, watch, whole)
-        s, lives = found.statistics, found.lives or Lives({})
-        results = {self._numbers[n]: lived for n, lived in lives.found.items()}
-        for lived in results.values():
-            if cause_of(lived.note) in LIMITS:  # reached while looking for cycles
-                s = replace(s, complete=False, stopped=lived.note)
+        s, checked = found.statistics, found.temporal or TemporalResults({})
+        results = {self._numbers[n]: result for n, result in checked.found.items()}
+        for result in results.values():
+            if cause_of(result.note) in LIMITS:  # reached while looking for cycles
+                s = replace(s, complete=False, stopped=result.note)
         asked = {self._numbers[n] for n, prop in temporal(self._part.system) if prop.form}
-        decided = (n for n, lived in results.items() if lived.verdict is not Verdict.UNKNOWN)
+        decided = (n for n, result in results.items() if result.verdict is not Verdict.UNKNOWN)
         unknown = frozenset(asked.difference(decided))
-        found = replace(found, statistics=s, lives=replace(lives, found=results))
+        found = replace(found, statistics=s, temporal=replace(checked, found=results))
         probes = dict.fromkeys(found.decided.keys() & limits.untold, NOT_TOLD)
         ledger = record_search(found, {} if unknown else self._asked, self._part, probes)
         doubt = Doubt(DoubtKind.SPURIOUS_RUN, list_switches(self._part.applied), properties=unknown)
         doubts = (doubt,) if unknown and not s.stopped else ()
-        return Outcome(ledger, s, graph_note=lives.note, doubts=doubts)
+        return Outcome(ledger, s, graph_note=checked.note, doubts=doubts)
 
     def _fills_spuriously(self) -> bool:
         name = self._names[self._original.error]
