@@ -17,10 +17,10 @@ from bench.peers.machine import Others, heading
 from bench.peers.page import put, render_section, table
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.checker.api import compile_job, load
-from dsmc.checker.lineage.gates import Fault, Run
-from dsmc.checker.lineage.judging import Judge
-from dsmc.checker.lineage.schedule import Schedule
-from dsmc.checker.lineage.search import Limits, Search, limits
+from dsmc.checker.strategies.lineage.gates import Fault, Run
+from dsmc.checker.strategies.lineage.judging import Judge
+from dsmc.checker.strategies.lineage.schedule import Schedule
+from dsmc.checker.strategies.lineage.search import Limits, Search, limits
 from dsmc.engine.machine import State
 from dsmc.smt.solving import Clock, GaveUp
 

@@ -13,11 +13,11 @@ from bench.histories.table import Row
 from dsmc.base.frozen import Frozen, replace
 from dsmc.histories.budget import Budget
 from dsmc.histories.check import check
+from dsmc.histories.formats.reading import read_operations
 from dsmc.histories.isolation.levels import decide_facts
 from dsmc.histories.isolation.reading import read_history
 from dsmc.histories.model import Operations, Transactions
 from dsmc.histories.objects import SPECIFICATIONS
-from dsmc.histories.reading import read_operations
 
 #: So many times as long as it may take is waited for a verdict.
 PATIENCE = 2

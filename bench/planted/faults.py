@@ -27,7 +27,7 @@ HISTORICAL = {
     ),
     "local steps cross `explore while`": (
         Edit("reduce.protocol.local", "if tail and may_leave:", "if False:"),
-        Edit("traces.expand", "within = self._source.is_within", "within = None"),
+        Edit("traces.lifting.expand", "within = self._source.is_within", "within = None"),
         Edit("traces.validate", "machine.is_within is None or", "True or"),
     ),
     "a later conjunct protects a dead value": (
@@ -50,14 +50,16 @@ HISTORICAL = {
         Edit("reduce.symmetry.local_names", "self._read(system.expanded)", "system.expanded"),
     ),
     "replay ignores a variable that is sometimes dead": (
-        Edit("traces.expand", "[v for v in shown if v.name in forgotten]", "[]"),
+        Edit("traces.lifting.expand", "[v for v in shown if v.name in forgotten]", "[]"),
     ),
     "a quorum that updates its guard fires once": (
         Edit("reduce.protocol.transitions", "not _has_large_updates(network)", "True"),
     ),
     "a synchronous receipt is explained as one in flight": (
         Edit(
-            "traces.untaken", 'if mark.kind in ("send", "receive"))', 'if mark.kind == "receive")'
+            "traces.explanation.untaken",
+            'if mark.kind in ("send", "receive"))',
+            'if mark.kind == "receive")',
         ),
     ),
 }

@@ -11,10 +11,10 @@ from dsmc.checker.api import compile_job
 from dsmc.checker.audit import audit_system
 from dsmc.checker.audit.effort import scale_effort
 from dsmc.checker.audit.values import narrow_choices
-from dsmc.checker.bounded import asked, follower, refusal, report_run, run_of, told
 from dsmc.checker.expectations import refuse_unknown, unexpected
-from dsmc.checker.explicit.verdicts import SAFETY_REFINEMENT
 from dsmc.checker.results import Result, Surprise, refuse_no_start
+from dsmc.checker.strategies.bounded import asked, follower, refusal, report_run, run_of, told
+from dsmc.checker.verdicts import SAFETY_REFINEMENT
 from dsmc.engine.judge import expand, is_within
 from dsmc.engine.machine import State
 from dsmc.engine.outcome import Run, Verdict
@@ -31,9 +31,9 @@ from dsmc.smt.candidates import Candidate, guessed
 from dsmc.smt.proving import Proven, Prover
 from dsmc.smt.solving import Clock
 from dsmc.smt.values import Unsupported
+from dsmc.traces.explanation.unproved import unproved
 from dsmc.traces.model import Trace
 from dsmc.traces.replay import ReplayError
-from dsmc.traces.unproved import unproved
 
 #: So many states are looked at for candidates, and so many candidates are tried.
 _SAMPLE = 400

@@ -11,9 +11,9 @@ from collections.abc import Sequence
 from dsmc.analyses.selfcheck_smt import is_not_found, proof, runs
 from dsmc.base.frozen import Frozen, replace
 from dsmc.checker.api import Options, Report, check_program, program_of
-from dsmc.checker.explicit.incidents import DEFECTS
-from dsmc.checker.explicit.reduced.ordering import TOO_LONG
 from dsmc.checker.results import Result
+from dsmc.checker.run.incidents import DEFECTS
+from dsmc.checker.run.reduced.ordering import TOO_LONG
 from dsmc.engine.doubts import ReductionError
 from dsmc.engine.outcome import Limits, Verdict
 from dsmc.engine.search import INTERRUPTED, Watcher, is_limit

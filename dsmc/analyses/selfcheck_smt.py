@@ -6,9 +6,9 @@ from collections.abc import Callable
 
 from dsmc.analyses.prove import prove
 from dsmc.base.frozen import replace
-from dsmc.checker import bounded
 from dsmc.checker.api import Options, Report
 from dsmc.checker.results import Result
+from dsmc.checker.strategies import bounded
 from dsmc.engine.outcome import Engine, Limits, Statistics, Verdict
 from dsmc.frontend.project import Job
 from dsmc.ir.system import NoError

@@ -22,8 +22,8 @@ from dsmc.frontend.project import Job
 from dsmc.ir.names import MESSAGE, shown
 from dsmc.ir.show import show
 from dsmc.reduce.plan import NO_REDUCTIONS
-from dsmc.traces.labels import Labels
 from dsmc.traces.replay import lanes
+from dsmc.traces.steps.labels import Labels
 
 if TYPE_CHECKING:
     import networkx as nx

@@ -16,18 +16,18 @@ from dsmc.backends.codec import Register, decode, encode
 from dsmc.backends.objects import Typed, declared
 from dsmc.histories.budget import Budget
 from dsmc.histories.check import guarantee
-from dsmc.histories.choices import decide
-from dsmc.histories.commitment import AllOrCompensated, AtomicCommit
-from dsmc.histories.delivery import Broadcast
+from dsmc.histories.linearization.choices import decide
 from dsmc.histories.model import Name, Transactions, Value
 from dsmc.histories.objects import SPECIFICATIONS, Specification
-from dsmc.histories.observers import BROKEN as IS_BROKEN
-from dsmc.histories.observers import UNDECIDED as IS_UNDECIDED
-from dsmc.histories.observers import Happening, Linearizable, Memory, MisuseError
-from dsmc.histories.observers import Observer as Remembers
-from dsmc.histories.recorded import Recorded
-from dsmc.histories.replication import Converged, StrongConvergence
-from dsmc.histories.transacting import Ledger, Transacting
+from dsmc.histories.observing.commitment import AllOrCompensated, AtomicCommit
+from dsmc.histories.observing.delivery import Broadcast
+from dsmc.histories.observing.observers import BROKEN as IS_BROKEN
+from dsmc.histories.observing.observers import UNDECIDED as IS_UNDECIDED
+from dsmc.histories.observing.observers import Happening, Linearizable, Memory, MisuseError
+from dsmc.histories.observing.observers import Observer as Remembers
+from dsmc.histories.observing.recorded import Recorded
+from dsmc.histories.observing.replication import Converged, StrongConvergence
+from dsmc.histories.observing.transacting import Ledger, Transacting
 from dsmc.histories.verdict import Holds, Verdict
 from dsmc.ir import types as t
 from dsmc.ir.history import BROKEN, INITIAL, MOST, UNDECIDED, History, Observer, Occasion

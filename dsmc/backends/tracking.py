@@ -14,7 +14,7 @@ from dsmc.base.limits import poll
 from dsmc.engine.growing import EnoughError, Growing
 from dsmc.engine.judge import is_within
 from dsmc.engine.machine import State
-from dsmc.histories.observers import BROKEN, UNDECIDED, Happening, Memory
+from dsmc.histories.observing.observers import BROKEN, UNDECIDED, Happening, Memory
 from dsmc.ir.system import Refinement
 from dsmc.ir.types import Value
 
@@ -28,7 +28,7 @@ MOST_STATES = 50_000
 
 
 class Tracker:
-    """Implements `histories.observers.Observer`. The value of each event is a view."""
+    """Implements `histories.observing.observers.Observer`. The value of each event is a view."""
 
     initial: Memory = None
 
@@ -116,7 +116,7 @@ class Tracker:
         return frozenset(reached) or BROKEN
 
     def broken(self, memory: Memory, what: Happening) -> Sequence[str]:
-        """See `Observer`. `traces.refinement` has the explanation."""
+        """See `Observer`. `traces.explanation.refinement` has the explanation."""
         return ()
 
     def unfinished(self, memory: Memory) -> Sequence[str]:

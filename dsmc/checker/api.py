@@ -26,17 +26,17 @@ from dsmc.checker.expectations import (
     vacuous,
     with_unknown,
 )
-from dsmc.checker.explicit.announcing import Listener
-from dsmc.checker.explicit.checking import Check, decide
-from dsmc.checker.explicit.covering import find_uncovered, find_unused_handlers
-from dsmc.checker.explicit.runner import Runner
-from dsmc.checker.explicit.variants import MOST_ALIKE, Variant, believed
-from dsmc.checker.explicit.verdicts import shown
 from dsmc.checker.known import KnownResults
 from dsmc.checker.limited import enforce_limits, limited
 from dsmc.checker.options import Options, Report, apply_settings, within
+from dsmc.checker.plan.variants import MOST_ALIKE, Variant, believed
 from dsmc.checker.results import LogEntry, Surprise, refuse_no_start
-from dsmc.checker.warnings import add_basis, find_warnings
+from dsmc.checker.review.covering import find_uncovered, find_unused_handlers
+from dsmc.checker.review.warnings import add_basis, find_warnings
+from dsmc.checker.run.announcing import Listener
+from dsmc.checker.run.runner import Runner
+from dsmc.checker.strategies.explicit import Check, decide
+from dsmc.checker.verdicts import shown
 from dsmc.engine.outcome import Limits, Verdict
 from dsmc.engine.search import Watcher
 from dsmc.engine.stop import stop_of
@@ -107,7 +107,7 @@ def check(
     rest = replace(options, limits=options.limits.with_left(seconds_left()))
     report = add_basis(report, rest, cache)
     if report.statistics.stopped:
-        from dsmc.checker.explosion import explain_explosion
+        from dsmc.checker.review.explosion import explain_explosion
 
         try:
             with enforce(_EXPLAIN_SECONDS, options.limits.memory):
@@ -148,12 +148,12 @@ def _dispatch(
     announces_early: bool,
 ) -> Report:
     if options.engine == "z3":
-        from dsmc.checker import bounded
+        from dsmc.checker.strategies import bounded
 
         with phase("bounded model checking"):
             return bounded.check(job, options, known.add, known.begin)
     if options.strategy == "lineage":
-        from dsmc.checker.lineage import checking as lineage
+        from dsmc.checker.strategies.lineage import checking as lineage
 
         with phase("lineage-driven search"):
             return lineage.check(job, options, known.add, known.begin)

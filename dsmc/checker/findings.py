@@ -9,7 +9,7 @@ from dsmc.checker.ledger import Ledger, Open
 from dsmc.engine.doubts import Doubt, DoubtKind
 from dsmc.engine.outcome import Explored, Pump, Run, Statistics
 from dsmc.traces.model import Need
-from dsmc.traces.scenario import Enacted
+from dsmc.traces.scenarios.enact import Enacted
 
 
 class Outcome(Frozen):

@@ -26,7 +26,7 @@ from dsmc.checker.results import Result
 from dsmc.engine.outcome import NOT_TOLD, Explored, Run, TemporalResult, Verdict
 from dsmc.ir import system as y
 from dsmc.reduce.interface import Reduced, list_switches
-from dsmc.traces.scenario import Enacted
+from dsmc.traces.scenarios.enact import Enacted
 
 
 class Proved(Frozen):

@@ -137,7 +137,7 @@ def get_scenario_folder() -> Path | None:
 def save_scenarios(report: Report, folder: Path) -> None:
     """Write a file for each counterexample, never replacing one with other contents."""
     from dsmc.base.files import write_new_file
-    from dsmc.traces.scenario_export import export_scenario, reproduces
+    from dsmc.traces.scenarios.export import export_scenario, reproduces
 
     spec = Path(os.path.relpath(report.system.file, folder)).as_posix()
     for trace in (r.trace for r in report.results if r.trace and r.trace.verdict == "violated"):

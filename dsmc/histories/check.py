@@ -7,16 +7,16 @@ from functools import partial
 
 from dsmc.base.diagnostics import did_you_mean
 from dsmc.base.frozen import Frozen
-from dsmc.histories import causal, convergence, session_guarantees, workloads
 from dsmc.histories.budget import Budget, run_limited
+from dsmc.histories.consistency import causal, convergence, session_guarantees, workloads
+from dsmc.histories.consistency.sequential import sequential
+from dsmc.histories.consistency.sessions import are_in_turn
 from dsmc.histories.findings import Finding, Weaker, all_of
 from dsmc.histories.fitting import specification
 from dsmc.histories.formats.mistakes import UNKNOWN, refuse_all
-from dsmc.histories.linearizable import linearizable
+from dsmc.histories.linearization.linearizable import linearizable
 from dsmc.histories.model import Operations
 from dsmc.histories.objects import Specification
-from dsmc.histories.sequential import sequential
-from dsmc.histories.sessions import are_in_turn
 from dsmc.histories.verdict import Holds, Undecided, Verdict
 
 

@@ -16,6 +16,14 @@ from dsmc.histories.budget import Budget, run_limited
 from dsmc.histories.findings import Finding, Weaker
 from dsmc.histories.fitting import normalise, specification
 from dsmc.histories.formats.mistakes import refuse, refuse_all
+from dsmc.histories.formats.reading import (
+    Calls,
+    Record,
+    as_operations,
+    as_transactions,
+    has_transactions,
+    read_record,
+)
 from dsmc.histories.formats.skipped import Skipped
 from dsmc.histories.guarantees import ALL, Kind, Known, named
 from dsmc.histories.isolation import anomalies, levels
@@ -24,14 +32,6 @@ from dsmc.histories.isolation.facts import Facts
 from dsmc.histories.isolation.reading import read_history
 from dsmc.histories.model import Operations, Status, Transactions
 from dsmc.histories.objects import Specification
-from dsmc.histories.reading import (
-    Calls,
-    Record,
-    as_operations,
-    as_transactions,
-    has_transactions,
-    read_record,
-)
 from dsmc.histories.verdict import Holds, Undecided, Violated
 
 _OPTIONS = _OBJECT, _INITIAL, _KEYED = "--object", "--initial", "--keyed"

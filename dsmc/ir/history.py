@@ -1,7 +1,7 @@
 """Histories of a spec, what is promised of them, and who observes them.
 
 A history is ghost state: no step depends on it. What is kept of it is what the promise needs, as the
-number of what an observer remembers (`dsmc.histories.observers`).
+number of what an observer remembers (`dsmc.histories.observing.observers`).
 """
 
 from __future__ import annotations

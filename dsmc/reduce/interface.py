@@ -56,7 +56,7 @@ def list_names(properties: Iterable[y.Property]) -> frozenset[str]:
     return frozenset(prop.name for prop in properties)
 
 
-# ---------------------------------------------------------------- how runs lift (see `traces.lift`)
+# ---------------------------------------------------------------- how runs lift (see `traces.lifting.lifter`)
 
 
 class Identity(Frozen):

@@ -1,7 +1,7 @@
 """The static reductions in the order in which they apply, each with its claims (see `interface`).
 
 The passes that rewrite a protocol are defined in `protocol.passes`. Analyses that only some systems need
-are imported when they run. Partial-order reduction comes last, in `checker.explicit.reduced.ordering`.
+are imported when they run. Partial-order reduction comes last, in `checker.run.reduced.ordering`.
 """
 
 from __future__ import annotations

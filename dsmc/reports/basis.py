@@ -15,7 +15,7 @@ from dsmc.base.limits import LimitReached
 from dsmc.checker.configuration import Configuration, evaluate_configuration, read_configuration
 from dsmc.checker.options import Report
 from dsmc.checker.results import Result
-from dsmc.checker.warnings import find_warnings
+from dsmc.checker.review.warnings import find_warnings
 from dsmc.engine.stop import stop_of
 from dsmc.frontend.project import Job
 

@@ -13,7 +13,7 @@ from dsmc.ir.show import show
 from dsmc.ir.system import System
 from dsmc.ir.temporal import Formula
 from dsmc.ir.types import Value
-from dsmc.traces.why import Why, plain, said
+from dsmc.traces.explanation.why import Why, plain, said
 
 States = Sequence[dict[str, Value]]
 #: A number of steps, and a sentence about the state after them.

@@ -21,8 +21,8 @@ from dsmc.ir.evaluate import World, evaluate
 from dsmc.ir.ops import RangeError
 from dsmc.ir.system import Action, System
 from dsmc.ir.types import Value
-from dsmc.traces.ledger import Ledger
 from dsmc.traces.model import Message
+from dsmc.traces.steps.messages import Ledger
 
 Values = dict[str, Value]
 

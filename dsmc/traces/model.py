@@ -287,7 +287,7 @@ class Trace(Frozen):
     def decoded_states(self) -> tuple[dict[str, Any], ...]:
         """The `states` with ordinary Python values, such as names for enum members and nodes."""
         from dsmc.ir.names import legible
-        from dsmc.traces.values import decode_value
+        from dsmc.traces.steps.values import decode_value
 
         names = legible(name for name, _ in self.variables)
         return tuple(

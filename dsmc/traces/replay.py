@@ -31,17 +31,17 @@ from dsmc.ir.system import (
 from dsmc.traces.alike import arrive_as_one, goes_on_by_copies
 from dsmc.traces.broken import explain_lasso
 from dsmc.traces.causality import find_overtaken
-from dsmc.traces.changes import Values, apart, changes, chosen, completes_quorum, told, turned
-from dsmc.traces.cuts import cut
-from dsmc.traces.explain import headline, reasons
-from dsmc.traces.faulty import fault_in
-from dsmc.traces.forever import Told, goes_on, sentences, unroll
-from dsmc.traces.forgery import find_forger
-from dsmc.traces.ledger import Ledger, Traffic
+from dsmc.traces.explanation.explain import headline, reasons
+from dsmc.traces.explanation.forever import Told, goes_on, sentences, unroll
+from dsmc.traces.explanation.relevance import find_decisive, find_relevant, mark_relevance
+from dsmc.traces.explanation.why import said
 from dsmc.traces.model import Change, Cut, Execution, Lane, Step, Trace
-from dsmc.traces.relevance import find_decisive, find_relevant, mark_relevance
-from dsmc.traces.titles import add_title, place, where
-from dsmc.traces.why import said
+from dsmc.traces.steps.changes import Values, apart, changes, chosen, completes_quorum, told, turned
+from dsmc.traces.steps.cuts import cut
+from dsmc.traces.steps.faulty import fault_in
+from dsmc.traces.steps.forgery import find_forger
+from dsmc.traces.steps.messages import Ledger, Traffic
+from dsmc.traces.steps.titles import add_title, place, where
 
 #: Minimisation, validation and explanation replay the same steps, and decoding one may be slow.
 _replayed: WeakKeyDictionary[PythonMachine, dict[object, TracedStep]] = WeakKeyDictionary()
@@ -195,11 +195,11 @@ class _Teller:
             execution=Execution(self._system, run.states[0], tuple(steps)) if run.states else None,
         )  # fmt: skip
         if self._system.observers or any(step.said for step in told):
-            from dsmc.traces.diagnosis import diagnose
+            from dsmc.traces.explanation.diagnosis import diagnose
 
             trace = diagnose(trace, self._system, story)
         if refines := find_refinement(self._prop):
-            from dsmc.traces.refinement import explain_refinement
+            from dsmc.traces.explanation.refinement import explain_refinement
 
             trace = explain_refinement(trace, self._machine, refines)
         if trace.diagnosis is None and trace.decisive and not trace.is_good:
@@ -337,7 +337,7 @@ def _said(events: Sequence[Event], *, others: Container[int]) -> tuple[str, ...]
     """The history events of a step in words; those of `others` with their node."""
     if not any(event.kind in _EVENTS for event in events):
         return ()
-    from dsmc.traces.events import list_entries
+    from dsmc.traces.steps.events import list_entries
 
     return tuple(
         f"{entry.node}: {entry.phrase}" if entry.lane in others else entry.phrase

@@ -14,7 +14,7 @@ from click.testing import CliRunner, Result
 from dsmc.analyses.prove import Proof, _guessed, _sampled, prove
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.checker.api import compile_job, load
-from dsmc.checker.bounded import asked
+from dsmc.checker.strategies.bounded import asked
 from dsmc.cli import main
 from dsmc.frontend.project import Job
 from dsmc.ir.system import System

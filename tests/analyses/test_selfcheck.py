@@ -16,10 +16,10 @@ from dsmc.analyses import selfcheck_smt as formulas
 from dsmc.analyses.selfcheck import WAYS, Comparison, selfcheck
 from dsmc.base.frozen import replace
 from dsmc.checker.api import Report, check_program, load
-from dsmc.checker.bounded import NOT_FOUND
-from dsmc.checker.explicit import preparing
-from dsmc.checker.explicit import temporal as lives
-from dsmc.checker.explicit.reduced.ordering import TOO_LONG, half_of
+from dsmc.checker.run import preparing
+from dsmc.checker.run import temporal as lives
+from dsmc.checker.run.reduced.ordering import TOO_LONG, half_of
+from dsmc.checker.strategies.bounded import NOT_FOUND
 from dsmc.cli import main
 from dsmc.engine.outcome import Limits, Verdict
 from dsmc.engine.search import time_limit

@@ -10,7 +10,7 @@ from dsmc.backends.c.search.driver import Driver
 from dsmc.backends.c.search.explore import explore
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.checker.api import Options, check, compile_job
-from dsmc.checker.explicit.temporal import check_temporal, check_temporal_in_c
+from dsmc.checker.run.temporal import check_temporal, check_temporal_in_c
 from dsmc.engine.outcome import Limits, TemporalResults, Verdict
 from dsmc.engine.search import INTERRUPTED, OUT_OF_MEMORY, memory_limit, states_limit
 from dsmc.frontend.project import Job

@@ -16,12 +16,12 @@ from dsmc.engine.outcome import Verdict
 from dsmc.frontend.syntax.parser import parse
 from dsmc.frontend.typecheck.instance import Instance
 from dsmc.frontend.typecheck.program import check_spec
-from dsmc.histories import choices
 from dsmc.histories.budget import Budget
 from dsmc.histories.check import guarantee
+from dsmc.histories.linearization import choices
 from dsmc.histories.model import PENDING, Operation, Operations, Status
 from dsmc.histories.objects import SPECIFICATIONS
-from dsmc.histories.observers import BROKEN, Linearizable
+from dsmc.histories.observing.observers import BROKEN, Linearizable
 from dsmc.histories.verdict import Holds, Undecided, Violated
 from dsmc.ir import types as t
 from dsmc.ir.history import History

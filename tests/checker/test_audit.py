@@ -12,7 +12,7 @@ from dsmc.base.frozen import replace
 from dsmc.checker.api import Options, check, load
 from dsmc.checker.audit import audit_system
 from dsmc.checker.audit.effort import Effort
-from dsmc.checker.explicit.incidents import STRICT
+from dsmc.checker.run.incidents import STRICT
 from dsmc.cli import main
 from dsmc.engine.doubts import ReductionError
 from dsmc.ir import types as t

@@ -7,7 +7,7 @@ import pytest
 
 from dsmc.checker.api import Options, check, compile_job, load
 from dsmc.checker.audit.claims import refute_claims
-from dsmc.checker.explicit.incidents import STRICT
+from dsmc.checker.run.incidents import STRICT
 from dsmc.engine.doubts import ReductionError
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s

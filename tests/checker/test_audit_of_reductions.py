@@ -7,7 +7,7 @@ import pytest
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
 from dsmc.checker.audit.reductions import audit_reductions
-from dsmc.checker.explicit.reduced.ordering import Ordering, first_states
+from dsmc.checker.run.reduced.ordering import Ordering, first_states
 from dsmc.ir import expr as x
 from dsmc.ir import system as y
 from dsmc.ir.history import INITIAL

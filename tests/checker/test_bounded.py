@@ -12,7 +12,7 @@ import pytest
 from click.testing import CliRunner, Result
 
 from dsmc.checker.api import Options, compile_job, load
-from dsmc.checker.bounded import asked, check, deepened
+from dsmc.checker.strategies.bounded import asked, check, deepened
 from dsmc.cli import main
 from dsmc.engine.outcome import Limits
 from dsmc.frontend.project import Job

@@ -13,12 +13,12 @@ from pathlib import Path
 import pytest
 from click.testing import CliRunner
 
-import dsmc.checker.explicit.apart
+import dsmc.checker.strategies.apart
 from dsmc.base.files import home
 from dsmc.checker.api import Options, Report, check, load
 from dsmc.checker.cache import key
 from dsmc.checker.cache.store import Store, cache
-from dsmc.checker.explicit.runner import Runner
+from dsmc.checker.run.runner import Runner
 from dsmc.cli import main
 from dsmc.engine.doubts import ReductionError
 from dsmc.engine.outcome import Limits
@@ -113,8 +113,8 @@ def test_laws_and_scenarios_too(
 ) -> None:
     path = spec(SPEC)
     first = asked(path)
-    monkeypatch.setattr(dsmc.checker.explicit.apart, "Cases", None)
-    monkeypatch.setattr(dsmc.checker.explicit.apart, "enact", None)
+    monkeypatch.setattr(dsmc.checker.strategies.apart, "Cases", None)
+    monkeypatch.setattr(dsmc.checker.strategies.apart, "enact", None)
     again = asked(path)
     assert again.results == first.results
     assert first.result("small").note == "false for k = 9"

@@ -9,8 +9,8 @@ from dsmc.base.frozen import replace
 from dsmc.checker.api import Options, check, load, program_of
 from dsmc.checker.cache.store import cache
 from dsmc.checker.coverage.faults import describe_fault
-from dsmc.checker.hazards import sample
-from dsmc.checker.warnings import find_warnings
+from dsmc.checker.review.hazards import sample
+from dsmc.checker.review.warnings import find_warnings
 from dsmc.cli import main
 from dsmc.engine.outcome import Limits
 from dsmc.frontend.compile import warnings

@@ -14,7 +14,7 @@ from dsmc import Options, Reductions, check, load
 from dsmc.backends import observing
 from dsmc.backends.c.search import checkpoint, explore, keeping
 from dsmc.base.frozen import replace
-from dsmc.checker.explicit import supervisors
+from dsmc.checker.plan import supervisors
 from dsmc.engine import milestones
 from tests.checker.test_repeatable import INDEPENDENT
 from tests.checker.test_resume import SYMMETRIC, summarise

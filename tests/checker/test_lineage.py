@@ -14,12 +14,12 @@ from hypothesis import strategies as st
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
 from dsmc.checker.api import compile_job, load
-from dsmc.checker.lineage.facts import equal
-from dsmc.checker.lineage.judging import Judge, is_judged
-from dsmc.checker.lineage.schedule import Schedule
-from dsmc.checker.lineage.search import Search
-from dsmc.checker.lineage.slots import Slot
-from dsmc.checker.lineage.supports import Supports
+from dsmc.checker.strategies.lineage.facts import equal
+from dsmc.checker.strategies.lineage.judging import Judge, is_judged
+from dsmc.checker.strategies.lineage.schedule import Schedule
+from dsmc.checker.strategies.lineage.search import Search
+from dsmc.checker.strategies.lineage.slots import Slot
+from dsmc.checker.strategies.lineage.supports import Supports
 from dsmc.cli import main
 from dsmc.ir import expr as x
 from dsmc.ir.names import shown

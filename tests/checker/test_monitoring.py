@@ -8,9 +8,9 @@ from bench.ladder.cases import SPECS
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
 from dsmc.checker.api import check, compile_job, load
-from dsmc.checker.explicit.attempt import Query
-from dsmc.checker.explicit.runner import Runner
 from dsmc.checker.options import Options
+from dsmc.checker.plan.requests import Query
+from dsmc.checker.run.runner import Runner
 from dsmc.engine.outcome import Limits, SearchConfig
 from dsmc.reduce.monitors.rewrite import add_monitors
 from dsmc.reduce.plan import NO_REDUCTIONS, Reductions, at_once

@@ -11,7 +11,7 @@ from click.testing import CliRunner
 
 from dsmc.checker.api import Options, Report, check, load
 from dsmc.checker.cache.store import Cache, Store
-from dsmc.checker.explicit import checking
+from dsmc.checker.strategies import explicit as checking
 from dsmc.cli import main
 from dsmc.engine.outcome import Verdict
 from dsmc.frontend.project import Overrides

@@ -5,11 +5,11 @@ from types import SimpleNamespace
 import pytest
 
 from dsmc.base.frozen import replace
-from dsmc.checker.explicit.attempt import Preparation, Prepared, Query, Reason, Snapshot, follow
-from dsmc.checker.explicit.plan import PYTHON_STATES, plan_searches
-from dsmc.checker.explicit.supervisors import Deadline, OrderFinder, RoundFinder, SaturationFinder
 from dsmc.checker.findings import Outcome
 from dsmc.checker.ledger import Ledger, Proved, RunFound
+from dsmc.checker.plan.requests import Preparation, Prepared, Query, Reason, Snapshot, follow
+from dsmc.checker.plan.searches import PYTHON_STATES, plan_searches
+from dsmc.checker.plan.supervisors import Deadline, OrderFinder, RoundFinder, SaturationFinder
 from dsmc.engine.doubts import Doubt, DoubtKind
 from dsmc.engine.outcome import NOT_TOLD, Engine, Limits, Run, SearchConfig, Statistics
 from dsmc.engine.pumps import ENOUGH

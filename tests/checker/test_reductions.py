@@ -15,14 +15,14 @@ from dsmc.backends.tiers import search as search_plainly
 from dsmc.base.frozen import replace
 from dsmc.checker.api import Options, check, compile_job, load
 from dsmc.checker.cache.key import key_of
-from dsmc.checker.explicit.reduced.ordering import half_of
+from dsmc.checker.run.reduced.ordering import half_of
 from dsmc.cli import main
 from dsmc.engine.outcome import Explored, Limits, Run
 from dsmc.frontend.project import Job
 from dsmc.reduce.plan import NO_REDUCTIONS, Reductions
 from dsmc.reduce.por.order import NoOrderError
+from dsmc.traces.lifting.stepwise import Lift
 from dsmc.traces.replay import ReplayError
-from dsmc.traces.stepwise import Lift
 from tests.support import random_systems
 from tests.support.common import MODELS, ROOT, one_of_some_specs, system_of, words
 from tests.support.reduced import ORDER, WITH_ORDER, assert_same_answers
@@ -346,7 +346,7 @@ def test_part_of_the_question() -> None:
 
 
 def test_an_analysis_before_the_search_has_a_limit(monkeypatch) -> None:
-    monkeypatch.setattr("dsmc.checker.explicit.preparing.MAX_SOLVER_WORK", 0.001)
+    monkeypatch.setattr("dsmc.checker.run.preparing.MAX_SOLVER_WORK", 0.001)
     (job,) = load(ROOT / "specs/two_phase.dsm")
     report = check(job, Options(reductions=Reductions(after=0, patience=0, pays=1)))
     assert not report.surprises

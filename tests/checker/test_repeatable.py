@@ -9,7 +9,7 @@ from dsmc.backends.c.search import explore, simulate
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
 from dsmc.checker.cache.store import cache
-from dsmc.checker.explicit import supervisors
+from dsmc.checker.plan import supervisors
 from dsmc.engine.outcome import Limits, SearchConfig
 from dsmc.smt import laws
 from dsmc.smt.solving import GaveUp

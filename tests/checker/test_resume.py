@@ -10,7 +10,8 @@ from dsmc import Limits, Mistakes, Options, Reductions, check, load
 from dsmc.backends import observing, tiers
 from dsmc.backends.c.search import checkpoint, keeping
 from dsmc.base.frozen import replace
-from dsmc.checker.explicit import checkpointing, runner, supervisors
+from dsmc.checker.plan import supervisors
+from dsmc.checker.run import checkpointing, runner
 from dsmc.frontend.compile import compile_job
 from dsmc.reduce import passes
 from dsmc.reduce.plan import at_once, only

@@ -8,8 +8,8 @@ from click.testing import CliRunner
 from dsmc import Limits, Options, check, load
 from dsmc.analyses.selfcheck import WAYS, selfcheck
 from dsmc.base.frozen import replace
-from dsmc.checker.explicit.incidents import STRICT
-from dsmc.checker.explicit.reduced import search as reduced_search
+from dsmc.checker.run.incidents import STRICT
+from dsmc.checker.run.reduced import search as reduced_search
 from dsmc.cli import main
 from dsmc.engine.doubts import Doubt, DoubtKind, ReductionError
 from dsmc.ir import expr as x

@@ -10,8 +10,10 @@ from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
 from dsmc.base.work import add_work
 from dsmc.checker.cache.store import cache
-from dsmc.checker.explicit import supervisors
-from dsmc.checker.explicit.attempt import (
+from dsmc.checker.findings import skip_search
+from dsmc.checker.ledger import record_runs
+from dsmc.checker.plan import supervisors
+from dsmc.checker.plan.requests import (
     Attempt,
     Preparation,
     Prepared,
@@ -20,11 +22,9 @@ from dsmc.checker.explicit.attempt import (
     Snapshot,
     follow,
 )
-from dsmc.checker.explicit.hunts import count_most_faults, restrict_faults
-from dsmc.checker.explicit.reduced.pausable import Pausable
-from dsmc.checker.explicit.supervisors import BugHunter, OrderFinder
-from dsmc.checker.findings import skip_search
-from dsmc.checker.ledger import record_runs
+from dsmc.checker.plan.supervisors import BugHunter, OrderFinder
+from dsmc.checker.run.hunts import count_most_faults, restrict_faults
+from dsmc.checker.run.reduced.pausable import Pausable
 from dsmc.engine.outcome import Run, SearchConfig
 from dsmc.engine.search import explore
 from dsmc.engine.stop import Cause, Stop

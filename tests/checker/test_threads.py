@@ -17,9 +17,9 @@ from dsmc.backends.c.toolchain import build
 from dsmc.base.caching import cached_property
 from dsmc.frontend.compile import compile_job
 from dsmc.histories.budget import Budget
+from dsmc.histories.formats.reading import read_transactions
 from dsmc.histories.isolation.levels import decide
 from dsmc.histories.isolation.solve import choose
-from dsmc.histories.reading import read_transactions
 from dsmc.reduce.plan import at_once, only
 from dsmc.smt import scalar as sc
 from dsmc.smt.translation import get_context

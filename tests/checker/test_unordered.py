@@ -4,10 +4,10 @@ import pytest
 
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.checker.api import program_of
-from dsmc.checker.explicit.incidents import STRICT
-from dsmc.checker.explicit.runner import Runner
-from dsmc.checker.explicit.unordered import without_order
-from dsmc.checker.explicit.unordered_audit import audit_unordered
+from dsmc.checker.plan.unordered import without_order
+from dsmc.checker.run.incidents import STRICT
+from dsmc.checker.run.runner import Runner
+from dsmc.checker.run.unordered_audit import audit_unordered
 from dsmc.engine.outcome import Limits
 from dsmc.frontend.lower import lower
 from dsmc.ir.system import Storage

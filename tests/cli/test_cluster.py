@@ -30,9 +30,9 @@ from dsmc.base.diagnostics import Mistakes
 from dsmc.base.executor import WorkerLost, open_executor
 from dsmc.base.frozen import replace
 from dsmc.checker.api import Options, check, compile_job, load
-from dsmc.checker.explicit.attempt import Attempt, Reason
-from dsmc.checker.explicit.placement import Obstacle, find_obstacle
-from dsmc.checker.explicit.supervisors import Deadline
+from dsmc.checker.plan.placement import Obstacle, find_obstacle
+from dsmc.checker.plan.requests import Attempt, Reason
+from dsmc.checker.plan.supervisors import Deadline
 from dsmc.cli import main
 from dsmc.engine.outcome import Engine, Limits, SearchConfig
 from dsmc.engine.simulate import Plan

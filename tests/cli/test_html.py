@@ -67,7 +67,7 @@ def test_a_plain_check_imports_none_of_the_viewer(spec):
         "traces.page",
         "cli.viewer",
         "explorer",
-        "scenario_export",
+        "scenarios.export",
         "pygments",
         "starlette",
     ):

@@ -16,7 +16,7 @@ import dsmc
 from dsmc.backends.c.search.driver import Driver
 from dsmc.base import limits
 from dsmc.checker import api
-from dsmc.checker.explicit.preparing import Preparer
+from dsmc.checker.run.preparing import Preparer
 from dsmc.cli import main
 from dsmc.engine import search
 from dsmc.smt.translation import check as solve

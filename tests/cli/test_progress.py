@@ -10,8 +10,8 @@ from click.testing import CliRunner
 
 import dsmc
 from dsmc.base.limits import LimitReached
-from dsmc.checker.explicit.preparing import Preparer
-from dsmc.checker.explicit.runner import _Execution
+from dsmc.checker.run.preparing import Preparer
+from dsmc.checker.run.runner import _Execution
 from dsmc.cli import main
 from dsmc.cli.process import progress
 from dsmc.reports.commands.check import report_text
@@ -91,13 +91,14 @@ def test_long_check_shows_progress_and_each_trace_once(options, spec, monkeypatc
 
 @pytest.mark.parametrize("stop", [KeyboardInterrupt(), LimitReached("time", 1), MemoryError()])
 @pytest.mark.parametrize(
-    "phase", ["apart.Apart.check", "verdicts.Verdicts.results", "plan.record_runs"]
+    "phase",
+    ["strategies.apart.Apart.check", "verdicts.Verdicts.results", "plan.searches.record_runs"],
 )
 def test_announced_verdicts_survive_a_stop_in_any_phase(phase, stop, spec, monkeypatch):
     def fail(*_):
         raise stop
 
-    monkeypatch.setattr(f"dsmc.checker.explicit.{phase}", fail)
+    monkeypatch.setattr(f"dsmc.checker.{phase}", fail)
     (job,) = dsmc.load(spec(TWO.replace("99", "9") + "no deadlock"))
     announced = {}
     options = dsmc.Options(reductions=dsmc.Reductions(after=0), engine="python")
@@ -112,7 +113,7 @@ def test_announced_verdicts_survive_a_stop_in_any_phase(phase, stop, spec, monke
 
 
 @pytest.mark.parametrize(
-    "phase", ["explicit.verdicts.Verdicts.results", "explosion.explain_explosion"]
+    "phase", ["verdicts.Verdicts.results", "review.explosion.explain_explosion"]
 )
 def test_one_ctrl_c_after_the_search_loses_no_verdict(phase, spec, monkeypatch):
     real, stops = pkgutil.resolve_name(f"dsmc.checker.{phase}"), [KeyboardInterrupt()]

@@ -111,7 +111,7 @@ def test_answers_are_used_only_if_asked_for(
     assert not (models.path / "cache" / "answers").exists()
     run(models, model, "--dsmc-cache").assert_outcomes(passed=1)
     assert len(list((models.path / "cache" / "answers").iterdir())) == 1
-    monkeypatch.setattr("dsmc.checker.explicit.runner.Runner.decide", None)
+    monkeypatch.setattr("dsmc.checker.run.runner.Runner.decide", None)
     run(models, model, "--dsmc-cache").assert_outcomes(passed=1)
 
 

@@ -27,7 +27,7 @@ invariant deep { x + y < 999 }
 SCRIPT = """
 import ctypes, os, signal, time
 from dsmc.base import limits
-from dsmc.checker.explicit import runner
+from dsmc.checker.run import runner
 from dsmc.cli import entry
 from dsmc.cli.process import supervisor
 supervisor._GRACE = supervisor._SHORT_GRACE = 0.5

@@ -12,7 +12,7 @@ from hypothesis import strategies as st
 
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.checker.api import Options, check, compile_job, load
-from dsmc.checker.explicit.temporal import check_temporal, temporal
+from dsmc.checker.run.temporal import check_temporal, temporal
 from dsmc.engine.outcome import Limits, TemporalResult, Verdict
 from dsmc.frontend.project import Job
 from dsmc.ir import system as y
@@ -73,7 +73,7 @@ def test_ctrl_c_between_the_search_and_the_runs(
 ) -> None:
     """What was found of the states is told all the same."""
     (job,) = load(ROOT / "specs/ewd840.dsm")
-    monkeypatch.setattr(f"dsmc.checker.explicit.runner.{where}", interrupted(lambda: None, after=0))
+    monkeypatch.setattr(f"dsmc.checker.run.runner.{where}", interrupted(lambda: None, after=0))
     report = check(job, Options(engine=engine))
     assert report.interrupted
     assert report.result("detection").verdict is Verdict.HOLDS

@@ -14,7 +14,7 @@ from hypothesis import strategies as st
 
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.checker.api import compile_job
-from dsmc.checker.explicit.temporal import check_temporal
+from dsmc.checker.run.temporal import check_temporal
 from dsmc.engine.liveness.graph import Graph
 from dsmc.engine.liveness.near import EACH, near, sizes, starts
 from dsmc.engine.outcome import Verdict

@@ -11,7 +11,7 @@ from dsmc.frontend.project import Overrides, load_draft
 from dsmc.frontend.syntax.format import format_source
 from dsmc.frontend.syntax.parser import parse
 from dsmc.ir.print import print_system
-from dsmc.traces.scenario_export import export_scenario
+from dsmc.traces.scenarios.export import export_scenario
 from tests.support.agreement import assert_c_agrees, by_reference
 from tests.support.common import ROOT, is_evening, system_of
 from tests.support.generator import generate

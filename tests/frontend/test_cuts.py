@@ -10,7 +10,7 @@ from hypothesis import strategies as st
 
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.backends.tiers import search
-from dsmc.checker.explicit.temporal import check_temporal
+from dsmc.checker.run.temporal import check_temporal
 from dsmc.engine.outcome import Limits, SearchConfig, Verdict
 from dsmc.frontend.lower.faults import crash
 from dsmc.frontend.lower.faults.noticed import noticed

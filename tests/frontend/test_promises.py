@@ -14,12 +14,19 @@ from dsmc.base.diagnostics import Mistakes
 from dsmc.base.frozen import replace
 from dsmc.checker.api import Options, Report, check, load
 from dsmc.engine.outcome import Verdict
-from dsmc.histories.commitment import AllOrCompensated, AtomicCommit
-from dsmc.histories.delivery import GUARANTEES, Broadcast
 from dsmc.histories.isolation.levels import decide
 from dsmc.histories.model import Read, Status, Transaction, Transactions, Write
-from dsmc.histories.observers import BROKEN, UNDECIDED, Happening, Memory, MisuseError, Observer
-from dsmc.histories.transacting import Ledger, Past, Transacting
+from dsmc.histories.observing.commitment import AllOrCompensated, AtomicCommit
+from dsmc.histories.observing.delivery import GUARANTEES, Broadcast
+from dsmc.histories.observing.observers import (
+    BROKEN,
+    UNDECIDED,
+    Happening,
+    Memory,
+    MisuseError,
+    Observer,
+)
+from dsmc.histories.observing.transacting import Ledger, Past, Transacting
 from dsmc.histories.verdict import Holds, Violated
 from tests.support.agreement import assert_agree, assert_c_agrees
 from tests.support.common import system_of

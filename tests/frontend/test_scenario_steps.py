@@ -4,7 +4,7 @@ import pytest
 
 from dsmc.base.diagnostics import Mistakes
 from dsmc.checker.api import warnings
-from dsmc.traces.matching import find_unmatchable
+from dsmc.traces.scenarios.matching import find_unmatchable
 from tests.support.common import words
 
 SPEC = """message M(a: 0..1, to: 0..3) fifo

@@ -11,15 +11,16 @@ import pytest
 from bench.histories import stores
 from bench.histories.scaling import generate
 from dsmc.base.frozen import replace
-from dsmc.histories.blocks import IMPOSSIBLE
 from dsmc.histories.budget import Budget
+from dsmc.histories.consistency.workloads import counter_bounds
 from dsmc.histories.isolation import deciders
 from dsmc.histories.isolation.levels import decide
 from dsmc.histories.judging import Recorded
-from dsmc.histories.lazily import found_at_once
-from dsmc.histories.linearizability import Search, Stuck
+from dsmc.histories.linearization.blocks import IMPOSSIBLE
+from dsmc.histories.linearization.lazily import found_at_once
+from dsmc.histories.linearization.linearizability import Search, Stuck
+from dsmc.histories.linearization.narrowing import decided, start_search
 from dsmc.histories.model import PENDING, Operation, Operations, Read, Status, Transactions
-from dsmc.histories.narrowing import decided, start_search
 from dsmc.histories.objects import (
     ILLEGAL,
     SPECIFICATIONS,
@@ -29,7 +30,6 @@ from dsmc.histories.objects import (
     unordered_queue,
 )
 from dsmc.histories.verdict import Holds, Violated
-from dsmc.histories.workloads import counter_bounds
 
 SEEDS = 600
 

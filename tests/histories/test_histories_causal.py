@@ -10,14 +10,14 @@ from itertools import pairwise, permutations, product
 import pytest
 from hypothesis import given, settings
 
-from dsmc.histories import causal, session_guarantees
 from dsmc.histories.budget import Budget
 from dsmc.histories.check import alone, check_all
-from dsmc.histories.linearizable import linearizable
+from dsmc.histories.consistency import causal, session_guarantees
+from dsmc.histories.consistency.reads_from import Readings, Seen, readings
+from dsmc.histories.consistency.sequential import sequential
+from dsmc.histories.linearization.linearizable import linearizable
 from dsmc.histories.model import Operation, Operations, Status
 from dsmc.histories.objects import ILLEGAL, SPECIFICATIONS, register
-from dsmc.histories.reads_from import Readings, Seen, readings
-from dsmc.histories.sequential import sequential
 from dsmc.histories.verdict import Holds, Undecided, Verdict, Violated
 from tests.support import histories
 

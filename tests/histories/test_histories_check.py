@@ -20,8 +20,8 @@ from dsmc.histories.budget import Budget
 from dsmc.histories.check import GUARANTEES, weaker
 from dsmc.histories.findings import Finding, refuted_next, strongest
 from dsmc.histories.formats.edn import Map
+from dsmc.histories.formats.reading import read_operations
 from dsmc.histories.model import Operations
-from dsmc.histories.reading import read_operations
 from dsmc.histories.verdict import Holds, Undecided, Verdict, Violated
 from tests.support import histories
 from tests.support.common import ROOT

@@ -6,10 +6,10 @@ import pytest
 from hypothesis import given, settings
 
 from bench.histories.clients import Clients, registers
-from dsmc.histories import lazily
-from dsmc.histories.blocks import IMPOSSIBLE
 from dsmc.histories.budget import Budget
-from dsmc.histories.linearizable import linearizable
+from dsmc.histories.linearization import lazily
+from dsmc.histories.linearization.blocks import IMPOSSIBLE
+from dsmc.histories.linearization.linearizable import linearizable
 from dsmc.histories.model import Operation, Status
 from dsmc.histories.objects import register
 from dsmc.histories.verdict import Holds

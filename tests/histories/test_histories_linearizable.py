@@ -6,10 +6,10 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from dsmc.histories import narrowing
 from dsmc.histories.budget import Budget
-from dsmc.histories.linearizability import Search, Stuck
-from dsmc.histories.linearizable import linearizable
+from dsmc.histories.linearization import narrowing
+from dsmc.histories.linearization.linearizability import Search, Stuck
+from dsmc.histories.linearization.linearizable import linearizable
 from dsmc.histories.model import PENDING, Operation, Operations, Status
 from dsmc.histories.objects import SPECIFICATIONS, Specification, register
 from dsmc.histories.verdict import Holds, Undecided, Violated

@@ -9,8 +9,8 @@ import pytest
 
 from dsmc.base.diagnostics import Mistakes
 from dsmc.base.diagnostics.render import render_all
+from dsmc.histories.formats.reading import format_of, read_operations, read_transactions
 from dsmc.histories.model import PENDING, Append, Operation, Status
-from dsmc.histories.reading import format_of, read_operations, read_transactions
 from tests.support.common import ROOT
 
 EXAMPLES = ROOT / "tests" / "data" / "histories"

@@ -11,9 +11,9 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
+from dsmc.histories.formats.reading import has_transactions, read_record, read_transactions
 from dsmc.histories.isolation.levels import LEVELS, decide
 from dsmc.histories.model import Read, Status, Transaction, Transactions, Write
-from dsmc.histories.reading import has_transactions, read_record, read_transactions
 from dsmc.histories.verdict import Undecided
 
 #: For each transaction: its session, its accesses (key, writes?, which write it reads), how it ended.

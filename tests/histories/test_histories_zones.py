@@ -8,13 +8,13 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from dsmc.histories.blocks import IMPOSSIBLE
 from dsmc.histories.budget import Budget
-from dsmc.histories.linearizable import linearizable
+from dsmc.histories.linearization.blocks import IMPOSSIBLE
+from dsmc.histories.linearization.linearizable import linearizable
+from dsmc.histories.linearization.zones import ordered
 from dsmc.histories.model import Operation, Operations, Status
 from dsmc.histories.objects import SPECIFICATIONS
 from dsmc.histories.verdict import Holds, Violated
-from dsmc.histories.zones import ordered
 from tests.support import histories
 from tests.support.linearizations import legal, possible
 

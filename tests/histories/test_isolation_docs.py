@@ -5,9 +5,9 @@ from __future__ import annotations
 import re
 
 from dsmc.histories.check import GUARANTEES, WORKLOADS
+from dsmc.histories.formats.reading import FORMATS
 from dsmc.histories.isolation.anomalies import ANOMALIES
 from dsmc.histories.isolation.levels import ALL_LEVELS, LEVELS, SYNONYMS, implied
-from dsmc.histories.reading import FORMATS
 from tests.support.common import ROOT
 
 DOCS = ROOT / "docs"

@@ -8,6 +8,7 @@ from pathlib import Path
 import pytest
 
 from dsmc.base.diagnostics import Mistakes
+from dsmc.histories.formats.reading import FORMATS, format_of, read_transactions
 from dsmc.histories.isolation.levels import decide
 from dsmc.histories.model import (
     Append,
@@ -17,7 +18,6 @@ from dsmc.histories.model import (
     Transaction,
     Write,
 )
-from dsmc.histories.reading import FORMATS, format_of, read_transactions
 from dsmc.histories.verdict import Holds, Violated
 from tests.support.histories import recorded
 

@@ -5,7 +5,7 @@ import random
 import pytest
 
 from dsmc.histories.budget import Budget
-from dsmc.histories.linearizable import linearizable
+from dsmc.histories.linearization.linearizable import linearizable
 from dsmc.histories.model import Operation, Operations, Status
 from dsmc.histories.naming import operations, transactions
 from dsmc.histories.objects import SPECIFICATIONS

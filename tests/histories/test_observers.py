@@ -8,11 +8,11 @@ from hypothesis import strategies as st
 
 from dsmc.histories.budget import Budget
 from dsmc.histories.check import GUARANTEES, Guarantee
-from dsmc.histories.choices import decide
-from dsmc.histories.linearizable import linearizable
+from dsmc.histories.linearization.choices import decide
+from dsmc.histories.linearization.linearizable import linearizable
 from dsmc.histories.model import Operation, Operations
 from dsmc.histories.objects import SPECIFICATIONS, register
-from dsmc.histories.observers import (
+from dsmc.histories.observing.observers import (
     BROKEN,
     UNDECIDED,
     Happening,
@@ -20,7 +20,7 @@ from dsmc.histories.observers import (
     MisuseError,
     Observer,
 )
-from dsmc.histories.recorded import Recorded
+from dsmc.histories.observing.recorded import Recorded
 from dsmc.histories.verdict import Holds, Undecided, Violated
 from tests.support import histories
 from tests.support.observers import happenings, remembered

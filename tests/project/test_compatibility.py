@@ -62,8 +62,8 @@ def test_every_module_path_imports_and_shadows_nothing(release):
 def test_python_api():
     from dsmc.session import Options, Report
 
+    from dsmc.histories.formats.reading import read_transactions
     from dsmc.histories.isolation.levels import decide
-    from dsmc.histories.reading import read_transactions
     from dsmc.reduce.plan import Reductions
 
     for name in "Diagnostic Job Mistakes Overrides Result Statistics Trace Verdict".split():

@@ -9,7 +9,7 @@ import pytest
 
 from dsmc.analyses.state_graph import MAX_STATES
 from dsmc.backends.limits import MAX_ROUNDS
-from dsmc.checker.explicit.apart import SCENARIO_STATES as MAX_SCENARIO_STATES
+from dsmc.checker.strategies.apart import SCENARIO_STATES as MAX_SCENARIO_STATES
 from dsmc.engine.search import _BATCH as BATCH
 from dsmc.frontend.lower.network.synchronous import MAX_DEPTH
 from dsmc.ir.types import MAX_DENSE, MAX_DOMAIN

@@ -13,9 +13,9 @@ import pytest
 from dsmc import Options, check, load
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
-from dsmc.checker.explicit.attempt import Attempt, Reason
-from dsmc.checker.explicit.reduced.ordering import Ordering, first_states
-from dsmc.checker.explicit.reduced.search import search_reduced
+from dsmc.checker.plan.requests import Attempt, Reason
+from dsmc.checker.run.reduced.ordering import Ordering, first_states
+from dsmc.checker.run.reduced.search import search_reduced
 from dsmc.engine.outcome import Limits, SearchConfig
 from dsmc.engine.search import explore
 from dsmc.reduce.interface import Goal, list_names, list_switches

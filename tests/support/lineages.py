@@ -6,14 +6,14 @@ from collections.abc import Iterator
 from itertools import islice
 
 from bench.lineage import all_runs
-from dsmc.checker.lineage.facts import Has, Least, Most, NoneOf, Only, Test, equal, holds
-from dsmc.checker.lineage.gates import Run
-from dsmc.checker.lineage.judging import Judge
-from dsmc.checker.lineage.schedule import Schedule
-from dsmc.checker.lineage.slots import Slot
-from dsmc.checker.lineage.static import Static
-from dsmc.checker.lineage.supports import Learned, Supports
-from dsmc.checker.lineage.telling import Teller
+from dsmc.checker.strategies.lineage.facts import Has, Least, Most, NoneOf, Only, Test, equal, holds
+from dsmc.checker.strategies.lineage.gates import Run
+from dsmc.checker.strategies.lineage.judging import Judge
+from dsmc.checker.strategies.lineage.schedule import Schedule
+from dsmc.checker.strategies.lineage.slots import Slot
+from dsmc.checker.strategies.lineage.static import Static
+from dsmc.checker.strategies.lineage.supports import Learned, Supports
+from dsmc.checker.strategies.lineage.telling import Teller
 from dsmc.engine.machine import State
 from dsmc.ir.types import Value
 from dsmc.smt.monotone import TRUE, Id

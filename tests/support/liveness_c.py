@@ -6,7 +6,7 @@ from dsmc.backends.c.liveness.whole import WholeRuns
 from dsmc.backends.c.search.driver import Driver
 from dsmc.backends.c.search.explore import explore
 from dsmc.backends.python.machine import PythonMachine
-from dsmc.checker.explicit.temporal import check_temporal, check_temporal_in_c
+from dsmc.checker.run.temporal import check_temporal, check_temporal_in_c
 from dsmc.engine.outcome import Explored, Limits, SearchConfig, TemporalResults
 from dsmc.ir.system import System
 

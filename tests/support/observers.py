@@ -12,7 +12,7 @@ from typing import Any
 from dsmc.backends.codec import encode
 from dsmc.backends.observing import numbered
 from dsmc.histories.model import PENDING, Operation, Status
-from dsmc.histories.observers import (
+from dsmc.histories.observing.observers import (
     BROKEN,
     UNDECIDED,
     Happening,

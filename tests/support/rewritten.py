@@ -13,8 +13,8 @@ from dsmc.ir.stmt import assigned
 from dsmc.reduce.interface import Expand, Goal, list_names
 from dsmc.reduce.passes import reduce_system
 from dsmc.reduce.plan import NO_REDUCTIONS
-from dsmc.traces.expand import Expansion
-from dsmc.traces.lift import list_forgotten
+from dsmc.traces.lifting.expand import Expansion
+from dsmc.traces.lifting.lifter import list_forgotten
 from tests.support.common import TooLarge
 from tests.support.generator import generate
 from tests.support.generator.properties import SAFETY_MIXES

@@ -1,7 +1,7 @@
 """The search plan on a bare system, without a job."""
 
-from dsmc.checker.explicit.attempt import Query
-from dsmc.checker.explicit.runner import Runner
+from dsmc.checker.plan.requests import Query
+from dsmc.checker.run.runner import Runner
 
 
 def search(machine, wanted, config, reductions, *, limits):

@@ -367,7 +367,7 @@ def test_ctrl_c_while_runs_are_looked_at(turning: Path, monkeypatch: pytest.Monk
     def pressed(*_: object) -> None:
         raise KeyboardInterrupt
 
-    monkeypatch.setattr("dsmc.checker.explicit.temporal.Decider.decide", pressed)
+    monkeypatch.setattr("dsmc.checker.run.temporal.Decider.decide", pressed)
     report = report_of(turning)
     assert report.interrupted
     assert report.statistics.complete

@@ -9,7 +9,7 @@ import pytest
 
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.checker.api import compile_job, load
-from dsmc.checker.explicit.temporal import check_temporal
+from dsmc.checker.run.temporal import check_temporal
 from dsmc.engine.lookout import Lookout
 from dsmc.engine.outcome import Limits, Run
 from dsmc.engine.search import explore
@@ -18,11 +18,11 @@ from dsmc.engine.simulate import simulate as walk
 from dsmc.frontend.project import Job
 from dsmc.ir import system as y
 from dsmc.ir.system import System
-from dsmc.traces.faulty import fault_in
 from dsmc.traces.minimal import budget, minimal
 from dsmc.traces.minimal.acts import act_of
 from dsmc.traces.minimal.order import rank, switches
 from dsmc.traces.replay import steps_of
+from dsmc.traces.steps.faulty import fault_in
 from tests.support import lassos, random_systems
 from tests.support.common import ROOT, TooLarge
 from tests.support.liveness import JOBS, word_of

@@ -9,7 +9,7 @@ from dsmc.analyses.explorer.session import Session
 from dsmc.checker.api import load
 from dsmc.cli import main
 from dsmc.frontend.project import Overrides
-from dsmc.traces.scenario_export import reproduces
+from dsmc.traces.scenarios.export import reproduces
 from tests.support.common import ROOT, words
 
 COMMIT = (ROOT / "specs" / "forgetful_commit.dsm").read_text("utf-8")

@@ -33,9 +33,9 @@ from dsmc.frontend.lower import lower
 from dsmc.frontend.project import Job
 from dsmc.ir import expr as x
 from dsmc.ir import system as y
+from dsmc.traces.render.tail import take_tail
 from dsmc.traces.replay import lanes
-from dsmc.traces.tail import take_tail
-from dsmc.traces.titles import place
+from dsmc.traces.steps.titles import place
 
 #: The default limit of states, and what each logged event adds to it.
 BASE_STATES, STATES_PER_EVENT = 100_000, 20

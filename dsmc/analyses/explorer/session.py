@@ -26,8 +26,8 @@ from dsmc.traces.model import Trace
 from dsmc.traces.page.document import Data, highlight
 from dsmc.traces.page.trace_view import locate, view_step, view_trace
 from dsmc.traces.replay import preview_steps, trace_path
-from dsmc.traces.scenario_export import export_scenario
-from dsmc.traces.titles import where
+from dsmc.traces.scenarios.export import export_scenario
+from dsmc.traces.steps.titles import where
 from dsmc.traces.validate import decides
 
 _UNDECIDED = y.Scenario("explored", (), False)

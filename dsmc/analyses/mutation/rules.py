@@ -17,7 +17,7 @@ from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.ops import Op
 from dsmc.ir.protocol import QuorumHandler
-from dsmc.traces.why import said
+from dsmc.traces.explanation.why import said
 
 #: What something that is left out becomes.
 NOTHING = "nothing"

@@ -12,7 +12,7 @@ from dsmc.engine.machine import State
 from dsmc.engine.outcome import NOT_TOLD, Engine, Pump, ReductionList, Run, Statistics
 from dsmc.engine.stop import Cause, Stop
 from dsmc.traces.model import Need
-from dsmc.traces.scenario import Enacted
+from dsmc.traces.scenarios.enact import Enacted
 
 #: All steps from a state, in their order.
 Steps: TypeAlias = Callable[[State], list[TracedStep]]

@@ -20,7 +20,7 @@ from dsmc.ir.faults import (
 )
 from dsmc.ir.show import show
 from dsmc.traces.model import Need, Step, Trace
-from dsmc.traces.titles import throws
+from dsmc.traces.steps.titles import throws
 
 #: What a node is after a fault that does not stop it.
 _TURNED = {BYZANTINE: "byzantine", SLOW: "slow"}

@@ -172,14 +172,14 @@ def is_temporal(program: Program, promise: Promise) -> bool:
 
 def asks_at_rest(promise: Promise) -> bool:
     """Is a part of the guarantee that something happens in the end?"""
-    from dsmc.histories.delivery import AT_REST
+    from dsmc.histories.observing.delivery import AT_REST
 
     at_rest = (*AT_REST, "all_or_compensated", "convergent")
     return promise.guarantee in at_rest or "ac5" in promise.words
 
 
 def _is_only_at_rest(promise: Promise) -> bool:
-    from dsmc.histories.delivery import ONLY_AT_REST
+    from dsmc.histories.observing.delivery import ONLY_AT_REST
 
     parts = set(promise.words) - {RECOVERED}
     return promise.guarantee in (*ONLY_AT_REST, "convergent") or parts == {"ac5"}

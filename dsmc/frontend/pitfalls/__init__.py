@@ -1,7 +1,7 @@
 """Constructs whose defined meaning can make a verdict misleading.
 
 Each check looks at one model, with its constants, faults and properties, and names the places where
-the construct may matter. `checker/hazards/` confirms or refutes them on explored states.
+the construct may matter. `checker/review/hazards/` confirms or refutes them on explored states.
 """
 
 from __future__ import annotations

@@ -119,7 +119,7 @@ def guarantees(of: History) -> dict[str, tuple[str, ...]]:
 
         return dict.fromkeys((*LEVELS, *SYNONYMS), ())
     if of.object == "broadcast":
-        from dsmc.histories.delivery import AT_REST, GUARANTEES
+        from dsmc.histories.observing.delivery import AT_REST, GUARANTEES
 
         return {name: (RECOVERED,) if name in AT_REST else () for name in GUARANTEES}
     names = _OTHERS.get(of.object, _OPERATIONS)

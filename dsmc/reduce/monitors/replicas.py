@@ -89,7 +89,7 @@ class ReplicaMonitor(Monitor):
         return (s.If(is_some(sampled), (self.alarm_if(differs),), (s.Choose((sample, ())),)),)
 
     def _track_values(self, node: x.Expr, event: Event) -> s.Block:
-        """Mirror `histories.replication.Converged`."""
+        """Mirror `histories.observing.replication.Converged`."""
         none_silent = is_empty(read(self._silent))
         if event.method == "apply":
             return (s.If(none_silent, (), (assign(self._updated, x.TRUE),)),)

@@ -27,7 +27,7 @@ from dsmc.reduce.symmetry.detect import explain_asymmetry
 from dsmc.reports.basis import get_basis
 from dsmc.reports.document import Alert, Cell, Document, Table, build_cell, title
 from dsmc.reports.text import render_text, table
-from dsmc.traces.why import said
+from dsmc.traces.explanation.why import said
 
 if TYPE_CHECKING:
     from dsmc.analyses.prove import Proof
@@ -263,7 +263,7 @@ def _build_verdicts(
     notes += [Alert(f"expected: {s.expected}; found: {s.found}", "red") for s in unmet]
 
     def export(trace: Trace) -> str:
-        from dsmc.traces.scenario_export import export_scenario
+        from dsmc.traces.scenarios.export import export_scenario
 
         return export_scenario(job, trace, PurePath(report.system.file).name)
 

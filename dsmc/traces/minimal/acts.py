@@ -7,7 +7,7 @@ from typing import TypeAlias
 from dsmc.backends.python.machine import TracedStep
 from dsmc.base.frozen import Frozen
 from dsmc.ir.types import Role, Type, Value
-from dsmc.traces.faulty import fault_in
+from dsmc.traces.steps.faulty import fault_in
 
 #: The name of a parameter, its value and its type.
 Label: TypeAlias = tuple[str, Value, Type]

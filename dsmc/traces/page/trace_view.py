@@ -11,7 +11,6 @@ from dsmc.ir import types as t
 from dsmc.ir.show import show
 from dsmc.ir.system import Purpose, System, Variable
 from dsmc.ir.types import Type, Value
-from dsmc.traces.changes import Values, shown
 from dsmc.traces.model import Message, Step, Trace
 from dsmc.traces.page.document import Data
 from dsmc.traces.page.names import name_variable
@@ -21,7 +20,8 @@ from dsmc.traces.render.frame import TOP
 from dsmc.traces.render.layout import Layout
 from dsmc.traces.render.shapes import Drawing
 from dsmc.traces.render.svg import serialise
-from dsmc.traces.titles import where
+from dsmc.traces.steps.changes import Values, shown
+from dsmc.traces.steps.titles import where
 
 #: A shared map with at most this many keys gets its own card, with a row for each key.
 _EXPANDED_KEYS = 16

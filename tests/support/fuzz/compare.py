@@ -106,7 +106,7 @@ class Comparison:
                     "counts", f"states and transitions {counts[0]} became {counts[1]}"
                 )
         elif "unordered" in way.options:
-            with mock.patch("dsmc.checker.explicit.variants.STATES_IN_QUEUES", 2):
+            with mock.patch("dsmc.checker.plan.variants.STATES_IN_QUEUES", 2):
                 report = _run(check_program, self.job, self._program, _configure(way))
         elif "finer" in way.options:
             with mock.patch("dsmc.reduce.monitors.rewrite.add_monitors", _add_finer_monitors):

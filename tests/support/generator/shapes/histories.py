@@ -1,8 +1,8 @@
 """Protocols with a history and named guarantees, which some of them keep."""
 
 from dsmc.frontend.typecheck.objects import OF_REGISTERS
-from dsmc.histories.delivery import GUARANTEES
 from dsmc.histories.isolation.levels import LEVELS
+from dsmc.histories.observing.delivery import GUARANTEES
 
 
 def write_history(rng):

@@ -3,7 +3,7 @@
 Random additions to the other shapes reach these edges too, but only once in thousands of specs.
 """
 
-from dsmc.histories.delivery import GUARANTEES
+from dsmc.histories.observing.delivery import GUARANTEES
 from tests.support.generator.shapes.histories import broadcast
 
 

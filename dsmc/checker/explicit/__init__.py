@@ -1,1 +1,0 @@
-"""Explicit-state model checking: which searches run, and how their results combine."""

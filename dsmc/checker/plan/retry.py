@@ -1,0 +1,112 @@
+"""The retry loop: search, keep what no doubt touches, weaken the reductions, and search for the rest.
+
+It serves safety, monitors and liveness alike, and knows a reduction only by its record (see
+`reduce.interface`). It is pure, like the rest of the plan. It ends because every round but the last
+decides a property, turns a switch off, or moves on to one of finitely many monitors.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+
+from dsmc.base.frozen import Frozen, replace
+from dsmc.checker.findings import Outcome
+from dsmc.checker.plan import totals
+from dsmc.checker.plan.requests import Incident, Query, Reason, Steps
+from dsmc.engine.doubts import Doubt, DoubtKind
+from dsmc.engine.stop import Cause
+from dsmc.reduce.interface import Disable, Fallback, KeepLengths, Reduced, RefineMonitor
+
+#: Another round would stop at once.
+_FINAL = (Cause.TIME_LIMIT, Cause.INTERRUPTED)
+
+
+class Round(Frozen):
+    """The result of searching for a query once, and the reduced systems that were searched last."""
+
+    found: Outcome
+    parts: tuple[Reduced, ...] = ()
+
+
+def retry(
+    query: Query, search: Callable[[Query], Steps[Round]], found: Outcome
+) -> Steps[tuple[Outcome, Query]]:
+    """Add rounds to what was `found` until no doubt is left. Also return the query of the last round."""
+    notes: list[str] = []
+    growth: Doubt | None = None
+    while True:
+        query = _narrow(query, found)
+        last = yield from search(query)
+        doubts = last.found.doubts
+        found = totals.join_attempts([found], last.found.retract_doubted(), notes)
+        for doubt in doubts:
+            if doubt.kind.is_defect:
+                yield Incident(doubt)
+        # A search that is led towards its properties can end although the system is infinite.
+        is_led = any(part.hints.led for part in last.parts)
+        if growth and last.found.statistics.complete and not doubts and not is_led:
+            yield Incident(growth)  # only now is it known that the reduction caused it
+        weaker = replace(query, reason=None)
+        for doubt in doubts:
+            fallback = _choose_fallback(query, doubt, last.parts)
+            weaker = _apply(weaker, doubt, fallback)
+            notes += filter(None, [fallback.note])
+            if doubt.kind is DoubtKind.GROWTH and isinstance(fallback.change, Disable):
+                off = tuple(s for s in doubt.suspects if s in fallback.change.switches)
+                growth = replace(doubt, suspects=off)
+        doubted = _list_doubted(query, doubts)
+        weaker = _narrow(replace(weaker, wanted=weaker.wanted | doubted & {query.error}), found)
+        is_enough = not query.limits.enough.isdisjoint(found.ledger.runs)
+        if not doubted or is_enough or found.statistics.cause in _FINAL:
+            return found, weaker
+        if not _list_open(weaker):
+            return found.with_stop(""), weaker
+        if replace(weaker, config=query.config, reason=query.reason) == query:
+            assert found.statistics.stopped, "only a limit keeps a round from making progress"
+            return found, weaker
+        query = weaker
+
+
+def _list_doubted(query: Query, doubts: tuple[Doubt, ...]) -> frozenset[int]:
+    everything = query.wanted | query.temporal
+    each = (everything if doubt.properties is None else doubt.properties for doubt in doubts)
+    return frozenset[int]().union(*each)
+
+
+def _list_open(query: Query) -> frozenset[int]:
+    return (query.wanted - query.limits.aside) | (query.temporal - query.temporal_probes)
+
+
+def _narrow(query: Query, found: Outcome) -> Query:
+    """Remove the decided properties. A search that needed the C engine will need it again."""
+    engine = "c" if found.statistics.engine.name == "c" else query.config.engine
+    return replace(
+        query,
+        wanted=query.wanted - found.ledger.decided,
+        temporal=query.temporal - found.ledger.decided,
+        config=replace(query.config, engine=engine),
+    )
+
+
+def _choose_fallback(query: Query, doubt: Doubt, parts: tuple[Reduced, ...]) -> Fallback:
+    suspects = (r for part in parts for r in part.applied if {*r.switches} & {*doubt.suspects})
+    offered = (fallback for record in suspects for fallback in record.fallbacks)
+    useful = (f for f in offered if f.on is doubt.kind and _weaken(query, doubt, f) != query)
+    last_resort = Fallback(doubt.kind, 0, Disable(doubt.suspects))
+    return min(useful, key=lambda fallback: fallback.rank, default=last_resort)
+
+
+def _apply(query: Query, doubt: Doubt, fallback: Fallback) -> Query:
+    reason = Reason.RANGE_ERROR if doubt.kind is DoubtKind.RANGE_ERROR else query.reason
+    return replace(_weaken(query, doubt, fallback), reason=reason)
+
+
+def _weaken(query: Query, doubt: Doubt, fallback: Fallback) -> Query:
+    match fallback.change:
+        case Disable(switches):
+            return replace(query, reductions=query.reductions.without(switches))
+        case KeepLengths():
+            return replace(query, reductions=replace(query.reductions, keep_lengths=True))
+        case RefineMonitor(alarms):
+            rung = alarms.intersection(query.names[number] for number in doubt.properties or ())
+            return replace(query, false_alarms=(*query.false_alarms, *sorted(rung)))

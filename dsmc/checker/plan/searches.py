@@ -1,0 +1,425 @@
+"""The search plan: which searches decide a query, and in which order.
+
+The plan is pure. It yields requests, receives their results and returns their combined outcome; it
+reads no clock and runs nothing, so the same log always leads to the same next request.
+
+Small state spaces are searched unreduced, so their counts are those of the system. The thresholds
+that a user can set are `Reductions.after` and `Reductions.patience`; the others are below and in
+`supervisors`. A reduced search that leaves a doubt is repeated by `retry`.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Sequence
+from typing import TypeAlias
+
+from dsmc.base.frozen import replace
+from dsmc.checker.findings import Outcome, skip_search
+from dsmc.checker.ledger import record_runs, record_static_proofs, record_stop
+from dsmc.checker.plan import totals
+from dsmc.checker.plan.auditing import audit_round
+from dsmc.checker.plan.requests import (
+    Announcement,
+    Attempt,
+    Budget,
+    Preparation,
+    Prepared,
+    Query,
+    Reason,
+    Steps,
+    Supervisor,
+)
+from dsmc.checker.plan.retry import Round, retry
+from dsmc.checker.plan.supervisors import (
+    SHORTEN_WORK,
+    BugHunter,
+    Deadline,
+    OrderFinder,
+    RoundFinder,
+    SaturationFinder,
+    SlowProperties,
+    can_replace,
+    saturate,
+    uses_switch,
+)
+from dsmc.engine.doubts import Doubt
+from dsmc.engine.pumps import ENOUGH
+from dsmc.engine.search import FIRST_FOUND, is_over
+from dsmc.engine.stop import Cause
+from dsmc.reduce.interface import Reduced
+
+#: The Python engine visits this many states in the time it takes to generate and compile C.
+PYTHON_STATES = 3_000
+#: A search with saturated requests is given up after this many states.
+SATURATED_STATES = 3_000_000
+_NEVER_BLOCKS = "no_deadlock: proved without a search, because no process can block"
+_FULL_HISTORIES = "the monitors were inconclusive, so guarantees were checked on full histories"
+
+Plan: TypeAlias = Steps[Outcome]
+
+
+def plan_searches(query: Query) -> Plan:
+    """Decide a query."""
+    plain = Attempt(Reason.INITIAL, query.wanted, query.config, supervisors=query.supervisors)
+    may_reduce = query.reductions.any and not query.exhaustive
+    if may_reduce:
+        return (
+            yield from _check_separately(query, plain) if query.temporal else _check_safety(query)
+        )
+    return (yield from _check_liveness(query, plain) if query.temporal else _search(query, plain))
+
+
+def _check_separately(query: Query, plain: Attempt) -> Plan:
+    """Check safety with all reductions, then liveness. A small system needs only the first search,
+    which also finds the lassos near the initial states of a large one.
+    """
+    found, after = skip_search(), query.reductions.after
+    if after:
+        found = yield from _check_liveness(query, replace(plain, budget=Budget(after)))
+        if not _is_over_budget(found):
+            return found
+    if found.statistics.engine.name == "c":
+        query = replace(query, config=replace(query.config, engine="c"))
+    wanted = query.wanted - found.ledger.decided
+    temporal = query.temporal - (found.ledger.runs.keys() - query.shortest)
+    needs_liveness = bool(temporal - query.temporal_probes)
+    if wanted - query.limits.aside - ({query.error} if needs_liveness else set()):
+        reductions = replace(query.reductions, after=0)
+        safety = yield from _check_safety(replace(query, wanted=wanted, reductions=reductions))
+        found = totals.join_attempts([replace(found, ledger=found.ledger.retract())], safety)
+        found = found.add(record_stop(query.temporal, safety.statistics.stopped))
+        if found.statistics.cause not in (None, Cause.STATE_LIMIT, Cause.UNBOUNDED_CHANNEL):
+            return found
+    else:
+        found = found.with_stop("")
+    if not needs_liveness:
+        return found
+    yield from _announce_safety(query, found)
+    wanted -= found.ledger.decided
+    is_safety_decided = wanted <= query.limits.aside | {query.error}
+    may_reduce = is_safety_decided and query.error not in found.ledger.runs
+    if may_reduce and query.config.engine != "python" and temporal.isdisjoint(query.shortest):
+        reduced = yield from _reduce_liveness(
+            replace(query, wanted=(wanted | {query.error}) - found.ledger.proved, temporal=temporal)
+        )
+        is_decided = temporal - query.temporal_probes <= reduced.ledger.decided
+        if is_decided or reduced.statistics.cause in (Cause.TIME_LIMIT, Cause.INTERRUPTED):
+            return totals.join_liveness(found, reduced)
+        found = found.add(reduced.ledger.select(temporal))
+    last = yield from _check_liveness(query, Attempt(Reason.LIVENESS, wanted, query.config))
+    return totals.join_liveness(found, last)
+
+
+def _announce_safety(query: Query, found: Outcome) -> Steps[None]:
+    """The liveness search cannot overturn the proofs so far, once range errors are excluded."""
+    if query.error in found.ledger.proved:
+        yield Announcement(found)
+
+
+def _reduce_liveness(query: Query) -> Plan:
+    """Check temporal properties with reductions. Those that they cannot decide stay unknown."""
+    config = replace(query.config, engine="c", depth_first=False, fingerprints=False)
+    found, _ = yield from retry(replace(query, config=config), _search_for_lassos, skip_search())
+    s = found.statistics
+    used = s.reductions.attribute_to("liveness")
+    found = replace(found, statistics=replace(s, reductions=used))
+    return found.add(record_stop(query.temporal, s.stopped))
+
+
+def _search_for_lassos(query: Query) -> Steps[Round]:
+    """If every run ends, a safety check is enough. Otherwise search a reduced graph for fair cycles."""
+    wanted = query.wanted | query.temporal
+    if query.fair and query.reductions.quiescence:
+        restated: Prepared = yield Preparation(Reason.QUIESCENCE, wanted, query.reductions)
+        if restated.stopped or restated.doubts:
+            return Round(_end_early(restated))
+        if parts := restated.parts:
+            found = yield Attempt(Reason.QUIESCENCE, query.wanted, query.config, part=parts[0])
+            return Round((yield from audit_round(query, found, parts)), parts)
+    prepared: Prepared = yield Preparation(Reason.LIVENESS, wanted, query.reductions)
+    if not prepared.parts:
+        return Round(_end_early(prepared))
+    attempt = Attempt(Reason.LIVENESS, query.wanted, query.config, liveness=True)
+    found = yield from _search_parts(query, attempt, prepared.parts)
+    return Round((yield from audit_round(query, found, prepared.parts)), prepared.parts)
+
+
+def _check_safety(query: Query) -> Plan:
+    """Search the system itself, then with reductions, and then shorten the traces."""
+    found, after = skip_search(), query.reductions.after
+    if after:
+        first = Attempt(Reason.INITIAL, query.wanted, query.config, Budget(after))
+        found = yield from _search(query, replace(first, supervisors=query.supervisors))
+        if not _is_over_budget(found):
+            return found
+    slow = SlowProperties()
+    found, last = yield from retry(
+        replace(query, temporal=frozenset()), lambda rest: _search_and_hunt(rest, slow), found
+    )
+    can_go_on = found.statistics.cause in (None, Cause.STATE_LIMIT, Cause.FIRST_FOUND)
+    if query.config.depth_first or query.supervisors or not (can_go_on and query.shorten):
+        return found
+    long, reductions = found.ledger.not_shortest, replace(last.reductions, keep_lengths=True)
+    exact = replace(last, config=query.config, reductions=reductions, reason=None)
+    found = yield from _shorten(replace(exact, wanted=long & query.shortest), found)
+    quick = replace(
+        exact,
+        wanted=long - query.shortest - slow.found,
+        reductions=reductions.without(("partial_order", "dead_steps")),
+        supervisors=(Deadline(SHORTEN_WORK),),
+    )
+    return (yield from _shorten(quick, found))
+
+
+def _search_and_hunt(query: Query, slow: SlowProperties) -> Steps[Round]:
+    """Escalate through the reductions, hunting for bugs meanwhile."""
+    hunter = BugHunter(query)
+    hunts = query.hunt and query.config.engine != "python" and not query.config.depth_first
+    supervisors = (*query.supervisors, slow) + (hunter,) * hunts
+    last = yield from _Escalation(replace(query, supervisors=supervisors)).plan()
+    slow.found.update(hunter.found)  # the hunter has left the search time for shorter traces
+    found = last.found.add(record_runs(hunter.found)).doubt(*hunter.doubts)
+    needed = query.wanted - query.limits.aside - _list_settled(query, last.parts)
+    cause = found.statistics.cause
+    if hunter.found and cause is not Cause.INTERRUPTED and needed <= found.ledger.decided:
+        found = found.with_stop("")
+    elif cause is Cause.ABANDONED and not query.limits.enough.isdisjoint(hunter.found):
+        found = found.with_stop(FIRST_FOUND)
+    return replace(last, found=(yield from audit_round(query, found, last.parts)))
+
+
+def _shorten(query: Query, found: Outcome) -> Plan:
+    """Search for the shortest runs. That search is not audited, so only its runs are used."""
+    if not query.wanted:
+        return found
+    exact, _ = yield from retry(query, lambda rest: _Escalation(rest).plan(), skip_search())
+    shortened = found.ledger.not_shortest - exact.ledger.not_shortest
+    return found.add(exact.ledger.retract().select(shortened))
+
+
+def _check_liveness(query: Query, attempt: Attempt) -> Plan:
+    """Decide temporal properties too. If the search did not keep the state graph, Python builds it."""
+    found = yield from _search(query, replace(attempt, liveness=True))
+    s = found.statistics
+    if not query.temporal.isdisjoint(found.ledger.entries):
+        return found
+    if is_over(s.stopped, s.depth):
+        return found.add(record_stop(query.temporal, s.stopped))
+    yield from _announce_safety(query, found)
+    python = replace(query.config, engine="python", depth_first=False)
+    graph: Outcome = yield Attempt(Reason.LIVENESS, query.temporal, python, after=s)
+    ledger = found.ledger + record_stop(query.temporal, graph.statistics.stopped) + graph.ledger
+    return replace(found, ledger=ledger, graph_note=graph.graph_note)
+
+
+class _Escalation:
+    """Searches with ever more expensive reductions, each for the properties that are still open."""
+
+    def __init__(self, query: Query) -> None:
+        self._query = query
+        self._open = query.wanted
+        self._config = query.config
+        #: The searches so far, without their proofs: only the last search is audited.
+        self._stages: list[Outcome] = []
+        self._notes: list[str] = []
+        self._parts: tuple[Reduced, ...] = ()
+        #: The defects of the attempts that were given up.
+        self._defects: list[Doubt] = []
+
+    def plan(self) -> Steps[Round]:
+        query = self._query
+        request = Preparation(
+            Reason.STATIC_REDUCTIONS, self._open, query.reductions, false_alarms=query.false_alarms
+        )
+        static: Prepared = yield request
+        self._parts = static.parts
+        settled = _list_settled(query, static.parts)
+        assumed = _get_numbers(query, {name for part in static.parts for name in part.assumes})
+        self._open = self._open - settled | assumed
+        if query.false_alarms and not any(part.stop_at for part in static.parts):
+            self._notes.append(_FULL_HISTORIES)
+        if not static.parts or (settled and self._open <= query.limits.aside):
+            last = _end_early(static)
+        else:
+            last = (yield from self._saturate_if_large(request, static)).doubt(*self._defects)
+        proofs = record_static_proofs(static.parts, query.names, last.ledger).select(settled)
+        if proofs.entries:
+            self._notes.append(_NEVER_BLOCKS)
+        return Round(totals.join_attempts(self._stages, last.add(proofs), self._notes), self._parts)
+
+    def _saturate_if_large(self, request: Preparation, static: Prepared) -> Plan:
+        """Search, and try a proof with saturated requests on the way. If that fails, start again."""
+        saturated = static
+        if not uses_switch("saturation", static.parts):
+            finder = SaturationFinder(request)
+            found = yield from self._sort_if_large(request, static, finder)
+            self._defects += finder.doubts
+            if (
+                not finder.saturated
+                or found.doubts
+                or found.statistics.cause is not Cause.ABANDONED
+            ):
+                return found
+            saturated = finder.saturated
+        if proof := (yield from self._prove(request, saturated.parts)):
+            return proof
+        exact = replace(request.reductions, saturation=False, sorting=0.0)
+        request = replace(request, reductions=exact)
+        static = yield request
+        if not static.parts:
+            return _end_early(static)
+        return (yield from self._reduce_statically(static))
+
+    def _prove(self, request: Preparation, parts: tuple[Reduced, ...]) -> Steps[Outcome | None]:
+        """Search an over-approximation whose runs do not lift. Return None unless it proves all."""
+        budget = Budget(SATURATED_STATES)
+        attempt = Attempt(Reason.SATURATION, self._open, self._config, budget, traces=False)
+        found = yield from _search_parts(self._query, attempt, parts)
+        defects = (doubt for doubt in found.doubts if doubt.kind.is_defect)
+        self._defects += (replace(doubt, properties=frozenset()) for doubt in defects)
+        has_runs = not found.ledger.runs.keys() <= self._query.limits.aside
+        if not (has_runs or found.doubts) and found.statistics.complete:
+            self._parts = parts
+            return found
+        if not (has_runs or found.doubts) or not uses_switch("rejections", parts):
+            return None
+        # A refusal that nobody sent may carry any position, and so move a cursor beyond its log.
+        request = replace(request, properties=self._open)
+        request = saturate(replace(request, reductions=request.reductions.without(("rejections",))))
+        stored: Prepared = yield request
+        self._defects += (replace(doubt, properties=frozenset()) for doubt in stored.doubts)
+        if not can_replace(parts, stored):
+            return None
+        return (yield from self._prove(request, stored.parts))
+
+    def _sort_if_large(self, request: Preparation, static: Prepared, other: Supervisor) -> Plan:
+        """Search, and start again with the steps sorted by round if that promises to pay."""
+        finder = RoundFinder(request)
+        found = yield from self._reduce_statically(static, finder, other)
+        if finder.sorted and not found.doubts and found.statistics.cause is Cause.ABANDONED:
+            return (yield from self._reduce_statically(finder.sorted, other))
+        return found.doubt(*finder.doubts)
+
+    def _reduce_statically(self, static: Prepared, *first: Supervisor) -> Plan:
+        reason, reductions = Reason.STATIC_REDUCTIONS, self._query.reductions
+        patience = reductions.patience
+        uses_solver = reductions.partial_order or (reductions.dead_steps and not patience)
+        if not uses_solver or _stops_by(patience, self._query.limits.states):
+            return (yield from self._stage(reason, static.parts, Budget(), *first))
+        reason, solved = Reason.SOLVER_REDUCTIONS, None
+        if patience:
+            finder = OrderFinder(
+                Preparation(reason, self._open, reductions, static.parts), patience
+            )
+            found = yield from self._stage(
+                Reason.STATIC_REDUCTIONS, static.parts, Budget(), *first, finder
+            )
+            if found.doubts or not finder.pays or found.statistics.cause is not Cause.ABANDONED:
+                unused = finder.solved or Prepared(())
+                self._notes += unused.notes
+                harmless = (replace(doubt, properties=frozenset()) for doubt in unused.doubts)
+                return found.doubt(*harmless)
+            # The reduction preserves only the properties that it was prepared for.
+            solved = finder.solved if self._open <= finder.request.properties else None
+        return (yield from self._reduce_with_solver(reason, static.parts, solved))
+
+    def _reduce_with_solver(
+        self, reason: Reason, parts: tuple[Reduced, ...], known: Prepared | None = None
+    ) -> Plan:
+        solved: Prepared = known or (
+            yield Preparation(reason, self._open, self._query.reductions, parts)
+        )
+        if not solved.parts:
+            return _end_early(solved)
+        self._notes += solved.notes
+        return (yield from self._stage(reason, solved.parts, Budget()))
+
+    def _stage(
+        self,
+        reason: Reason,
+        parts: tuple[Reduced, ...],
+        budget: Budget,
+        *supervisors: Supervisor,
+    ) -> Plan:
+        reason = Reason.SHORTEST_TRACE if self._query.reductions.keep_lengths else reason
+        supervisors = (*self._query.supervisors, *supervisors)
+        attempt = Attempt(
+            self._query.reason or reason, self._open, self._config, budget, supervisors=supervisors
+        )
+        self._parts = parts
+        found = yield from _search_parts(self._query, attempt, parts)
+        self._stages.append(replace(found, ledger=found.ledger.retract()))
+        self._open = self._open.difference(found.ledger.runs)
+        if found.statistics.engine.name == "c":  # the next stage will need it too
+            self._config = replace(self._config, engine="c")
+        return found
+
+
+def _end_early(prepared: Prepared) -> Outcome:
+    return skip_search(prepared.stopped, prepared.doubts)
+
+
+def _list_settled(query: Query, parts: Sequence[Reduced]) -> frozenset[int]:
+    return query.wanted & _get_numbers(query, {name for part in parts for name in part.settled})
+
+
+def _get_numbers(query: Query, names: Collection[str]) -> frozenset[int]:
+    return frozenset(number for number, name in enumerate(query.names) if name in names)
+
+
+def _search_parts(query: Query, attempt: Attempt, parts: Sequence[Reduced]) -> Plan:
+    """Search each reduced system until one search stops, or the system itself if none is smaller."""
+    if not any(part.applied for part in parts):
+        return (yield from _search(query, attempt))
+    found: list[Outcome] = []
+    for part in parts:
+        found.append((yield from _search(query, replace(attempt, part=part))))
+        if found[-1].statistics.stopped or _is_void(found[-1]):
+            break
+    return totals.join_parts(found, parts)
+
+
+def _search(query: Query, attempt: Attempt) -> Plan:
+    """Choose the engine: Python for the first few thousand states, then C.
+
+    Checkpoints need C. So does symmetry: Python canonicalises 100 states while C is compiled.
+    """
+    config, budget = attempt.config, attempt.budget
+    symmetric = attempt.part is not None and attempt.part.hints.symmetric
+    if not (config.engine == "c" or config.checkpoint or (symmetric and config.engine == "auto")):
+        python = replace(attempt, config=replace(config, engine="python"))
+        is_last = config.engine == "python" or _stops_by(PYTHON_STATES, budget.states)
+        found: Outcome = (
+            yield python if is_last else replace(python, budget=_cap(budget, PYTHON_STATES))
+        )
+        if is_last or not _is_over_budget(found):
+            return found
+        if attempt.reason is Reason.INITIAL:
+            attempt = replace(attempt, reason=Reason.COMPILED)
+    config = replace(config, engine="c")
+    compiled: Outcome = yield replace(attempt, config=config)
+    is_dive = config.depth_first and compiled.statistics.engine.name == "c"
+    if not is_dive or compiled.doubts or compiled.statistics.cause is not Cause.UNBOUNDED_CHANNEL:
+        return compiled
+    # Depth-first search would never backtrack from an unbounded channel.
+    config, budget = replace(config, depth_first=False), _cap(budget, ENOUGH)
+    levels = yield replace(attempt, reason=Reason.UNBOUNDED_CHANNEL, config=config, budget=budget)
+    if budget.states == ENOUGH and _is_over_budget(levels):
+        levels = levels.with_stop(compiled.statistics.stopped)
+    return totals.join_unbounded(compiled, levels)
+
+
+def _cap(budget: Budget, states: int) -> Budget:
+    return replace(budget, states=min(budget.states or states, states))
+
+
+def _stops_by(states: int, limit: int | None) -> bool:
+    return limit is not None and limit <= states
+
+
+def _is_void(found: Outcome) -> bool:
+    return any(doubt.properties is None for doubt in found.doubts)
+
+
+def _is_over_budget(found: Outcome) -> bool:
+    return found.statistics.cause is Cause.STATE_BUDGET

@@ -1,0 +1,244 @@
+"""The part of the search plan that acts while a search is running.
+
+Between two time slices of a search the runner consults its supervisors. A supervisor may make requests
+of its own, which run while the search is paused, and then says whether to abandon the search. Like the
+plan, supervisors are pure.
+
+Extra work gets a share of the work that the search is expected to take, so that it delays a search
+that finishes by about a quarter at most. Work is counted, never timed (see `base.work` and `costs`),
+so the advice is the same under any load.
+"""
+
+from __future__ import annotations
+
+import itertools
+from collections.abc import Sequence
+
+from dsmc.base.frozen import replace
+from dsmc.checker.findings import Outcome
+from dsmc.checker.plan.requests import (
+    Advice,
+    Attempt,
+    Hunt,
+    Preparation,
+    Prepared,
+    Query,
+    Reason,
+    Snapshot,
+)
+from dsmc.engine.doubts import Doubt, DoubtKind
+from dsmc.engine.outcome import Run
+from dsmc.engine.stop import Cause
+from dsmc.ir.system import AT_REST
+from dsmc.reduce.interface import Expand, Reduced, list_switches
+
+#: If each level is this much larger than the one before, the search is expected to take this many
+#: times as much work as it has so far. Level sizes usually follow a bell curve.
+_FORECASTS = ((1.5, 8), (1.2, 4), (1.0, 2))
+_FAST_GROWTH = _FORECASTS[0][0]
+#: With fast growth the solver starts after this many states. The threshold is lower with symmetry,
+#: because canonicalising a state costs several times as much as finding it.
+GROWING_STATES, GROWING_SYMMETRIC_STATES = 500_000, 50_000
+#: The solver's first allowance, which is enough for most systems, and its share after that.
+SOLVER_WORK, SOLVER_SHARE = 1.5, 0.12
+#: The share of bug hunts.
+HUNT_SHARE = 0.12
+#: For hunts, the factor of the forecast may rise by one each time the search has done this much work.
+_TRUST_WORK = 3.0
+#: If one violation ends the check, hunts get as much work as the search, up to this amount.
+FIRST_VIOLATION_WORK = 16.0
+#: The work of the first hunt, and the factor from each to the next.
+HUNT_WORK, _HUNT_GROWTH = 1.5, 1.2
+#: How long the search for a shorter trace goes on once every property has a trace.
+SHORTEN_WORK = 3.0
+
+
+def _forecast(now: Snapshot) -> float:
+    return now.work * next((times for growth, times in _FORECASTS if now.growth > growth), 1)
+
+
+class Deadline:
+    """Abandons searches some work after it first sees one."""
+
+    def __init__(self, work: float) -> None:
+        self._work = work
+        self._began: float | None = None
+
+    def advise(self, attempt: Attempt, now: Snapshot) -> Advice:
+        """See `Supervisor`."""
+        yield from ()
+        self._began = now.work if self._began is None else self._began
+        return now.work - self._began >= self._work
+
+
+class SlowProperties:
+    """Records the properties that were still undecided after `SHORTEN_WORK`. A search with fewer
+    reductions cannot be expected to shorten their traces with that much work.
+    """
+
+    def __init__(self) -> None:
+        self.found: set[int] = set()
+
+    def advise(self, attempt: Attempt, now: Snapshot) -> Advice:
+        """See `Supervisor`."""
+        yield from ()
+        if now.work > SHORTEN_WORK:
+            self.found |= attempt.properties - now.decided
+        return False
+
+
+class OrderFinder:
+    """Lets the solver prepare a partial-order reduction in instalments, and abandons the search only
+    for one that pays.
+    """
+
+    def __init__(self, request: Preparation, patience: int) -> None:
+        self.request = request
+        self._patience = patience
+        self._allowed = 0.0
+        self.solved: Prepared | None = None
+
+    @property
+    def pays(self) -> bool:
+        """Whether a reduction was found that is worth a new search."""
+        return self.solved is not None and any(part.hints.led for part in self.solved.parts)
+
+    def advise(self, attempt: Attempt, now: Snapshot) -> Advice:
+        """See `Supervisor`."""
+        symmetric = attempt.part is not None and attempt.part.hints.symmetric
+        early = GROWING_SYMMETRIC_STATES if symmetric else GROWING_STATES
+        is_large = now.states >= self._patience or (
+            now.states >= early and now.growth > _FAST_GROWTH
+        )
+        expected = _forecast(now)
+        records = attempt.part.applied if attempt.part else ()
+        if any(isinstance(r.lift, Expand) for r in records):  # little is left to prune
+            expected = min(expected, 2 * now.work)
+        allowance = max(SOLVER_SHARE * expected, SOLVER_WORK * (now.growth >= 1))
+        if self.solved or not is_large or allowance < max(SOLVER_WORK, 1.5 * self._allowed):
+            return False
+        if not self._allowed:
+            self.request = replace(self.request, properties=self.request.properties - now.decided)
+        self._allowed = allowance
+        prepared: Prepared = yield replace(self.request, work=allowance)
+        self.solved = None if prepared.stopped else prepared
+        return self.pays
+
+
+class RoundFinder:
+    """Once a search promises to be long, asks whether the protocol can be explored round by round, and
+    abandons the search if so. `doubts` are the defects of that analysis, which touch no property.
+    """
+
+    def __init__(self, request: Preparation) -> None:
+        allowed = request.reductions
+        self._request = replace(request, reductions=replace(allowed, sorting=0.0))
+        self._work = allowed.sorting
+        self._is_open = (
+            allowed.allows("rounds") and allowed.sorting > 0 and not allowed.keep_lengths
+        )
+        self.sorted: Prepared | None = None
+        self.doubts: tuple[Doubt, ...] = ()
+
+    def advise(self, attempt: Attempt, now: Snapshot) -> Advice:
+        """See `Supervisor`."""
+        is_long = now.states >= GROWING_SYMMETRIC_STATES and _forecast(now) >= self._work
+        if not (self._is_open and is_long and attempt.part and attempt.part.system.channels):
+            return False
+        self._is_open = False
+        if any(isinstance(prop, AT_REST) for prop in attempt.part.system.properties):
+            return False  # sorting would create states without a successor
+        prepared: Prepared = yield self._request
+        self.doubts = tuple(replace(doubt, properties=frozenset()) for doubt in prepared.doubts)
+        if uses_switch("rounds", prepared.parts):
+            self.sorted = prepared
+        return self.sorted is not None
+
+
+class SaturationFinder:
+    """Once a search is large and still grows, asks whether its requests can be saturated, and abandons
+    it if so. `doubts` are the defects of that analysis, which touch no property.
+    """
+
+    def __init__(self, request: Preparation) -> None:
+        allowed = request.reductions
+        self._request = saturate(request)
+        self._states = allowed.saturating
+        self._is_open = (
+            allowed.allows("saturation") and self._states > 0 and not allowed.keep_lengths
+        )
+        self.saturated: Prepared | None = None
+        self.doubts: tuple[Doubt, ...] = ()
+
+    def advise(self, attempt: Attempt, now: Snapshot) -> Advice:
+        """See `Supervisor`."""
+        is_long = now.states >= self._states and now.growth > 1
+        if not (self._is_open and is_long and attempt.part and attempt.part.system.channels):
+            return False
+        self._is_open = False
+        undecided = attempt.properties - now.decided
+        prepared: Prepared = yield replace(self._request, properties=undecided)
+        self.doubts = tuple(replace(doubt, properties=frozenset()) for doubt in prepared.doubts)
+        self.saturated = prepared if can_replace((attempt.part,), prepared) else None
+        return self.saturated is not None
+
+
+def saturate(request: Preparation) -> Preparation:
+    """Return the request for the same reductions with saturated requests."""
+    at_once = replace(request.reductions, sorting=0.0, saturating=0)
+    return replace(request, reason=Reason.SATURATION, reductions=at_once)
+
+
+def can_replace(parts: Sequence[Reduced], prepared: Prepared) -> bool:
+    """Return whether the prepared systems are saturated, and sorted by round if the `parts` are."""
+    loses_order = uses_switch("rounds", parts) and not uses_switch("rounds", prepared.parts)
+    return uses_switch("saturation", prepared.parts) and not loses_order
+
+
+def uses_switch(switch: str, parts: Sequence[Reduced]) -> bool:
+    """Return whether a reduction applies to one of the parts."""
+    return switch in list_switches(record for part in parts for record in part.applied)
+
+
+class BugHunter:
+    """Tries incomplete searches in turn, and abandons the search once every property has a trace.
+
+    It does so at once after an alarm or a defect, and leaves those `doubts` to the retry loop.
+    """
+
+    def __init__(self, query: Query) -> None:
+        self._query = query
+        faults = (Reason.NO_FAULTS, Reason.FEWER_FAULTS)[: query.most_faults]
+        self._turns = itertools.cycle((Reason.RANDOM, Reason.DEPTH_FIRST, Reason.RANDOM, *faults))
+        self._exhausted: set[Reason] = set()
+        self._count = 0
+        self._shortening = Deadline(SHORTEN_WORK)
+        self.found: dict[int, Run] = {}
+        self.doubts: tuple[Doubt, ...] = ()
+
+    def advise(self, attempt: Attempt, now: Snapshot) -> Advice:
+        """See `Supervisor`."""
+        limits = self._query.limits
+        undecided = attempt.properties - limits.aside - now.decided
+        targets = undecided.difference(self.found, self._query.shortest)
+        work = HUNT_WORK * _HUNT_GROWTH**self._count
+        # Levels can grow fast until shortly before the end, so a young search's forecast counts less.
+        expected = min(_forecast(now), now.work * max(1, now.work / _TRUST_WORK))
+        allowance = HUNT_SHARE * expected
+        if targets & limits.enough and now.work >= _TRUST_WORK:
+            allowance = max(allowance, min(now.work, FIRST_VIOLATION_WORK))
+        if targets and now.hunted + work <= allowance:
+            reason = next(turn for turn in self._turns if turn not in self._exhausted)
+            result: Outcome = yield Hunt(reason, targets, work, self._count, attempt.part)
+            self._count += 1
+            self.found |= result.ledger.select(targets).runs
+            if any(d.kind is DoubtKind.ALARM or d.kind.is_defect for d in result.doubts):
+                self.doubts = result.doubts
+                return True
+            if result.statistics.cause is not Cause.ABANDONED and not result.ledger.runs:
+                self._exhausted.add(reason)
+        if not limits.enough.isdisjoint(self.found):
+            return True
+        if undecided and undecided <= self.found.keys():
+            return (yield from self._shortening.advise(attempt, now))
+        return False

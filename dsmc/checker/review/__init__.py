@@ -1,0 +1,1 @@
+"""Qualifies a report after its verdicts are decided: warnings, unused code and state explosion."""

@@ -1,0 +1,100 @@
+"""Runs the checks of this package on one model."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+
+from dsmc.base.diagnostics import Diagnostic
+from dsmc.base.frozen import replace
+from dsmc.checker.cache.store import Cache
+from dsmc.checker.coverage.faults import instrument_faults
+from dsmc.checker.results import Result
+from dsmc.checker.review.hazards.faults import find_impossible, list_doubtful
+from dsmc.checker.review.hazards.lassos import find_cycle, find_standstill, find_starvation
+from dsmc.checker.review.hazards.pitfalls import confirm, keep_witnessed, list_probes
+from dsmc.checker.review.hazards.sample import Sample
+from dsmc.checker.review.hazards.searches import Searches
+from dsmc.checker.review.hazards.timelock import find_stopped_time
+from dsmc.engine.outcome import Verdict
+from dsmc.frontend.lower import lower
+from dsmc.frontend.pitfalls import list_suspects
+from dsmc.frontend.pitfalls.suspect import Suspect
+from dsmc.ir import system as y
+from dsmc.ir.protocol import Fault, Program
+
+#: The properties whose verdicts a pitfall's safe form is not expected to keep.
+_UNCOMPARED = (y.Reachable, y.Fires, y.Scenario, y.Law, y.NoError)
+#: Only the absence of warnings is cached, because they refer to places in the source.
+_NO_WARNINGS = "none"
+
+
+def examine_program(
+    program: Program, results: Sequence[Result], searches: Searches, cache: Cache | None
+) -> Iterator[Diagnostic]:
+    """Yield the warnings about the reachable states. `results`, if any, are of this very program."""
+    suspects, doubtful = list(list_suspects(program)), list_doubtful(program)
+    key = ""
+    if cache and (suspects or doubtful or program.deadlines):
+        from dsmc.checker.cache.key import key_of
+
+        verdicts = tuple((result.name, result.verdict) for result in results)
+        key = key_of("warnings", program, verdicts, searches.options)
+        if cache.answers.get(key) == _NO_WARNINGS:
+            return
+    found = _explore(program, suspects, doubtful, results, searches)
+    if first := next(found, None):
+        yield first
+        yield from found
+    elif cache and key:
+        cache.answers.put(key, _NO_WARNINGS)
+
+
+def _explore(
+    program: Program,
+    suspects: list[Suspect],
+    doubtful: list[Fault],
+    results: Sequence[Result],
+    searches: Searches,
+) -> Iterator[Diagnostic]:
+    verdicts: dict[str, Verdict] = {}
+    if any(suspect.safe_form for suspect in suspects):
+        results = results or [Result(p, Verdict.UNKNOWN) for p in lower(program).properties]
+        compared = [result for result in results if not isinstance(result.prop, _UNCOMPARED)]
+        verdicts = {r.name: r.verdict for r in compared if r.verdict is not Verdict.VIOLATED}
+        if compared and not verdicts:  # no safe form can violate more
+            suspects = [suspect for suspect in suspects if not suspect.safe_form]
+    if doubtful or program.deadlines or any(suspect.situation for suspect in suspects):
+        bare = replace(program, properties=(), promises=())
+        probed = lower(replace(bare, properties=list_probes(suspects)))
+        system, faults = instrument_faults(probed, program.faults, doubtful)
+        sample = Sample(system)
+        yield from find_stopped_time(sample, program.deadlines)
+        yield from find_impossible(bare, sample, faults, searches)
+        suspects = keep_witnessed(suspects, probed, sample)
+    yield from confirm(suspects, program, verdicts, searches)
+
+
+def examine_variant(program: Program, system: y.System) -> Iterator[Diagnostic]:
+    """Yield the warnings about time in a system that has other faults than the program."""
+    if program.deadlines:
+        yield from find_stopped_time(Sample(system), program.deadlines)
+
+
+def examine_lassos(
+    program: Program, results: Sequence[Result], searches: Searches | None
+) -> Iterator[Diagnostic]:
+    """Yield the warnings about counterexamples. With `searches`, they are of this very program, and
+    starvation is reported only if the property is not violated with `fair` messages too.
+    """
+    starved: dict[str, list[Diagnostic]] = {}
+    for cycle in filter(None, map(find_cycle, results)):
+        yield from find_standstill(cycle, program.deadlines)
+        if found := list(find_starvation(cycle, program)):
+            starved.setdefault(cycle.prop.name, []).extend(found)
+    fair: Mapping[str, Result] = {}
+    if starved and searches:
+        messages = tuple(replace(message, fair=True) for message in program.messages)
+        fair = searches.recheck(replace(program, messages=messages), starved)
+    for name, found in starved.items():
+        if name not in fair or fair[name].verdict is not Verdict.VIOLATED:
+            yield from found

@@ -1,0 +1,74 @@
+"""Declared faults that can never occur."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from dsmc.backends.python.machine import PythonMachine
+from dsmc.base.diagnostics import Diagnostic
+from dsmc.checker.coverage.faults import describe_fault, instrument_faults
+from dsmc.checker.plan.variants import with_copies
+from dsmc.checker.review.covering import list_possible
+from dsmc.checker.review.hazards.sample import Sample
+from dsmc.checker.review.hazards.searches import Searches
+from dsmc.frontend.lower import lower
+from dsmc.ir import expr as x
+from dsmc.ir.faults import DRIFT, FAULTS, Takes, Trait, list_faults
+from dsmc.ir.protocol import Fault, NetworkKind, Program
+
+_REASONS = {
+    Takes.MESSAGE: "no message that it could affect is ever in flight",
+    Takes.LABEL: "no step runs the labelled statement",
+    Takes.CODE: "the code can run only where its guard is true",
+}
+
+
+def list_doubtful(program: Program) -> list[Fault]:
+    """Return the faults that do not obviously occur. The drift of clocks is no step of its own."""
+    has_clocks = any(code.clocks for code in program.codes)
+    immediate = list_faults(Trait.IMMEDIATE)
+    return [
+        fault
+        for fault in program.faults
+        if fault.limit != 0
+        and not (fault.name in immediate and fault.when == program.within == x.TRUE)
+        and not (fault.name == DRIFT and has_clocks)
+    ]
+
+
+def find_impossible(
+    program: Program, sample: Sample, faults: dict[int, Fault], searches: Searches
+) -> Iterator[Diagnostic]:
+    """Yield a warning for each fault whose assertion, given by number, is certainly never violated."""
+    if not faults or any(sample.violated >= faults.keys() for _ in sample):
+        return
+    machine, unseen = sample.machine, faults.keys() - sample.violated
+    if machine.error in sample.violated:  # the fault may lie behind a step without a result
+        return
+    doubtful = set() if sample.complete else unseen & list_possible(machine.system)
+    impossible = [faults[number] for number in unseen - doubtful]
+    if (never := searches.find_unviolated(machine, doubtful)) is not None:
+        impossible += [faults[number] for number in never]
+    elif not machine.system.watched:
+        impossible += _search_merged(program, [faults[number] for number in doubtful], searches)
+    for fault in impossible:
+        reason = _REASONS.get(FAULTS[fault.name].takes, "no reachable state enables it")
+        yield Diagnostic(
+            "D816",
+            f"the fault `{describe_fault(fault)}` can never occur",
+            fault.span,
+            reason if fault.when == x.TRUE else "its condition is never true where it could strike",
+            "the verdicts say nothing about this fault; correct its declaration or remove it",
+        )
+
+
+def _search_merged(program: Program, chosen: list[Fault], searches: Searches) -> list[Fault]:
+    """Return the faults that do not occur even if identical messages are merged and duplicated.
+
+    That over-approximates everything but the length of a queue, on which `reorder` depends.
+    """
+    kinds = (m.kind.name for m in program.messages if m.network is not NetworkKind.SYNCHRONOUS)
+    merged = with_copies(program, kinds)
+    chosen = [fault for fault in chosen if fault.name != "reorder"]
+    system, faults = instrument_faults(lower(merged), merged.faults, chosen)
+    return [faults[n] for n in searches.find_unviolated(PythonMachine(system), set(faults)) or ()]

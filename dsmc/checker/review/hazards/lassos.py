@@ -1,0 +1,99 @@
+"""Liveness counterexamples that a real system would not produce: time stands still, or a message starves."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator
+
+from dsmc.backends.python.machine import PythonMachine, TracedStep
+from dsmc.base.diagnostics import Diagnostic
+from dsmc.base.frozen import Frozen, replace
+from dsmc.checker.results import Result
+from dsmc.checker.review.hazards.enabled import build_enabled
+from dsmc.checker.review.hazards.sample import build_machine, is_true
+from dsmc.checker.review.hazards.timelock import list_ticks
+from dsmc.engine.machine import State
+from dsmc.engine.outcome import Verdict
+from dsmc.frontend.lower.network.wire import told_kind
+from dsmc.ir import expr as x
+from dsmc.ir import system as y
+from dsmc.ir.protocol import Program
+
+
+class Cycle(Frozen):
+    """The part of a counterexample that repeats. A run that stutters has one state and no step."""
+
+    prop: y.Property
+    system: y.System
+    states: tuple[State, ...]
+    steps: tuple[TracedStep, ...]
+
+
+def find_cycle(result: Result) -> Cycle | None:
+    """Return the cycle of a violation, if it is a lasso."""
+    trace = result.trace
+    if result.verdict is not Verdict.VIOLATED or not trace:
+        return None
+    if trace.loop is None or (run := trace.execution) is None:
+        return None
+    states = (run.first, *(step.target for step in run.steps))
+    return Cycle(result.prop, run.system, states[trace.loop :], run.steps[trace.loop :])
+
+
+def find_standstill(cycle: Cycle, deadlines: Collection[str]) -> Iterator[Diagnostic]:
+    """Warn if the cycle takes no time. Where nothing counts down or is due, time passes without a step."""
+    ticks = list_ticks(cycle.system)
+    if not ticks or any(step.action in ticks for step in cycle.steps):
+        return
+    machine = _restrict(cycle.system, [replace(tick, guard=x.TRUE) for tick in ticks])
+    guards = [build_enabled(a) for a in cycle.system.actions if a.name in deadlines]
+    facts = machine.facts(guards)
+    if all(
+        any(is_true(facts(state), number) for number in range(len(guards)))
+        or any(step.target not in (None, state) for step in machine.steps_from(state))
+        for state in cycle.states
+    ):
+        holding = next((s.action for s in cycle.steps if s.action.name in deadlines), None)
+        yield Diagnostic(
+            "D815",
+            f"time stands still in the counterexample to `{cycle.prop.name}`",
+            cycle.prop.span if cycle.prop.span.source.name else (holding or ticks[0]).span,
+            "its cycle repeats forever within one tick",
+            "a real system cannot do this; let a timer limit how often the steps of the cycle run",
+        )
+
+
+def find_starvation(cycle: Cycle, program: Program) -> Iterator[Diagnostic]:
+    """Warn of a message that is never received because other messages meet its fairness constraint."""
+    met = {step.owed for step in cycle.steps if step.owed and _find_received(step)}
+    if not met:
+        return
+    kinds = {m.kind.name for m in program.messages if not (m.fair or m.lossy)}
+    handlers = {
+        action.name: (replace(action, body=(mark,)), kind)
+        for action in cycle.system.actions
+        for mark in action.body[:2]  # a synchronous receipt comes later in its sender's step
+        if (kind := told_kind(mark, "receive")) in kinds and action.fairness is not y.Fairness.NONE
+    }
+    machine = _restrict(cycle.system, [action for action, _ in handlers.values()])
+    moving = {event.values for step in cycle.steps for event in step.events}
+    for step in (step for state in cycle.states for step in machine.steps_from(state)):
+        message = _find_received(step)
+        if message and step.owed in met and message not in moving:
+            kind = handlers[step.action.name][1]
+            yield Diagnostic(
+                "D808",
+                f"one `{kind}` can be starved by an endless stream of other messages",
+                step.action.origin.span,
+                "fairness requires only that some message is received here",
+                f"if every message must arrive, add `fair` to the declaration of `{kind}`",
+            )
+
+
+def _find_received(step: TracedStep) -> tuple[object, ...]:
+    """Return the sender, receiver and content of the message that a step takes from a channel."""
+    first = next((event for event in step.events if event.kind in ("send", "receive")), None)
+    return first.values if first and first.kind == "receive" else ()
+
+
+def _restrict(system: y.System, actions: list[y.Action]) -> PythonMachine:
+    return build_machine(replace(system, init=(), actions=tuple(actions)))

@@ -1,0 +1,144 @@
+"""Confirms or refutes the pitfalls that the front end suspects.
+
+A pitfall may name a situation that some reachable state must show, and a safe form of the program that
+must change a verdict.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from itertools import islice, product
+
+from dsmc.base.diagnostics import Diagnostic
+from dsmc.base.source import Span
+from dsmc.checker.review.hazards.enabled import inline_guard, quantify
+from dsmc.checker.review.hazards.sample import Sample, is_true, is_undefined
+from dsmc.checker.review.hazards.searches import Searches
+from dsmc.engine.outcome import Verdict
+from dsmc.frontend.lower.network.wire import told_kind
+from dsmc.frontend.pitfalls.suspect import Competition, Condition, Repeat, Suspect
+from dsmc.ir import expr as x
+from dsmc.ir import stmt as s
+from dsmc.ir import system as y
+from dsmc.ir.build import conj, default, disj
+from dsmc.ir.names import own
+from dsmc.ir.protocol import Program
+
+#: A situation is sought in this many sampled states. Most suspects are harmless, and cost all of them.
+_SITUATION_STATES = 1500
+
+
+def list_probes(suspects: Sequence[Suspect]) -> tuple[y.Property, ...]:
+    """Return properties that carry the suspects' conditions through lowering."""
+    return tuple(
+        y.Reachable(_name_probe(number), suspect.situation.expr)
+        for number, suspect in enumerate(suspects)
+        if isinstance(suspect.situation, Condition)
+    )
+
+
+def _name_probe(number: int) -> str:
+    return own(f"pitfall {number}")
+
+
+def keep_witnessed(suspects: Sequence[Suspect], system: y.System, sample: Sample) -> list[Suspect]:
+    """Drop the suspects whose situation no sampled state shows. `system` has their probes."""
+    built = ((n, _build_condition(n, one, system)) for n, one in enumerate(suspects))
+    conditions = {number: e for number, e in built if e is not None}
+    unseen = {number: bit for bit, number in enumerate(conditions)}
+    if unseen:
+        facts = sample.machine.facts(list(conditions.values()))
+        for found in map(facts, islice(sample, _SITUATION_STATES)):
+            unseen = {n: bit for n, bit in unseen.items() if not _shows(suspects[n], found, bit)}
+            if not unseen:
+                break
+    return [suspect for number, suspect in enumerate(suspects) if number not in unseen]
+
+
+def _shows(suspect: Suspect, facts: int, bit: int) -> bool:
+    undefined = isinstance(suspect.situation, Condition) and suspect.situation.undefined
+    return (is_undefined if undefined else is_true)(facts, bit)
+
+
+def _build_condition(number: int, suspect: Suspect, system: y.System) -> x.Expr | None:
+    match suspect.situation:
+        case Condition():
+            probes = (p for p in system.properties if isinstance(p, y.Reachable))
+            return next(p.expr for p in probes if p.name == _name_probe(number))
+        case Competition(one, other):
+            pairs = product(_list_receiving(system, one), _list_receiving(system, other))
+            both = (
+                quantify((*a.params, *b.params), conj(inline_guard(a), inline_guard(b)))
+                for a, b in pairs
+            )
+            return disj(x.FALSE, *both)
+        case Repeat(quorum):
+            return _build_repeat(system, _list_receiving(system, quorum))
+        case None:
+            return None
+
+
+def _list_receiving(system: y.System, span: Span) -> list[y.Action]:
+    """Return the steps in which the handler or arm at this place takes a message."""
+    return [
+        action
+        for action in system.actions
+        if action.origin.span == span
+        and action.origin.kind is y.Kind.HANDLER
+        and any(told_kind(statement, "receive") for statement in action.body)
+    ]
+
+
+def _build_repeat(system: y.System, steps: list[y.Action]) -> x.Expr:
+    """The quorum refuses a message that it would take if it had collected nothing."""
+    written = s.assigned(tuple(statement for step in steps for statement in step.body))
+    from dsmc.reduce.protocol.quorums import may_be_collection
+
+    collections = {v.name for v in system.variables if v.name in written and may_be_collection(v)}
+
+    def empty(e: x.Expr) -> x.Expr:
+        is_emptied = isinstance(e, x.Global) and e.name in collections
+        return default(e.type) if is_emptied else x.map_children(empty, e)
+
+    takes = disj(x.FALSE, *map(inline_guard, steps))
+    params = (param for step in steps for param in step.params)
+    return quantify(params, conj(empty(takes), x.negation(takes)))
+
+
+def confirm(
+    suspects: Sequence[Suspect],
+    program: Program,
+    verdicts: Mapping[str, Verdict],
+    searches: Searches,
+) -> Iterator[Diagnostic]:
+    """Yield the warnings whose safe form, if any, violates a property that holds as written.
+
+    `verdicts` names the properties to compare, with what is known of them in `program`. If the
+    comparison reaches its limit, the static estimate decides.
+    """
+    for suspect in suspects:
+        differs = (
+            _compare(suspect, program, dict(verdicts), searches) if suspect.safe_form else True
+        )
+        if suspect.likely if differs is None else differs:
+            yield suspect.warning
+
+
+def _compare(
+    suspect: Suspect, program: Program, verdicts: dict[str, Verdict], searches: Searches
+) -> bool | None:
+    assert suspect.safe_form is not None
+    results = searches.recheck(suspect.safe_form, verdicts) if verdicts else {}
+    violated = [
+        name
+        for name, result in results.items()
+        if result.verdict is Verdict.VIOLATED
+        and (not suspect.needs_fault or (result.trace and any(s.fault for s in result.trace.steps)))
+    ]
+    if unknown := [name for name in violated if verdicts[name] is Verdict.UNKNOWN]:
+        verdicts |= {name: r.verdict for name, r in searches.recheck(program, unknown).items()}
+    if any(verdicts[name] is Verdict.HOLDS for name in violated):
+        return True
+    same = [r.verdict in (Verdict.HOLDS, verdicts[name]) for name, r in results.items()]
+    is_decided = all(result.verdict is not Verdict.UNKNOWN for result in results.values())
+    return False if same and all(same) and is_decided else None

@@ -1,0 +1,154 @@
+"""Reachable states from which time can never advance again.
+
+Only deadlines can hold time back forever, because finitely many messages are due at once. A state is a
+timelock if a deadline is enabled in every state that it reaches without a fault. That is decided on the
+slice of the deadlines' guards, which stays small however much else the system does.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator
+from itertools import groupby
+
+from dsmc.backends.python.machine import Facts, PythonMachine
+from dsmc.base.caching import cached_property
+from dsmc.base.diagnostics import Diagnostic, Note
+from dsmc.base.frozen import replace
+from dsmc.checker.review.hazards.enabled import inline_guard, quantify
+from dsmc.checker.review.hazards.sample import SAMPLE_STEPS, Sample, build_machine, is_true
+from dsmc.engine.growing import LOOK
+from dsmc.engine.machine import State
+from dsmc.engine.sampling import sample_successors
+from dsmc.ir import expr as x
+from dsmc.ir import system as y
+from dsmc.ir import types as t
+from dsmc.ir.build import conj, me
+from dsmc.reduce.slice import slice_with_fairness
+
+#: The most successors that are generated from one state in the hope that time is free again.
+_CLOSURE_STEPS = SAMPLE_STEPS // 4
+#: A warning lists this many of the last steps before the timelock.
+_STEPS_SHOWN = 5
+
+
+def list_ticks(system: y.System) -> list[y.Action]:
+    """Return the steps in which time passes. Those of drifting clocks have a node as their parameter."""
+    return [action for action in system.actions if action.origin.construct is y.Construct.TICK]
+
+
+def find_stopped_time(sample: Sample, names: Collection[str]) -> Iterator[Diagnostic]:
+    """Yield a warning for a timelock, and one for each other deadline that leaves its guard true."""
+    system = sample.machine.system
+    deadlines = [action for action in system.actions if action.name in names]
+    if not deadlines:
+        return
+    groups = list(_group(sample, deadlines))
+    locking: list[y.Action] = []
+    for state in sample:
+        if locking := next(filter(None, (group.find_lock(state) for group in groups)), []):
+            yield _describe_lock(locking, sample.list_steps_to(state))
+            break
+    failed = {system.properties[number].span for number in sample.violated}
+    for action in deadlines:
+        if action.span in failed and action not in locking:
+            yield Diagnostic(
+                "D814",
+                f"the deadline `{action.origin.title}` can leave its guard true",
+                action.span,
+                "time stands still until another step makes the guard false",
+                "make the guard false in the body, for example by setting the timer again",
+            )
+
+
+def _group(sample: Sample, deadlines: list[y.Action]) -> Iterator[_Group]:
+    """A drifting clock waits only for its own node. One role's slice is smaller than that of all."""
+    system = sample.machine.system
+    ticks = list_ticks(system)
+    drifting = {tick.origin.role for tick in ticks if tick.params}
+    shared = [a for a in deadlines if a.origin.role not in drifting]
+    common = [tick for tick in ticks if not tick.params]
+    for role in system.roles:
+        own = [action for action in deadlines if action.origin.role == role.name]
+        if own and role.name in drifting:
+            for node in t.values(role):
+                yield _Group(sample, own, [], x.equal(me(role), x.Lit(node, role)))
+        elif own and common and own != shared:
+            yield _Group(sample, own, common)
+    if shared and common:
+        yield _Group(sample, shared, common)
+
+
+class _Group:
+    """Deadlines that hold the same clock back. `ticks` cannot occur while one of them is enabled."""
+
+    def __init__(
+        self, sample: Sample, deadlines: list[y.Action], ticks: list[y.Action], at: x.Expr = x.TRUE
+    ) -> None:
+        self._sample, self._deadlines, self._ticks = sample, deadlines, ticks
+        self._guards = [quantify(a.params, conj(at, inline_guard(a))) for a in deadlines]
+        self._facts = sample.machine.facts(self._guards)
+        self._tried: set[State] = set()
+        self._steps_left = SAMPLE_STEPS
+
+    def find_lock(self, state: State) -> list[y.Action]:
+        """Return the deadlines that stop time from a sampled state on; none unless that is certain."""
+        nearby = (state, *self._sample.list_faultless(state))
+        if self._steps_left <= 0 or not all(self._list_enabled(self._facts(s)) for s in nearby):
+            return []
+        machine, facts = self._slice
+        start = machine.encode(self._sample.machine.decode(state))
+        if start in self._tried:
+            return []
+        self._tried.add(start)
+        stack, seen, locking = [start], {start}, set(self._list_enabled(facts(start)))
+        floor = self._steps_left - _CLOSURE_STEPS
+        while stack:
+            errors: list[int] = []
+            successors = sample_successors(machine, stack.pop(), errors)
+            self._steps_left -= len(successors) + 1
+            if self._steps_left < floor or len(successors) >= LOOK or machine.error in errors:
+                return []
+            for successor in (s for s in reversed(successors) if s not in seen):
+                if not (enabled := self._list_enabled(facts(successor))):
+                    return []
+                locking.update(enabled)
+                seen.add(successor)
+                stack.append(successor)
+        return [self._deadlines[number] for number in sorted(locking)]
+
+    def _list_enabled(self, facts: int) -> list[int]:
+        return [number for number in range(len(self._guards)) if is_true(facts, number)]
+
+    @cached_property
+    def _slice(self) -> tuple[PythonMachine, Facts]:
+        """Deadlines come first, so that a depth-first search soon finds a state without one."""
+        system = self._sample.machine.system
+        steps = (a for a in system.actions if a.origin.kind.is_own and a not in self._ticks)
+        system = replace(
+            system,
+            init=(),
+            within=x.TRUE,
+            actions=tuple(sorted(steps, key=lambda action: action not in self._deadlines)),
+            properties=(*system.properties, *(y.Reachable("", guard) for guard in self._guards)),
+        )
+        machine = build_machine(slice_with_fairness(system, may_fail=False).system)
+        return machine, machine.facts(self._guards)
+
+
+def _describe_lock(deadlines: list[y.Action], steps: list[str]) -> Diagnostic:
+    first, *others = deadlines
+    runs = [(title, len(list(same))) for title, same in groupby(steps)]
+    shown = [f"`{title}`" + f" ({count} times)" * (count > 1) for title, count in runs]
+    if len(shown) > _STEPS_SHOWN:
+        shown[:-_STEPS_SHOWN] = ["…"]
+    when = f"after {', '.join(shown)}" if shown else "in an initial state"
+    subject = "some deadline is" if others else f"the deadline `{first.origin.title}` is"
+    return Diagnostic(
+        "D813",
+        f"time stops: {subject} enabled forever",
+        first.span,
+        f"{when}, time can never advance again",
+        "properties may hold only because later events never occur; make each deadline's guard"
+        " false until time has passed, for example by setting a timer",
+        tuple(Note(other.span, "this deadline also holds time back") for other in others),
+    )

@@ -1,0 +1,94 @@
+"""Adds to a report the warnings and the configuration that qualify its verdicts."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from contextlib import suppress
+
+from dsmc.base.budget import hurry
+from dsmc.base.diagnostics import Diagnostic, Mistakes
+from dsmc.base.frozen import replace
+from dsmc.base.limits import SHORT_OVERTIME, overtime
+from dsmc.base.phases import phase
+from dsmc.checker.cache.store import Cache
+from dsmc.checker.configuration import evaluate_configuration, read_configuration
+from dsmc.checker.limited import enforce_limits
+from dsmc.checker.options import Options, Report
+from dsmc.checker.results import Result
+from dsmc.engine.stop import Cause, stop_of
+from dsmc.frontend.compile import unchosen
+from dsmc.frontend.hints import warn_of_comments
+from dsmc.frontend.project import Job
+from dsmc.frontend.typecheck.expansion.interference import warn_of_interference
+from dsmc.frontend.typecheck.warnings import warnings_of
+from dsmc.ir.system import System
+
+
+def find_warnings(
+    job: Job, results: Iterable[Result] = (), variants: Iterable[System] = ()
+) -> tuple[Diagnostic, ...]:
+    """Return the warnings for an analysis, whose `results` may come from changed programs.
+
+    `variants` are the systems that it checked with faults that the job does not declare.
+    """
+    with overtime(SHORT_OVERTIME):
+        return _sort(_generate(job, tuple(results), variants=variants))
+
+
+def _generate(
+    job: Job,
+    results: tuple[Result, ...],
+    options: Options | None = None,
+    cache: Cache | None = None,
+    variants: Iterable[System] = (),
+) -> Iterator[Diagnostic]:
+    """The cheap ones come first. `options` are given if the results are of the job's own program."""
+    from dsmc.checker.review.hazards.examination import (
+        examine_lassos,
+        examine_program,
+        examine_variant,
+    )
+    from dsmc.checker.review.hazards.searches import Searches
+
+    yield from warnings_of(job.files)
+    searches = Searches(job, options or Options())
+    with suppress(Mistakes):  # the command reports the errors of a model itself
+        program = unchosen(job)
+        yield from warn_of_comments(job.files, job.instance)
+        yield from warn_of_interference(job.files, job.instance)
+        yield from examine_lassos(program, results, searches if options else None)
+        yield from examine_program(program, results if options else (), searches, cache)
+        for system in variants:
+            yield from examine_variant(program, system)
+
+
+def _sort(found: Iterable[Diagnostic]) -> tuple[Diagnostic, ...]:
+    """Return them in source order. Of those that differ only in their example, the first stays."""
+    first = {(one.code, one.span, one.message): one for one in reversed(list(found))}
+    return tuple(sorted(first.values(), key=lambda one: one.order))
+
+
+@phase("looking for warnings")
+def add_basis(report: Report, options: Options, cache: Cache | None) -> Report:
+    """Record the configuration, and add the model's warnings to those of the check."""
+    configuration, found = None, list(report.warnings)
+    try:
+        if not report.interrupted:
+            with enforce_limits(options.limits):
+                configuration = read_configuration(report.job)
+                if configuration.constants:
+                    configuration = evaluate_configuration(report.job)
+                with overtime(SHORT_OVERTIME):  # `extend` keeps the warnings that precede a limit
+                    found.extend(_generate(report.job, report.results, options, cache))
+    except (KeyboardInterrupt, MemoryError) as error:
+        stop = stop_of(error)
+        notes = (*report.notes, f"not checked for warnings ({stop})")
+        report = replace(report, notes=notes, interrupted=stop.cause is Cause.INTERRUPTED)
+    if configuration is None:
+        with hurry():
+            configuration = read_configuration(report.job)
+    return replace(
+        report,
+        warnings=_sort(found),
+        configuration=replace(configuration, fair=options.fair),
+    )

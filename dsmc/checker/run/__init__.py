@@ -1,0 +1,1 @@
+"""Executes the requests of a search plan."""

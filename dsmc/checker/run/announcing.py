@@ -1,0 +1,104 @@
+"""Passes on each verdict of a check as soon as it is final.
+
+A run is final once the validator accepts it and it does not depend on merged messages, although a
+later search may find a shorter one. A proof is final when the search plan says so. Announcing changes
+no result.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, suppress
+from typing import TypeAlias
+
+from dsmc.base.frozen import replace
+from dsmc.base.limits import no_overtime
+from dsmc.base.phases import phase
+from dsmc.checker.findings import Findings, Outcome, skip_search
+from dsmc.checker.ledger import Ledger, is_witness, record_runs
+from dsmc.checker.options import Options
+from dsmc.checker.plan.variants import believed
+from dsmc.checker.results import Result
+from dsmc.checker.subject import Subject
+from dsmc.checker.verdicts import Verdicts
+from dsmc.engine.outcome import NOT_TOLD, Run, Verdict
+from dsmc.engine.search import Progress
+from dsmc.engine.stop import stop_of
+from dsmc.ir import system as y
+from dsmc.traces.minimal import minimal
+from dsmc.traces.replay import ReplayError
+
+Listener: TypeAlias = Callable[[Result], None]
+
+
+class Announcer:
+    """Collects the runs that the searches of the original program find, and replays them."""
+
+    def __init__(
+        self, target: Subject, options: Options, listener: Listener, notice: Callable[[str], None]
+    ) -> None:
+        self._target, self._options, self._listener = target, options, listener
+        self._notice = notice
+        self._properties = target.system.properties  # without the probes
+        self._ledger = Ledger()
+        #: The properties whose runs were already fetched from a search.
+        self._seen: set[int] = set()
+        self._pending: dict[int, Run] = {}
+        self._announced: set[int] = set()
+
+    def add(self, ledger: Ledger) -> None:
+        """Record the runs of a search. Its proofs may still be retracted."""
+        self._ledger += ledger.select(ledger.runs)
+        self._seen.update(ledger.runs)
+        self._pending |= {n: run for n, run in ledger.runs.items() if run is not NOT_TOLD}
+
+    def watch(self, now: Progress) -> None:
+        """Announce what a running search has found so far."""
+        if now.find_run is not None:
+            for number in sorted(now.decided - self._seen):
+                if number < len(self._properties) and (run := now.find_run(number)):
+                    self._pending[number] = run
+                self._seen.add(number)
+        self.announce_runs()
+
+    def announce_runs(self) -> None:
+        """Announce the runs that were recorded since the last call."""
+        machine = self._target.machine
+        with self._absorb_stop():
+            for number in sorted(self._pending):
+                run = self._pending.pop(number)
+                if number in self._announced or number >= len(self._properties):
+                    continue
+                with phase("replaying a counterexample"), no_overtime(), suppress(ReplayError):
+                    if self._options.minimise and not is_witness(self._properties[number]):
+                        run = minimal(machine, number, run).run
+                    found = skip_search().add(record_runs({number: run}))
+                    if result := self._find_result(found, number):
+                        self._announce(number, replace(believed(result), shortest=False))
+
+    def announce_proofs(self, found: Outcome) -> None:
+        """Announce the safety properties that an outcome proves for good."""
+        self.add(found.ledger)
+        found = found.add(self._ledger)
+        with self._absorb_stop():
+            for number, prop in enumerate(self._properties):
+                if number in found.ledger.proved and not isinstance(prop, y.Temporal):
+                    self._announce(number, self._find_result(found, number))
+
+    def _find_result(self, found: Outcome, number: int) -> Result | None:
+        options = self._options
+        verdicts = Verdicts(self._target, Findings(found), options.properties, fair=options.fair)
+        return verdicts.find_result(number)
+
+    def _announce(self, number: int, result: Result | None) -> None:
+        if result is not None and result.verdict is not Verdict.UNKNOWN:
+            self._announced.add(number)
+            self._listener(result)
+
+    @contextmanager
+    def _absorb_stop(self) -> Iterator[None]:
+        """A stop must not discard the results of the plan, which notices it by itself."""
+        try:
+            yield
+        except (KeyboardInterrupt, MemoryError) as error:
+            self._notice(stop_of(error))

@@ -1,0 +1,35 @@
+"""Runs the audit that a search plan requests (see `checker.audit`)."""
+
+from __future__ import annotations
+
+from dsmc.backends.python.machine import PythonMachine
+from dsmc.checker.findings import Outcome, skip_search
+from dsmc.checker.ledger import record_runs
+from dsmc.checker.plan.requests import Auditing
+from dsmc.checker.run.proved import PendingClaims
+from dsmc.engine.doubts import Doubt, DoubtKind, blame
+
+
+def run_audit(
+    machine: PythonMachine, request: Auditing, claims: PendingClaims, seed: int
+) -> tuple[Outcome, str]:
+    """Return the runs and the doubt that an audit finds, and its outcome for the log.
+
+    Raises `ReductionError` if one of the solver's `claims` is refuted.
+    """
+    from dsmc.checker.audit import audit_system
+    from dsmc.checker.audit.effort import scale_effort, scale_extra_effort
+    from dsmc.checker.audit.reductions import audit_reductions
+
+    solved = claims.audit(request, seed)
+    steps = scale_effort(machine.system, request.transitions) * request.length
+    extra = scale_extra_effort(machine.system, request.switches) if request.is_escalated else 0
+    tested = audit_reductions(request.parts, steps + extra, seed)
+    with blame(*request.switches):
+        audit = audit_system(machine, request.claims, steps // 8, seed=seed)
+    found = skip_search().add(record_runs(audit.runs))
+    if not (failure := audit.failure or tested.failure):
+        done = filter(None, (str(tested), f"{audit.steps:,} random steps", solved))
+        return found, f"passed: {', '.join(done)}"
+    doubt = Doubt(DoubtKind.FAILED_AUDIT, tested.suspects or request.switches, failure)
+    return found.doubt(doubt), f"failed: {failure}"

@@ -1,0 +1,44 @@
+"""Converts counts into work (see `base.work`). The weights are typical seconds, measured on the ladder."""
+
+from __future__ import annotations
+
+from dsmc.checker.plan.requests import Attempt, Reason
+from dsmc.ir import types as t
+from dsmc.ir.system import System
+
+#: One step of encoding a system for the solver.
+TICK_WORK = 1e-4
+#: One transition in Python. In C: for each word of a state, each collection and each observer.
+_PYTHON, _WORD, _COLLECTION, _OBSERVER = 5e-6, 2e-8, 6e-8, 2e-6
+#: The factors for canonicalising a state and for selecting a stubborn set.
+_SYMMETRY, _PARTIAL_ORDER = 2.5, 2
+#: Each further entry of a map of collections, such as the queue of a link: to copy it, and to
+#: canonicalise it for each interchangeable name.
+_ENTRY, _RENAMED_ENTRY = 4e-9, 1.4e-8
+#: A step of a random run computes about this many transitions. With observers it costs several times
+#: that, because their answers are seldom cached.
+_RANDOM_STEP, _RANDOM_OBSERVED = 8, 4
+
+
+def estimate_cost(attempt: Attempt, original: System) -> float:
+    """Return the work of one transition of an attempt."""
+    if attempt.config.engine == "python":
+        return _PYTHON
+    from dsmc.backends.c.codegen.layout import Layout
+
+    part = attempt.part
+    system = part.system if part else original
+    layout = Layout(system)
+    entries = sum(_count_collections(of) - 1 for of in layout.boxed.values())
+    cost = _WORD * layout.packed_words + _COLLECTION * len(layout.boxed) + _ENTRY * entries
+    cost += _OBSERVER * len(system.observers)
+    if attempt.reason is Reason.RANDOM:
+        return cost * _RANDOM_STEP * (_RANDOM_OBSERVED if system.observers else 1)
+    if part and part.hints.symmetric:
+        names = sum(of.size for of in part.hints.symmetric)
+        cost = cost * _SYMMETRY + _RENAMED_ENTRY * entries * names
+    return cost * (_PARTIAL_ORDER if part and part.hints.led else 1)
+
+
+def _count_collections(of: t.Type) -> int:
+    return (t.size(of.key) or 1) * _count_collections(of.value) if isinstance(of, t.Map) else 1

@@ -1,0 +1,63 @@
+"""The ingredients of bug hunts: systems with fewer faults, and random runs."""
+
+from __future__ import annotations
+
+import sys
+
+from dsmc.backends import tiers
+from dsmc.backends.python.machine import PythonMachine
+from dsmc.base.frozen import replace
+from dsmc.checker.plan.requests import Attempt
+from dsmc.engine.outcome import Explored, Limits, Statistics
+from dsmc.engine.search import Watcher, time_limit
+from dsmc.engine.simulate import Plan
+from dsmc.engine.stop import Cause, cause_of
+from dsmc.ir import expr as x
+from dsmc.ir import stmt as s
+from dsmc.ir import types as t
+from dsmc.ir.system import Action, Kind, Purpose, System
+
+#: The length of a random run in the first hunt. Each later hunt adds as much.
+_RUN_LENGTH = 100
+
+
+def count_most_faults(system: System) -> int:
+    """Return 0 if there are no faults, otherwise the largest fault budget or 1."""
+    has_faults = any(action.origin.kind is Kind.FAULT for action in system.actions)
+    return max([1, *_list_budgets(system).values()]) if has_faults else 0
+
+
+def restrict_faults(system: System, *, once: bool) -> System:
+    """Remove the fault steps, or let them use each budget only `once`.
+
+    The variables stay, and no fault keeps a state from being quiescent or deadlocked, so a trace of
+    the restricted system is a trace of the system.
+    """
+    budgets = _list_budgets(system)
+
+    def restrict(action: Action) -> Action:
+        spent = s.assigned(action.body) if action.origin.kind is Kind.FAULT else ()
+        unused = [x.equal(v, x.Lit(full, v.type)) for v, full in budgets.items() if v.name in spent]
+        return replace(action, guard=x.conjunction([*unused, action.guard])) if unused else action
+
+    kept = (action for action in system.actions if once or action.origin.kind is not Kind.FAULT)
+    return replace(system, actions=tuple(map(restrict, kept)))
+
+
+def _list_budgets(system: System) -> dict[x.Global, int]:
+    budgets = Purpose.BUDGET.select(system.variables).values()
+    return {x.Global(v.name, v.type): (t.size(v.type) or 1) - 1 for v in budgets}
+
+
+def run_randomly(
+    machine: PythonMachine, attempt: Attempt, limits: Limits, watch: Watcher
+) -> Explored:
+    """Take random runs until the watcher or the time limit ends them."""
+    plan = Plan(
+        sys.maxsize, _RUN_LENGTH * (attempt.seed + 1), attempt.seed, "swarm", limits.seconds
+    )
+    runs = tiers.walk(machine, attempt.properties, plan, "c", watch)
+    is_late = cause_of(runs.stopped) is Cause.TIME_LIMIT
+    stopped = time_limit(limits.all_seconds) if is_late else runs.stopped
+    counts = (runs.states, runs.steps, runs.initial, runs.longest, 0, runs.seconds)
+    return Explored(runs.decided, Statistics(*counts, False, stopped, runs.engine))

@@ -1,0 +1,46 @@
+"""Keeps the claims that a solver proves while reductions are prepared, until they are audited."""
+
+from __future__ import annotations
+
+from contextlib import AbstractContextManager
+from typing import TYPE_CHECKING
+
+from dsmc.engine.doubts import Doubt, DoubtKind, ReductionError, blame, get_suspects
+
+if TYPE_CHECKING:
+    from dsmc.checker.plan.requests import Auditing
+    from dsmc.smt.claims import Proved
+
+
+class PendingClaims:
+    """The claims that have not been audited yet, each with the switches of the analysis that made it."""
+
+    def __init__(self) -> None:
+        self._entries: dict[int, tuple[Proved, tuple[str, ...]]] = {}
+
+    def collect(self) -> AbstractContextManager[None]:
+        """Enter the claims that this thread proves within a block."""
+        from dsmc.smt.claims import collect_proved
+
+        return collect_proved(self._enter)
+
+    def _enter(self, proved: Proved) -> None:
+        self._entries.setdefault(id(proved.claim), (proved, get_suspects()))
+
+    def audit(self, request: Auditing, seed: int) -> str:
+        """Test the claims, if any, and describe that for the log. Raises `ReductionError` for a false one."""
+        entries = list(self._entries.values())
+        if not entries:
+            return ""
+        from dsmc.checker.audit.claims import describe_claim, refute_claims, scale_work
+
+        work = scale_work(len(entries), request.transitions) * request.length
+        with blame(*request.switches):
+            tested = refute_claims([proved for proved, _ in entries], work, seed)
+        if tested.refuted is None:
+            self._entries.clear()
+            return f"{len(entries):,} solver claims in {tested.trials:,} trials"
+        proved, suspects = entries[tested.refuted]
+        self._entries = {key: one for key, one in self._entries.items() if one[1] != suspects}
+        detail = f"a random state refutes what the solver proved {describe_claim(proved.claim)}"
+        raise ReductionError(Doubt(DoubtKind.FAILED_AUDIT, suspects or request.switches, detail))

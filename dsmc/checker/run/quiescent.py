@@ -1,0 +1,80 @@
+"""Decides temporal properties by a safety check of the system that `reduce.quiescence` makes."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+
+from dsmc.backends.python.machine import PythonMachine
+from dsmc.base.frozen import replace
+from dsmc.base.limits import overtime
+from dsmc.checker.findings import Outcome
+from dsmc.checker.ledger import record_quiescence, record_runs
+from dsmc.checker.plan.requests import Attempt, Query
+from dsmc.checker.run.temporal import find_lasso_along
+from dsmc.engine.doubts import Doubt, DoubtKind, blame
+from dsmc.engine.outcome import NOT_TOLD
+from dsmc.ir import system as y
+from dsmc.reduce.interface import describe
+from dsmc.traces.lifting.lasso import follow_to_end
+
+_SWITCH = "quiescence"
+
+
+def check_quiescence(
+    original: PythonMachine,
+    query: Query,
+    attempt: Attempt,
+    decide: Callable[[PythonMachine, Query], Outcome],
+) -> Outcome:
+    """Run an attempt whose `part` has `quiescent` properties in place of the temporal ones.
+
+    The result is in the numbers of the original. It has a doubt about each property that stays open.
+    """
+    assert attempt.part is not None
+    machine = PythonMachine(attempt.part.system)
+    properties = machine.system.properties
+    numbers = [query.names.index(prop.name) for prop in properties]
+    restated = {n for n, prop in enumerate(properties) if isinstance(prop, y.Quiescent)}
+    probes = query.limits.aside | query.temporal_probes
+    aside = frozenset(n for n, number in enumerate(numbers) if number in probes)
+    wanted = restated.union(n for n, number in enumerate(numbers) if number in attempt.properties)
+    safety = replace(
+        query,
+        wanted=frozenset(wanted - {machine.error}),
+        error=machine.error,
+        config=attempt.config,
+        reductions=replace(query.reductions, after=0),
+        limits=replace(query.limits, enough=frozenset({machine.error}), aside=aside, untold=aside),
+        temporal=frozenset(),
+        temporal_probes=frozenset(),
+        shortest=frozenset(),
+        shorten=False,
+        is_variant=True,
+    )
+    found = decide(machine, safety)
+    s, runs = found.statistics, found.ledger.runs
+    ledger = record_quiescence(found.ledger, machine.error, numbers)
+    ledger += record_runs({numbers[n]: NOT_TOLD for n in aside - restated if n in runs})
+    with blame(_SWITCH), overtime():  # the runs would be lost
+        for n in restated.intersection(runs) - aside:
+            states = follow_to_end(original, machine, runs[n])
+            if lasso := find_lasso_along(original, properties[n].name, states):
+                ledger += record_runs({numbers[n]: lasso})
+    asked, has_error = query.temporal - query.temporal_probes, machine.error in runs
+    unknown, stopped = asked - ledger.decided, "" if has_error else s.stopped
+    names = ", ".join(query.names[n] for n in sorted(asked - unknown))
+    statistics = replace(
+        s,
+        complete=s.complete and not has_error,
+        stopped=stopped,
+        reductions=describe([attempt.part]).chain(s.reductions),
+        applied=(_SWITCH, *s.applied),
+    )
+    doubt = Doubt(DoubtKind.SPURIOUS_RUN, (_SWITCH,), properties=unknown)
+    return Outcome(
+        ledger,
+        statistics,
+        notes=found.notes,
+        graph_note=names and f"{names}: decided on the states in which a run can end",
+        doubts=(doubt,) if unknown and not stopped else (),
+    )

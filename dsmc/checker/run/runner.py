@@ -1,0 +1,484 @@
+"""Runs the requests of search plans. The runner of a check owns its deadline and its log."""
+
+from __future__ import annotations
+
+import functools
+import itertools
+import time
+from collections.abc import Sequence
+from typing import TYPE_CHECKING, Any
+
+from dsmc.backends import tiers
+from dsmc.backends.python.machine import PythonMachine
+from dsmc.base.diagnostics import Diagnostic
+from dsmc.base.frozen import replace
+from dsmc.base.limits import no_overtime, overtime
+from dsmc.base.phases import phase
+from dsmc.checker.findings import Outcome, skip_search, summarise
+from dsmc.checker.ledger import Bounded, Ledger, is_witness, record_runs, record_search
+from dsmc.checker.plan.placement import find_obstacle, note_obstacle
+from dsmc.checker.plan.requests import (
+    Announcement,
+    Attempt,
+    Auditing,
+    Hunt,
+    Incident,
+    Preparation,
+    Prepared,
+    Query,
+    Reason,
+    Snapshot,
+    follow,
+)
+from dsmc.checker.plan.searches import plan_searches
+from dsmc.checker.plan.supervisors import Deadline
+from dsmc.checker.results import LogEntry
+from dsmc.checker.run.announcing import Announcer
+from dsmc.checker.run.audits import run_audit
+from dsmc.checker.run.costs import estimate_cost
+from dsmc.checker.run.hunts import restrict_faults, run_randomly
+from dsmc.checker.run.incidents import warn
+from dsmc.checker.run.preparing import Preparer
+from dsmc.checker.run.temporal import check_temporal, check_temporal_in_c
+from dsmc.engine.doubts import Doubt, DoubtKind, ReductionError
+from dsmc.engine.milestones import list_milestones
+from dsmc.engine.outcome import Engine, Explored, Limits, Statistics, TemporalResults
+from dsmc.engine.search import Progress, Watcher
+from dsmc.engine.stop import Abandoned, Cause, Stop, cause_of, stop_of
+from dsmc.engine.time_left import TimeLeft
+from dsmc.reduce.declined import Declined, collect_declined
+from dsmc.reduce.interface import Reduced, describe
+from dsmc.reduce.proofs import Proofs
+from dsmc.traces.minimal import minimal
+
+if TYPE_CHECKING:
+    from dsmc.checker.run.checkpointing import CheckFolder
+
+
+class Runner:
+    """Runs every search of one check."""
+
+    def __init__(
+        self, limits: Limits, watch: Watcher | None = None, proofs: Proofs | None = None
+    ) -> None:
+        self._limits = limits
+        self.watch = watch
+        self.proofs = proofs
+        self.seconds_left = TimeLeft(limits.seconds)
+        self.log: list[LogEntry] = []
+        #: About the reductions that failed, each once.
+        self.warnings: dict[Diagnostic, None] = {}
+        #: Whether Ctrl-C was pressed. Nothing new is started after that.
+        self.interrupted = False
+        #: Saves the queries whose configuration names a checkpoint.
+        self.folder: CheckFolder | None = None
+
+    def decide(
+        self,
+        machine: PythonMachine,
+        query: Query,
+        variant: str = "",
+        note: str = "",
+        announcer: Announcer | None = None,
+    ) -> Outcome:
+        """Follow the plan for a query. `variant` labels its log entries, `note` its progress.
+
+        Raises `ReductionError` for a defect in a reduction, but only under `incidents.STRICT`.
+        """
+        began = time.perf_counter()
+        query = replace(query, names=tuple(prop.name for prop in machine.system.properties))
+        execution = _Execution(self, machine, query, variant, note or variant, announcer)
+        try:
+            found = follow(plan_searches(query), execution.run)
+        finally:
+            execution.preparer.cancel_solver()
+        before = execution.searched_until - began - found.statistics.seconds
+        statistics = replace(found.statistics, preparation=max(0.0, before))
+        return replace(found, statistics=statistics).add(execution.record_bounds())
+
+    def restrict(self, limits: Limits) -> Limits:
+        """Return the limits with the time that is left."""
+        given = self._limits.given or self._limits.seconds
+        return replace(limits, seconds=self.seconds_left(), given=given, memory=self._limits.memory)
+
+    def notice(self, *stops: str) -> None:
+        """Remember if a phase was ended by Ctrl-C."""
+        self.interrupted |= Cause.INTERRUPTED in map(cause_of, stops)
+
+
+class _Execution:
+    """The requests of one plan."""
+
+    def __init__(
+        self,
+        runner: Runner,
+        machine: PythonMachine,
+        query: Query,
+        variant: str,
+        note: str,
+        announcer: Announcer | None = None,
+    ) -> None:
+        self._runner = runner
+        self._machine = machine
+        self._query = query
+        self._variant = variant
+        self._note = note
+        self._announcer = announcer
+        self._folder = runner.folder if query.config.checkpoint else None
+        self.preparer = Preparer(machine, query, runner.seconds_left, runner.proofs)
+        self._audits = itertools.count()
+        #: For each property, the length up to which all runs were checked, and the faults under
+        #: which it was checked exhaustively.
+        self._safe_steps: dict[int, int] = {}
+        self._safe_faults: dict[int, str] = {}
+        #: The work of all searches and of all hunts, and the wall time of all pauses.
+        self._searched = self._hunted = self._paused = 0.0
+        self.searched_until = time.perf_counter()
+
+    def record_bounds(self) -> Ledger:
+        """Return the scopes within which the searches so far have found no run."""
+        scopes = {
+            n: [f"within {steps:,} steps"] for n, steps in self._safe_steps.items() if steps > 1
+        }
+        for number, faults in self._safe_faults.items():
+            scopes.setdefault(number, []).append(faults)
+        return Ledger({number: Bounded(tuple(found)) for number, found in scopes.items()})
+
+    def run(
+        self, request: Attempt | Preparation | Hunt | Auditing | Incident | Announcement
+    ) -> Outcome | Prepared | None:
+        """Run a request and log its cost. Verdicts that are known are announced first."""
+        if self._announcer:
+            self._announcer.announce_runs()
+        if isinstance(request, Announcement):
+            if self._announcer:
+                self._announcer.announce_proofs(request.found)
+            return None
+        with phase(_name_phase(request)):
+            result = self._run(request)
+        if self._announcer and isinstance(result, Outcome):
+            self._announcer.add(result.ledger)
+        return result
+
+    def _run(
+        self, request: Attempt | Preparation | Hunt | Auditing | Incident
+    ) -> Outcome | Prepared | None:
+        if isinstance(request, Incident):
+            self._runner.warnings[warn(request.doubt)] = None
+            self._safe_steps.clear()  # they may rest on the same reduction
+            self._safe_faults.clear()
+            return None
+        if isinstance(request, Auditing):
+            return self._audit(request)
+        if isinstance(request, Hunt):
+            return self._hunt(request)
+        if isinstance(request, Attempt):
+            is_restated = request.reason is Reason.QUIESCENCE
+            return self._check_quiescence(request) if is_restated else self._explore(request)
+        began = time.perf_counter()
+        try:
+            self._check_interrupted()
+            with collect_declined() as declined:
+                result = self.preparer.prepare(request)
+        except (KeyboardInterrupt, MemoryError) as error:
+            result, declined = Prepared((), stopped=stop_of(error)), []
+        except ReductionError as error:
+            self._log(request.reason, time.perf_counter() - began, None, _describe_failure(error))
+            return Prepared((), doubts=(error.doubt,))
+        self._runner.notice(result.stopped)
+        used = result.stopped or describe(result.parts) or "none apply"
+        if request.parts and result.parts == request.parts:
+            used = "; ".join(result.notes) or "none apply"
+        self._log(request.reason, time.perf_counter() - began, None, used, declined)
+        return result
+
+    def _log(
+        self,
+        reason: Reason,
+        seconds: float,
+        statistics: Statistics | None,
+        used: str = "",
+        declined: Sequence[Declined] = (),
+    ) -> None:
+        entry = LogEntry(
+            reason.name.lower(),
+            reason.value,
+            self._variant,
+            seconds,
+            statistics,
+            used,
+            tuple(dict.fromkeys(declined)),
+        )
+        self._runner.log.append(entry)
+
+    def _check_interrupted(self) -> None:
+        if self._runner.interrupted:
+            raise KeyboardInterrupt
+
+    # ------------------------------------------------------------ searches
+
+    def _explore(self, attempt: Attempt) -> Outcome:
+        began, paused = time.perf_counter(), self._paused
+        if (obstacle := find_obstacle(attempt)) and not obstacle.on_worker:
+            attempt = replace(attempt, config=replace(attempt.config, cluster=""))
+        try:
+            self._check_interrupted()
+            is_remote = obstacle and obstacle.on_worker
+            found = self._search_remotely(attempt) if is_remote else self._search(attempt)
+        except (KeyboardInterrupt, MemoryError) as error:
+            found = skip_search(stop_of(error))
+        except ReductionError as error:
+            self._log(attempt.reason, time.perf_counter() - began, None, _describe_failure(error))
+            return skip_search(doubts=(error.doubt,))
+        found = note_obstacle(found, obstacle) if obstacle else found
+        s, paused = found.statistics, self._paused - paused
+        self._runner.notice(*found.list_stops())
+        if attempt.after is None:
+            self.searched_until = began + s.preparation + s.seconds
+            self._note_depth(attempt, found)
+        if attempt.config.depth_first and s.engine.name == "c":
+            runs = found.ledger.runs
+            others = found.ledger.select(found.ledger.entries.keys() - runs)
+            found = replace(found, ledger=others + record_runs(runs))
+        s = replace(s, seconds=max(0.0, s.seconds - paused))
+        self._log(attempt.reason, time.perf_counter() - began - paused, s)
+        return replace(found, statistics=s)
+
+    def _note_depth(self, attempt: Attempt, found: Outcome) -> None:
+        part, names = attempt.part, self._query.names
+        if not attempt.traces:
+            return  # its levels are not the lengths of runs
+        doubts = [doubt.properties for doubt in found.doubts if doubt.kind is not DoubtKind.ALARM]
+        if None in doubts:
+            return
+        for n in attempt.properties.difference(found.ledger.runs, *filter(None, doubts)):
+            if part is None or names[n] in part.shortest:
+                self._safe_steps[n] = max(
+                    self._safe_steps.get(n, 0), found.statistics.complete_depth - 1
+                )
+
+    def _supervise(self, attempt: Attempt) -> Watcher:
+        """Return the watcher of a search: it reports progress and consults the supervisors."""
+        growth, level = 1.0, Progress(0, 0, 0, 0, 0.0)
+        before, cost = self._searched, estimate_cost(attempt, self._machine.system)
+        has_levels = not attempt.config.depth_first
+        needed = attempt.properties - self._query.limits.aside
+
+        def abandons_at(now: Progress) -> bool:
+            nonlocal growth, level
+            if not attempt.supervisors or needed <= now.decided:
+                return False
+            if has_levels and not now.frontier:
+                return False  # it is about to end
+            if has_levels and now.depth > level.depth:
+                growth = (now.frontier / (level.frontier or 1)) ** (1 / (now.depth - level.depth))
+                level = now
+            self._searched = before + cost * now.transitions
+            snapshot = Snapshot(now.states, growth, self._searched, self._hunted, now.decided)
+            return any(
+                follow(one.advise(attempt, snapshot), self.run) for one in attempt.supervisors
+            )
+
+        def watch(now: Progress) -> None:
+            if self._runner.watch is not None:
+                note = "; ".join(filter(None, (self._note, now.note)))
+                self._runner.watch(replace(now, note=note, find_run=None))  # it may be pickled
+            began = time.perf_counter()
+            if self._announcer:
+                self._announcer.watch(now)
+            # A cluster's reports are polled, so some milestones would be missed.
+            abandons = any(
+                map(abandons_at, (now,) if attempt.config.cluster else list_milestones(now))
+            )
+            self._paused += time.perf_counter() - began
+            self._check_interrupted()
+            if abandons:
+                raise Abandoned
+
+        return watch
+
+    def _search(self, attempt: Attempt) -> Outcome:
+        watch = self._supervise(attempt)
+        if self._folder is None:
+            return self._run_engine(attempt, watch)
+        return self._folder.search(self._machine, self._query, attempt, watch, self._run_engine)
+
+    @no_overtime()
+    def _run_engine(self, attempt: Attempt, watch: Watcher) -> Outcome:
+        query, budget = self._query, attempt.budget
+        limits = self._runner.restrict(query.limits)
+        states = min(filter(None, (budget.states, limits.states)), default=limits.states)
+        limits = replace(limits, states=states)
+        if budget.states and (attempt.liveness or attempt.supervisors):
+            # With threads, the states and milestones within the budget would vary.
+            attempt = replace(attempt, config=replace(attempt.config, threads=1))
+        if attempt.part is not None:
+            from dsmc.checker.run.reduced.search import search_reduced
+
+            found = search_reduced(
+                self._machine, attempt, attempt.part, limits, watch, fair=query.fair
+            )
+        else:
+            explored = self._search_unreduced(attempt, limits, watch)
+            asked = () if attempt.after else attempt.properties | {query.error}
+            with overtime():
+                ledger = record_search(explored, {n: query.names[n] for n in asked})
+                found = summarise(explored, ledger)
+        if found.statistics.cause is Cause.STATE_LIMIT and states and states != query.limits.states:
+            return found.with_stop(Stop(Cause.STATE_BUDGET, states))
+        return found
+
+    def _search_unreduced(self, attempt: Attempt, limits: Limits, watch: Watcher) -> Explored:
+        query = self._query
+        if attempt.reason is Reason.RANDOM:
+            return run_randomly(self._machine, attempt, limits, watch)
+        if attempt.after is not None:
+            s = attempt.after
+            limits = replace(limits, states=s.states) if s.stopped else limits
+            graph = check_temporal(
+                self._machine, fair=query.fair, limits=limits, watch=watch, stopped=s.stopped
+            )
+            return Explored({}, replace(s, engine=Engine(), seconds=0.0), temporal=graph)
+        return tiers.search(
+            self._machine,
+            attempt.properties,
+            attempt.config,
+            limits=limits,
+            to_the_end=query.exhaustive or attempt.liveness,
+            watch=watch,
+            whole=self._check_liveness if attempt.liveness else None,
+        )
+
+    def _search_remotely(self, attempt: Attempt) -> Outcome:
+        from dsmc.checker.run.remote import search_remotely
+
+        query = replace(self._query, limits=self._runner.restrict(self._query.limits))
+        watch = self._supervise(attempt)
+        return search_remotely(self._search_on_worker, self._machine, query, attempt, watch)
+
+    @staticmethod
+    def _search_on_worker(
+        machine: PythonMachine, query: Query, attempt: Attempt, watch: Watcher
+    ) -> Outcome:
+        return _Execution(Runner(query.limits, watch), machine, query, "", "")._search(attempt)
+
+    def _check_liveness(self, driver: Any, stopped: str) -> TemporalResults:
+        """Decide temporal properties on the C engine's state table, before it is freed."""
+        limits, fair = self._runner.restrict(self._query.limits), self._query.fair
+        return check_temporal_in_c(driver, self._machine.system, stopped, fair=fair, limits=limits)
+
+    def _check_quiescence(self, attempt: Attempt) -> Outcome:
+        from dsmc.checker.run.quiescent import check_quiescence
+
+        label = ", ".join(filter(None, (self._variant, attempt.reason.value)))
+        decide = functools.partial(self._runner.decide, variant=label, note=self._note)
+        try:
+            found = check_quiescence(self._machine, self._query, attempt, decide)
+        except (KeyboardInterrupt, MemoryError) as error:
+            found = skip_search(stop_of(error))
+            self._runner.notice(found.statistics.stopped)
+        except ReductionError as error:
+            if error.doubt.suspects != ("quiescence",):
+                raise  # the nested plan has already dealt with it
+            self._log(attempt.reason, 0.0, None, _describe_failure(error))
+            found = skip_search(doubts=(error.doubt,))
+        self.searched_until = time.perf_counter()
+        return found
+
+    @overtime()  # the verdicts would be lost without it
+    def _audit(self, request: Auditing) -> Outcome:
+        began = time.perf_counter()
+        try:
+            claims, seed = self.preparer.claims, next(self._audits)
+            found, outcome = run_audit(self._machine, request, claims, seed)
+        except (KeyboardInterrupt, MemoryError) as error:
+            found, outcome = skip_search(stop_of(error)), stop_of(error)
+        except ReductionError as error:
+            found = skip_search(doubts=(error.doubt,))
+            outcome = _describe_failure(error)
+        self._runner.notice(found.statistics.stopped)
+        self._log(Reason.AUDIT, time.perf_counter() - began, None, outcome)
+        return found
+
+    # ------------------------------------------------------------ hunts
+
+    def _hunt(self, hunt: Hunt) -> Outcome:
+        if self._folder is None:
+            found = self._run_hunt(hunt)
+        else:
+            found = self._folder.hunt(self._machine, self._query, hunt, self._run_hunt)
+        self._hunted += hunt.work
+        return found
+
+    def _run_hunt(self, hunt: Hunt) -> Outcome:
+        """Run a hunt. Its traces are minimised at once: the paused search may use all remaining time."""
+        query = replace(
+            self._query,
+            wanted=hunt.properties,
+            config=replace(self._query.config, checkpoint=""),
+            temporal=frozenset(),
+            hunt=False,
+            audit=False,
+            supervisors=(Deadline(hunt.work),),
+        )
+        if hunt.reason in (Reason.NO_FAULTS, Reason.FEWER_FAULTS):
+            found = self._search_with_fewer_faults(query, hunt)
+        else:
+            attempt = Attempt(
+                hunt.reason,
+                query.wanted,
+                replace(query.config, engine="c", depth_first=True),
+                part=hunt.part and _choose_hunted(hunt.part, hunt.reason),
+                supervisors=query.supervisors,
+                seed=hunt.seed,
+            )
+            found = _Execution(
+                self._runner, self._machine, query, self._variant, self._note
+            )._explore(attempt)
+        runs = found.ledger.select(hunt.properties).runs
+        for number, run in runs.items():
+            if not is_witness(self._machine.system.properties[number]):
+                try:
+                    runs[number] = (
+                        minimal(self._machine, number, run).run if query.minimise else run
+                    )
+                except KeyboardInterrupt as error:
+                    self._runner.notice(stop_of(error))
+        return replace(found, ledger=record_runs(runs))
+
+    def _search_with_fewer_faults(self, query: Query, hunt: Hunt) -> Outcome:
+        reason, alarms = hunt.reason, hunt.part.stop_at if hunt.part else frozenset()
+        system = restrict_faults(self._machine.system, once=reason is Reason.FEWER_FAULTS)
+        static = query.reductions.without(("partial_order", "dead_steps", "saturation"))
+        static = replace(static, after=0) if alarms else static  # observers would use up its time
+        query = replace(query, reductions=static, config=replace(query.config, engine="c"))
+        found = self._runner.decide(PythonMachine(system), query, reason.value, self._note)
+        runs = found.ledger.runs
+        if query.error not in runs:
+            self._safe_faults |= dict.fromkeys(query.wanted & found.ledger.proved, reason.value)
+        rings = any(query.names[n] in alarms for n in query.wanted.intersection(runs))
+        return replace(found, doubts=(Doubt(DoubtKind.ALARM),) * rings)
+
+
+def _choose_hunted(part: Reduced, reason: Reason) -> Reduced | None:
+    """Depth-first hunts drop the partial order. Random runs store no states, so they gain only from
+    the monitors, which spare them the calls to observers.
+    """
+    if reason is Reason.DEPTH_FIRST:
+        part = part.without_order()
+        return part if part.applied else None
+    if not part.stop_at:
+        return None
+    first, *rest = part.applied
+    return Reduced(rest[0].source if rest else part.system, (first,))
+
+
+def _name_phase(request: Attempt | Preparation | Hunt | Auditing | Incident) -> str:
+    if isinstance(request, Auditing | Incident):
+        return "audit"
+    verb = "preparing" if isinstance(request, Preparation) else "searching"
+    return f"{verb} ({request.reason.value})"
+
+
+def _describe_failure(error: ReductionError) -> str:
+    return f"failed: {error.doubt.detail}"

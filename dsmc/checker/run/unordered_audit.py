@@ -1,0 +1,47 @@
+"""The audit of the unordered network as an over-approximation of FIFO links (see `checker.audit`)."""
+
+from __future__ import annotations
+
+import time
+
+from dsmc.checker.plan.requests import Reason
+from dsmc.checker.plan.unordered import LABEL, PRESERVED
+from dsmc.checker.results import LogEntry
+from dsmc.checker.run.incidents import warn
+from dsmc.checker.run.runner import Runner
+from dsmc.engine.doubts import Doubt, DoubtKind, ReductionError
+from dsmc.engine.stop import stop_of
+from dsmc.frontend.lower import lower
+from dsmc.ir import system as y
+from dsmc.ir.protocol import Program
+from dsmc.reduce.interface import Applied, ByEvents, Reduced, list_names
+
+
+def audit_unordered(runner: Runner, length: int, source: y.System, program: Program) -> bool:
+    """Return whether a program without FIFO links follows random runs of its source. If not, warn."""
+    from dsmc.checker.audit.effort import scale_effort
+    from dsmc.checker.audit.reductions import audit_reductions
+
+    began, none = time.perf_counter(), frozenset[str]()
+    proves = list_names(prop for prop in source.properties if isinstance(prop, PRESERVED))
+    record = Applied(("quorums",), source, ByEvents(), proves, exact=none, shortest=none)
+    try:
+        tested = audit_reductions(
+            [Reduced(lower(program), (record,))], length * scale_effort(source)
+        )
+        doubt = (
+            Doubt(DoubtKind.FAILED_AUDIT, tested.suspects, tested.failure)
+            if tested.failure
+            else None
+        )
+    except ReductionError as error:
+        doubt = error.doubt
+    except (KeyboardInterrupt, MemoryError) as error:
+        runner.notice(stop_of(error))
+        return False
+    if doubt:
+        runner.warnings[warn(doubt)] = None
+    outcome = f"failed: {doubt.detail}" if doubt else f"passed: {tested}"
+    name, seconds = Reason.AUDIT.value, time.perf_counter() - began
+    runner.log.append(LogEntry(name, name, LABEL, seconds, prepared=outcome))
+    return not doubt

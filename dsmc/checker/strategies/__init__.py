@@ -1,0 +1,1 @@
+"""The ways to check a job: explicit-state, bounded and lineage-driven."""

@@ -1,0 +1,175 @@
+"""Bounded model checking of a job with Z3."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from contextlib import suppress
+
+from dsmc.backends.python.machine import PythonMachine
+from dsmc.base.frozen import replace
+from dsmc.base.limits import overtime
+from dsmc.checker.expectations import refuse_unknown, surprises_in
+from dsmc.checker.options import Options, Report
+from dsmc.checker.plan.variants import believed
+from dsmc.checker.results import Result, Surprise, refuse_no_start
+from dsmc.checker.run.announcing import Listener
+from dsmc.checker.verdicts import shown
+from dsmc.engine.outcome import Engine, Run, Statistics, Verdict
+from dsmc.engine.stop import Cause, stop_of
+from dsmc.frontend.compile import compile_job
+from dsmc.frontend.project import Job
+from dsmc.frontend.typecheck.models import ExpectCovered
+from dsmc.ir import system as y
+from dsmc.ir.system import Property, System
+from dsmc.ir.width import most_choices
+from dsmc.smt import asking
+from dsmc.smt.bounded import Bounded, Found
+from dsmc.smt.following import following
+from dsmc.smt.solving import Clock, GaveUp, Solver
+from dsmc.smt.values import Unsupported
+from dsmc.traces.minimal import minimise_in_time
+from dsmc.traces.replay import ReplayError
+
+#: How it is said that no run of so many steps decides a property.
+NOT_FOUND = ("no counterexample", "not reached")
+HISTORIES = "the SMT encoding does not support histories"
+#: With more choices in one step than this, they are not tried one by one.
+_MOST_CHOICES = 10_000
+_CUT_OFF = "a range error cut off some runs"
+
+
+def check(
+    job: Job,
+    options: Options,
+    announce: Listener = lambda _: None,
+    on_compiled: Callable[[y.System], None] = lambda _: None,
+) -> Report:
+    """Look for runs of up to `options.depth` steps. Nothing *holds*: what no run shows is unknown.
+
+    Raises `Mistakes`.
+    """
+    system = compile_job(job, options.properties)
+    refuse_unknown(job, system, options.properties)
+    on_compiled(system)
+    clock = Clock(options.limits.seconds)
+    search = Bounded(system, asked(system), Solver(clock))
+    machine, known = PythonMachine(system), dict[int, Result]()
+
+    def announce_new() -> None:
+        for number in sorted(search.found.keys() - known.keys()):
+            with suppress(ReplayError):  # a range error that is found later may explain it
+                known[number] = told(job, machine, number, search, minimise=options.minimise)
+                announce(known[number])
+
+    stopped = deepened(search, options.depth, announce_new)
+    refuse_no_start(search.started or search.depth < 0, dict.fromkeys(search.found, Run(())))
+    results = tuple(
+        known.get(number) or _result(job, machine, number, search, stopped, options)
+        for number in range(len(system.properties))
+    )
+    levels = search.depth + 1
+    statistics = Statistics(
+        0, 0, 0, levels, levels, clock.gone, complete=False,
+        stopped=stopped or f"the depth of {options.depth} steps", engine=Engine("z3"),
+    )  # fmt: skip
+    surprises = surprises_in(job, results, statistics, tuple(p.name for p in system.properties))
+    surprises += tuple(_uncovered(job))
+    interrupted = statistics.cause is Cause.INTERRUPTED
+    return Report(job, system, results, statistics, surprises, interrupted=interrupted)
+
+
+def asked(system: System) -> frozenset[int]:
+    """The properties that formulas may decide."""
+    return frozenset(n for n, p in enumerate(system.properties) if not refusal(system, p))
+
+
+def refusal(system: System, prop: Property) -> str:
+    """Why formulas do not decide a property; empty if they may."""
+    if any(observer.refines for observer in system.observers):
+        return "the SMT encoding does not support a refinement that needs an observer"
+    return asking.refusal(prop) or (HISTORIES if system.observers else "")
+
+
+def deepened(search: Bounded, depth: int, after_level: Callable[[], None] = lambda: None) -> str:
+    """Look at runs of up to so many steps, as long as something is open; why it ended before."""
+    try:
+        while search.depth < depth and search.open_:
+            search.go_on()
+            after_level()
+    except Unsupported as error:
+        return f"the SMT encoding does not support {error.what}"
+    except GaveUp as error:
+        return error.why
+    except (KeyboardInterrupt, MemoryError) as error:
+        return stop_of(error)
+    return ""
+
+
+def follower(machine: PythonMachine, found: Found) -> PythonMachine:
+    """What takes the steps of a run: where there are too many to choose from, these steps only."""
+    if most_choices(machine.system) <= _MOST_CHOICES:
+        return machine
+    return PythonMachine(following(machine.system, found.taken))
+
+
+def run_of(machine: PythonMachine, found: Found) -> Run:
+    """A run as the reference keeps it."""
+    target = None if found.target is None else machine.encode(found.target)
+    return Run(tuple(map(machine.encode, found.states)), found.in_step, target)
+
+
+@overtime()
+def told(
+    job: Job, machine: PythonMachine, number: int, search: Bounded, *, minimise: bool = True
+) -> Result:
+    """What a run shows. Raises `ReplayError` if the run cannot be taken, and no range error is why."""
+    prop = machine.system.properties[number]
+    machine = follower(machine, search.found[number])
+    try:
+        run = run_of(machine, search.found[number])
+        return report_run(job, machine, number, run, minimise=minimise)
+    except ReplayError:
+        if not any(isinstance(machine.system.properties[n], y.NoError) for n in search.found):
+            raise
+        return Result(prop, Verdict.UNKNOWN, note=_CUT_OFF)
+
+
+def report_run(
+    job: Job, machine: PythonMachine, number: int, run: Run, *, minimise: bool = True
+) -> Result:
+    """Return the result of a run that decides a property. Raises `ReplayError` if it does not."""
+    prop = machine.system.properties[number]
+    good = isinstance(prop, y.Reachable | y.Fires)
+    run, note = minimise_in_time(machine, number, run) if minimise and not good else (run, "")
+    result = shown(job, machine, prop, Verdict.HOLDS if good else Verdict.VIOLATED, run)
+    return believed(replace(result, note=note) if note else result)
+
+
+def _result(
+    job: Job, machine: PythonMachine, number: int, search: Bounded, stopped: str, options: Options
+) -> Result:
+    prop = machine.system.properties[number]
+    if number in search.found:
+        return told(job, machine, number, search, minimise=options.minimise)
+    return Result(prop, Verdict.UNKNOWN, note=_why_unknown(machine.system, number, search, stopped))
+
+
+def _why_unknown(system: System, number: int, search: Bounded, stopped: str) -> str:
+    prop = system.properties[number]
+    refused = refusal(system, prop)
+    if refused:
+        return refused
+    if number in search.refused:
+        return f"the SMT encoding does not support {search.refused[number]}"
+    if search.depth < 0:
+        return stopped
+    found = NOT_FOUND[isinstance(prop, y.Reachable | y.Fires)]
+    return f"{found} up to depth {search.depth}" + (f": {stopped}" if stopped else "")
+
+
+def _uncovered(job: Job) -> list[Surprise]:
+    """Nothing is known of what happens everywhere."""
+    return [
+        Surprise("covered", "bounded model checking does not visit every state", unknown=True)
+        for e in job.expectations if isinstance(e, ExpectCovered)
+    ]  # fmt: skip

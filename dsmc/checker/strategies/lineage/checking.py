@@ -1,0 +1,211 @@
+"""Lineage-driven search of a job: synchronous rounds, with the faults that could break a good run."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+
+from dsmc.backends.python.machine import PythonMachine
+from dsmc.base.diagnostics import Diagnostic, Mistakes
+from dsmc.base.frozen import replace
+from dsmc.base.limits import LimitReached, no_overtime, overtime
+from dsmc.base.source import NOWHERE
+from dsmc.checker.expectations import refuse_unknown, unexpected
+from dsmc.checker.fault_analysis.needs import Answer, needs
+from dsmc.checker.options import Options, Report
+from dsmc.checker.plan.variants import MOST_ALIKE, believed
+from dsmc.checker.results import Result, Surprise, refuse_no_start
+from dsmc.checker.run.announcing import Listener
+from dsmc.checker.run.runner import Runner
+from dsmc.checker.strategies.explicit import Check, decide_with_fewer_faults
+from dsmc.checker.strategies.lineage.judging import is_judged
+from dsmc.checker.strategies.lineage.schedule import Schedule
+from dsmc.checker.strategies.lineage.search import Found, Search
+from dsmc.checker.verdicts import shown
+from dsmc.engine.outcome import Engine, Rounds, Run, Statistics, Verdict
+from dsmc.engine.stop import Cause, stop_of
+from dsmc.frontend.compile import compile_job, program_of
+from dsmc.frontend.project import Job
+from dsmc.frontend.typecheck.models import ExpectProperty
+from dsmc.ir import stmt as s
+from dsmc.ir import system as y
+from dsmc.ir.access import find_observed_channels
+from dsmc.ir.expr import TRUE
+from dsmc.ir.faults import FAULTS, Trait, list_faults
+from dsmc.ir.protocol import Program
+from dsmc.ir.system import System
+from dsmc.smt.solving import Clock, GaveUp
+from dsmc.traces.minimal import minimise_in_time
+
+#: What is known when no set of faults is left.
+NONE = "no counterexample"
+_NOT_JUDGED = "lineage-driven search cannot decide it"
+
+
+def check(
+    job: Job,
+    options: Options,
+    announce: Listener = lambda _: None,
+    on_compiled: Callable[[y.System], None] = lambda _: None,
+) -> Report:
+    """Look for faults that break a property in the synchronous model. Nothing *holds*.
+
+    Raises `Mistakes`.
+    """
+    system = compile_job(job, options.properties, MOST_ALIKE)
+    refuse_unknown(job, system, options.properties)
+    on_compiled(system)
+    _refuse(system, options.properties)
+    machine = PythonMachine(system)
+    initial, violated = machine.initial()
+    refuse_no_start(len(initial), {number: Run(()) for number in violated})
+    return _Checking(job, options, machine).report(announce)
+
+
+# ---------------------------------------------------------------- what is refused
+
+
+def _refuse(system: System, chosen: tuple[str, ...]) -> None:
+    """Raises `Mistakes` for what lineage-driven search cannot decide."""
+    known = [p.name for p in system.properties if is_judged(p)]
+    why = _unfit(system)
+    problems = [_problem(f"lineage-driven search does not support {why}")] if why else [
+        _problem(f"lineage-driven search cannot decide `{name}`") for name in chosen if name not in known
+    ]  # fmt: skip
+    if not problems and not known:
+        problems = [_problem("the spec has no property that lineage-driven search can decide")]
+    if problems:
+        raise Mistakes(tuple(problems))
+
+
+def _unfit(system: System) -> str:
+    """What of a spec has no meaning in runs of rounds."""
+    marks = (st for a in system.actions for st in s.walk(a.body) if isinstance(st, s.Mark))
+    told = (*(m.kind for m in marks), *(a.origin.fault for a in system.actions))
+    unsupported = FAULTS.keys() - list_faults(Trait.IN_ROUNDS)
+    unknown = next((name for name in told if name in unsupported), "")
+    if unknown:
+        return f"fault `{unknown}`"
+    if y.Purpose.DETECTOR.select(system.variables):
+        return "failure detectors"
+    if system.watched and system.within == TRUE:
+        return "bounded delay"
+    if system.within != TRUE:
+        return "`explore while`"
+    if find_observed_channels(system):
+        return "properties that read `network`"
+    if any(observer.refines for observer in system.observers):
+        return "refinement"
+    return "histories" if system.observers else ""
+
+
+def _problem(message: str) -> Diagnostic:
+    help = "omit `--strategy lineage`: the default search supports every property"
+    return Diagnostic("D720", message, NOWHERE, "", help)
+
+
+# ---------------------------------------------------------------- the pipeline
+
+
+class _Checking:
+    def __init__(self, job: Job, options: Options, machine: PythonMachine) -> None:
+        self._job, self._options, self._machine = job, options, machine
+        self._system = machine.system
+        self._clock = Clock(options.limits.seconds)
+        schedule = Schedule(machine, options.rounds, options.fault_rounds)
+        self._search = Search(schedule, self._clock)
+        self._runner = Runner(options.limits)
+        self._stopped = ""
+
+    def report(self, announce: Listener) -> Report:
+        results = tuple(
+            self._result(number, announce) for number, prop in enumerate(self._system.properties)
+            if not isinstance(prop, y.NoError)
+        )  # fmt: skip
+        seconds = self._clock.gone
+        statistics = Statistics(
+            0, 0, 0, 0, 0, seconds, complete=False, stopped=self._stopped, engine=Engine("lineage")
+        )
+        rounds = Rounds(self._options.rounds, self._options.fault_rounds, self._search.runs)
+        return Report(
+            self._job, self._system, results, statistics,
+            _surprises(self._job, results, self._stopped), rounds=rounds,
+            interrupted=statistics.cause is Cause.INTERRUPTED, attempts=tuple(self._runner.log),
+        )  # fmt: skip
+
+    def _result(self, number: int, announce: Listener) -> Result:
+        prop = self._system.properties[number]
+        if not is_judged(prop):
+            return Result(prop, Verdict.UNKNOWN, note=_NOT_JUDGED)
+        if self._stopped:
+            return Result(prop, Verdict.UNKNOWN, note=self._stopped)
+        result = None
+        try:
+            result = self._looked(number)
+            announce(result)
+        except GaveUp as error:
+            self._stopped = error.why
+        except (KeyboardInterrupt, MemoryError) as error:
+            self._stopped = stop_of(error)
+        return result or Result(prop, Verdict.UNKNOWN, note=self._stopped)
+
+    def _looked(self, number: int) -> Result:
+        """What is found from all initial states."""
+        runs, rests = 0, 0
+        for first in self._machine.initial()[0]:
+            found = self._search.look(number, first)
+            runs, rests = runs + found.runs, rests + found.at_rest
+            if found.run is not None:
+                return self._violated(number, found.run, runs)
+        return self._none(number, Found(None, runs, rests))
+
+    def _none(self, number: int, found: Found) -> Result:
+        prop = self._system.properties[number]
+        rounds, faults = self._options.rounds, self._options.fault_rounds
+        known = f"in the synchronous model up to {rounds} rounds, faults up to round {faults}"
+        told = f"{known}, {_runs(found.runs)}"
+        if not self._search.steps:
+            told += "; no step is ever enabled"
+        elif not isinstance(prop, y.Invariant) and (restless := found.runs - found.at_rest):
+            told += f"; {_runs(restless)} did not become quiescent: try more --rounds"
+        return Result(prop, Verdict.UNKNOWN, note=told, own=NONE)
+
+    @overtime()
+    def _violated(self, number: int, run: Run, runs: int) -> Result:
+        prop = self._system.properties[number]
+        stopped = ""
+        if self._options.minimise:
+            run, stopped = minimise_in_time(self._machine, number, run)
+        result = shown(self._job, self._machine, prop, Verdict.VIOLATED, run)
+        note = f"found by {_runs(runs)}" + (f"; {stopped}" if stopped else "")
+        return self._with_needs(believed(replace(result, note=note)))
+
+    def _with_needs(self, result: Result) -> Result:
+        """With the faults that the violation needs, if that is wanted."""
+        if not self._options.minimise or result.trace is None:
+            return result
+        try:
+            with no_overtime():
+                found = needs(program_of(self._job), {result.name: result.trace}, self._without)
+        except LimitReached as limit:
+            return replace(result, note=f"{result.note}; fault analysis stopped: {limit}")
+        return replace(result, trace=replace(result.trace, needs=found.needs[result.name]))
+
+    def _without(self, program: Program) -> Answer:
+        """What a search of all states finds of the program with fewer faults, within a budget."""
+        return decide_with_fewer_faults(Check(self._job, Options(), self._runner), program)
+
+
+def _runs(count: int) -> str:
+    return f"{count:,} run{'s' * (count != 1)}"
+
+
+def _surprises(job: Job, results: tuple[Result, ...], stopped: str) -> tuple[Surprise, ...]:
+    """What is certainly not as expected, and what was open when the search `stopped`: that runs are not the
+    shortest is no surprise.
+    """
+    expectations = tuple(
+        replace(e, steps=None) if isinstance(e, ExpectProperty) else e for e in job.expectations
+    )
+    found = unexpected(replace(job, expectations=expectations), results)
+    late = {result.name for result in results if result.note == stopped}
+    return tuple(s for s in found if not s.unknown or s.property in late)

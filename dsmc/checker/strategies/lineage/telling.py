@@ -1,0 +1,187 @@
+"""A step interpreted: what it writes, and on which conditions, each with its reasons."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+
+from dsmc.backends.limits import MAX_ROUNDS
+from dsmc.checker.strategies.lineage.assigning import Assigning
+from dsmc.checker.strategies.lineage.conditions import Condition
+from dsmc.checker.strategies.lineage.gates import Names
+from dsmc.checker.strategies.lineage.reasons import Reasons
+from dsmc.checker.strategies.lineage.slots import Slots, Values
+from dsmc.checker.strategies.lineage.things import Known, Scope, exactly
+from dsmc.checker.strategies.lineage.writes import without_budgets
+from dsmc.ir import expr as x
+from dsmc.ir import stmt as s
+from dsmc.ir import types as t
+from dsmc.ir.access import head_of, looked_at
+from dsmc.ir.evaluate import members
+from dsmc.ir.execute import Interpreter
+from dsmc.ir.expr import Expr
+from dsmc.ir.ops import Op, RangeError
+from dsmc.ir.system import Action, Param, System
+from dsmc.ir.types import Value
+from dsmc.smt.monotone import Id
+
+
+class Told:
+    """What is known of trying an action: whether it was `able`, and why, or why not; on which conditions its
+    body went the way that it went, and what it has written.
+    """
+
+    def __init__(
+        self, scope: Scope, able: bool, why: Sequence[Condition], path: Sequence[Condition] = ()
+    ) -> None:
+        self.able, self.why, self.path = able, why, path
+        self.written = scope.written
+
+
+class Teller(Interpreter[Scope]):
+    """Tells what becomes of actions."""
+
+    def __init__(self, system: System, slots: Slots) -> None:
+        super().__init__(MAX_ROUNDS)
+        self.reasons = self._reasons = Reasons(system, slots)
+        self._assigning = Assigning(self.reasons, slots)
+        self._slots = slots
+        self._known: dict[object, Told] = {}
+        self._mentions: dict[str, tuple[str, ...]] = {}
+
+    def tell(self, action: Action, names: Names, values: Values, *, arrived: bool = False) -> Told:
+        """Try an action from a state: the first of the choices that are left is taken. Of a message that
+        `arrived` it is known that it is there.
+        """
+        seen = tuple(values[name] for name in self._mentioned(action))
+        key = (action.name, names, arrived, seen)
+        if key not in self._known:
+            scope = Scope(values, {name: Known(value) for name, value in names}, {})
+            self._known[key] = self._tell(action, scope, arrived=arrived)
+        return self._known[key]
+
+    def _mentioned(self, action: Action) -> tuple[str, ...]:
+        """The variables on which it depends what becomes of an action."""
+        if action.name not in self._mentions:
+            places = (st.place.base for st in s.walk(action.body) if isinstance(st, s.Assign))
+            expressions = (*head_of(action), *s.all_exprs(action.body), *places)
+            found = looked_at(expressions, self._reasons.functions)
+            self._mentions[action.name] = tuple(
+                name for name in found if name not in self._slots.budgets
+            )
+        return self._mentions[action.name]
+
+    def _tell(self, action: Action, scope: Scope, *, arrived: bool) -> Told:
+        self._arrived = arrived
+        self._path: list[Condition] = []
+        try:
+            return self._told(action, scope)
+        except RangeError:
+            return Told(scope, False, [Condition(lambda: self.all_of(action, scope))])
+
+    def _told(self, action: Action, scope: Scope) -> Told:
+        heads: list[Condition] = []
+        free = [p for p in action.params if p.name not in scope.names]
+        for param in action.params:
+            for asked in (self._there(param), param.where) if param not in free else ():
+                heads.append(self._condition(asked, scope))
+                if not self._reasons.value(asked, scope):
+                    return Told(scope, False, heads[-1:])
+        guard = without_budgets(action.guard, self._slots)
+        for named in self._chosen(free, scope):
+            inner = self._with_names(action, named)
+            true = bool(self._reasons.value(guard, inner))
+            condition = self._condition(guard, inner)
+            if not true and not free:
+                return Told(scope, False, [condition])
+            (self._path if free else heads).append(condition)
+            for end in self.run(action.body, inner) if true else ():
+                return Told(end, True, heads, self._path)
+        return Told(scope, False, [*heads, *self._path])
+
+    def _there(self, param: Param) -> Expr:
+        """Is what was chosen there? Of messages in flight that is not so for ever."""
+        bag = isinstance(param.domain, x.Global) and self._slots.is_bag(param.domain.name)
+        if self._arrived or not bag:
+            return x.TRUE
+        return x.Apply(Op.BAG_HAS, (x.Local(param.name, param.type), param.domain), t.BOOL)
+
+    def _with_names(self, action: Action, scope: Scope) -> Scope:
+        for name, value in action.names:
+            scope = scope.named(name, self._reasons.thing(value, scope))
+        return scope
+
+    def _condition(self, e: Expr, scope: Scope) -> Condition:
+        """What it is, true or false."""
+        return Condition(lambda: self._reasons.exact(e, scope))
+
+    def all_of(self, action: Action, scope: Scope) -> Id:
+        """All that an action may look at is what it is."""
+        slots = (slot for name in self._mentioned(action) for slot in self._slots.under(name))
+        fresh = Scope(scope.values, {}, {})
+        return self._reasons.all(exactly(self._reasons.slot(slot, fresh)) for slot in slots)
+
+    # ------------------------------------------------------------ whether it is possible
+
+    def _chosen(self, params: Sequence[Param], scope: Scope) -> Iterator[Scope]:
+        """The choices of parameters that are not given, in order."""
+        if not params:
+            yield scope
+            return
+        first, rest = params[0], params[1:]
+        domain = self._reasons.value(first.domain, scope)
+        self._note(lambda: self._reasons.exact(first.domain, scope))
+        for value in dict.fromkeys(members(first.domain.type, domain)):
+            inner = scope.named(first.name, Known(value))
+            if self._tested(first.where, inner):
+                yield from self._chosen(rest, inner)
+
+    # ------------------------------------------------------------ bodies
+
+    def _note(self, why: Callable[[], Id], variables: frozenset[str] | None = None) -> None:
+        self._path.append(Condition(why, variables))
+
+    def _tested(self, e: Expr, scope: Scope, variables: frozenset[str] | None = None) -> bool:
+        """Is a condition true? The way depends on it."""
+        true = bool(self._reasons.value(e, scope))
+        if e != x.TRUE:
+            self._note(lambda: self._reasons.truth(e, scope, wanted=true), variables)
+        return true
+
+    def assign(self, statement: s.Assign, at: Scope) -> Scope:
+        """See `Interpreter`."""
+        return self._assigning.assigned(statement.place, statement.value, at, self._note)
+
+    def bind(self, name: str, value: Expr, at: Scope) -> Scope:
+        """See `Interpreter`."""
+        return at.named(name, self._reasons.thing(value, at))
+
+    def list_elements(self, statement: s.Pick | s.For, at: Scope) -> list[Value]:
+        """The path depends on the exact value of the domain."""
+        domain = statement.domain
+        self._note(lambda: self._reasons.exact(domain, at), _touched(statement))
+        elements = members(domain.type, self._reasons.value(domain, at))
+        return list(dict.fromkeys(elements) if isinstance(statement, s.Pick) else elements)
+
+    def require(self, condition: Expr, at: Scope) -> Scope | None:
+        """See `Interpreter`."""
+        return at if self._tested(condition, at) else None
+
+    def branch(self, statement: s.If | s.While, at: Scope) -> Iterator[tuple[bool, Scope]]:
+        """See `Interpreter`."""
+        yield self._tested(statement.condition, at, _touched(statement)), at
+
+    def end_block(self, before: Scope, after: Scope) -> Scope:
+        """See `Interpreter`."""
+        return after.only(before.names)
+
+
+def _touched(statement: s.Statement) -> frozenset[str] | None:
+    """The variables that are written inside a statement; None if it may end the step, or be a choice."""
+    found = set[str]()
+    for one in s.walk((statement,)):
+        match one:
+            case s.Leave() | s.Require() | s.Pick() | s.Choose():
+                return None
+            case s.Assign(place):
+                found.add(place.base.name)
+    return frozenset(found)

@@ -1,0 +1,67 @@
+"""Reads and writes the cached findings and the last counterexamples of one job."""
+
+from __future__ import annotations
+
+from dsmc.backends.python.machine import TracedStep
+from dsmc.base.caching import cached_property
+from dsmc.base.frozen import replace
+from dsmc.checker.cache.findings import as_data, from_data
+from dsmc.checker.cache.last import remember, still_violated
+from dsmc.checker.cache.store import Cache
+from dsmc.checker.findings import Findings
+from dsmc.checker.options import Options
+from dsmc.checker.results import Result
+from dsmc.checker.subject import Subject
+from dsmc.engine.machine import State
+from dsmc.engine.outcome import Limits, Run
+
+
+class Memory:
+    """The cache, as one job sees it."""
+
+    def __init__(self, cache: Cache, subject: Subject, options: Options) -> None:
+        self._cache = cache
+        self._subject = subject
+        self._options = options
+
+    @cached_property
+    def _key(self) -> str:
+        """The cache key. It omits the limits of time and memory, because stopped checks are not stored."""
+        from dsmc.checker.cache.key import key_of
+
+        limits = Limits(self._options.limits.states)
+        asked = replace(
+            self._options, limits=limits, first=False, checkpoint="", resume=False, coverage=False,
+            strict=False, handler_coverage=False, explicit=frozenset(),
+        )  # fmt: skip
+        seeks_errors = self._subject.seeks_errors(self._options.properties)
+        return key_of(
+            self._subject.system,
+            asked,
+            self._subject.is_counted,
+            seeks_errors,
+        )
+
+    def recalled(self) -> Findings | None:
+        """Return the cached findings, unless the model expects a length that they do not establish."""
+        found = from_data(self._cache.answers.get(self._key), self._steps_from)
+        if found is None:
+            return None
+        inexact = found.outcome.ledger.not_shortest
+        return None if inexact & self._subject.expected_lengths else found
+
+    def keep(self, found: Findings) -> None:
+        """Store final findings. Those from fingerprints would lose the note on their error bound."""
+        if self._options.store == "exact" and found.is_final:
+            self._cache.answers.put(self._key, as_data(found, self._steps_from))
+
+    def still_violated(self) -> dict[int, Run]:
+        """Return the last counterexamples that still replay."""
+        return dict(still_violated(self._cache.last, self._subject.job, self._subject.machine))
+
+    def remember(self, results: tuple[Result, ...]) -> None:
+        """Store the counterexamples, to replay them after the spec has changed."""
+        remember(self._cache.last, self._subject.job, results)
+
+    def _steps_from(self, state: State) -> list[TracedStep]:
+        return self._subject.machine.steps_from(state)

@@ -1,0 +1,1 @@
+"""Checks recorded histories for the guarantees that ignore real time."""

@@ -1,0 +1,1 @@
+"""Checks recorded histories for linearizability: the general search and its faster special cases."""

@@ -1,0 +1,1 @@
+"""Says in words why a run decides a property. No verdict depends on this package."""

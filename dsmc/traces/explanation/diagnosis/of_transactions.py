@@ -1,0 +1,118 @@
+"""Diagnoses violations of isolation levels."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from dsmc.backends.observing import numbered
+from dsmc.base.frozen import replace
+from dsmc.histories.naming.transactions import name_anomaly
+from dsmc.histories.observing.transacting import Transacting
+from dsmc.histories.verdict import Violated
+from dsmc.ir.history import Observer
+from dsmc.traces.anomaly import find_anomaly
+from dsmc.traces.explanation.diagnosis.observed import list_events, observe
+from dsmc.traces.model import CITED, CULPRIT, Dependency, Diagnosis, Tag, Trace
+from dsmc.traces.steps.events import Entry, Story
+from dsmc.traces.steps.operations import Transaction, list_transactions
+
+_READS, _WRITES = ("read", "read_where"), ("write",)
+#: The accesses at the two ends of each kind of dependency.
+_ENDS = {
+    "ww": (_WRITES, _WRITES),
+    "wr": (_WRITES, _READS),
+    "rw": (_READS, _WRITES),
+    "predicate rw": (("read_where",), _WRITES),
+}
+
+
+def diagnose_transactions(
+    trace: Trace, observer: Observer, story: Story, entries: Sequence[Entry]
+) -> Trace:
+    """The trace with its transactions, their anomaly and its dependency cycle."""
+    checker = numbered(observer).remembers
+    assert isinstance(checker, Transacting)
+    memory, what, count = observe(observer, story)
+    entries = entries[:count]
+    history, verdict = (None, None) if what is None else checker.check(memory, what)
+    if history is None or not isinstance(verdict, Violated):
+        return replace(trace, reasons=list_events(entries))
+    transactions = {tx.name: tx for tx in list_transactions(entries)}
+    involved = [transactions[name] for name in map(str, verdict.involved) if name in transactions]
+    if cycle := find_anomaly(history, verdict):
+        ends = [_find_ends(edge, transactions) for edge in cycle.dependencies]
+        marks = {entry: CITED for pair in ends for entry in pair}
+        marks |= {
+            pair[0]: CULPRIT
+            for edge, pair in zip(cycle.dependencies, ends, strict=True)
+            if pair and edge.kind.endswith("rw")
+        }
+        cycle = replace(
+            cycle,
+            transactions=tuple(
+                (name, _list_labels(transactions[name]) if name in transactions else accesses)
+                for name, accesses in cycle.transactions
+            ),
+            dependencies=tuple(
+                replace(edge, steps=tuple(entry.step for entry in pair))
+                for edge, pair in zip(cycle.dependencies, ends, strict=True)
+            ),
+        )
+    else:
+        marks = _mark_dirty_read(involved)
+    breach = name_anomaly(verdict)
+    return replace(
+        trace,
+        reasons=(*list_events(entries), *verdict.sentences),
+        diagnosis=Diagnosis(breach.name, breach.sentence),
+        anomaly=cycle,
+        operations=tuple(
+            replace(tx.bar, emphasis=CITED * (tx in involved)) for tx in transactions.values()
+        ),
+        tags=tuple(
+            Tag(e.step, e.lane, _label(e, tx), marks.get(e, ""))
+            for tx in transactions.values()
+            for e in tx.entries
+        ),
+    )
+
+
+def _label(entry: Entry, transaction: Transaction) -> str:
+    is_named = entry.method == "begin" and transaction.name != entry.node
+    return f"begin {transaction.name}" if is_named else entry.label
+
+
+def _list_labels(transaction: Transaction) -> tuple[str, ...]:
+    outcome = () if transaction.bar.ended is not None else ("(not yet ended)",)
+    return (*(entry.label for entry in transaction.entries[1:]), *outcome)
+
+
+def _find_ends(edge: Dependency, transactions: dict[str, Transaction]) -> tuple[Entry, ...]:
+    """The two conflicting accesses of a dependency; nothing if it has none."""
+
+    def select(name: str, methods: tuple[str, ...]) -> list[Entry]:
+        entries = transactions[name].entries if name in transactions else ()
+        return [e for e in entries if e.method in methods and str(e.args[0]) == edge.key]
+
+    first, second = _ENDS.get(edge.kind, ((), ()))
+    sources, targets = select(edge.before, first), select(edge.after, second)
+    if not sources or not targets:
+        return ()
+    if edge.kind == "wr":
+        seen = (read for read in targets if read.args[1] == sources[-1].args[1])
+        return sources[-1], next(seen, targets[-1])
+    return sources[-1 if edge.kind == "ww" else 0], targets[-1]
+
+
+def _mark_dirty_read(involved: Sequence[Transaction]) -> dict[Entry, str]:
+    """The reads of the first transaction, and what the others wrote or did to invalidate them."""
+    reads = [e for tx in involved[:1] for e in tx.entries if e.method in _READS]
+    others = [e for tx in involved[1:] for e in tx.entries]
+    if others:
+        written = {e.args for e in others if e.method == "write"}
+        reads = [e for e in reads if e.args[:2] in written]
+    keys = {e.args[0] for e in reads}
+    cited = (
+        e for e in others if e.method == "abort" or (e.method == "write" and e.args[0] in keys)
+    )
+    return dict.fromkeys(cited, CITED) | dict.fromkeys(reads, CULPRIT)

@@ -1,0 +1,1 @@
+"""Turns the runs of reduced systems into runs of the original."""

@@ -1,0 +1,245 @@
+"""Expands a run found with protocol reductions into a run of the source system, message by message.
+
+Each reduced step names the messages that it sent and received. A depth-first search looks for steps of the
+source with the same events that lead to the same values. It may also deliver a dead message that blocks a
+queue, and collect a message for a later quorum early.
+"""
+
+from __future__ import annotations
+
+import functools
+from collections import Counter
+from collections.abc import Iterator, Sequence
+from typing import NamedTuple, TypeAlias
+
+from dsmc.backends.python.machine import Event, PythonMachine, TracedStep
+from dsmc.base.frozen import replace
+from dsmc.engine.machine import State
+from dsmc.engine.outcome import Run
+from dsmc.ir import system as y
+from dsmc.ir import types as t
+from dsmc.ir.names import SELF
+from dsmc.ir.types import Value
+from dsmc.reduce.protocol.result import Rewriting
+from dsmc.traces.lifting.stepwise import is_reset
+from dsmc.traces.validate import decides
+
+#: After this many positions for each reduced step, the run counts as spurious.
+_POSITIONS_PER_STEP = 200
+_MESSAGE_EVENTS = frozenset({"send", "receive", "lose", "duplicate", "reorder", "delay"})
+
+Events: TypeAlias = tuple[Event, ...]
+
+
+class _Position(NamedTuple):
+    """A state of the source, and the events still missing from each reduced step that is left."""
+
+    state: State
+    missing: tuple[Events, ...]
+    begun: bool = False
+
+
+class Expansion:
+    """Expands the runs of a `reduced` system, in which the `forgotten` variables may have been reset."""
+
+    def __init__(
+        self,
+        source: PythonMachine,
+        reduced: PythonMachine,
+        rewriting: Rewriting,
+        forgotten: Sequence[str],
+    ) -> None:
+        self._source, self._reduced, self._rewriting = source, reduced, rewriting
+        self._combined = dict(rewriting.combined)
+        hidden = {*source.system.channels, *rewriting.collections}
+        shown = [v for v in reduced.system.variables if v.name not in hidden]
+        self._compared = [v.name for v in shown if v.name not in forgotten]
+        self._forgotten = [v for v in shown if v.name in forgotten]
+        self._steps_from = functools.cache(self._list_enabled)
+        self._decode = functools.cache(PythonMachine.decode)
+
+    def expand(self, run: Run, name: str) -> Run | None:
+        """A run of the source that decides the named property; None if none was found."""
+        if not run.states:
+            return run
+        properties = self._source.system.properties
+        number = next(n for n, prop in enumerate(properties) if prop.name == name)
+        steps = self._list_steps(run)
+        if run.in_step:
+            last = self._reduced.steps_from(run.states[-1])
+            steps.append(next(st for st in last if _decides(st, properties[number], run)))
+        for early in (False, True):
+            for states in self._follow(run.states[0], steps, run.in_step, early):
+                targets: list[State | None] = [None]
+                if run.target is not None:
+                    targets = [step.target for step in self._steps_from(states[-1])]
+                for target in targets:
+                    if decides(self._source, number, found := Run(states, run.in_step, target)):
+                        return found
+        return None
+
+    def expand_path(self, run: Run) -> Run | None:
+        """A run of the source with the same steps, whatever it decides; None if none was found."""
+        found = self._follow(run.states[0], self._list_steps(run), in_step=False, early=False)
+        return next(map(Run, found), None)
+
+    def _list_steps(self, run: Run) -> list[TracedStep]:
+        return [
+            min(self._reduced.list_steps_between(here, there), key=_cost)
+            for here, there in zip(run.states, run.states[1:], strict=False)
+        ]
+
+    def _list_enabled(self, state: State) -> list[TracedStep]:
+        within = self._source.is_within
+        return self._source.steps_from(state) if within is None or within(state) else []
+
+    def _values(self, machine: PythonMachine, state: State) -> list[Value]:
+        values = self._decode(machine, state)
+        return [values[name] for name in self._compared]
+
+    def _agrees(self, state: State, reduced: State | None) -> bool:
+        """Whether the variables are equal, except where a dead value may have been reset."""
+        if reduced is None:
+            return False
+        full, less = self._decode(self._source, state), self._decode(self._reduced, reduced)
+        return all(full[name] == less[name] for name in self._compared) and all(
+            full[v.name] == less[v.name] or is_reset(v.type, full[v.name], less[v.name])
+            for v in self._forgotten
+        )
+
+    def _rank(self, step: TracedStep, reduced: TracedStep) -> tuple[int, int]:
+        """A live value that equals the default looks reset, so `_agrees` accepts any value in its
+        place. To find the right one first, prefer the same choices, and then the same values.
+        """
+        others = sum(label not in reduced.labels for label in step.labels)
+        if step.target is None or reduced.target is None:
+            return others, 0
+        full = self._decode(self._source, step.target)
+        less = self._decode(self._reduced, reduced.target)
+        return others, sum(full[v.name] != less[v.name] for v in self._forgotten)
+
+    def _follow(
+        self, first: State, steps: list[TracedStep], in_step: bool, early: bool
+    ) -> Iterator[tuple[State, ...]]:
+        """The runs that have taken all reduced steps, or all but a part of the last (`in_step`)."""
+        missing = tuple(map(self._list_events, steps))
+        # Several quorums can count a message that the source receives only once.
+        repeated = [set(events) & set().union(*missing[:n]) for n, events in enumerate(missing)]
+        for start in self._source.initial()[0]:
+            if not self._agrees(start, first):
+                continue
+            stack: list[tuple[_Position, tuple[State, ...]]] = [
+                (_Position(start, missing), (start,))
+            ]
+            seen: set[_Position] = set()
+            while stack and len(seen) < _POSITIONS_PER_STEP * (len(steps) + 1):
+                position, states = stack.pop()
+                if position in seen:
+                    continue
+                seen.add(position)
+                if len(position.missing) <= in_step:
+                    yield states
+                left = steps[len(steps) - len(position.missing) :]
+                moves = list(self._moves(position, left, early))
+                if position.begun and self._agrees(position.state, left[0].target):
+                    lacking = set(position.missing[0])
+                    if lacking <= repeated[-len(left)]:
+                        rank = 4 if lacking else 0
+                        moves.append((rank, _Position(position.state, position.missing[1:])))
+                moves.sort(key=lambda move: move[0])
+                for _, after in reversed(moves):
+                    moved = after.state != position.state
+                    stack.append((after, (*states, after.state) if moved else states))
+
+    def _moves(
+        self, position: _Position, left: list[TracedStep], early: bool
+    ) -> Iterator[tuple[int, _Position]]:
+        """The positions after one step, each with a rank: the lowest is tried first."""
+        state, missing, begun = position
+        steps = self._steps_from(state)
+        if left and (self._forgotten or self._rewriting.blanked):
+            steps = sorted(steps, key=lambda step: self._rank(step, left[0]))
+        for step in steps:
+            if step.target is None:
+                continue
+            is_open = left and (not begun or left[0].action.name in self._combined)
+            if is_open and (rest := self._account(step, left[0], missing[0])) is not None:
+                yield 2, _Position(step.target, (rest, *missing[1:]), True)
+            if self._values(self._source, step.target) != self._values(self._source, state):
+                continue
+            collects = any(event.text == "collected" for event in step.events)
+            for n in range(1, len(left) if early and collects else 0):
+                if (rest := self._account(step, left[n], missing[n])) is not None:
+                    yield 1, _Position(step.target, (*missing[:n], rest, *missing[n + 1 :]), begun)
+                    break
+            is_useful = self._unblocks(step, missing[0]) if left else not _only_sends(step)
+            if step.action.origin.kind.is_own and is_useful:
+                yield 3, _Position(step.target, missing, begun)
+
+    def _account(self, step: TracedStep, reduced: TracedStep, missing: Events) -> Events | None:
+        """The events still missing after a step; None if it is no part of the reduced step."""
+        name = reduced.action.name
+        if step.action.name not in self._combined.get(name, (name,)):
+            return None
+        events, wanted = Counter(self._list_events(step)), Counter(missing)
+        is_notified = step.action.name in dict(self._rewriting.notifications)
+        is_remote = is_notified or (step.action.name != name and _receives_own_message(reduced))
+        fits = (is_remote or _node(step) == _node(reduced)) and events <= wanted
+        return tuple((wanted - events).elements()) if fits else None
+
+    def _list_events(self, step: TracedStep) -> Events:
+        """Its events, without the fields of the messages that may have been blanked in flight."""
+
+        def mask(event: Event) -> Event:
+            of, message = event.types[-1], event.values[-1]
+            is_blanked = isinstance(of, t.Message) and t.cases(of)[message[0]][0] in blanked
+            if not is_blanked or event.kind == "send":
+                return event
+            return replace(event, values=(*event.values[:-1], message[:1]))
+
+        blanked = self._rewriting.blanked
+        return tuple(map(mask, _events(step))) if blanked else _events(step)
+
+    def _unblocks(self, step: TracedStep, missing: Events) -> bool:
+        """Does the step receive from a queue from which another message is needed?"""
+        return self._rewriting.shortens_queues and bool(_links(step.events) & _links(missing))
+
+
+def _events(step: TracedStep) -> Events:
+    return tuple(event for event in step.events if event.kind in _MESSAGE_EVENTS)
+
+
+def _receives_own_message(step: TracedStep) -> bool:
+    """Does a reduced step include the receipt of a message that it sends, such as a reply?"""
+    sent = {event.values for event in step.events if event.kind == "send"}
+    return any(event.kind == "receive" and event.values in sent for event in step.events)
+
+
+def _only_sends(step: TracedStep) -> bool:
+    """Such a step brings a run no closer to quiescence, and a retransmission can repeat it forever."""
+    return {event.kind for event in _events(step)} == {"send"}
+
+
+def _cost(step: TracedStep) -> int:
+    """Of equivalent steps, prefer the smallest quorum with the fewest faults."""
+    return len(_events(step))
+
+
+def _links(events: Events) -> set[tuple[Value, ...]]:
+    return {event.values[:2] for event in events if event.kind == "receive"}
+
+
+def _node(step: TracedStep) -> Value:
+    return next((value for name, value, _ in step.labels if name == SELF), None)
+
+
+def _decides(step: TracedStep, prop: y.Property, run: Run) -> bool:
+    """Is this the step that ends a run?"""
+    match prop:
+        case y.NoError():
+            return step.target is None
+        case y.Assertion(_, number):
+            return Event("assert", (), (), str(number)) in step.events
+        case y.Fires(_, actions):
+            return step.action.name in actions
+    return step.target == run.target

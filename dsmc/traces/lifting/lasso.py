@@ -1,0 +1,118 @@
+"""Finds a lasso of the original system along a lasso of a reduced system.
+
+The reduced lasso only selects the states to expand. The result is found by the ordinary fair-cycle search
+among those states, so it is a real counterexample.
+"""
+
+from __future__ import annotations
+
+import functools
+from collections.abc import Callable, Sequence
+from typing import Any
+
+from dsmc.backends.owed import Labelled
+from dsmc.backends.python.forms import forms
+from dsmc.backends.python.graph import build
+from dsmc.backends.python.machine import PythonMachine
+from dsmc.base.frozen import replace
+from dsmc.engine.judge import expand
+from dsmc.engine.liveness.asked import conditions_of
+from dsmc.engine.machine import State
+from dsmc.engine.outcome import Limits, Run
+from dsmc.ir.evaluate import sort_key
+from dsmc.ir.system import Fairness, Purpose
+from dsmc.reduce.interface import Expand, Reduced
+from dsmc.reduce.symmetry.canonical import Canonical
+from dsmc.traces.lifting.lifter import Lifter, list_forgotten
+
+#: The most states that are expanded in search of the cycle. The check goes on without it after that.
+_CYCLE_STATES = 400
+
+
+def explore_along(
+    original: PythonMachine,
+    reduced: PythonMachine,
+    part: Reduced,
+    lifter: Lifter,
+    name: str,
+    lasso: Run,
+    limits: Limits,
+    *,
+    fair: bool,
+) -> Labelled:
+    """Build the part of the original graph that lies above a reduced lasso of the named property."""
+    start = lasso.start or 0
+    stem = lifter.lift_path(_connect(reduced, part, lasso.states[: start + 1]), name)
+    selected: set[State] = set()
+    if isinstance(stem, Run):
+        project = _make_projection(part)
+        cycle = {project(reduced.decode(state)) for state in lasso.states[start:]}
+        is_above = functools.cache(lambda state: project(original.decode(state)) in cycle)
+        selected = {*stem.states, *_dive(original, stem.states[-1], is_above)}
+    return build(original, conditions_of(original.system), fair=fair, limits=limits, only=selected)
+
+
+def follow_to_end(original: PythonMachine, sliced: PythonMachine, run: Run) -> set[State]:
+    """Return the original states along a run of a slice, continued until no fair step is enabled.
+
+    Every run of the original must end. The slice may have ghost variables of its own.
+    """
+    names = {v.name for v in original.system.variables}
+    shared = [v.name for v in sliced.system.variables if v.name in names]
+
+    def project(machine: PythonMachine, state: State) -> list[Any]:
+        values = machine.decode(state)
+        return [values[name] for name in shared]
+
+    path: list[State] = []
+    for wanted in (project(sliced, state) for state in run.states):
+        steps = original.steps_from(path[-1]) if path else ()
+        targets = [step.target for step in steps] if path else original.initial()[0]
+        path.append(
+            next(to for to in targets if to is not None and project(original, to) == wanted)
+        )
+    fair = [action for action in original.system.actions if action.fairness is not Fairness.NONE]
+    selected, state = set(path), path[-1]
+    while True:
+        targets = [step.target for step in original.steps_from(state, fair)]
+        state = next((to for to in targets if to is not None and to not in selected), None)
+        if state is None:
+            return selected
+        selected.add(state)
+
+
+def _connect(machine: PythonMachine, part: Reduced, states: Sequence[State]) -> Run:
+    """Return a run through the orbits of some states."""
+    form = forms(machine, part.hints.symmetric) or (lambda state: state)
+    run = [states[0]]
+    for wanted in map(form, states[1:]):
+        targets = (step.target for step in machine.steps_from(run[-1]))
+        run.append(next(to for to in targets if to is not None and form(to) == wanted))
+    return Run(tuple(run))
+
+
+def _make_projection(part: Reduced) -> Callable[[Any], object]:
+    """Return a function that is equal for a reduced state and the original states above it."""
+    hidden = {*list_forgotten(part.applied), *(one.variable for one in part.system.observers)}
+    if any(isinstance(record.lift, Expand) for record in part.applied):
+        hidden.update(part.system.channels)
+    hidden.update(Purpose.OPTIONAL.select(part.system.variables))
+    shown = tuple(v for v in part.system.variables if v.name not in hidden)
+    system = replace(part.system, variables=shown, observers=())
+    return Canonical(
+        system,
+        part.hints.symmetric,
+        lambda state: tuple(sort_key(v.type, state[v.name]) for v in shown),
+    )
+
+
+def _dive(machine: PythonMachine, start: State, is_above: Callable[[State], bool]) -> set[State]:
+    """Select states depth-first, handlers before faults: dead messages have to be consumed first."""
+    selected: set[State] = set()
+    stack = [start]
+    while stack and len(selected) < _CYCLE_STATES:
+        state = stack.pop()
+        if state not in selected and is_above(state):
+            selected.add(state)
+            stack += reversed(expand(machine, state).successors)
+    return selected

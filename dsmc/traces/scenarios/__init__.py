@@ -1,0 +1,1 @@
+"""Follows scripted schedules, and writes traces as such scripts."""

@@ -1,0 +1,220 @@
+"""Scenarios: is a scripted schedule possible? The reference engine supplies the steps.
+
+The script is followed for all runs at once. After each line there is a stage: the positions that some
+run can be in, each with the one that it came from.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from typing import Any, NamedTuple
+
+from dsmc.backends.python.machine import PythonMachine, TracedStep
+from dsmc.base.frozen import Frozen
+from dsmc.base.limits import poll
+from dsmc.engine.machine import State
+from dsmc.ir import system as y
+from dsmc.ir.evaluate import World, evaluate
+from dsmc.ir.ops import RangeError
+from dsmc.ir.stmt import assigned
+from dsmc.traces.scenarios.matching import Remainder, can_be_copied, continue_step, find_matches
+
+_CUT_SHORT = "a range error ends some runs that might follow the scenario"
+
+
+class Enacted(Frozen):
+    """What became of a script: a run that follows it all, or how far one gets.
+
+    `stuck` is the number of the first script step that no run takes; `complete` is false if a limit
+    was met before that was certain.
+    """
+
+    first: Any
+    steps: tuple[TracedStep, ...]
+    stuck: int | None
+    complete: bool
+    #: The range errors on the way, and whether the last leaves open if the script is impossible: it is
+    #: in a step, or an `expect` had it in every state.
+    undefined: tuple[str, ...] = ()
+    vacuous: bool = False
+
+
+class _Position(NamedTuple):
+    """A state, and the parts of the step into it that further lines can match."""
+
+    state: State
+    remainder: Remainder = Remainder()
+    #: One budget for each loss of a copy that the state does not show (see `can_be_copied`).
+    spent: tuple[str, ...] = ()
+
+
+class _Stage(Frozen):
+    """Where runs are after a line of the script. `came_from` gives the position in the previous stage,
+    and the step from it if there is one. `inside` gives the predecessors of the states that `...` adds.
+    """
+
+    came_from: dict[_Position, tuple[_Position, TracedStep | None]]
+    inside: dict[_Position, _Position]
+    #: Is it the stage of a `...`, which can stand for the first part of the next step?
+    is_open: bool = False
+
+    def positions(self) -> Iterator[_Position]:
+        yield from self.came_from
+        yield from self.inside
+
+
+def match_steps(machine: PythonMachine, state: State, line: y.Take) -> list[TracedStep]:
+    """Return the steps from a state that a line of a scenario matches without a further line."""
+    matches = find_matches(machine, state, line)
+    return [
+        step
+        for step, remainder in matches
+        if step.target is not None and not remainder.is_interrupted
+    ]
+
+
+def enact(
+    machine: PythonMachine, scenario: y.Scenario, *, within: Callable[[int], bool]
+) -> Enacted:
+    """Follow a script from the initial states. `within` says whether so many states may be seen."""
+    return _Play(machine, within).enact(scenario)
+
+
+class _Play:
+    def __init__(self, machine: PythonMachine, within: Callable[[int], bool]) -> None:
+        self._machine = machine
+        self._within = within
+        self._functions = {f.name: f for f in machine.system.functions}
+        self._seen = 0
+        self._complete = True
+        self._undefined: tuple[str, ...] = ()
+        self._vacuous = False
+        self._has_error = False
+        #: Can an earlier line have duplicated a message?
+        self._has_copies = False
+
+    def enact(self, scenario: y.Scenario) -> Enacted:
+        initial, _ = self._machine.initial()
+        stages = [_Stage({start: (start, None) for start in map(_Position, initial)}, {})]
+        for number, line in enumerate(scenario.steps):
+            stage = self._after(stages[-1], line, loosely=scenario.impossible)
+            is_last = number == len(scenario.steps) - 1
+            if all(is_last and one.remainder.is_interrupted for one in stage.came_from):
+                return self._result(stages, number)
+            stages.append(stage)
+            self._has_copies |= stage.is_open or _is_fault(line, "duplicate")
+        return self._result(stages, None)
+
+    def _result(self, stages: list[_Stage], stuck: int | None) -> Enacted:
+        """The run to a position of the last stage, preferably one whose last step is complete."""
+        position = min(stages[-1].positions(), key=lambda one: one.remainder.is_interrupted)
+        steps: list[TracedStep] = []
+        for stage in reversed(stages):
+            while position not in stage.came_from:
+                after, position = position.state, stage.inside[position]
+                steps.append(self._machine.list_steps_between(position.state, after)[0])
+            position, taken = stage.came_from[position]
+            steps += [taken] if taken else []
+        undefined = (*self._undefined, _CUT_SHORT) if self._has_error else self._undefined
+        is_open = self._vacuous or self._has_error
+        return Enacted(
+            position.state, tuple(reversed(steps)), stuck, self._complete, undefined, is_open
+        )
+
+    # ------------------------------------------------------------ stages
+
+    def _after(self, stage: _Stage, line: y.ScriptStep, *, loosely: bool) -> _Stage:
+        positions = list(stage.positions())
+        match line:
+            case y.AnySteps():
+                kept = {p._replace(remainder=Remainder(p.remainder.parts)): p for p in positions}
+                inside = self._closure(list(kept))
+                return _Stage({new: (old, None) for new, old in kept.items()}, inside, is_open=True)
+            case y.Expectation():
+                return self._expect(positions, line)
+            case y.Take():
+                return self._take(positions, line, after_gap=stage.is_open, loosely=loosely)
+
+    def _take(
+        self, positions: list[_Position], line: y.Take, *, after_gap: bool, loosely: bool
+    ) -> _Stage:
+        found: dict[_Position, tuple[_Position, TracedStep | None]] = {}
+        is_duplicate = _is_fault(line, "duplicate")
+        may_strike_copy = is_duplicate or (self._has_copies and _is_fault(line, "lose"))
+        for position in positions:
+            if not self._may_go_on():
+                break
+            state, remainder, spent = position
+            for rest in continue_step(self._machine.system, remainder, line):
+                found.setdefault(_Position(state, rest, spent), (position, None))
+            if remainder.is_interrupted:
+                continue
+            matches = list(
+                find_matches(self._machine, state, line, after_gap=after_gap, loosely=loosely)
+            )
+            for step, rest in matches:
+                if step.target is None:
+                    self._has_error = True
+                else:
+                    found.setdefault(_Position(step.target, rest, spent), (position, step))
+            if may_strike_copy and can_be_copied(self._machine, state, line):
+                losses = (step for step, _ in matches if step.target is not None)
+                for cost in [()] if is_duplicate else map(self._list_budgets, losses):
+                    found.setdefault(_Position(state, spent=spent + cost), (position, None))
+        return _Stage({new: old for new, old in found.items() if self._is_within_budget(new)}, {})
+
+    def _list_budgets(self, step: TracedStep) -> tuple[str, ...]:
+        """Return the variables of the budgets that a step spends."""
+        budgets = y.Purpose.BUDGET.select(self._machine.system.variables).keys()
+        return tuple(sorted(budgets & assigned(step.action.body)))
+
+    def _is_within_budget(self, position: _Position) -> bool:
+        state, _, spent = position
+        return all(spent.count(name) <= self._machine.decode(state)[name] for name in spent)
+
+    def _closure(self, level: list[_Position]) -> dict[_Position, _Position]:
+        """What any steps lead to, breadth-first: each further position and the position before it."""
+        known, found = {_Position(p.state, spent=p.spent) for p in level}, {}
+        while level:
+            reached: list[_Position] = []
+            for position in level:
+                poll()
+                successors: list[State] = []
+                violated: list[int] = []
+                if self._may_go_on():
+                    self._machine.expand(position.state, successors, violated)
+                self._has_error |= self._machine.error in violated
+                for target in (_Position(state, spent=position.spent) for state in successors):
+                    if target not in known and self._is_within_budget(target):
+                        known.add(target)
+                        found[target] = position
+                        reached.append(target)
+            level = reached
+        return found
+
+    def _may_go_on(self) -> bool:
+        self._seen += 1
+        self._complete = self._complete and self._within(self._seen)
+        return self._complete
+
+    def _expect(self, positions: list[_Position], line: y.Expectation) -> _Stage:
+        good, errors = [], []
+        for position in positions:
+            try:
+                if evaluate(
+                    line.expr, World(self._functions, self._machine.decode(position.state))
+                ):
+                    good.append(position)
+            except RangeError as error:
+                errors.append(error.reason)
+        if errors:
+            self._vacuous = len(errors) == len(positions)
+            where = "" if self._vacuous else " in some states"
+            self._undefined += (
+                f"the `expect` on line {line.span.line} is undefined{where} ({errors[0]})",
+            )
+        return _Stage({position: (position, None) for position in good}, {})
+
+
+def _is_fault(line: y.ScriptStep, name: str) -> bool:
+    return isinstance(line, y.Take) and (line.sort, line.name) == ("fault", name)

@@ -1,0 +1,265 @@
+"""Which steps a line of a scenario matches.
+
+One step can have several parts: a node's own code, then the synchronous handlers that it runs and the
+crashes that interrupt them. Successive lines can match successive parts of one step.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import NamedTuple
+
+from dsmc.backends.python.machine import Event, PythonMachine, TracedStep
+from dsmc.base.frozen import replace
+from dsmc.engine.machine import State
+from dsmc.ir import expr as x
+from dsmc.ir import stmt as s
+from dsmc.ir import system as y
+from dsmc.ir import types as t
+from dsmc.ir.faults import (
+    BYZANTINE,
+    MUTATE,
+    OMISSIONS,
+    OMIT_SEND,
+    SLOW,
+    STOPPING,
+    THROWING,
+    restrict_cut,
+)
+from dsmc.ir.names import SELF
+from dsmc.ir.simplify import simplify
+from dsmc.ir.types import Value
+from dsmc.traces.steps.faulty import fault_in
+
+_PLAIN = (y.Kind.ACTION, y.Kind.REQUEST, y.Kind.TIMEOUT)
+_OF_PROCESS = (y.Kind.STEP, y.Kind.HANDLER, y.Kind.TIMEOUT)
+#: What a script calls a fault, where that is not its title.
+_CALLED = {
+    "turns byzantine": BYZANTINE,
+    "becomes slow": SLOW,
+    "time passes": "tick",
+    **dict.fromkeys(OMISSIONS, "lose"),
+}
+#: The events that a line about a message can refer to.
+_OF_MESSAGES = ("receive", "lose", "duplicate", "reorder", "delay")
+
+
+class Remainder(NamedTuple):
+    """The parts of a step after the one that a line has matched."""
+
+    parts: tuple[Event, ...] = ()
+    #: The node that takes the step crashes in it. The script must account for that before it goes on.
+    is_interrupted: bool = False
+
+
+def find_matches(
+    machine: PythonMachine,
+    state: State,
+    line: y.Take,
+    *,
+    after_gap: bool = False,
+    loosely: bool = False,
+) -> Iterator[tuple[TracedStep, Remainder]]:
+    """Yield the steps from a state that a line matches, and those whose range error may hide a match.
+
+    `after_gap`: the previous line is `...`. `loosely`: a partition may also cut off unlisted nodes.
+    """
+    system = machine.system
+    is_any_fault = (line.sort, line.name) == ("fault", "fault") and line.role
+    # A crash line alone means a crash between steps: it must not stand for the code before the crash.
+    can_be_inner = line.sort == "message" or (after_gap and line.name in ("crash", "outage"))
+    actions = [a for a in system.actions if can_be_inner or is_any_fault or _may_fit(line, a)]
+    for step in machine.steps_from(state, actions):
+        if step.target is None:
+            yield step, Remainder()
+            continue
+        receipt, remainder = _split(step)
+        if is_any_fault:
+            if fault_in(step) and _affects(step, system, line):
+                yield step, Remainder()
+        elif line.sort == "message":
+            if receipt and _is_part(system, receipt, line):
+                yield step, remainder
+        elif _may_fit(line, step.action) and _fits(line, step, loosely):
+            yield step, remainder
+        if can_be_inner:
+            yield from ((step, rest) for rest in continue_step(system, remainder, line))
+
+
+def continue_step(system: y.System, remainder: Remainder, line: y.Take) -> Iterator[Remainder]:
+    """Yield what is left of a step after each further part that a line matches."""
+    for index, part in enumerate(remainder.parts):
+        if _is_part(system, part, line):
+            rest = remainder.parts[index + 1 :]
+            crashes = any(event.kind in STOPPING for event in rest)
+            yield Remainder(rest, remainder.is_interrupted and crashes)
+
+
+def can_be_copied(machine: PythonMachine, state: State, line: y.Take) -> bool:
+    """Is a message that the line names in flight, and subject to `duplicate` without a budget?
+
+    It then stands for any number of copies: that fault makes them only as they are received.
+    """
+    system, wanted = machine.system, dict(line.labels)
+    copying = (a for a in system.actions if a.origin.fault == "duplicate" and a.origin.role)
+    if not any(_may_commit(system, replace(line, name="duplicate"), a) for a in copying):
+        return False
+    values = machine.decode(state)
+    events = (
+        event
+        for name in system.channels
+        for event in _list_in_flight(system.variable(name), values[name])
+    )
+    return any(wanted.items() <= _message_labels(event).items() for event in events)
+
+
+def _list_in_flight(variable: y.Variable, channel: Value) -> Iterator[Event]:
+    """Yield the messages of a channel in the form of their events."""
+    match variable.type:
+        case t.Bag(t.Record(_, ((_, senders), (_, receivers), *fields))):
+            kind = t.Message((t.MessageKind(variable.subject, tuple(fields)),))
+            first, second = (e.first if isinstance(e, t.Role) else 0 for e in (senders, receivers))
+            for _, sender, to, *content in channel:
+                values = (first + sender, second + to, (0, *content))
+                yield Event("", values, (senders, receivers, kind))
+        case t.Map(nodes, t.Map(_, t.Seq(messages))):
+            for sender, row in enumerate(channel):
+                for to, queue in enumerate(row):
+                    yield from (Event("", (sender, to, m), (nodes, nodes, messages)) for m in queue)
+
+
+def find_unmatchable(system: y.System, scenario: y.Scenario) -> Iterator[y.Take]:
+    """Yield the lines that name a fault or recovery which the system does not have."""
+    for line in (st for st in scenario.steps if isinstance(st, y.Take) and st.sort == "fault"):
+        if not any(_may_commit(system, line, action) for action in system.actions):
+            yield line
+
+
+def _may_commit(system: y.System, line: y.Take, action: y.Action) -> bool:
+    marks = [st for st in s.walk(action.body) if isinstance(st, s.Mark)]
+    if line.name == "fault":
+        return bool(action.origin.fault) or any(mark.kind in THROWING for mark in marks)
+    if not _may_fit(line, action):
+        return False
+    wanted = dict(line.labels)
+    if SELF in wanted:
+        node = x.Lit(wanted[SELF], _find_role(system, line))
+        return simplify(x.substitute(action.guard, {SELF: node})) != x.FALSE
+    messages = [mark.args[2] for mark in marks if mark.kind in _OF_MESSAGES]
+    kinds = {_find_kind(message) for message in messages}
+    return "message" not in wanted or not kinds or bool(kinds & {"", wanted["message"]})
+
+
+def _find_kind(message: x.Expr) -> str:
+    """The kind of a message, or nothing if that depends on the state."""
+    match message:
+        case x.Make(t.Message(kinds), _, case) | x.Lit((case, *_), t.Message(kinds)):
+            return str(kinds[case].name)
+    return ""
+
+
+def _split(step: TracedStep) -> tuple[Event | None, Remainder]:
+    """The receipt that the step begins with, if any, and its further parts."""
+    parts = [event for event in step.events if event.kind == "receive" or event.kind in STOPPING]
+    first = next((e.kind for e in step.events if e.kind in ("send", "receive")), "")
+    # A forged message is sent and received in the receiver's step.
+    is_forged = step.action.origin.fault == BYZANTINE and bool(step.action.origin.receives)
+    receipt = parts.pop(0) if first == "receive" or is_forged else None
+    return receipt, Remainder(tuple(parts), step.action.origin.is_interrupted)
+
+
+def _is_part(system: y.System, event: Event, line: y.Take) -> bool:
+    """Is a receipt, or a crash within a step, what the line asks for?"""
+    wanted = dict(line.labels)
+    if event.kind == "receive":
+        if line.sort != "message":
+            return False
+        known = _message_labels(event)
+        known[SELF] = known["to"] - _find_role(system, line).first
+        return known["message"] == line.name and wanted.items() <= known.items()
+    word = "outage" if event.kind == "outage" else "crash"
+    if line.sort != "fault" or line.name not in (word, "fault") or not line.role:
+        return False
+    node = event.values[0]
+    return event.types[0] == _find_role(system, line) and wanted.get(SELF, node) == node
+
+
+def _find_role(system: y.System, line: y.Take) -> t.Role:
+    return next(role for role in system.roles if role.name == line.role)
+
+
+def _affects(step: TracedStep, system: y.System, line: y.Take) -> bool:
+    """Is the fault in the node's own step or handler, in its role, or on a link or message to it?"""
+    origin, labels = step.action.origin, _labels(step)
+    role, node = _find_role(system, line), dict(line.labels)[SELF]
+    if any(event.kind in STOPPING and _is_part(system, event, line) for event in step.events):
+        return True
+    throws = [n for n, event in enumerate(step.events) if event.kind in THROWING]
+    receipts = (e for e in step.events[: max(throws, default=0)] if e.kind == "receive")
+    if any(receipt.values[1] == role.first + node for receipt in receipts):
+        return True  # the throw may be in its synchronous handler
+    if origin.fault == OMIT_SEND and labels["from"] == role.first + node:
+        return True
+    if origin.role:
+        return origin.role == role.name and bool(labels.get(origin.node, node) == node)
+    return role.first + node in {labels.get("to"), *(to for _, _, to in labels.get("cut", ()))}
+
+
+def _is_global_tick(line: y.Take, origin: y.Origin) -> bool:
+    """Clocks without drift tick together, and a detector stabilises, in a step of no node."""
+    called = _CALLED.get(origin.text, origin.text)
+    return line.sort == "fault" and line.name == called in ("tick", "stabilise") and not origin.role
+
+
+def _may_fit(line: y.Take, action: y.Action) -> bool:
+    """Can a step of the action begin with what a line about an action, process or fault asks for?"""
+    origin = action.origin
+    if line.role and origin.role != line.role:
+        return _is_global_tick(line, origin)
+    title = "" if origin.labels else origin.text
+    # Faults derive these variants from the node's own steps.
+    is_variant = origin.is_interrupted or origin.fault in (MUTATE, *THROWING)
+    match line.sort:
+        case "action":
+            return (origin.kind in _PLAIN or is_variant) and title == line.name
+        case "process":
+            is_code = origin.kind in _OF_PROCESS or is_variant or y.Variant.SLOW in origin.variants
+            return is_code and line.name in ("", origin.point)
+        case _:
+            names = () if y.Variant.UNGUARDED in origin.variants else (title, _CALLED.get(title))
+            return line.name in names or (line.name == origin.fault == "duplicate")
+
+
+def _fits(line: y.Take, step: TracedStep, loosely: bool) -> bool:
+    """Is a step of an action that fits the one that the script asks for?"""
+    if _is_global_tick(line, step.action.origin):
+        return True
+    wanted = dict(line.labels)
+    known = _labels(step) if line.sort == "fault" else _parameters(step)
+    if loosely and wanted.get("cut") and "cut" in known:
+        known["cut"] = restrict_cut(known["cut"], frozenset(pair[1] for pair in wanted["cut"]))
+    return wanted.items() <= known.items()
+
+
+def _labels(step: TracedStep) -> dict[str, Value]:
+    """Everything that a line about a fault can say of a step. Its later receipts are parts of their own."""
+    found: dict[str, Value] = {}
+    for event in reversed(step.events):
+        if event.kind in _OF_MESSAGES:
+            found = _message_labels(event)
+        elif event.kind == "partition":
+            found = {"cut": event.values[0]}
+    return _parameters(step) | found
+
+
+def _parameters(step: TracedStep) -> dict[str, Value]:
+    return {name: value for name, value, _ in step.labels}
+
+
+def _message_labels(event: Event) -> dict[str, Value]:
+    sender, receiver, content = event.values
+    of = event.types[2]
+    assert isinstance(of, t.Message)
+    kind = of.kinds[content[0]]
+    fields = dict(zip((f".{name}" for name, _ in kind.fields), content[1:], strict=True))
+    return fields | {"from": sender, "to": receiver, "message": kind.name}

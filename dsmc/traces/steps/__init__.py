@@ -1,0 +1,1 @@
+"""Describes what each step of a replayed run does."""
