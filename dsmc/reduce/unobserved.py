@@ -32,7 +32,7 @@ from dsmc.ir.ops import Op
 from dsmc.ir.simplify import simplify
 from dsmc.ir.system import LOST
 from dsmc.ir.total import total
-from dsmc.reduce.budgets import is_only_spent
+from dsmc.reduce.budgets import changes, is_only_spent
 from dsmc.reduce.declined import decline
 from dsmc.reduce.postponed import (
     Postponed,
@@ -264,8 +264,14 @@ class _Crash:
         def stops(st: s.Statement) -> bool:
             return isinstance(st, s.Mark) and st.kind == self._fault
 
+        def reveals(st: s.Statement) -> bool:
+            return not (hidden - self._step.writes).isdisjoint(network.reads(*s.exprs_of(st)))
+
         if network.checks_rest:
             bodies = [st.body for st in network.steps if st.action.name == cut]
+            # An earlier reduction may have appended code that runs after the crash too.
+            if any(may_follow(body, stops, reveals) for body in bodies):
+                return False
             return not any(may_follow(body, has_effect, stops) for body in bodies)
         return not any(may_follow(body, has_effect, is_visible) for body in whole)
 
@@ -274,6 +280,9 @@ class _Crash:
         stopping = {st.action.name for st in self._network.steps if self._up.name in st.writes}
         if len(self._budgets) != 1 or stopping - self.cuts != {self._step.action.name}:
             return None
+        initial = (st for st in s.walk(self._network.system.init) if changes(st, self._up.name))
+        if any(isinstance(st, s.Assign) and st.value != x.TRUE for st in initial):
+            return None  # a node may be Byzantine from the start
         return read(self._network.system.variable(*self._budgets))
 
 

@@ -126,6 +126,18 @@ def test_which_faults_are_unobserved(text, pruned):
     assert "".join(compare(text, LATE)) == pruned
 
 
+def test_crashes_are_not_postponed_if_a_node_can_start_byzantine():
+    text = """spec s
+message Ping
+role A { on start { send Ping to self }; on Ping { skip } }
+role B[2] { stable ready: bool = false; on start { ready := true } }
+role C { start { send Ping to self; send Ping to self }; on Ping { skip } }
+quiescent p { exists b in B: b.ready }
+faults { crash B at most 1 between steps"""
+    assert compare(f"{text} }}", LATE) == ("crashes of B postponed",)
+    assert not compare(f"{text}; byzantine B at most 1 from start }}", LATE)
+
+
 @pytest.mark.slow
 def test_a_weak_partial_order_does_not_replace_postponed_losses():
     (job,) = load(ROOT / "bench/reductions/quorum.dsm", Overrides(("N=3",), "lose at most 1"))

@@ -122,3 +122,16 @@ def test_an_unfair_action_between_fair_ones_does_not_keep_a_run_going(spec):
     report = check(load(spec(text))[0], replace(OPTIONS, reductions=Reductions(after=0)))
     assert words(report) == {"passes": "violated"}
     assert {"quiescence", "symmetry"} <= set(report.statistics.applied)
+
+
+def test_a_crash_inside_a_step_can_leave_an_obligation_open(spec):
+    """Only the ghost variable's update reads `x`, after the crash."""
+    text = """message M
+    role A { var got: bool; on start { send M to self }; on M { got := true } }
+    role B { stable x: 0..3; timeout t when x < 2 { x := 1; x := 2 } }
+    faults { crash B at most 1 }
+    ltl p { always (B.1.x != 1 or eventually B.1.x == 3) }
+    eventually arrives { A.1.got }"""
+    report = check_both(spec(text))
+    assert words(report)["p"] == "violated"
+    assert "quiescence" in report.statistics.applied
