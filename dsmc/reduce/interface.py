@@ -46,6 +46,8 @@ class Goal(Frozen):
 
     def list_required(self, system: y.System) -> frozenset[str]:
         """Return the least that a reduction of the system must prove."""
+        if self.temporal:  # range errors are undecided, or have been excluded
+            return list_names(self.select(system))
         errors = (prop for prop in system.properties if isinstance(prop, y.NoError))
         return list_names((*self.select(system), *errors))
 

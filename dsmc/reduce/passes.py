@@ -132,7 +132,7 @@ def _slice(part: Reduced, goal: Goal) -> tuple[Reduced, ...]:
         ("slices",),
         source,
         Stepwise(),
-        proves=every,
+        proves=every - found[0].unchecked,
         exact=every,
         shortest=every,
         fallbacks=(SYMMETRY_ALONE,),

@@ -21,7 +21,7 @@ from dsmc.reduce.dead import followed_by
 from dsmc.reduce.declined import decline
 from dsmc.reduce.interface import Applied, Goal, Identity, Reduced, list_names
 from dsmc.reduce.protocol.network import Network, blocks
-from dsmc.reduce.slice import slice_with_fairness
+from dsmc.reduce.slice import Slice, slice_with_fairness
 from dsmc.reduce.termination import prove_termination
 from dsmc.smt.abstraction import Prover
 from dsmc.smt.interrupts import heeded
@@ -54,12 +54,12 @@ def restate_as_quiescence(system: y.System, goal: Goal) -> Reduced | None:
     source = replace(system, properties=(*temporal, *others, *errors))
     if not prove_termination(Network(source)):
         return None
-    smaller = source
+    smaller = Slice(source, ())
     # Once range errors have been excluded, the slice need not keep code that could cause one.
     may_fail = any(isinstance(prop, y.NoError) for prop in goal.select(system))
     if goal.allowed.slices:
-        smaller = slice_with_fairness(source, may_fail=may_fail).system
-    ghosts = _Ghosts(smaller)
+        smaller = slice_with_fairness(source, may_fail=may_fail)
+    ghosts = _Ghosts(smaller.system)
     restated = [
         y.Quiescent(prop.name, conj(*map(ghosts.restate, clauses[prop.name]))).at(prop.span)
         for prop in temporal
@@ -73,7 +73,7 @@ def restate_as_quiescence(system: y.System, goal: Goal) -> Reduced | None:
         ("quiescence",),
         source,
         Identity(),  # lassos are found along its runs, not lifted
-        proves=list_names(p for p in result.properties if may_fail or not isinstance(p, y.NoError)),
+        proves=list_names(result.properties) - smaller.unchecked,
         exact=frozenset(),
         shortest=frozenset(),
         phrases=("every run ends, so only quiescent states are checked",),

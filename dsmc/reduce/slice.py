@@ -26,6 +26,8 @@ class Slice(Frozen):
 
     system: y.System
     left_out: tuple[str, ...]
+    #: The properties that it may fail to decide, although it still has them.
+    unchecked: frozenset[str] = frozenset()
 
 
 def sliced(system: y.System) -> Slice:
@@ -40,9 +42,12 @@ def sliced(system: y.System) -> Slice:
 def slice_with_fairness(system: y.System, *, may_fail: bool) -> Slice:
     """The slice for temporal properties. Actions that share a fairness constraint stay or go together.
 
-    Unless the system `may_fail` with a range error, code does not stay merely because it could.
+    Unless the system `may_fail` with a range error, code does not stay merely because it could fail,
+    or because it asserts something.
     """
-    return _FairSlicer(system, may_fail=may_fail).slice()
+    failures = (p.name for p in system.properties if isinstance(p, y.NoError | y.Assertion))
+    found = _FairSlicer(system, may_fail=may_fail).slice()
+    return found if may_fail else replace(found, unchecked=frozenset(failures))
 
 
 def slices(system: y.System) -> tuple[Slice, ...]:

@@ -144,14 +144,18 @@ def test_a_wrong_proof_of_termination_is_found(monkeypatch):
     assert "has a cycle" in audit_reductions([part], STEPS).failure
 
 
-def test_a_restatement_may_drop_range_errors_that_are_known_to_be_unreachable():
-    system = system_of(
-        f"{ENDING}var d: 0..1 = 1\nvar q: 0..1\naction divide when q == 0 {{ q := 1 div d }}"
-    )
-    goal = replace(make_goal(system, Reductions()), undecided=frozenset({"full"}))
-    part = quiescence.restate_as_quiescence(system, goal)
+@pytest.mark.parametrize("is_restated", [True, False])
+@pytest.mark.parametrize("code", ["q := 1 div d", "assert d == 1"])
+def test_a_slice_for_liveness_may_drop_failures_that_are_already_decided(code, is_restated):
+    system = system_of(f"{ENDING}var d: 0..1 = 1\nvar q: 0..1\naction a when q == 0 {{ {code} }}")
+    allowed = allow("slices")
+    goal = replace(make_goal(system, allowed), undecided=frozenset({"full"}), temporal=True)
+    if is_restated:
+        part = quiescence.restate_as_quiescence(system, goal)
+    else:
+        (part,) = passes.reduce_system(system, goal)
     assert "q" not in {variable.name for variable in part.system.variables}
-    assert "no_range_error" not in part.applied[0].proves
+    assert part.proves == {"full"}
     assert not audit_reductions([part], STEPS).failure
 
 
