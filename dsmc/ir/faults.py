@@ -206,6 +206,8 @@ SEPARATING = (PARTITION, FLAP) = ("partition", "flap")
 BYZANTINE = "byzantine"
 #: Its modifiers.
 FORGING, REPLAYING, FROM_START = FAULTS[BYZANTINE].words
+#: The title of the step in which a node becomes Byzantine.
+TURNS_BYZANTINE = "turns byzantine"
 #: Ends the title of a step during which its node crashes.
 INTERRUPTED = ", interrupted by a crash"
 #: The faults that make a labelled statement throw.

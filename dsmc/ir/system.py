@@ -12,6 +12,7 @@ from typing import TypeAlias
 
 from dsmc.base.frozen import Frozen, Node, replace
 from dsmc.ir.expr import TRUE, Expr, Rewrite
+from dsmc.ir.faults import BYZANTINE, TURNS_BYZANTINE
 from dsmc.ir.history import Observer
 from dsmc.ir.stmt import Block, map_exprs
 from dsmc.ir.temporal import Formula, map_conditions
@@ -107,6 +108,11 @@ class Origin(Node):
     node: str = ""
     role: str = ""
     fault: str = ""
+
+    @property
+    def is_forgery(self) -> bool:
+        """Does the step receive a forged message? What a node's hook sends as it turns is genuine."""
+        return self.fault == BYZANTINE and self.title != TURNS_BYZANTINE
 
 
 class Param(Node):

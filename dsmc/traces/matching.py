@@ -25,6 +25,7 @@ from dsmc.ir.faults import (
     SLOW,
     STOPPING,
     THROWING,
+    TURNS_BYZANTINE,
     restrict_cut,
 )
 from dsmc.ir.names import CUT_BY, SELF, own
@@ -36,7 +37,7 @@ _PLAIN = (y.Kind.ACTION, y.Kind.REQUEST, y.Kind.TIMEOUT)
 _OF_PROCESS = (y.Kind.STEP, y.Kind.HANDLER, y.Kind.TIMEOUT)
 #: What a script calls a fault, where that is not its title.
 _CALLED = {
-    "turns byzantine": BYZANTINE,
+    TURNS_BYZANTINE: BYZANTINE,
     "becomes slow": SLOW,
     "time passes": "tick",
     **dict.fromkeys(OMISSIONS, "lose"),
@@ -164,8 +165,7 @@ def _split(step: TracedStep) -> tuple[Event | None, Remainder]:
     parts = [event for event in step.events if event.kind == "receive" or event.kind in STOPPING]
     first = next((e.kind for e in step.events if e.kind in ("send", "receive")), "")
     # A forged message is sent and received in the receiver's step.
-    is_forged = step.action.origin.fault == BYZANTINE and step.action.origin.title not in _CALLED
-    receipt = parts.pop(0) if first == "receive" or is_forged else None
+    receipt = parts.pop(0) if first == "receive" or step.action.origin.is_forgery else None
     return receipt, Remainder(tuple(parts), CUT_BY in step.action.name)
 
 

@@ -254,10 +254,10 @@ class _Teller:
         )
 
     def _step(self, number: int, step: TracedStep, before: Values, after: Values | None) -> Step:
-        is_byzantine = step.action.origin.fault == BYZANTINE
-        traffic = self._ledger.enter(number, step.events, forged=is_byzantine)
+        is_forged = step.action.origin.is_forgery
+        traffic = self._ledger.enter(number, step.events, forged=is_forged)
         step = self._without_copy(step, traffic)
-        if is_byzantine and traffic.received:
+        if is_forged and traffic.received:
             forged = self._ledger.messages[traffic.received[0]]
             forger = find_forger(self._machine, step, before, forged.sender)
             is_replay = forger != forged.sender and f"{SIGNED}.{forged.kind}" in before

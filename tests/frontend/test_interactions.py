@@ -233,6 +233,24 @@ def test_only_the_named_node_forges(checked):
     assert found == {"needs_forger": "holds", "fooled": "reachable"}
 
 
+def test_what_a_hook_sends_as_its_node_turns_byzantine_is_not_forged(checked):
+    text = """message Note
+        message Bye synchronous
+        var leaving: bool = false
+        role Server {
+          on crash { leaving := true; send Note to Client.1; send Bye to Client.1; leaving := false }
+        }
+        role Client {
+          var told: bool = false
+          on Note { skip }
+          on Bye { told := leaving }
+        }
+        invariant silent { not Client.1.told }"""
+    (trace,) = (r.trace for r in checked(text, "byzantine Server").results if r.name == "silent")
+    (received,) = map(trace.message, trace.steps[-1].received)
+    assert (received.kind, received.forger) == ("Bye", None)
+
+
 # ---------------------------------------------------------------- what time waits for
 
 LEASE = """network {network}

@@ -13,7 +13,7 @@ from dsmc.ir import expr as x
 from dsmc.ir import names as n
 from dsmc.ir import stmt as s
 from dsmc.ir.evaluate import World, evaluate
-from dsmc.ir.faults import BYZANTINE, CASCADE, DRIFT, MISCONFIGURE
+from dsmc.ir.faults import CASCADE, DRIFT, MISCONFIGURE
 from dsmc.ir.ops import Op, RangeError
 from dsmc.ir.show import show, show_message
 from dsmc.ir.system import Action, Kind, Origin, Storage, System, Variable
@@ -191,7 +191,7 @@ def find_receipt(action: Action) -> s.Mark | None:
     """The step's own receipt. One that follows a send is forged, or that of a synchronous receiver."""
     if action.origin.kind not in (Kind.HANDLER, Kind.FAULT):
         return None
-    kinds = ("receive",) if action.origin.fault == BYZANTINE else ("send", "receive")
+    kinds = ("receive",) if action.origin.is_forgery else ("send", "receive")
     marks = (statement for statement in s.walk(action.body) if isinstance(statement, s.Mark))
     first = next((mark for mark in marks if mark.kind in kinds), None)
     return first if first and first.kind == "receive" else None

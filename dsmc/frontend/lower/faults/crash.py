@@ -31,7 +31,15 @@ from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.build import apply, assign, conj, lit, me, of_role, quantify, read, up_of
-from dsmc.ir.faults import BYZANTINE, CASCADE, FAULTS, FROM_START, INTERRUPTED, STOPPING
+from dsmc.ir.faults import (
+    BYZANTINE,
+    CASCADE,
+    FAULTS,
+    FROM_START,
+    INTERRUPTED,
+    STOPPING,
+    TURNS_BYZANTINE,
+)
 from dsmc.ir.fresh import Fresh, code_of
 from dsmc.ir.history import RECOVERED
 from dsmc.ir.names import CUT_BY, SELF, TO, own
@@ -39,7 +47,7 @@ from dsmc.ir.ops import Op
 from dsmc.ir.protocol import Fault, Hook, Program, RoleCode, Step
 from dsmc.ir.system import LOST, Fairness, Kind, Origin, Param, Storage, Variable
 
-_TITLES = {"outage": "outage", BYZANTINE: "turns byzantine"}
+_TITLES = {"outage": "outage", BYZANTINE: TURNS_BYZANTINE}
 #: Each node that an outage stops.
 _NODE = own("node")
 _LASTING = (Storage.STABLE, Storage.BUFFERED, Storage.SHARED, Storage.GHOST)
