@@ -19,6 +19,8 @@ def write_near_miss(rng):
         _write_late_refusal,
         _write_rearmed_quorum,
         _write_late_overflow,
+        _write_shared_queue,
+        _write_calling_hook,
     )
     return "spec near_miss\n" + rng.choice(families)(lambda *ways: rng.choice(ways)) + "\n"
 
@@ -166,3 +168,49 @@ process {{ loop {{ {step}; {step} }} }}
 }}
 invariant low {{ forall c in Counter: c.n < {either(1, 2)} }}
 no deadlock"""
+
+
+def _write_shared_queue(either):
+    """A synchronous handler may use the FIFO queue of a process between two of its steps."""
+    send = "send Item(1) to Sink.1"
+    first = either(send, send, "send Call(1) to Peer.1")
+    late = f"await ready; send Call(2) to {either('Peer.1', 'Peer.1', 'Peer.2')}"
+    peer, other = either((late, "skip"), ("skip", late))
+    return f"""network {either("fifo", "fifo", "fifo", "unordered")}
+message Item(k: 1..2)
+message Call(k: 1..2) synchronous
+var ready: bool = false
+role Sink {{
+stable first: 0..2 = 0
+on Item(k) from Peer.1 when first == 0 {{ first := k }}
+}}
+role Peer[2] {{
+process {{ if self == Peer.1 {{ ready := true; {first} }} else {{ {peer} }} }}
+on Call(k) {{ send Item(k) to Sink.1 }}
+}}
+role Other {{ process {{ {other} }} }}
+invariant ordered {{ Sink.1.first != 2 }}"""
+
+
+def _write_calling_hook(either):
+    """A hook calls a peer's handler, which may write what the next step of the peer's process reads."""
+    hook, fault = either(
+        ("crash", "crash Peer.2"),
+        ("crash", "byzantine Peer.2"),
+        ("restart", "restart Peer.2"),
+        ("restart", "outage Peer"),
+    )
+    return f"""message Call synchronous
+var changed: bool = false
+role Peer[2] {{
+var mark: 0..1 = 0
+var copy: 0..1 = 0
+var calls: 0..1 = 0
+process {{ if self == Peer.1 {{
+atomic {{ changed := false; mark := 0 }}; copy := mark; changed := copy == 1
+}} }}
+on {hook} {{ if self == Peer.2 {{ send Call to Peer.1 }} }}
+on Call {{ {either("mark", "mark", "calls")} := 1 }}
+}}
+faults {{ {fault} at most 1 }}
+invariant unchanged {{ not changed }}"""
