@@ -12,6 +12,7 @@ from typing import TypeAlias
 
 from dsmc.base.frozen import Frozen, Node, replace
 from dsmc.ir.expr import TRUE, Expr, Rewrite
+from dsmc.ir.faults import BYZANTINE
 from dsmc.ir.history import Observer
 from dsmc.ir.stmt import Block, map_exprs
 from dsmc.ir.temporal import Formula, map_conditions
@@ -187,6 +188,11 @@ class Origin(Node):
     def vary(self, variant: Variant, fault: str) -> Origin:
         """Return the origin of a copy of the action that commits a fault."""
         return replace(self, kind=Kind.FAULT, fault=fault, variants=(*self.variants, variant))
+
+    @property
+    def is_forgery(self) -> bool:
+        """Whether the step receives a forged message. What a node's hook sends as it turns is genuine."""
+        return self.fault == BYZANTINE and bool(self.receives)
 
 
 class Param(Node):

@@ -163,8 +163,7 @@ def _split(step: TracedStep) -> tuple[Event | None, Remainder]:
     parts = [event for event in step.events if event.kind == "receive" or event.kind in STOPPING]
     first = next((e.kind for e in step.events if e.kind in ("send", "receive")), "")
     # A forged message is sent and received in the receiver's step.
-    is_forged = step.action.origin.fault == BYZANTINE and bool(step.action.origin.receives)
-    receipt = parts.pop(0) if first == "receive" or is_forged else None
+    receipt = parts.pop(0) if first == "receive" or step.action.origin.is_forgery else None
     return receipt, Remainder(tuple(parts), step.action.origin.is_interrupted)
 
 
