@@ -73,13 +73,16 @@ def add_refusal(draft):
 
 
 def add_call(draft):
-    """A process that asks for the value of a variable, and waits for the only reply."""
+    """A process that asks for the value of a variable, and waits for the only reply or polls for it."""
     role, name, of = _choose_variable(draft)
     request, answer = _declare_message(draft), _declare_message(draft, of)
     draft.add(role, f"on {request} {{ reply {answer}({name}) }}")
-    receive = f"receive {{ {answer}(n) {{ got := n }} }}"
-    code = f"var got: {of} = {list_values(of)[0]}; send {request} to {role.name}.1; {receive}"
-    _add_listener(draft, of, f"process {{ {code}; heard := got }}")
+    start, inbox = f"{of} = {list_values(of)[0]}", draft.name("w")
+    waits = "", f"receive {{ {answer}(n) {{ got := n }} }}"
+    polls = f"var {inbox}: {start}\non {answer}(n) {{ {inbox} := n }}\n", f"got := {inbox}"
+    members, take = draft.choose((waits, polls))
+    code = f"var got: {start}; send {request} to {role.name}.1; {take}"
+    _add_listener(draft, of, f"{members}process {{ {code}; heard := got }}")
 
 
 def add_notification(draft):
@@ -151,6 +154,44 @@ def add_snapshot(draft):
     draft.insert(site.node.body.span.start + 1, f" {record};")
 
 
+def add_handover(draft):
+    """One step saves a value. Another moves to a new phase, and uses the value under a test of the phase."""
+    role, value = draft.choose(draft.roles), draft.name("x")
+    saved, phase = (_declare(draft, role, of, is_observed=False) for of in ("bool", "0..2"))
+    save = f"pick {value} in bool; {saved} := {value}; {phase} := 1"
+    test = draft.choose(("== 2", "== 2", "!= 1", "> 0"))
+    use = f"if {phase} {test} {{ {_declare(draft, role, 'bool')} := {saved} }}"
+    order = draft.choose((f"{phase} := 2; {use}",) * 3 + (f"{use}; {phase} := 2",))
+    draft.add(role, f"action {draft.name('act')} when {phase} == 0 {{ {save} }}")
+    draft.add(role, f"action {draft.name('act')} when {phase} == 1 {{ {order} }}")
+
+
+def add_scan(draft):
+    """Nodes enlist in a top-level set. A step visits all nodes and marks some, and may stop early."""
+    site = draft.choose(site for site in draft.sites if site.owner.size > 1)
+    role, listed, marked, node = site.owner, draft.name("w"), draft.name("w"), draft.name("x")
+    for name in (listed, marked):
+        draft.declare(f"var {name}: set<{role.name}> = {{}}")
+        role.observations.append(f"p in {name}")
+    draft.insert(site.node.body.span.start + 1, f" {listed} += self;")
+    mark, test = f"{marked} += {node}", f"if {node} in {listed}"
+    visits = f"{test} {{ {mark} }}", f"{test} {{ {mark}; return }}", f"{mark}; {test} {{ return }}"
+    scan = f"for {node} in {role.name} {{ {draft.choose(visits)} }}"
+    draft.declare(f"action {draft.name('act')} when {marked} == {{}} {{ {scan} }}")
+
+
+def add_race(draft):
+    """Two independent steps of a node send to a listener, whose last value tells the order of arrival."""
+    role, note = draft.choose(draft.roles), _declare_message(draft, "0..1")
+    listener = _add_listener(
+        draft, "0..5", f"on {note}(n) {{ heard := min(5, 2 * heard + n + 1) }}"
+    )
+    for value in range(2):
+        sent = _declare(draft, role, "bool", is_observed=False)
+        send = f"{sent} := true; send {note}({value}) to {listener}"
+        draft.add(role, f"action {draft.name('act')} when not {sent} {{ {send} }}")
+
+
 def add_trial(draft):
     """A handler gives a variable another value for a moment, uses it, and restores the old one."""
     site, name, field = draft.choose(_list_compared(draft))
@@ -178,10 +219,10 @@ def _list_compared(draft):
 
 GRAFTS = (
     *[add_refusal, add_trial] * 3,
-    *[add_access, add_gate] * 2,
+    *[add_access, add_gate, add_call, add_handover, add_scan] * 2,
+    add_race,
     add_leak,
     add_snapshot,
-    add_call,
     add_notification,
     add_voters,
 )

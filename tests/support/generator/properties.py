@@ -49,6 +49,7 @@ MIXES = (
     ("safety", "temporal"),
     ("safety", "rest", "transition", "temporal", "other"),
     ("safety", "other"),
+    ("joint",),
     ("temporal", "constraint"),
     ("safety", "rest", "constraint"),
 )
@@ -79,6 +80,8 @@ def list_conditions(draft):
     conditions = {}
     for subject, (owner, tests) in enumerate(chosen):
         conditions |= {_quantify(draft, owner, test): subject for test in tests}
+        if tests == ["p.up"]:  # it tells the runs without a fault from the others
+            conditions[f"(forall p in {owner.name}: p.up)"] = subject
         other = draft.choose(test for its, some in chosen if its is owner for test in some)
         if owner.size > 1 and other not in tests:
             conditions[_quantify(draft, owner, f"{draft.choose(tests)} and {other}")] = subject
@@ -277,6 +280,16 @@ class Properties:
                 f"eventually always NAME {{ not {last} }}",
             )
             yield draft.choose(forms).replace("NAME", draft.name("p"))
+
+    def _write_joint(self):
+        """A violation that needs two conditions on single nodes, if possible on different ones."""
+        literals = self._sample.literals
+        local = [text for text in literals if text.startswith(("(exists", "(not (forall"))]
+        pairs = (self._draft.rng.choices(local or list(literals), k=2) for _ in range(4))
+        first, second = min(
+            pairs, key=lambda pair: (literals[pair[0]] & literals[pair[1]]).bit_count() or STATES
+        )
+        yield f"invariant {self._draft.name('p')} {{ not ({first} and {second}) }}"
 
     def _write_ending(self):
         """Temporal properties, some of which are violated only by a few runs that end or that do not."""

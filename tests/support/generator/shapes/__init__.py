@@ -6,7 +6,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from functools import partial
 
-from tests.support.generator.grafts import add_gate, add_refusal
+from tests.support.generator.grafts import add_gate, add_race, add_refusal, add_scan
 from tests.support.generator.properties import MIXES
 from tests.support.generator.shapes import (
     calls,
@@ -73,7 +73,9 @@ SHAPES = {
         closure.write_closure, 4, ("restart", "restart", "duplicate", "crash", "byzantine"), _SAFETY
     ),
     "epochs": Shape(epochs.write_epochs, 16, mixes=_SAFETY, additions=0.8, variants=0.6),
-    "replication": Shape(replication.write_replication, 6, mixes=_SAFETY, additions=0.6),
+    "replication": Shape(
+        replication.write_replication, 6, mixes=(*_SAFETY, ("true",)), additions=0.6
+    ),
     "tallies": Shape(
         tallies.write_tallies,
         12,
@@ -93,10 +95,12 @@ SHAPES = {
     "budgeted pipeline": Shape(
         calls.write_pipeline, 4, ("lose", "lose", "crash"), (("rest",),), 1.0
     ),
-    "queues": Shape(partial(calls.write_pipeline, fifo=1), 5, _IN_QUEUES, _SAFETY, 1.0),
+    "queues": Shape(
+        partial(calls.write_pipeline, fifo=1), 5, _IN_QUEUES, _SAFETY, 1.0, grafts=(add_race,)
+    ),
     "rendezvous": Shape(calls.write_rendezvous, 3, mixes=(("temporal",), ("safety", "rest"))),
     "throws": Shape(throws.write_throws, 3, mixes=(("temporal",), ("rest",)), additions=0.5),
-    "jobs": Shape(jobs.write_jobs, 7, mixes=(("each",),), additions=0.25),
+    "jobs": Shape(jobs.write_jobs, 7, mixes=(("each",), ("joint",)), additions=0.25),
     "bounded retries": Shape(jobs.write_bounded_retries, 6, mixes=(("ending",),), additions=0.35),
     "late faults": Shape(jobs.write_bounded_retries, 7, mixes=(("rest",),), additions=0.35),
     "gossip": Shape(calls.write_gossip, 1),
@@ -107,7 +111,7 @@ SHAPES = {
     "threads": Shape(memory.write_threads, 7, solver=0.2),
     "latches": Shape(memory.write_latches, 5, mixes=(("lasting",),), solver=1.0),
     "phases": Shape(memory.write_phases, 7, mixes=(("control",),)),
-    "choices": Shape(elections.write_choices, 3, mixes=_SAFETY),
+    "choices": Shape(elections.write_choices, 3, mixes=_SAFETY, grafts=(add_scan,)),
     "witnesses": Shape(elections.write_witnesses, 7, mixes=_SAFETY, additions=0.5, variants=0.6),
     "leases": Shape(timing.write_leases, 2, mixes=(("control",),)),
     "heartbeats": Shape(timing.write_heartbeats, 2, ("delay", "drift", "pause")),

@@ -10,6 +10,7 @@ def write_history(rng):
         broadcast,
         broadcast,
         register,
+        tentative,
         transactions,
         served,
         commit,
@@ -150,6 +151,24 @@ role Client[{clients}] {{
         ["linearizable", "sequential", *OF_REGISTERS],
         ["", "", "crash Replica at most 1", "crash Client at most 1", "duplicate"],
     )
+
+
+def tentative(either):
+    """A write may be visible before its outcome is known, and may be undone if it is refused."""
+    early, late = either(*[("stored := 1", "skip")] * 2, ("skip", "stored := 1"))
+    undo = either("stored := 0", "stored := 0", "skip")
+    failure = f"{undo}; {either('refused', 'refused', 'unknown')} h.write"
+    read = "atomic { begin h.read; end h.read -> stored }"
+    text = f"""history h: register<0..1> = 0
+var stored: 0..1 = 0
+role Writer {{
+  process {{
+    atomic {{ begin h.write(1); {early} }}
+    atomic {{ either {{ {late}; end h.write }} or {{ {failure} }} }}
+  }}
+}}
+role Reader[{either(1, 1, 2)}] {{ process {{ {either(read, read, f"{read}; {read}")} }} }}"""
+    return text, ["linearizable", "sequential", *OF_REGISTERS], ["", "", "crash Writer at most 1"]
 
 
 def transactions(either):

@@ -41,6 +41,8 @@ _EXTRAS = (
     *[""] * 3,
     "action trim when log.len == 2 and got == 0 { log := [2]; got := 1 }",
     "action clear when log.len == 1 and got == 0 { log := []; got := 2 }",
+    "action drop when log != [] { log := [] }",
+    "action cut when log.len == 2 { log := [log[0]] }",
     "action resume when got == 0 and log != [] { slot := [g: log.len + 1 for g in F]; got := 1 }",
     "action jump when got == 0 { for g in F { slot[g] := 3 }; got := 1 }",
     "action peek(f in F) when got == 0 { got := slot[f] - 1 }",
