@@ -295,8 +295,11 @@ def test_expectations_keep_their_meaning(tmp_path):
 @pytest.mark.slow
 @pytest.mark.parametrize("batch", range(20_000 // BATCH if is_evening() else 1))
 def test_random_notifications_and_flagged_replies(batch):
+    """The first batch goes on until both reductions have applied."""
     counts = Counter()
-    for seed in range(BATCH * batch, BATCH * (batch + 1)):
+    for seed in range(BATCH * batch, BATCH * (batch + 1 if batch else 5)):
+        if not batch and seed >= BATCH and counts["notifications"] and counts["rejections"]:
+            break
         with suppress(TooLarge):
             counts += compare(
                 generate(
