@@ -3,7 +3,7 @@
 Inside `enforce`, long-running code calls `poll`, which raises `LimitReached` or `KeyboardInterrupt`.
 The first is a subclass of the second, so one `except` clause keeps a partial result in all four cases.
 A timer thread only marks when the next poll should look at the clock. Native calls run inside
-`Interrupts`, which cancels them. Work that does neither is killed by `cli.supervisor`.
+`Interrupts`, which cancels them. Work that does neither is killed by `cli.process.supervisor`.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """The whole pipeline: a job in, a report out.
 
 An explicit-state check is a sequence: compile, cache lookup, search plan, laws and scenarios,
-minimisation, fault analysis, cache store, replay (all in `explicit.checking`), expectations, coverage.
+minimisation, fault analysis, cache store, replay (all in `strategies.explicit`), expectations, coverage.
 """
 
 from __future__ import annotations

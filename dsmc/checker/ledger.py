@@ -8,11 +8,23 @@ holds if a run shows it. Any other property needs a `Proved` entry, and only thi
 * `record_quiescence`: every run ends, and a temporal property is true wherever one can.
 * `record_law` and `record_scenario`: every case was tried, or the solver proved that none fails.
 
-A proof that cites reductions is provisional until it is audited, and a doubt retracts it (see
-`explicit.retry`). `carry_over` transfers results from a variant of the program.
+A proof that cites reductions is provisional. It is retracted if its audit does not finish
+(`plan.auditing`), or if a failed audit or another doubt touches it (`plan.retry`). The searches for
+required faults and for bug hunts are not audited; they decide no property by a proof.
 
-Bounded model checking and lineage-driven search prove nothing. `dsmc prove` has evidence of its own
-(`analyses.prove`), and `tolerate` and `classify` infer further verdicts from those of checks.
+Proofs also arrive from elsewhere:
+
+* `cache.findings` restores the entries of an earlier check, or of a search in a checkpoint. The
+  latter are audited again.
+* `carry_over` transfers results from a variant of the program (see `plan.variants`).
+
+A report omits `no_range_error` if it is proved, and also if the search ended without a limit once
+the other properties were decided. So its absence is no proof.
+
+Bounded model checking, simulation and lineage-driven search prove nothing, but they may find a
+witness. `dsmc prove` has evidence of its own (`analyses.prove`). `tolerate` and `classify` infer
+further verdicts from those of checks, and in `tolerate` an assertion holds under the fault budgets
+that remove its code.
 """
 
 from __future__ import annotations

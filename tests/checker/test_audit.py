@@ -12,6 +12,7 @@ from dsmc.base.frozen import replace
 from dsmc.checker.api import Options, check, load
 from dsmc.checker.audit import audit_system
 from dsmc.checker.audit.effort import Effort
+from dsmc.checker.cache.store import Cache, Store
 from dsmc.checker.run.incidents import STRICT
 from dsmc.cli import main
 from dsmc.engine.doubts import ReductionError
@@ -227,3 +228,28 @@ def test_a_check_continues_without_a_reduction_that_loses_runs(spec, monkeypatch
     assert words(report) == {"small": "violated", "tame": "holds"}
     assert report.result("small").steps == 5
     assert failure in report.warnings[0].message
+
+
+@pytest.mark.parametrize("stop", [KeyboardInterrupt, MemoryError])
+@pytest.mark.parametrize("liveness", ["", "eventually full { n == 3 }"])
+def test_a_proof_is_no_verdict_until_its_audit_ends(spec, tmp_path, monkeypatch, stop, liveness):
+    def give_up(*_):
+        raise stop
+
+    (job,) = load(
+        spec(f"""var n: 0..3 = 0
+        var unread: bool
+        fair action up when n < 3 {{ n += 1; unread := not unread }}
+        invariant small {{ n < 2 }}
+        invariant tame {{ n * n != 7 }}
+        {liveness}""")
+    )
+    cache, announced = Cache(Store(tmp_path / "answers"), Store(tmp_path / "last")), []
+    with monkeypatch.context() as patch:
+        patch.setattr("dsmc.checker.run.runner.run_audit", give_up)
+        report = check(job, REDUCED, cache=cache, announce=announced.append)
+    assert report.result("small").word == "violated"
+    assert "holds" not in {result.word for result in (*report.results, *announced)}
+    assert any("not yet a verdict" in note for note in report.notes)
+    again = check(job, REDUCED, cache=cache)
+    assert (again.cached, again.result("tame").word) == (False, "holds")

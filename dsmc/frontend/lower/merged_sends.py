@@ -3,7 +3,7 @@
 A send changes the state of the real system. One that merges with an identical message in flight (see
 `faults.copies`) does not, so a step that does nothing else looks like stuttering: it neither enables nor
 satisfies a fairness constraint, and its state looks quiescent. This can double the number of states, so
-it is asked for only where a verdict depends on it (see `explicit.variants`). A throw that spends no
+it is asked for only where a verdict depends on it (see `plan.variants`). A throw that spends no
 budget is treated alike: a call may fail forever, although its retries change nothing. In a process,
 that throw is an unfair action of its own, so it gets a fair copy that counts as a step of the thread.
 

@@ -29,7 +29,7 @@ def any_number(program: Program, fault: Fault) -> Program:
 
     Then one is nearly as good as many: what is sent joins what is like it and in flight; in a queue, if that
     is the last one. That it should arrive by itself matters at the end of a run only, and is looked after
-    there (see `explicit.variants`). Where only so many can be lost, it matters that more were sent: these
+    there (see `plan.variants`). Where only so many can be lost, it matters that more were sent: these
     are counted.
     """
     enough = {
