@@ -246,7 +246,7 @@ class _Lowered:
         )
         guard = conj(*self._guards(number, point, edge))
         receive = edge.receive and _reading(edge.receive, reads)
-        name = unique(f"{self._prefix}{self._graph.names()[number]}", self._taken)
+        name = unique(f"{self._prefix}{self._locations.members[number]}", self._taken)
         fairness = Fairness.NONE if edge.fault else Fairness.WEAK
         origin = self._origin(point, edge)
         params = self._params()
