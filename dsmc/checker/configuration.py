@@ -84,10 +84,18 @@ def list_fault_clauses(job: Job) -> list[ast.FaultClause]:
     return [c for block in blocks for c in block.clauses if isinstance(c, ast.FaultClause)]
 
 
-def describe_clause(clause: ast.FaultClause, limit: int | None = None) -> str:
-    """Return a fault line with the names that the outermost file uses, and maybe another `limit`."""
-    limits = (part.span for part in clause.parts if isinstance(part, ast.AtMost))
-    changes = {} if limit is None else dict.fromkeys(limits, f"at most {limit}")
+def describe_clause(
+    clause: ast.FaultClause, limit: int | None = None, words: Mapping[str, str] | None = None
+) -> str:
+    """Return a fault line with the names that the outermost file uses, and maybe with another `limit`
+    or with some `words` replaced.
+    """
+    changes: dict[Span, str] = {}
+    for part in clause.parts:
+        if isinstance(part, ast.AtMost) and limit is not None:
+            changes[part.span] = f"at most {limit}"
+        elif isinstance(part, ast.Word) and words and part.text in words:
+            changes[part.span] = words[part.text]
     parts = (part for part in (*clause.parts, clause.when) if part and part.span not in changes)
     return _quote(clause, changes | dict(name for part in parts for name in _list_qualified(part)))
 

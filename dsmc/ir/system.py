@@ -56,6 +56,7 @@ class Purpose(enum.Enum):
     DETECTOR = enum.auto()  # suspicions; the role that is suspected
     SIGNATURES = enum.auto()  # who has signed what; the kind of message
     SETTING = enum.auto()  # each node's value for a constant; the constant
+    PROGRESS = enum.auto()  # the state of a temporal guarantee; `HISTORY.PROPERTY`
     OPTIONAL = enum.auto()  # the option that replaces a local name under symmetry; that name
     EARLY = enum.auto()  # monitor state that a process may update early without hiding a violation
     TURNING = enum.auto()  # how many nodes have yet to turn Byzantine before the first step

@@ -413,6 +413,19 @@ guarantee available(reg)
     assert all(r.verdict is Verdict.HOLDS for r in report.results)
 
 
+@pytest.mark.parametrize(
+    ("declared", "stated"),
+    [
+        ("crash Site at most 0", "crash Site at most 0; partition at most 1"),
+        ("flap\ncrash Site at most 0", "crash Site at most 0; partition"),
+        ("partition at most 1 heals when not heals", "partition at most 1 when not heals"),
+    ],
+)
+def test_the_report_states_the_lasting_partition(spec: Write, declared: str, stated: str) -> None:
+    path = spec(f"{CP}const heals = false\nfaults {{ {declared} }}")
+    assert f"faults: {stated}\n" in CliRunner().invoke(main, ["cap", str(path)]).stdout
+
+
 @pytest.mark.parametrize("partition", ["partition at most 1 heals", "flap"])
 def test_a_partition_that_heals(spec: Write, partition: str) -> None:
     """To wait until it is over is no answer."""

@@ -29,7 +29,7 @@ from dsmc.ir.faults import BYZANTINE
 from dsmc.ir.names import MESSAGE
 from dsmc.ir.ops import RangeError
 from dsmc.ir.show import show, show_message
-from dsmc.ir.system import Action, Origin, Param, System
+from dsmc.ir.system import Action, Origin, Param, Purpose, System
 from dsmc.ir.types import Value
 from dsmc.traces.explanation.why import Why
 from dsmc.traces.steps.titles import place
@@ -170,8 +170,10 @@ class Explainer(Interpreter[_Execution]):
             choices.append(list(dict.fromkeys((*cited, *islice(t.values(of), _MOST_VALUES)))))
         yield from ((0, *values) for values in islice(product(*choices), _MOST_EXECUTIONS // 4))
         node = self._lines[-1].node
+        channels = Purpose.CHANNEL.select(self._system.variables).values()
+        kinds = [channel.subject for channel in channels if record in t.parts(channel.type)]
         for sender, to, message in reversed(self._sent):
-            if to == node and f"{self._kinds[message[0]].name}InFlight" == record.name:
+            if to == node and self._kinds[message[0]].name in kinds:
                 ends = (
                     convert(n, self._nodes, of)
                     for n, (_, of) in zip((sender, to), record.fields, strict=False)

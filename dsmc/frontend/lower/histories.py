@@ -20,7 +20,7 @@ from dsmc.ir.history import BROKEN, INITIAL, MOST, RECOVERED, History, Observer,
 from dsmc.ir.ops import Op
 from dsmc.ir.protocol import Program
 from dsmc.ir.show import node_name
-from dsmc.ir.system import Invariant, Property, Quiescent, Temporal, Variable
+from dsmc.ir.system import Invariant, Property, Purpose, Quiescent, Temporal, Variable
 
 _NUMBER = t.Int(0, MOST)
 #: A role with one of these events anywhere in its code belongs to the group of the history.
@@ -64,7 +64,11 @@ class _Histories:
         actions = tuple(replace(a, body=self._step(a.body)) for a in program.actions)
         init = self._step(program.init)
         variables = [v for found in self._observing.values() for _, v in found]
-        variables += [v for one in self._in_the_end for v in one.variables]
+        for one in self._in_the_end:
+            subject = f"{one.promise.history}.{one.promise.property}"
+            variables += (
+                replace(v, purpose=Purpose.PROGRESS, subject=subject) for v in one.variables
+            )
         properties = [q for promise in program.promises for q in self._properties(promise)]
         return replace(
             program, steps=steps, actions=actions, init=init,

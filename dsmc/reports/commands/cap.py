@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
-import re
 from typing import Any
 
 from dsmc.analyses import cap
 from dsmc.base.frozen import replace
+from dsmc.checker.configuration import describe_clause, list_fault_clauses
 from dsmc.checker.results import Result
 from dsmc.engine.outcome import Verdict
+from dsmc.frontend.syntax import ast
 from dsmc.ir.faults import PARTITION, SEPARATING
 from dsmc.reports.basis import Basis, find_basis
 from dsmc.reports.document import Cell, Document, Table, build_cell, title
@@ -45,10 +46,13 @@ def _list_reasons(result: Result) -> list[str]:
 def find_cap_basis(table: cap.Table) -> Basis:
     """State the faults of the second column, in which a partition never heals."""
     basis = find_basis(table.job, reports=table.reports)
-    declared = basis.configuration.faults
-    cuts = [line for line in declared if line.startswith(SEPARATING)]
-    lasting = [re.sub(r"^\w+", PARTITION, re.sub(r" heals\b", "", line)) for line in cuts]
-    others = [line for line in declared if line not in cuts]
+    others, lasting = [], []
+    for clause in list_fault_clauses(table.job):
+        match clause.parts[0]:
+            case ast.Word(name) if name in SEPARATING:
+                lasting.append(describe_clause(clause, words={name: PARTITION, "heals": ""}))
+            case _:
+                others.append(describe_clause(clause))
     faults = (*others, *(lasting or [f"{PARTITION} at most 1"]))
     return replace(basis, configuration=replace(basis.configuration, faults=faults))
 

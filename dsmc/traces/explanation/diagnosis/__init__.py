@@ -9,7 +9,7 @@ from __future__ import annotations
 from dsmc.base.frozen import replace
 from dsmc.histories import words
 from dsmc.ir.history import BROKEN, History
-from dsmc.ir.system import System
+from dsmc.ir.system import Purpose, System
 from dsmc.traces.explanation.diagnosis.of_events import diagnose_events
 from dsmc.traces.explanation.diagnosis.of_liveness import diagnose_liveness
 from dsmc.traces.explanation.diagnosis.of_operations import diagnose_operations
@@ -39,9 +39,9 @@ def diagnose(trace: Trace, system: System, story: Story) -> Trace:
         if kind in _OF_EVENTS:
             return diagnose_events(trace, observer, story, own)
         return diagnose_operations(trace, observer, story)
+    temporal = {v.subject for v in Purpose.PROGRESS.select(system.variables).values()}
     for history in histories.values():
-        prefix = f"{history.name}.{trace.name}."
-        if trace.loop is not None and any(v.name.startswith(prefix) for v in system.variables):
+        if trace.loop is not None and f"{history.name}.{trace.name}" in temporal:
             return diagnose_liveness(trace, Recording(history, story))
     recordings = [Recording(history, story) for history in histories.values()]
     bars = [bar for recording in recordings for bar in recording.bars]
