@@ -136,7 +136,7 @@ SIDE_CONDITIONS = {
     "dead steps: no step falsifies the condition": (
         Edit(
             "reduce.por.questions",
-            " and not self._relations.changes(condition, False, live))\n\n    def dependent",
+            " and not self._relations.falsifies(condition, live))\n\n    def dependent",
             ")\n\n    def dependent",
         ),
     ),

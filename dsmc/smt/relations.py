@@ -104,11 +104,10 @@ class Relations:
         """The steps, of some, that can make it true, as bits."""
         return _bits(among, self._maker(true))
 
-    def changes(self, condition: x.Expr, to: bool, among: Iterable[int]) -> bool:
-        """Does it begin (`to`) or end, by one of some steps, that a condition has a value and is true?"""
-        true = self.effects.condition(condition)
-        makes, question = self._maker(true if to else sc.negated(true)), f"to {to}"
-        return any(self._once(question, makes, n, condition=condition) for n in among)
+    def falsifies(self, condition: x.Expr, among: Iterable[int]) -> bool:
+        """Can one of some steps make a true condition false or undefined?"""
+        makes = self._maker(sc.negated(self.effects.condition(condition)))
+        return any(self._once("falsifies", makes, n, condition=condition) for n in among)
 
     def first(self, condition: x.Expr) -> bool:
         """May a condition be true, or have no value, in an initial state?"""

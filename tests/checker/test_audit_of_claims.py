@@ -7,7 +7,9 @@ import pytest
 
 from dsmc.checker.api import Options, check, compile_job, load
 from dsmc.checker.audit.claims import refute_claims
+from dsmc.checker.plan.requests import Auditing
 from dsmc.checker.run.incidents import STRICT
+from dsmc.checker.run.proved import PendingClaims
 from dsmc.engine.doubts import ReductionError
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
@@ -131,6 +133,17 @@ def test_claims_of_the_solver_thread_reach_the_audit(spec, monkeypatch):
     (job,) = load(spec("var n: 0..3 = 0\naction a when n < 3 { n := 3 }\ninvariant i { n != 1 }"))
     with pytest.raises(ReductionError, match="dead_steps: a random state refutes"):
         check(job, options)
+
+
+def test_a_refuted_claim_fails_every_later_audit(monkeypatch):
+    pending, request = PendingClaims(), Auditing(frozenset(), ("quorums",), 0, (), 1, False)
+    false = c.Proved(c.Always(c.Evaluates(x.FALSE)), system_of(FINITE))
+    for seed in range(2):
+        with pending.collect():
+            c.report_proved(false)
+        with pytest.raises(ReductionError, match="a random state refutes"):
+            pending.audit(request, seed)
+        monkeypatch.setattr("dsmc.checker.audit.claims._refutes", lambda *_: False)
 
 
 def test_each_query_of_the_prover_reports_what_it_proves():

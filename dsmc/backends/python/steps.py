@@ -117,12 +117,12 @@ class Steps:
         head = ["def expand(s, out, err):", "    a = out.append", f"    {self.unpack('s')}"]
         return [*apart, *head, *lines, "    return work, own"]
 
-    def apart(self, name: str, action: Action) -> list[str]:
+    def apart(self, name: str, action: Action, *, unroll: bool = True) -> list[str]:
         """A function of this name that appends the successors by one action."""
         head = [f"def {name}(s, out, err):", "    a = out.append"]
-        return [*head, f"    {self.unpack('s')}", *self._inline(action)]
+        return [*head, f"    {self.unpack('s')}", *self._inline(action, unroll=unroll)]
 
-    def _inline(self, action: Action) -> list[str]:
+    def _inline(self, action: Action, *, unroll: bool = True) -> list[str]:
         w = self._statements(action.body)
         if w.logs:
             w.line("evs = []")
@@ -131,7 +131,7 @@ class Steps:
             self._failed(w, "err")
             w.line(f"a({self._result(w)})")
 
-        for instance in instances(action):
+        for instance in instances(action) if unroll else [action]:
             self._instance(w, instance, end)
         if _certain(action) or not w.lines:  # no lines: for no parameters is it possible
             return w.lines
@@ -188,9 +188,10 @@ class Steps:
 
     # ------------------------------------------------------------ the steps of each action
 
-    def by_action(self) -> list[str]:
+    def by_action(self, *, unroll: bool) -> list[str]:
         """For each action a function that appends the successors by it."""
-        steps = [self.apart(f"action_{n}", a) for n, a in enumerate(self._system.actions)]
+        actions = enumerate(self._system.actions)
+        steps = [self.apart(f"action_{n}", action, unroll=unroll) for n, action in actions]
         return self._table("actions", "action", steps)
 
     def owing(self) -> list[str]:

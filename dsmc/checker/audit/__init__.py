@@ -1,8 +1,17 @@
 """The audit of a verdict that rests on reductions or on the SMT encoding.
 
-It takes seeded random runs of the original system in the reference engine. No run may decide a property
-that is claimed to have no such run, and the encoding of a proof must admit the steps. Its effort is
-counted, never timed, so the same check always gets the same audit. Passing it proves nothing.
+It consists of seeded random tests. Its `effort` is counted, never timed, so the same check always gets the
+same audit. Passing it proves nothing.
+
+* `reductions` divides the applied reductions into `stages`, and tests each whether or not a violation is
+  near. Most stages must follow runs of their source (`following`, `endings`) from random states (`starts`).
+  Symmetry and stubborn sets must commute with the steps (`commuting`). These tests run generated code one
+  action at a time (`stepping`, `cells`).
+* `claims` interprets what a solver has proved in a random state (`trial`), which it adjusts until the
+  premises hold (`steering`). `laws` evaluates proved laws.
+* `audit_system` takes random `runs` of the original system. None may decide a property that is claimed to
+  have no such run, and the `encoding` of a proof must admit their steps. `values` narrows choices that are
+  too large for these runs.
 """
 
 from __future__ import annotations

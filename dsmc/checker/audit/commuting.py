@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import itertools
-from collections.abc import Iterable
+from collections.abc import Collection
 from random import Random
 
 from dsmc.backends.python.forms import make_permuter
@@ -54,16 +54,11 @@ class Permuter:
 
         other = permute(state)
         (successors, decided), (others, also_decided) = map(self._expand, (state, other))
-        if (
-            stepper.error in decided | also_decided
-        ):  # the order of names decides what came before it
-            return False
+        if stepper.error in decided | also_decided:
+            return False  # the order of names decides which steps precede the error
         if differing := sorted(decided ^ also_decided):
             raise MismatchError(f"a permutation changes the verdict of a state on `{differing[0]}`")
-        if (self._facts(state), stepper.is_within(state)) != (
-            self._facts(other),
-            stepper.is_within(other),
-        ):
+        if any(observe(state) != observe(other) for observe in (self._facts, stepper.is_within)):
             raise MismatchError("a permutation changes the truth of a condition")
         for successor in random.sample(list(successors), min(len(successors), _OUTSIDE)):
             if permute(successor) not in others:
@@ -90,7 +85,7 @@ class Commuter:
     """
 
     def __init__(
-        self, stepper: Stepper, order: Stubborn, claims: Iterable[str], random: Random
+        self, stepper: Stepper, order: Stubborn, claims: Collection[str], random: Random
     ) -> None:
         self._stepper, self._order, self._random = stepper, order, random
         self._claims = [name for name in stepper.names if name in claims]
@@ -120,9 +115,8 @@ class Commuter:
         for action in inside if run else ():
             after, failed = stepper.take(action, last)
             at_first = stepper.take(action, first)[1] if failed else failed
-            if (
-                new := failed.intersection(self._claims) - at_first
-            ) and stepper.error not in at_first:
+            new = failed.intersection(self._claims) - at_first
+            if new and stepper.error not in at_first:
                 raise MismatchError(f"a run outside a stubborn set lets a step decide `{min(new)}`")
             states = {first}
             for step in (action, *(step for step, _ in run)) if after else ():

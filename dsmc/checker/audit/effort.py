@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection
 
+from dsmc.base.limits import poll
 from dsmc.engine.growing import EnoughError
 from dsmc.ir.system import System
 
@@ -36,7 +37,8 @@ class Effort:
         self.spent = 0
 
     def spend(self, steps: int) -> None:
-        """Account for work. Raises `EnoughError` if the limit was reached before it."""
+        """Account for work, and poll the limits of the check. Raises `EnoughError` if none was left."""
+        poll()
         if self.spent >= self.limit:
             raise EnoughError
         self.spent += steps

@@ -14,7 +14,7 @@ from dsmc.checker.audit.endings import EndingFollower
 from dsmc.checker.audit.following import Follower
 from dsmc.checker.audit.stages import Stage, list_stages
 from dsmc.checker.audit.stepping import MismatchError, Stepper
-from dsmc.engine.doubts import blame
+from dsmc.engine.doubts import Doubt, DoubtKind, blame
 from dsmc.engine.growing import EnoughError
 from dsmc.ir.system import System
 from dsmc.reduce.interface import Hints, Reduced
@@ -34,6 +34,11 @@ class Tested(Frozen):
     inconclusive: int
     failure: str = ""
     suspects: tuple[str, ...] = ()
+
+    @property
+    def doubt(self) -> Doubt | None:
+        """The doubt about the suspects, if a test failed."""
+        return Doubt(DoubtKind.FAILED_AUDIT, self.suspects, self.failure) if self.failure else None
 
     def __str__(self) -> str:
         return f"{self.passed:,} tests of reductions ({self.inconclusive:,} more inconclusive)"

@@ -9,10 +9,10 @@ from typing import Any
 
 from dsmc.backends.python.machine import ByAction, PythonMachine
 from dsmc.base.frozen import replace
-from dsmc.base.limits import poll
 from dsmc.checker.audit.cells import Cells
 from dsmc.checker.audit.effort import Effort
 from dsmc.engine.growing import LOOK, EnoughError, Growing, some_of
+from dsmc.engine.judge import is_within
 from dsmc.engine.machine import State
 from dsmc.ir import system as y
 from dsmc.ir import types as t
@@ -59,7 +59,7 @@ class Stepper:
     @functools.cached_property
     def _actions(self) -> list[ByAction]:
         if new := tuple(action for action in self.system.actions if action not in self._compiled):
-            compiled = PythonMachine(replace(self.system, actions=new)).apart()
+            compiled = PythonMachine(replace(self.system, actions=new)).apart(unroll=False)
             self._compiled.update(zip(new, compiled, strict=True))
         return [self._compiled[action] for action in self.system.actions]
 
@@ -92,11 +92,10 @@ class Stepper:
 
     def is_within(self, state: State) -> bool:
         """Whether a search would expand a state."""
-        return self.machine.is_within is None or self.machine.is_within(state)
+        return is_within(self.machine, state)
 
     def take(self, action: int, state: State) -> tuple[tuple[State, ...], frozenset[str]]:
         """Return the successors by an action, and the properties that its steps decide."""
-        poll()
         found, decided = self._found, list[int]()
         found.clear()
         self._actions[action](state, found, decided)

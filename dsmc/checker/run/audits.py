@@ -9,6 +9,9 @@ from dsmc.checker.plan.requests import Auditing
 from dsmc.checker.run.proved import PendingClaims
 from dsmc.engine.doubts import Doubt, DoubtKind, blame
 
+#: Runs of the original rarely come near a violation, so their steps are divided by this.
+_RUNS_DIVISOR = 8
+
 
 def run_audit(
     machine: PythonMachine, request: Auditing, claims: PendingClaims, seed: int
@@ -26,7 +29,7 @@ def run_audit(
     extra = scale_extra_effort(machine.system, request.switches) if request.is_escalated else 0
     tested = audit_reductions(request.parts, steps + extra, seed)
     with blame(*request.switches):
-        audit = audit_system(machine, request.claims, steps // 8, seed=seed)
+        audit = audit_system(machine, request.claims, steps // _RUNS_DIVISOR, seed=seed)
     found = skip_search().add(record_runs(audit.runs))
     if not (failure := audit.failure or tested.failure):
         done = filter(None, (str(tested), f"{audit.steps:,} random steps", solved))

@@ -9,7 +9,7 @@ from dsmc.engine.doubts import Doubt, DoubtKind, ReductionError, blame, get_susp
 
 if TYPE_CHECKING:
     from dsmc.checker.plan.requests import Auditing
-    from dsmc.smt.claims import Proved
+    from dsmc.smt.claims import Claim, Proved
 
 
 class PendingClaims:
@@ -17,6 +17,8 @@ class PendingClaims:
 
     def __init__(self) -> None:
         self._entries: dict[int, tuple[Proved, tuple[str, ...]]] = {}
+        #: The prover's cache may repeat a refuted claim, and other random states might not refute it.
+        self._refuted: list[Claim] = []
 
     def collect(self) -> AbstractContextManager[None]:
         """Enter the claims that this thread proves within a block."""
@@ -34,13 +36,18 @@ class PendingClaims:
             return ""
         from dsmc.checker.audit.claims import describe_claim, refute_claims, scale_work
 
-        work = scale_work(len(entries), request.transitions) * request.length
-        with blame(*request.switches):
-            tested = refute_claims([proved for proved, _ in entries], work, seed)
-        if tested.refuted is None:
-            self._entries.clear()
-            return f"{len(entries):,} solver claims in {tested.trials:,} trials"
-        proved, suspects = entries[tested.refuted]
+        refuted = next(
+            (n for n, (one, _) in enumerate(entries) if one.claim in self._refuted), None
+        )
+        if refuted is None:
+            work = scale_work(len(entries), request.transitions) * request.length
+            with blame(*request.switches):
+                tested = refute_claims([proved for proved, _ in entries], work, seed)
+            if (refuted := tested.refuted) is None:
+                self._entries.clear()
+                return f"{len(entries):,} solver claims in {tested.trials:,} trials"
+        proved, suspects = entries[refuted]
+        self._refuted.append(proved.claim)
         self._entries = {key: one for key, one in self._entries.items() if one[1] != suspects}
         detail = f"a random state refutes what the solver proved {describe_claim(proved.claim)}"
         raise ReductionError(Doubt(DoubtKind.FAILED_AUDIT, suspects or request.switches, detail))

@@ -9,7 +9,7 @@ from dsmc.checker.plan.unordered import LABEL, PRESERVED
 from dsmc.checker.results import LogEntry
 from dsmc.checker.run.incidents import warn
 from dsmc.checker.run.runner import Runner
-from dsmc.engine.doubts import Doubt, DoubtKind, ReductionError
+from dsmc.engine.doubts import ReductionError
 from dsmc.engine.stop import stop_of
 from dsmc.frontend.lower import lower
 from dsmc.ir import system as y
@@ -26,14 +26,9 @@ def audit_unordered(runner: Runner, length: int, source: y.System, program: Prog
     proves = list_names(prop for prop in source.properties if isinstance(prop, PRESERVED))
     record = Applied(("quorums",), source, ByEvents(), proves, exact=none, shortest=none)
     try:
-        tested = audit_reductions(
-            [Reduced(lower(program), (record,))], length * scale_effort(source)
-        )
-        doubt = (
-            Doubt(DoubtKind.FAILED_AUDIT, tested.suspects, tested.failure)
-            if tested.failure
-            else None
-        )
+        part = Reduced(lower(program), (record,))
+        tested = audit_reductions([part], length * scale_effort(source))
+        doubt = tested.doubt
     except ReductionError as error:
         doubt = error.doubt
     except (KeyboardInterrupt, MemoryError) as error:

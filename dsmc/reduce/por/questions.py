@@ -80,7 +80,7 @@ class Questions:
     def always(self, condition: x.Expr, live: Sequence[int]) -> int:
         """Is a condition true from the beginning on, and no step ends that (1, else 0)?"""
         may_begin_false = self._relations.first(x.negation(condition))
-        return int(not may_begin_false and not self._relations.changes(condition, False, live))
+        return int(not may_begin_false and not self._relations.falsifies(condition, live))
 
     def dependent(self, number: int, live: Sequence[int]) -> int:
         """The steps that one depends on."""
