@@ -4,6 +4,9 @@ import re
 
 import pytest
 
+from dsmc import Options, check, load
+from dsmc.backends.c.search.driver import LostError
+from dsmc.backends.c.search.told import Told
 from dsmc.base.frozen import replace
 from dsmc.checker.coverage.vacuity import Probed
 from dsmc.checker.ledger import (
@@ -19,8 +22,9 @@ from dsmc.checker.ledger import (
 )
 from dsmc.checker.results import Result
 from dsmc.engine.outcome import Explored, Run, Statistics, Verdict
+from dsmc.engine.stop import NO_TRACE
 from dsmc.reduce.interface import Applied, Identity, Reduced
-from tests.support.common import ROOT, system_of
+from tests.support.common import ROOT, system_of, words
 
 SYSTEM = system_of("var x: bool\naction flip { x := not x }\ninvariant a { x }\nreachable b { x }")
 NAMES = dict(enumerate(prop.name for prop in SYSTEM.properties))
@@ -123,3 +127,28 @@ def test_only_the_ledger_and_its_stored_form_make_proofs():
     sources = (ROOT / "dsmc/checker").rglob("*.py")
     makers = {path.name for path in sources if re.search(r"\bProved\(", path.read_text())}
     assert makers == {"ledger.py", "findings.py"}
+
+
+@pytest.mark.parametrize("stop", [KeyboardInterrupt, MemoryError])
+def test_a_violation_whose_trace_is_lost_does_not_become_a_proof(spec, monkeypatch, stop):
+    """The Python engine searches again for a trace that the C engine cannot reconstruct."""
+
+    def fail_with(error):
+        def fail(*_):
+            raise error
+
+        return fail
+
+    (job,) = load(
+        spec("""var n: 0..3 = 0
+        action up when n < 3 { n += 1 }
+        invariant small { n < 2 }
+        invariant tame { n * n != 7 }""")
+    )
+    options = Options(engine="c", compiler="tcc", threads=1, handler_coverage=False)
+    monkeypatch.setattr(Told, "run", fail_with(LostError))
+    assert words(check(job, options)) == {"small": "violated", "tame": "holds"}
+    monkeypatch.setattr("dsmc.engine.search.poll", fail_with(stop))
+    report = check(job, options)
+    assert report.result("small").verdict is Verdict.UNKNOWN
+    assert NO_TRACE in report.notes

@@ -85,7 +85,8 @@ class Result:
                         found[prop] = NOT_TOLD if prop in untold else self._told.run(prop, *how)
                     except LostError:
                         lost.add(prop)
-                return found | self._told.found_again(frozenset(lost)), ""
+                again, stopped = self._told.found_again(frozenset(lost))
+                return found | again, stopped
         except (KeyboardInterrupt, MemoryError) as error:
             return found, stop_of(error)
 

@@ -67,10 +67,13 @@ class Told:
             return Run(tuple(path), in_step=True, target=target)
         raise LostError  # what another state's step did before it failed
 
-    def found_again(self, lost: frozenset[int]) -> dict[int, Run]:
-        """The runs that the reference finds to what was decided where names are not alike."""
+    def found_again(self, lost: frozenset[int]) -> tuple[dict[int, Run], str]:
+        """Search in Python for the runs that could not be reconstructed. Also return what stopped that
+        search, if anything: a run that it misses then may still exist.
+        """
         if not lost:
-            return {}
+            return {}, ""
         canonical = forms(self._machine, self.symmetric)
         found = explore(self._machine, lost, canonical=canonical)
-        return {prop: run for prop, run in found.decided.items() if prop in lost}
+        runs = {prop: run for prop, run in found.decided.items() if prop in lost}
+        return runs, found.statistics.stopped
