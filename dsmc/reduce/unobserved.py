@@ -198,7 +198,7 @@ class _Crash:
 
     def _list_usual_tests(self) -> list[x.Expr]:
         """The guard of a fault without a `when` condition."""
-        budgets = map(self._network.system.variable, self._budgets)
+        budgets = (v for v in self._network.system.variables if v.name in self._budgets)
         return [*(apply(Op.GT, read(v), x.number(0)) for v in budgets), read(self._up, self._node)]
 
     def _preserves(self, prop: y.Property) -> bool:

@@ -95,10 +95,9 @@ class Induction:
             return set()
         read = reading(model)
         failing = {claim for claim, truth in bad.items() if read(truth)}
-        for claim in failing:
-            if isinstance(claim, int):
-                few = self._solver.small(sc.both((wanted, bad[claim])), assumed, self._few())
-                refuted[claim] = self._found(few or model, move, claim)
+        for claim in sorted(claim for claim in failing if isinstance(claim, int)):
+            few = self._solver.small(sc.both((wanted, bad[claim])), assumed, self._few())
+            refuted[claim] = self._found(few or model, move, claim)
         return failing
 
     def _few(self) -> Truth:

@@ -19,6 +19,16 @@ when p < q and p < r and p < u and p < v
  and q == x + 1 and r == x + 2 and u == x + 3 and v == 9 - x { x := p }
 invariant small { x < 9 }
 """
+#: One constant breaks the symmetry of several roles.
+ROLES = """spec roles
+role A[3] {}
+role B[3] {}
+role C[3] {}
+role D[3] {}
+var chosen: (A, B, C, D)
+action move(a in A) { chosen := (a, B.2, C.2, D.2) }
+invariant apart { chosen != (A.2, B.3, C.2, D.3) }
+"""
 
 
 def printed(seed: str, files: list[str]) -> str:
@@ -37,3 +47,13 @@ def test_same_text_whatever_the_order_of_sets(tmp_path: Path) -> None:
     spec.write_text(MANY)
     files = [str(spec), *map(str, MODELS[::4])]
     assert printed("1", files) == printed("2", files)
+
+
+@pytest.mark.slow
+def test_same_reduced_system_whatever_the_order_of_sets(tmp_path: Path) -> None:
+    spec = tmp_path / "roles.dsm"
+    spec.write_text(ROLES)
+    arguments = ["--reduced", str(spec), str(ROOT / "specs" / "full_raft.dsm")]
+    first = printed("1", arguments)
+    assert "dead messages discarded" in first
+    assert first == printed("2", arguments)

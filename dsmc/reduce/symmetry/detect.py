@@ -144,12 +144,16 @@ class _Asked:
         self.pinned = dict.fromkeys(self.candidates, 0)
         self._around = NOWHERE  # the nearest place for what the tool made
 
+    def _list_candidates(self, types: Iterable[Named]) -> list[Named]:
+        """Sorted, so that the order of the reasons is the same in every process."""
+        return sorted(self.candidates.intersection(types), key=lambda of: of.name)
+
     def _blame(
         self, types: Iterable[Named], text: str, span: Span, by: x.Lit | None = None
     ) -> None:
         """A constant pins the values up to the last that it names. Anything else pins all."""
         span = span if span.source.name else self._around
-        for of in filter(self.candidates.__contains__, types):
+        for of in self._list_candidates(types):
             self.reasons.append(Reason(of, text, span))
             enough = (n for n in range(of.size) if by and is_fixed(by.type, by.value, of, n))
             self.pinned[of] = max(self.pinned[of], next(enough, of.size))
@@ -190,7 +194,7 @@ class _Asked:
         """A permutation of the mapped values must be a symmetry of the abstract spec too."""
         inner = _Asked(refines.abstract)
         inner.everything()
-        for of in self.candidates.intersection(observed):
+        for of in self._list_candidates(observed):
             twins = {of, *(role for role, to in refines.roles if to == of)}
             for reason in (reason for reason in inner.reasons if reason.type in twins):
                 self.reasons.append(replace(reason, type=of))
@@ -261,7 +265,7 @@ class _Asked:
         """`tolerant`: it is the same whether the expression is false or has no value."""
         match e:
             case x.Lit(value, of):
-                for names in names_in(of) & self.candidates:
+                for names in self._list_candidates(names_in(of)):
                     if not is_fixed(of, value, names):
                         self._blame(
                             {names}, f"`{_show_named(of, value, names)}` is named", e.span, e
