@@ -11,7 +11,7 @@
 
 extern const model dsmc_model;
 
-search *dsmc_open(const model *m, u32 threads, const u64 *wanted, u64 most_states, u64 growing, u32 hashed);
+search *dsmc_open(const model *m, u32 threads, const u64 *wanted, u64 most_states, u32 hashed);
 int dsmc_begin(search *s);
 int dsmc_run(search *s, double seconds);
 void dsmc_close(search *s);
@@ -75,7 +75,7 @@ static search *taken_over(search *from, u32 threads, const u64 *wanted, u32 *lev
 {
 	extent m;
 	u64 *had[3], *has[3];
-	search *s = must(dsmc_open(from->m, threads, wanted, ~0ull, ~0ull, 0));
+	search *s = must(dsmc_open(from->m, threads, wanted, ~0ull, 0));
 	dsmc_mark(from, &m);
 	if (!dsmc_arrays(from, &m, &had[0], &had[1], &had[2])
 	    || !dsmc_arrays(s, &m, &has[0], &has[1], &has[2]))
@@ -165,11 +165,11 @@ int main(int count, char **args)
 	for (int i = 3; i < count; i++)
 		wanted[atoi(args[i]) / 64] |= 1ull << atoi(args[i]) % 64;
 	int exact = !strcmp(manner, "exact");
-	search *s = must(dsmc_open(&dsmc_model, threads, wanted, exact ? 200 : ~0ull, ~0ull, !exact));
+	search *s = must(dsmc_open(&dsmc_model, threads, wanted, exact ? 200 : ~0ull, !exact));
 	int event = dsmc_begin(s);
 	if (!s->level_at.count) { /* it has ended among the initial states */
 		dsmc_close(s);
-		s = must(dsmc_open(&dsmc_model, threads, wanted, ~0ull, ~0ull, !exact));
+		s = must(dsmc_open(&dsmc_model, threads, wanted, ~0ull, !exact));
 		event = dsmc_begin(s);
 	}
 	if (!strcmp(manner, "depth") && !dsmc_first_dive(s))
