@@ -12,16 +12,18 @@ from dsmc.base.frozen import Node
 from dsmc.base.source import NOWHERE, Source, Span
 
 TOO_LARGE = "D419"
+#: Lowering gets this many budgets: crashes and `enabled` copy ordinary steps many times.
+LOWERING_FACTOR = 4
 _HELP = "look for a huge range or count, or for definitions that each use the previous one twice"
 
 
 @contextmanager
-def limit_size(phase: str, sources: Iterable[Source]) -> Iterator[None]:
+def limit_size(phase: str, sources: Iterable[Source], factor: int = 1) -> Iterator[None]:
     """Raise `Mistakes` if the block exceeds the budget. A phase within another shares its budget."""
     if budget.is_counting():
         yield
         return
-    steps = budget.find_budget(sum(len(source.text) for source in set(sources)))
+    steps = factor * budget.find_budget(sum(len(source.text) for source in set(sources)))
     try:
         with budget.count_steps(steps):
             yield

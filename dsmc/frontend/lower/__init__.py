@@ -39,7 +39,7 @@ from dsmc.frontend.lower.scratch import scratch
 from dsmc.frontend.lower.signatures import signatures
 from dsmc.frontend.lower.simplify import simplified
 from dsmc.frontend.lower.timers import timers
-from dsmc.frontend.sizes import limit_size
+from dsmc.frontend.sizes import LOWERING_FACTOR, limit_size
 from dsmc.ir import stmt as s
 from dsmc.ir.protocol import Program
 from dsmc.ir.system import Assertion, NoError, Property, System, order_actions
@@ -58,7 +58,7 @@ PASSES: tuple[Pass, ...] = (
 @refusing_deep_nesting()
 def lower(program: Program, passes: tuple[Pass, ...] | None = None) -> System:
     """The system of a checked spec: variables, actions and properties, nothing else. Raises `Mistakes`."""
-    with limit_size("lowering it", _list_sources(program)):
+    with limit_size("lowering it", _list_sources(program), LOWERING_FACTOR):
         return _system(functools.reduce(run_pass, passes or PASSES, program))
 
 
