@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import functools
 import importlib
 import sys
 from collections.abc import Callable
@@ -303,6 +304,18 @@ class AliasImporter:
                 sys.modules.setdefault(f"{name}.{child}", loaded)
         if any(f"dsmc.{old}".startswith(f"{name}.") for old in MOVED):
             vars(module).setdefault("__path__", [])  # a package that became a plain module
+            vars(module).setdefault(
+                "__getattr__", functools.partial(_import_child, module.__name__)
+            )
+
+
+def _import_child(package: str, child: str) -> ModuleType:
+    """Serve `from OLD import child`, for which Python looks below the package's current name."""
+    for old, home in MOVED.items():
+        parent, _, last = f"dsmc.{old}".rpartition(".")
+        if last == child and resolve(parent) == package:
+            return importlib.import_module(f"dsmc.{home}")
+    raise AttributeError(f"module {package!r} has no attribute {child!r}")
 
 
 def forward(module: str, home: str, *names: str, **others: str) -> Callable[[str], object]:

@@ -7,6 +7,8 @@ regenerate them with a later version.
 import importlib
 import json
 import shutil
+import subprocess
+import sys
 from collections import defaultdict
 from pathlib import Path
 
@@ -233,3 +235,11 @@ def test_no_reductions_in_python():
 def test_numbers_out_of_range_give_the_released_verdict(fields, verdict):
     (job,) = dsmc.load("forgetful_commit.dsm")
     assert dsmc.check(job, dsmc.Options(**fields)).result("agreement").verdict.value == verdict
+
+
+def test_a_moved_module_can_be_imported_from_its_moved_package():
+    program = "from dsmc.checker.explicit import runner; print(runner.__name__)"
+    done = subprocess.run(
+        [sys.executable, "-c", program], capture_output=True, text=True, check=True
+    )
+    assert done.stdout == "dsmc.checker.run.runner\n"
