@@ -13,7 +13,6 @@ from dsmc.base.frozen import Frozen, replace
 from dsmc.checker.api import Options, Report, check_program, program_of
 from dsmc.checker.results import Result
 from dsmc.checker.run.incidents import DEFECTS
-from dsmc.checker.run.reduced.ordering import TOO_LONG
 from dsmc.engine.doubts import ReductionError
 from dsmc.engine.outcome import Limits, Verdict
 from dsmc.engine.search import INTERRUPTED, Watcher, is_limit
@@ -79,7 +78,6 @@ WAYS = (
     _engine("depth first", engine="c", order="depth"),
     _engine("depth first, fingerprints", engine="c", order="depth", store="fingerprint"),
     *(_reduced(SWITCHES[switch].title, only(switch)) for switch in FLAGS.values()),
-    _reduced("partial order, Python", only("partial_order"), engine="python"),
     _reduced("all reductions", Reductions(), audit_length=_LONGEST_AUDIT),
     _reduced("all reductions, Python", Reductions(), engine="python"),
     Way("bounded model checking", Options(engine="z3"), "runs"),
@@ -215,14 +213,13 @@ def _by_formulas(job: Job, way: Way, limits: Limits, before: Sequence[Found]) ->
 
 def _limit(report: Report, way: Way) -> str:
     """Why a report does not say all: it was stopped, or the engine that was asked for is not there, or there
-    was no time for a reduction, or for a property of whole runs.
+    was no time for a property of whole runs.
     """
     engine = report.statistics.engine
     if way.options.engine != engine.name or way.options.compiler not in ("", engine.compiler):
         missing = way.options.compiler or way.options.engine
         return engine.note or report.statistics.stopped or f"{missing} did not run"
-    late = [note for note in report.notes if note.endswith(TOO_LONG)]
-    late += [result.note for result in report.results if is_limit(result.note)]
+    late = [result.note for result in report.results if is_limit(result.note)]
     return report.statistics.stopped or next(iter(late), "")
 
 

@@ -8,6 +8,7 @@ something that may have none: the range errors are those of the guard as it stan
 
 from __future__ import annotations
 
+from dsmc.backends.connectives import conjuncts
 from dsmc.backends.gathered import one_by_one
 from dsmc.backends.ranges import Range
 from dsmc.base.frozen import Node, replace
@@ -18,7 +19,6 @@ from dsmc.ir.ops import Op
 from dsmc.ir.simplify import simplify
 from dsmc.ir.system import Action, System
 from dsmc.ir.total import NO_FACTS, Facts, Functions, facts_of, take_total, total
-from dsmc.reduce.por.goals import conjuncts
 
 
 class Staged(Node):

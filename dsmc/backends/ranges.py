@@ -6,6 +6,7 @@ import functools
 import itertools
 from collections.abc import Iterator
 
+from dsmc.backends.connectives import alternatives, conjuncts
 from dsmc.backends.gathered import gathered
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
@@ -16,7 +17,6 @@ from dsmc.ir.signatures import WIDEST
 from dsmc.ir.simplify import simplify
 from dsmc.ir.system import Param
 from dsmc.ir.total import Facts, Functions, total
-from dsmc.reduce.por.goals import alternatives, conjuncts
 
 #: The same comparison with its sides exchanged.
 _TURNED = {Op.EQ: Op.EQ, Op.LT: Op.GT, Op.GT: Op.LT, Op.LE: Op.GE, Op.GE: Op.LE}

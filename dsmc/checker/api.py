@@ -15,7 +15,6 @@ from dsmc.base.frozen import replace
 from dsmc.base.interpreter import raised_limits
 from dsmc.base.limits import LimitReached, enforce, no_overtime, overtime
 from dsmc.base.phases import phase
-from dsmc.checker.cache.proofs import KeptProofs
 from dsmc.checker.cache.store import Cache
 from dsmc.checker.coverage.count import coverage
 from dsmc.checker.expectations import (
@@ -157,7 +156,7 @@ def _dispatch(
 
         with phase("lineage-driven search"):
             return lineage.check(job, options, known.add, known.begin)
-    runner = Runner(options.limits, watch, cache and KeptProofs(cache.answers))
+    runner = Runner(options.limits, watch)
     context = Check(job, options, runner, cache, announce=known.add if announces_early else None)
     program, system = _compile(job, options.properties)
     known.begin(system)

@@ -195,14 +195,16 @@ EXPLAIN_REDUCTIONS = click.option(
 )
 #: The switches by the names that `--without` takes. Each also has a hidden flag, `--no-NAME`.
 _SWITCH_NAMES = {flag.removeprefix("--no-"): switch for flag, switch in FLAGS.items()}
+_RETIRED_NAMES = {switch.replace("_", "-"): switch for switch in RETIRED}
 _ALIASES = {"--no-late": ("--no-loss-as-delay",)}
 
 
 def _parse_switches(_: click.Context, __: click.Parameter, lists: Sequence[str]) -> set[str]:
     names = [name.strip().replace("_", "-") for text in lists for name in text.split(",")]
-    if unknown := [name for name in names if name not in _SWITCH_NAMES]:
+    known = _SWITCH_NAMES | _RETIRED_NAMES
+    if unknown := [name for name in names if name not in known]:
         raise click.BadParameter(f"{unknown[0]!r} is not one of {', '.join(_SWITCH_NAMES)}")
-    return {_SWITCH_NAMES[name] for name in names}
+    return {known[name] for name in names}
 
 
 def reductions(command: Callable[..., Any]) -> Callable[..., Any]:
@@ -233,7 +235,7 @@ def reductions(command: Callable[..., Any]) -> Callable[..., Any]:
         return command(reductions=at_once(used) if always_reduce else used, **rest)
 
     found: Callable[..., Any] = with_reductions
-    for flag in (*FLAGS, *(f"--no-{name.replace('_', '-')}" for name in RETIRED)):
+    for flag in (*FLAGS, *(f"--no-{name}" for name in _RETIRED_NAMES)):
         found = click.option(flag, *_ALIASES.get(flag, ()), is_flag=True, hidden=True)(found)
     return found
 

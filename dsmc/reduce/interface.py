@@ -19,7 +19,6 @@ from dsmc.engine.outcome import ReductionList
 from dsmc.ir import expr as x
 from dsmc.ir import system as y
 from dsmc.reduce.plan import SWITCHES, Reductions
-from dsmc.reduce.por.stubborn import Stubborn
 from dsmc.reduce.protocol.result import Rewriting
 from dsmc.reduce.symmetry.permute import Symmetric
 
@@ -120,8 +119,6 @@ class Fallback(Frozen):
     note: str = ""
 
 
-#: What a failing step would still have done depends on the order of names and steps.
-KEEP_ORDER = Fallback(DoubtKind.RANGE_ERROR, 1, Disable(("symmetry", "partial_order")))
 #: Hidden steps can close a cycle. Symmetry adds no runs, so it is the last to go.
 SYMMETRY_ALONE = Fallback(
     DoubtKind.SPURIOUS_RUN, 2, Disable(("dead_messages", "slices", "dead_values"))
@@ -162,18 +159,10 @@ class Applied(Frozen):
         return any(fallback.on is kind for fallback in self.fallbacks)
 
 
-class Led(Frozen):
-    """The stubborn sets that guide a search, and the share of the steps that they retain in a sample."""
-
-    order: Stubborn
-    share: float
-
-
 class Hints(Frozen):
     """What an engine needs besides the reduced system."""
 
     symmetric: tuple[Symmetric, ...] = ()
-    led: Led | None = None
     #: Whether a step that changes nothing can stand for one that changes the original's state.
     hides_changes: bool = False
     #: The fairness constraints that the delivery of a discarded message could satisfy.
@@ -235,11 +224,6 @@ class Reduced(Frozen):
         """Undo saturation, which is the last reduction."""
         hints = replace(self.hints, facts=frozenset())
         return Reduced(self.applied[-1].source, self.applied[:-1], hints)
-
-    def without_order(self) -> Reduced:
-        """Undo partial-order reduction."""
-        kept = (r for r in self.applied if "partial_order" not in r.switches)
-        return Reduced(self.system, tuple(kept), replace(self.hints, led=None))
 
 
 def list_switches(records: Iterable[Applied]) -> tuple[str, ...]:

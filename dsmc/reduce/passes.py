@@ -1,7 +1,7 @@
 """The static reductions in the order in which they apply, each with its claims (see `interface`).
 
 The passes that rewrite a protocol are defined in `protocol.passes`. Analyses that only some systems need
-are imported when they run. Partial-order reduction comes last, in `checker.run.reduced.ordering`.
+are imported when they run.
 """
 
 from __future__ import annotations
@@ -21,7 +21,6 @@ from dsmc.ir.faults import BYZANTINE
 from dsmc.ir.labels import label_variable
 from dsmc.ir.simplify import simplify_block
 from dsmc.reduce.interface import (
-    KEEP_ORDER,
     SYMMETRY_ALONE,
     Applied,
     ByEvents,
@@ -298,7 +297,8 @@ def _permute(part: Reduced, system: y.System, group: tuple[Symmetric, ...]) -> R
         proves=every,
         exact=every,
         shortest=every,
-        fallbacks=(KEEP_ORDER,),
+        # What a failing step would still have done depends on the order of names.
+        fallbacks=(Fallback(DoubtKind.RANGE_ERROR, 1, Disable(("symmetry",))),),
     )
     return part.add(record, system, symmetric=group)
 

@@ -14,10 +14,6 @@ from dsmc.base.frozen import Frozen, replace
 
 #: Smaller spaces are searched as they are: in C that takes less time than to look for reductions.
 AFTER = 50_000
-#: In C, this many states take less time than the solver's analysis.
-PATIENCE = 1_000_000
-#: Selecting a stubborn set takes time. It pays if it retains at most this share of the steps.
-PAYS = 0.6
 #: Proving that steps can be sorted by round takes seconds. It pays for a search of this much work.
 SORTING = 4.0
 #: Saturation takes as long and may prove nothing. It also waits for a search of this many states.
@@ -29,16 +25,15 @@ _THIRD = _SECOND | {"quiescence", "subsystems"}
 #: For each release, the switches that together turned off all of its reductions.
 _RELEASED = (_FIRST | {"schedules"}, _SECOND, _THIRD)
 #: The switches of reductions that no longer exist. Their flags are still accepted.
-RETIRED = ("schedules", "dead_steps")
+RETIRED = ("schedules", "dead_steps", "partial_order")
 
 
 class Reductions(Frozen):
     """Which reductions may be used (see `SWITCHES`), and when.
 
-    They start `after` this many states of the unreduced system, and those that need a solver after
-    `patience` states more. `pays`, `sorting` and `saturating` are the thresholds of those names.
-    `led`, `schedules` and `chosen` are accepted for compatibility. So is `dead_steps`, which only sets
-    the default of `nonblocking`.
+    They start `after` this many states of the unreduced system. `sorting` and `saturating` are the
+    thresholds of those names. `partial_order`, `schedules`, `led`, `patience`, `pays` and `chosen` are
+    accepted for compatibility. So is `dead_steps`, which only sets the default of `nonblocking`.
     Turning off all the reductions of a release also turns off the newer ones that are not named.
     """
 
@@ -51,8 +46,8 @@ class Reductions(Frozen):
     dead_steps: bool = True
     led: bool = False
     after: int = AFTER
-    patience: int = PATIENCE
-    pays: float = PAYS
+    patience: int = 1_000_000
+    pays: float = 0.6
     chosen: float = 0.8
     dead_messages: bool = True
     quorums: bool = True
@@ -125,8 +120,6 @@ class Check(enum.Enum):
     SIMULATION = enum.auto()
     #: Permutations must commute with the steps and preserve the properties.
     PERMUTATIONS = enum.auto()
-    #: The steps of a stubborn set must commute with the runs outside it.
-    STUBBORN_SETS = enum.auto()
 
 
 class Switch(Frozen):
@@ -197,9 +190,6 @@ SWITCHES = {
         Check.BUSY_RUNS,
         "Do not merge invisible local steps or deliver notifications at once.",
     ),
-    "partial_order": Switch(
-        "partial order", Check.STUBBORN_SETS, "Disable partial-order reduction."
-    ),
     "late": Switch(
         "loss as delay",
         Check.RUNS,
@@ -219,7 +209,7 @@ SWITCHES = {
 }
 #: The switches that have a flag, by that flag.
 FLAGS = {f"--no-{name.replace('_', '-')}": name for name, row in SWITCHES.items() if row.help}
-NO_REDUCTIONS = Reductions().without(FLAGS.values())
+NO_REDUCTIONS = Reductions().without((*FLAGS.values(), "partial_order"))
 
 
 def only(*switches: str) -> Reductions:
@@ -230,4 +220,4 @@ def only(*switches: str) -> Reductions:
 
 def at_once(reductions: Reductions) -> Reductions:
     """Apply the reductions from the first state on, whatever they cost."""
-    return replace(reductions, after=0, patience=0, pays=1.0, sorting=0.0, saturating=0)
+    return replace(reductions, after=0, sorting=0.0, saturating=0)

@@ -37,7 +37,6 @@ from dsmc.ir import types as t
 from dsmc.ir.ops import RangeError
 from dsmc.ir.system import Action, Fairness, NoError, System
 from dsmc.ir.types import Type, Value
-from dsmc.reduce.por.stubborn import Stubborn
 
 #: What is owed: the name of what is owed together, and the values of the keys.
 Owed: TypeAlias = tuple[Any, ...]
@@ -101,12 +100,7 @@ def _of_run(name: str) -> Any:
 
 
 class PythonMachine:
-    """Runs the generated source, each half of it once it is needed: a run is told without a search.
-
-    Where there is an `order`, only the steps are taken that it chooses.
-    """
-
-    order: Stubborn | None = None
+    """Runs the generated source, each half of it once it is needed: a run is told without a search."""
 
     expand = _of_run("expand")
     state_deciders = _of_run("state_deciders")

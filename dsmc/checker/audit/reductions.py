@@ -8,11 +8,11 @@ from contextlib import suppress
 from random import Random
 
 from dsmc.base.frozen import Frozen
-from dsmc.checker.audit.commuting import Commuter, Permuter
 from dsmc.checker.audit.covering import Coverer
 from dsmc.checker.audit.effort import Effort
 from dsmc.checker.audit.endings import EndingFollower
 from dsmc.checker.audit.following import Follower
+from dsmc.checker.audit.permuting import Permuter
 from dsmc.checker.audit.stages import Stage, list_stages
 from dsmc.checker.audit.stepping import MismatchError, Stepper
 from dsmc.engine.doubts import Doubt, DoubtKind, blame
@@ -83,10 +83,6 @@ def _make_test(
 ) -> Callable[[], bool]:
     if stage.check is Check.PERMUTATIONS:
         return Permuter(get_stepper(stage.target), hints.symmetric, random).test
-    if stage.check is Check.STUBBORN_SETS:
-        assert hints.led is not None
-        order = hints.led.order
-        return Commuter(get_stepper(order.system), order, stage.records[0].proves, random).test
     if stage.check is Check.SIMULATION:
         source, target = get_stepper(stage.source), get_stepper(stage.target)
         return Coverer(stage, source, target, hints.facts, random).test

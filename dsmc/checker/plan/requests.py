@@ -58,7 +58,6 @@ class Reason(enum.Enum):
     INITIAL = "first attempt"
     COMPILED = "too large for Python"
     STATIC_REDUCTIONS = "static reductions"
-    SOLVER_REDUCTIONS = "solver-based reductions"
     SATURATION = "saturation"
     SHORTEST_TRACE = "shortest trace"
     RANGE_ERROR = "confirm a range error"
@@ -79,14 +78,13 @@ class Budget(Frozen):
 
 
 class Preparation(Frozen):
-    """Compute reduced systems: the static reductions, or further ones on top of `parts`."""
+    """Compute reduced systems: the static reductions, or saturation on top of `parts`."""
 
     reason: Reason
     properties: frozenset[int]
     reductions: Reductions
     parts: tuple[Reduced, ...] = ()
     false_alarms: tuple[str, ...] = ()
-    #: Pause the solver once it has done this much work in all. The same request resumes it.
     #: The static reductions get this much work for the questions that have not been answered yet.
     work: float | None = None
 
@@ -95,7 +93,6 @@ class Prepared(Frozen):
     """The result of a `Preparation`: a system that decides its properties, or none."""
 
     parts: tuple[Reduced, ...]
-    notes: tuple[str, ...] = ()
     stopped: str = ""
     #: The defect that ended the preparation, if any.
     doubts: tuple[Doubt, ...] = ()

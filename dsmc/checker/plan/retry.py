@@ -42,9 +42,7 @@ def retry(
         for doubt in doubts:
             if doubt.kind.is_defect:
                 yield Incident(doubt)
-        # A search that is led towards its properties can end although the system is infinite.
-        is_led = any(part.hints.led for part in last.parts)
-        if growth and last.found.statistics.complete and not doubts and not is_led:
+        if growth and last.found.statistics.complete and not doubts:
             yield Incident(growth)  # only now is it known that the reduction caused it
         weaker = replace(query, reason=None)
         for doubt in doubts:

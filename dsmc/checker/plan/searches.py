@@ -4,8 +4,8 @@ The plan is pure. It yields requests, receives their results and returns their c
 reads no clock and runs nothing, so the same log always leads to the same next request.
 
 Small state spaces are searched unreduced, so their counts are those of the system. The thresholds
-that a user can set are `Reductions.after` and `Reductions.patience`; the others are below and in
-`supervisors`. A reduced search that leaves a doubt is repeated by `retry`.
+that a user can set are fields of `Reductions`; the others are below and in `supervisors`.
+A reduced search that leaves a doubt is repeated by `retry`.
 """
 
 from __future__ import annotations
@@ -35,7 +35,6 @@ from dsmc.checker.plan.supervisors import (
     SHORTEN_WORK,
     BugHunter,
     Deadline,
-    OrderFinder,
     Reanalyser,
     SaturationFinder,
     SlowProperties,
@@ -45,7 +44,7 @@ from dsmc.engine.doubts import Doubt, DoubtKind
 from dsmc.engine.pumps import ENOUGH
 from dsmc.engine.search import FIRST_FOUND, is_over
 from dsmc.engine.stop import Cause
-from dsmc.reduce.interface import Expand, Reduced
+from dsmc.reduce.interface import Reduced
 
 #: The Python engine visits this many states in the time it takes to generate and compile C.
 PYTHON_STATES = 3_000
@@ -162,10 +161,7 @@ def _check_safety(query: Query) -> Plan:
     exact = replace(last, config=query.config, reductions=reductions, reason=None)
     found = yield from _shorten(replace(exact, wanted=long & query.shortest), found)
     quick = replace(
-        exact,
-        wanted=long - query.shortest - slow.found,
-        reductions=reductions.without(("partial_order",)),
-        supervisors=(Deadline(SHORTEN_WORK),),
+        exact, wanted=long - query.shortest - slow.found, supervisors=(Deadline(SHORTEN_WORK),)
     )
     return (yield from _shorten(quick, found))
 
@@ -223,7 +219,6 @@ class _Escalation:
         self._config = query.config
         #: The searches so far, without their proofs: only the last search is audited.
         self._stages: list[Outcome] = []
-        self._notes: list[str] = []
         self._parts: tuple[Reduced, ...] = ()
         #: The defects of the attempts that were given up.
         self._defects: list[Doubt] = []
@@ -242,16 +237,17 @@ class _Escalation:
         settled = _list_settled(query, static.parts)
         assumed = _get_numbers(query, {name for part in static.parts for name in part.assumes})
         self._open = self._open - settled | assumed
+        notes = []
         if query.false_alarms and not uses_switch("monitors", static.parts):
-            self._notes.append(_FULL_HISTORIES)
+            notes.append(_FULL_HISTORIES)
         if not static.parts or (settled and self._open <= query.limits.aside):
             last = _end_early(static)
         else:
             last = (yield from self._saturate_if_large(request, static)).doubt(*self._defects)
         proofs = record_static_proofs(static.parts, query.names, last.ledger).select(settled)
         if proofs.entries:
-            self._notes.append(_NEVER_BLOCKS)
-        return Round(totals.join_attempts(self._stages, last.add(proofs), self._notes), self._parts)
+            notes.append(_NEVER_BLOCKS)
+        return Round(totals.join_attempts(self._stages, last.add(proofs), notes), self._parts)
 
     def _saturate_if_large(self, request: Preparation, static: Prepared) -> Plan:
         """Search, and try a proof by saturation if that is long or endless. If it fails, start again."""
@@ -297,61 +293,19 @@ class _Escalation:
     ) -> Plan:
         """Search, and start again if further analysis gives a smaller system."""
         finder = Reanalyser(request, static)
-        found = yield from self._reduce_statically(static, finder, *others)
+        found = yield from self._stage(static.parts, finder, *others)
         if finder.better and not found.doubts and found.statistics.cause is Cause.ABANDONED:
-            return (yield from self._reduce_statically(finder.better, *others))
+            return (yield from self._stage(finder.better.parts, *others))
         return found.doubt(*finder.doubts)
 
-    def _reduce_statically(self, static: Prepared, *first: Supervisor) -> Plan:
-        reason, reductions = Reason.STATIC_REDUCTIONS, self._query.reductions
-        patience = reductions.patience
-        # The protocol reductions leave too little for partial order to prune.
-        is_rewritten = any(isinstance(r.lift, Expand) for p in static.parts for r in p.applied)
-        is_futile = (patience and is_rewritten) or _stops_by(patience, self._query.limits.states)
-        if is_futile or not reductions.partial_order:
-            return (yield from self._stage(reason, static.parts, Budget(), *first))
-        reason, solved = Reason.SOLVER_REDUCTIONS, None
-        if patience:
-            finder = OrderFinder(
-                Preparation(reason, self._open, reductions, static.parts), patience
-            )
-            found = yield from self._stage(
-                Reason.STATIC_REDUCTIONS, static.parts, Budget(), *first, finder
-            )
-            if found.doubts or not finder.pays or found.statistics.cause is not Cause.ABANDONED:
-                unused = finder.solved or Prepared(())
-                self._notes += unused.notes
-                harmless = (replace(doubt, properties=frozenset()) for doubt in unused.doubts)
-                return found.doubt(*harmless)
-            # The reduction preserves only the properties that it was prepared for.
-            solved = finder.solved if self._open <= finder.request.properties else None
-        return (yield from self._reduce_with_solver(reason, static.parts, solved))
-
-    def _reduce_with_solver(
-        self, reason: Reason, parts: tuple[Reduced, ...], known: Prepared | None = None
-    ) -> Plan:
-        solved: Prepared = known or (
-            yield Preparation(reason, self._open, self._query.reductions, parts)
-        )
-        if not solved.parts:
-            return _end_early(solved)
-        self._notes += solved.notes
-        return (yield from self._stage(reason, solved.parts, Budget()))
-
-    def _stage(
-        self,
-        reason: Reason,
-        parts: tuple[Reduced, ...],
-        budget: Budget,
-        *supervisors: Supervisor,
-    ) -> Plan:
-        reason = Reason.SHORTEST_TRACE if self._query.reductions.keep_lengths else reason
-        supervisors = (*self._query.supervisors, *supervisors)
-        attempt = Attempt(
-            self._query.reason or reason, self._open, self._config, budget, supervisors=supervisors
-        )
+    def _stage(self, parts: tuple[Reduced, ...], *own: Supervisor) -> Plan:
+        query = self._query
+        keeps_lengths = query.reductions.keep_lengths
+        reason = Reason.SHORTEST_TRACE if keeps_lengths else Reason.STATIC_REDUCTIONS
+        supervisors = (*query.supervisors, *own)
+        attempt = Attempt(query.reason or reason, self._open, self._config, supervisors=supervisors)
         self._parts = parts
-        found = yield from _search_parts(self._query, attempt, parts)
+        found = yield from _search_parts(query, attempt, parts)
         self._stages.append(replace(found, ledger=found.ledger.retract()))
         self._open = self._open.difference(found.ledger.runs)
         if found.statistics.engine.name == "c":  # the next stage will need it too

@@ -36,12 +36,8 @@ from dsmc.reduce.interface import Reduced, list_switches
 #: If each level is this much larger than the one before, the search is expected to take this many
 #: times as much work as it has so far. Level sizes usually follow a bell curve.
 _FORECASTS = ((1.5, 8), (1.2, 4), (1.0, 2))
-_FAST_GROWTH = _FORECASTS[0][0]
-#: With fast growth the solver starts after this many states. The threshold is lower with symmetry,
-#: because canonicalising a state costs several times as much as finding it.
-GROWING_STATES, GROWING_SYMMETRIC_STATES = 500_000, 50_000
-#: The solver's first allowance, which is enough for most systems, and its share after that.
-SOLVER_WORK, SOLVER_SHARE = 1.5, 0.12
+#: The static analysis continues only after this many states.
+REANALYSIS_STATES = 50_000
 #: The first allowance of the static reductions. They get more while that is at most their share.
 ANALYSIS_WORK, ANALYSIS_SHARE = 4.0, 0.12
 #: The share of bug hunts.
@@ -92,40 +88,6 @@ class SlowProperties:
         return False
 
 
-class OrderFinder:
-    """Lets the solver prepare a partial-order reduction in instalments, and abandons the search only
-    for one that pays.
-    """
-
-    def __init__(self, request: Preparation, patience: int) -> None:
-        self.request = request
-        self._patience = patience
-        self._allowed = 0.0
-        self.solved: Prepared | None = None
-
-    @property
-    def pays(self) -> bool:
-        """Whether a reduction was found that is worth a new search."""
-        return self.solved is not None and any(part.hints.led for part in self.solved.parts)
-
-    def advise(self, attempt: Attempt, now: Snapshot) -> Advice:
-        """See `Supervisor`."""
-        symmetric = attempt.part is not None and attempt.part.hints.symmetric
-        early = GROWING_SYMMETRIC_STATES if symmetric else GROWING_STATES
-        is_large = now.states >= self._patience or (
-            now.states >= early and now.growth > _FAST_GROWTH
-        )
-        allowance = max(SOLVER_SHARE * _forecast(now), SOLVER_WORK * (now.growth >= 1))
-        if self.solved or not is_large or allowance < max(SOLVER_WORK, 1.5 * self._allowed):
-            return False
-        if not self._allowed:
-            self.request = replace(self.request, properties=self.request.properties - now.decided)
-        self._allowed = allowance
-        prepared: Prepared = yield replace(self.request, work=allowance)
-        self.solved = None if prepared.stopped else prepared
-        return self.pays
-
-
 class Reanalyser:
     """Once a search promises to be long, continues the static analysis in instalments: with the questions
     that its first allowance left open, and whether the protocol can be explored round by round.
@@ -147,7 +109,7 @@ class Reanalyser:
 
     def advise(self, attempt: Attempt, now: Snapshot) -> Advice:
         """See `Supervisor`."""
-        is_long = now.states >= GROWING_SYMMETRIC_STATES and _forecast(now) >= self._work
+        is_long = now.states >= REANALYSIS_STATES and _forecast(now) >= self._work
         if not (self._is_open and is_long and self._spent <= ANALYSIS_SHARE * now.work):
             return False
         if not (self._static.is_partial or (attempt.part and _can_sort(attempt.part.system))):
@@ -195,7 +157,7 @@ class SaturationFinder:
 
     def ask(self, part: Reduced, undecided: frozenset[int]) -> Generator[Preparation, Any, None]:
         """Try to saturate a system, unless that has been tried."""
-        if self._is_open and part.system.channels and not part.hints.led:
+        if self._is_open and part.system.channels:
             self._is_open = False
             prepared: Prepared = yield replace(self._request, properties=undecided, parts=(part,))
             self.doubts = tuple(replace(doubt, properties=frozenset()) for doubt in prepared.doubts)

@@ -49,7 +49,6 @@ from dsmc.engine.time_left import TimeLeft
 from dsmc.ir.system import System
 from dsmc.reduce.declined import Declined, collect_declined
 from dsmc.reduce.interface import Reduced, describe, list_switches
-from dsmc.reduce.proofs import Proofs
 from dsmc.traces.minimal import minimal
 
 if TYPE_CHECKING:
@@ -59,12 +58,9 @@ if TYPE_CHECKING:
 class Runner:
     """Runs every search of one check."""
 
-    def __init__(
-        self, limits: Limits, watch: Watcher | None = None, proofs: Proofs | None = None
-    ) -> None:
+    def __init__(self, limits: Limits, watch: Watcher | None = None) -> None:
         self._limits = limits
         self.watch = watch
-        self.proofs = proofs
         self.seconds_left = TimeLeft(limits.seconds)
         self.log: list[LogEntry] = []
         #: About the reductions that failed, each once.
@@ -89,10 +85,7 @@ class Runner:
         began = time.perf_counter()
         query = replace(query, names=tuple(prop.name for prop in machine.system.properties))
         execution = _Execution(self, machine, query, variant, note or variant, announcer)
-        try:
-            found = follow(plan_searches(query), execution.run)
-        finally:
-            execution.preparer.cancel_solver()
+        found = follow(plan_searches(query), execution.run)
         before = execution.searched_until - began - found.statistics.seconds
         statistics = replace(found.statistics, preparation=max(0.0, before))
         return replace(found, statistics=statistics).add(execution.record_bounds())
@@ -126,7 +119,7 @@ class _Execution:
         self._note = note
         self._announcer = announcer
         self._folder = runner.folder if query.config.checkpoint else None
-        self.preparer = Preparer(machine, query, runner.seconds_left, runner.proofs)
+        self._preparer = Preparer(machine, query)
         self._audits = itertools.count()
         #: For each property, the length up to which all runs were checked, and the faults under
         #: which it was checked exhaustively.
@@ -180,7 +173,7 @@ class _Execution:
         try:
             self._check_interrupted()
             with collect_declined() as declined:
-                result = self.preparer.prepare(request)
+                result = self._preparer.prepare(request)
         except (KeyboardInterrupt, MemoryError) as error:
             result, declined = Prepared((), stopped=stop_of(error)), []
         except ReductionError as error:
@@ -188,8 +181,6 @@ class _Execution:
             return Prepared((), doubts=(error.doubt,))
         self._runner.notice(result.stopped)
         used = result.stopped or describe(result.parts) or "none apply"
-        if request.parts and result.parts == request.parts:
-            used = "; ".join(result.notes) or "none apply"
         if result.is_partial:
             used = f"{used} (the analysis reached its budget)"
         self._log(request.reason, time.perf_counter() - began, None, used, declined)
@@ -403,7 +394,7 @@ class _Execution:
     def _audit(self, request: Auditing) -> Outcome:
         began = time.perf_counter()
         try:
-            claims, seed = self.preparer.claims, next(self._audits)
+            claims, seed = self._preparer.claims, next(self._audits)
             found, outcome = run_audit(self._machine, request, claims, seed)
         except (KeyboardInterrupt, MemoryError) as error:
             found, outcome = skip_search(stop_of(error)), stop_of(error)
@@ -463,7 +454,7 @@ class _Execution:
     def _search_with_fewer_faults(self, query: Query, hunt: Hunt) -> Outcome:
         reason, alarms = hunt.reason, hunt.part.stop_at if hunt.part else frozenset()
         system = restrict_faults(self._machine.system, once=reason is Reason.FEWER_FAULTS)
-        static = query.reductions.without(("partial_order", "saturation"))
+        static = query.reductions.without(("saturation",))
         static = replace(static, after=0) if alarms else static  # observers would use up its time
         query = replace(query, reductions=static, config=replace(query.config, engine="c"))
         found = self._runner.decide(PythonMachine(system), query, reason.value, self._note)
@@ -475,12 +466,11 @@ class _Execution:
 
 
 def _choose_hunted(part: Reduced, reason: Reason) -> Reduced | None:
-    """Depth-first hunts drop the partial order. Random runs store no states, so they gain only from
-    the monitors, which spare them the calls to observers.
+    """Random runs store no states, so they gain only from the monitors, which spare them the calls to
+    observers.
     """
     if reason is Reason.DEPTH_FIRST:
-        part = part.without_order()
-        return part if part.applied else None
+        return part
     if "monitors" not in list_switches(part.applied):
         return None
     first, *rest = part.applied

@@ -57,8 +57,7 @@ class Lifter:
     def _machines(self) -> list[PythonMachine]:
         """The source of each stage, and last the reduced system."""
         sources = (build_machine(self._original, stage[0].source) for stage in self._stages[1:])
-        last = PythonMachine(self._part.system) if self._part.hints.led else self._searched
-        return [self._original, *sources, last]
+        return [self._original, *sources, self._searched]
 
     def lift(self, run: Run, name: str) -> Run | Spurious:
         """Return a validated run of the original that decides the named property.

@@ -16,7 +16,6 @@ from dsmc.base.escaping import escape_c
 from dsmc.engine.liveness.asked import conditions_of
 from dsmc.ir import expr as x
 from dsmc.ir.system import Fires, Invariant, NoDeadlock, NoError, Quiescent, Reachable, System
-from dsmc.reduce.por.stubborn import Stubborn
 from dsmc.reduce.symmetry.permute import Symmetric
 
 #: The number of what `runtime/model.h` says.
@@ -26,11 +25,9 @@ _CONDITIONS = 31
 
 
 def generate(
-    system: System, layout: Layout, symmetric: tuple[Symmetric, ...] = (), *, walked: bool = False,
-    order: Stubborn | None = None,
-) -> str:  # fmt: skip
-    """The C file of a system: it includes nothing. With `canonical` if there are symmetric types. Where
-    there is an `order`, only the steps are taken that it chooses.
+    system: System, layout: Layout, symmetric: tuple[Symmetric, ...] = (), *, walked: bool = False
+) -> str:
+    """The C file of a system: it includes nothing. With `canonical` if there are symmetric types.
 
     If it is `walked`, every step is kept, also one that leads nowhere new or beyond the bound, and a
     word behind each state says which step it is by: `runtime/simulate.h` says how.
@@ -39,7 +36,7 @@ def generate(
     if not can_answer(system.observers):
         raise CompileError("a history or a refinement mapping has values without a fixed width")
     pool = Pool([one.variable for one in system.observers])
-    return _Module(system, layout, symmetric, tags, pool, order).text()
+    return _Module(system, layout, symmetric, tags, pool).text()
 
 
 def knows_whole_runs(system: System) -> bool:
@@ -51,18 +48,20 @@ def knows_whole_runs(system: System) -> bool:
 
 class _Module:
     def __init__(
-        self, system: System, layout: Layout, symmetric: tuple[Symmetric, ...], tags: Tags, pool: Pool,
-        order: Stubborn | None = None,
-    ) -> None:  # fmt: skip
+        self,
+        system: System,
+        layout: Layout,
+        symmetric: tuple[Symmetric, ...],
+        tags: Tags,
+        pool: Pool,
+    ) -> None:
         self._system = system
         self._layout = layout
         self._symmetric = symmetric
-        self._whole = knows_whole_runs(system) and not (tags.exist or order)
-        # Stubborn sets depend on the representative, and must be those of the reference engine.
-        self._expands_forms = bool(symmetric) and order is None
+        self._whole = knows_whole_runs(system) and not tags.exist
         self._pool = pool
         self._deciders = Deciders(system, layout, pool)
-        self._steps = Steps(system, layout, pool, tags, order)
+        self._steps = Steps(system, layout, pool, tags)
 
     def text(self) -> str:
         """The whole file."""
@@ -121,7 +120,7 @@ class _Module:
         numbers = [
             ABI, layout.words, layout.packed_words, layout.bits, len(layout.boxed),
             len(properties), len(self._system.functions), error, ends_, int(decides),
-            0, int(self._expands_forms),
+            0, int(bool(self._symmetric)),
         ]  # fmt: skip
         return [
             f"static const shape *const shapes[] = {{{shapes}}};",

@@ -2,19 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
-
 from dsmc.backends.acting import actor, labels, named
 from dsmc.backends.assertions import instrument_init, list_assertions
-from dsmc.backends.c.codegen.deciders import Deciders, bound, calls, failed, used
+from dsmc.backends.c.codegen.deciders import failed, used
 from dsmc.backends.c.codegen.ends import Ends, Tags
 from dsmc.backends.c.codegen.expressions import Expressions
-from dsmc.backends.c.codegen.guided import Guided
 from dsmc.backends.c.codegen.layout import Layout
 from dsmc.backends.c.codegen.pool import Pool
 from dsmc.backends.c.codegen.statements import Statements
 from dsmc.backends.codec import code
-from dsmc.backends.families import families, in_action
 from dsmc.backends.narrow import narrow, staged
 from dsmc.backends.owed import obligations, owed_by
 from dsmc.backends.unroll import instances
@@ -24,20 +20,15 @@ from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.system import Action, Fairness, Kind, System
-from dsmc.reduce.por.stubborn import Stubborn
 
 #: What the node that acts is bound to, in the text of a system that is walked: no name of a spec.
 _WHO = ""
 
 
 class Steps:
-    """Writes them, each successor with what `tags` say; where there is an `order`, only the steps are taken
-    that it chooses.
-    """
+    """Writes them, each successor with what `tags` say."""
 
-    def __init__(
-        self, system: System, layout: Layout, pool: Pool, tags: Tags, order: Stubborn | None = None
-    ) -> None:
+    def __init__(self, system: System, layout: Layout, pool: Pool, tags: Tags) -> None:
         self._system = system
         self._layout = layout
         self._pool = pool
@@ -45,7 +36,6 @@ class Steps:
         self._ends = Ends(system, layout, pool, tags)
         self._assertions = list_assertions(system)
         self._flag_words = len(system.properties) // 64 + 1
-        self._guided = Guided(order, Deciders(system, layout, pool)) if order else None
 
     def lines(self) -> list[str]:
         """Functions from nothing to the initial states, and from a state to its successors."""
@@ -128,10 +118,7 @@ class Steps:
             if _phase(action) != phase:
                 phase = _phase(action)
                 calls.append(f"\tc->phase = {phase};")
-            only = f"if (which[{number >> 6}] >> {number & 63} & 1) " if self._guided else ""
-            calls.append(f"\t{only}{self._tags.prefix}action_{number}(c, s);")
-        if self._guided:
-            return [*self._families(), *self._guided.lines(calls)]
+            calls.append(f"\t{self._tags.prefix}action_{number}(c, s);")
         return [*self._apart(), f"static void {name}(ctx *c, const u64 *s)", "{", *calls, "}", ""]
 
     def _apart(self) -> list[str]:
@@ -140,20 +127,8 @@ class Steps:
         actions = enumerate(self._system.actions)
         return [line for n, action in actions for line in self._action(f"{name}_{n}", n, action)]
 
-    def _families(self) -> list[str]:
-        """Where actions are told apart by who acts, many are alike: all of these are one function."""
-        lines: list[str] = []
-        for number, family in enumerate(families(self._system.actions, in_action)):
-            name = f"actions_{number}"
-            lines += self._action(name, number, family.common, family.params)
-            lines += calls(name, "action", family, self._expressions())
-        return lines
-
-    def _action(
-        self, name: str, number: int, action: Action, params: Sequence[x.Local] = ()
-    ) -> list[str]:
+    def _action(self, name: str, number: int, action: Action) -> list[str]:
         e = self._expressions()
-        more = bound(e, params)
         first, label = actor(number, action) if self._tags is Tags.WHO else (0, "")
         told = _with_who(action, label) if label else action
         told = _with_keys(action) if self._tags is Tags.OWED else told
@@ -161,7 +136,7 @@ class Steps:
             self._instance(e, instance, number, first)
         head = [
             escape_c(named(action)),
-            f"static void {name}(ctx *c, const u64 *s{more})",
+            f"static void {name}(ctx *c, const u64 *s)",
             "{",
             "\tu64 *out = c->out, count = 0;",
         ]

@@ -88,12 +88,9 @@ def explore(
         search.close()
 
 
-def _threads(manner: SearchConfig, machine: PythonMachine, *, is_symmetric: bool) -> int:
-    """Observers answer in Python, one at a time, so threads would only wait for them. A stubborn set
-    depends on which state of an orbit is found first, so threads would make the search unrepeatable.
-    """
-    would_race = is_symmetric and machine.order is not None
-    alone = manner.depth_first or would_race or (machine.system.observers and not manner.threads)
+def _threads(manner: SearchConfig, machine: PythonMachine) -> int:
+    """Observers answer in Python, one at a time, so threads would only wait for them."""
+    alone = manner.depth_first or (machine.system.observers and not manner.threads)
     return 1 if alone else manner.threads or cores()
 
 
@@ -129,11 +126,11 @@ class _Search:
         self._limits = limits
         self._to_the_end = to_the_end
         self._watch = watch
-        self._threads = _threads(manner, machine, is_symmetric=bool(symmetric))
+        self._threads = _threads(manner, machine)
         self._depth_first = manner.depth_first
         self._symmetric = symmetric
         layout = Layout(machine.system)
-        self._text = generate(machine.system, layout, symmetric, order=machine.order)
+        self._text = generate(machine.system, layout, symmetric)
         self._model, self._code = compile_tiers(self._text, manner.compiler)
         numbering = Numbering(machine) if checkpoint and machine.system.observers else None
         self._driver = Driver(

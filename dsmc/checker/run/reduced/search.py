@@ -11,7 +11,6 @@ from contextlib import suppress
 from functools import partial
 
 from dsmc.backends import tiers
-from dsmc.backends.python.guided import GuidedMachine
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
 from dsmc.base.limits import overtime
@@ -66,13 +65,9 @@ class _Search:
     def __init__(self, original: PythonMachine, attempt: Attempt, part: Reduced) -> None:
         self._original, self._attempt, self._part = original, attempt, part
         self._names = [prop.name for prop in original.system.properties]
-        order = part.hints.led.order if part.hints.led else None
         #: The original's number for each property of the reduced system.
-        self._numbers = [self._names.index(p.name) for p in (order or part).system.properties]
-        if order is None:
-            self._machine = PythonMachine(replace(part.system, within=part.within))
-        else:
-            self._machine = GuidedMachine(order)
+        self._numbers = [self._names.index(p.name) for p in part.system.properties]
+        self._machine = PythonMachine(replace(part.system, within=part.within))
         self._lifter = Lifter(original, part, self._machine)
         self._asked = {n: self._names[n] for n in attempt.properties | {original.error}}
 

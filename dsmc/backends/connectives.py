@@ -1,6 +1,4 @@
-"""What a search wants to get to, as conditions: a state that decides a property meets all conditions of
-one of the alternatives.
-"""
+"""Splits a condition into disjuncts or conjuncts, through negations and small quantifiers."""
 
 from __future__ import annotations
 
@@ -12,63 +10,9 @@ from dsmc.ir.evaluate import evaluate, members
 from dsmc.ir.expr import Quantifier
 from dsmc.ir.ops import Op
 from dsmc.ir.simplify import certain, simplify
-from dsmc.ir.total import Functions, take_total
-
-#: An alternative: conditions of which none has an error where those before it are true.
-Conditions = tuple[x.Expr, ...]
 
 #: A quantifier over more values is a condition of its own.
 _MOST_VALUES = 16
-#: More alternatives are not told apart.
-_MOST = 128
-
-
-def broken(good: x.Expr) -> tuple[Conditions, ...]:
-    """When is it false that something is true, or has it no value?"""
-    found = [one for part in _required(simplify(good)) for one in _broken(part)]
-    return tuple(found) if len(found) <= _MOST else ((x.negation(good),),)
-
-
-def _broken(good: x.Expr) -> tuple[Conditions, ...]:
-    return reached(x.negation(good)) if certain(good) else ((x.negation(good),),)
-
-
-def reached(wanted: x.Expr) -> tuple[Conditions, ...]:
-    """When is it true?"""
-    found = list(alternatives(simplify(wanted)))
-    alone = [tuple(_apart(conjuncts(one))) for one in found]
-    return tuple(alone) if len(alone) <= _MOST else ((wanted,),)
-
-
-def apart(parts: list[x.Expr], functions: Functions | None = None) -> Conditions:
-    """The parts of a guard as conditions, none of which is false where the guard is true or fails.
-
-    From the first part that can fail on, each includes all before it, so that it cannot mask the error.
-    """
-    safe = take_total(parts, functions or {})
-    later = (x.conjunction(parts[: place + 1]) for place in range(len(safe), len(parts)))
-    return (*_apart(safe), *later)
-
-
-def _apart(parts: list[x.Expr]) -> Iterator[x.Expr]:
-    for place, part in enumerate(parts):
-        yield part if certain(part) else x.conjunction(parts[: place + 1])
-
-
-# ---------------------------------------------------------------- the parts of a formula
-
-
-def _required(e: x.Expr) -> Iterator[x.Expr]:
-    """What it is the conjunction of."""
-    match e:
-        case x.Apply(Op.AND, args):
-            for arg in args:
-                yield from _required(arg)
-        case x.Fold(Quantifier.FORALL) if (values := _instances(e, Op.IMPLIES)) is not None:
-            for one in values:
-                yield from _required(one)
-        case _:
-            yield e
 
 
 def alternatives(e: x.Expr) -> Iterator[x.Expr]:
@@ -77,7 +21,7 @@ def alternatives(e: x.Expr) -> Iterator[x.Expr]:
         case x.Apply(Op.OR, args):
             for arg in args:
                 yield from alternatives(arg)
-        case x.Fold(Quantifier.EXISTS) as fold if (values := _instances(fold, Op.AND)) is not None:
+        case x.Fold(Quantifier.EXISTS) as fold if (values := _instances(fold)) is not None:
             for one in values:
                 yield from alternatives(one)
         case x.FALSE:
@@ -116,27 +60,27 @@ def _inward(e: x.Expr) -> x.Expr:
             return e
 
 
-def _instances(e: x.Fold, join: Op) -> list[x.Expr] | None:
+def _instances(e: x.Fold) -> list[x.Expr] | None:
     """The body for each value of the first binder, if these are few and known."""
     binder, rest = e.binders[0], e.binders[1:]
-    values = values_of(binder.domain, _MOST_VALUES)
+    values = _list_values(binder.domain)
     if values is None:
         return None
     inner = x.Fold(e.quantifier, rest, e.body, t.BOOL) if rest else e.body
-    joined = x.Apply(join, (binder.where, inner), t.BOOL)
+    joined = x.Apply(Op.AND, (binder.where, inner), t.BOOL)
     found = (x.substitute(joined, {binder.name: x.Lit(v, binder.type)}) for v in values)
     return [simplify(one) for one in found]
 
 
-def values_of(domain: x.Expr, most: int) -> list[object] | None:
-    """The values of a domain that is the same in every state, if there are not more than so many."""
+def _list_values(domain: x.Expr) -> list[object] | None:
+    """The values of a domain that is the same in every state, if there are few."""
     plain = all(isinstance(part, x.Lit | x.Apply | x.Make) for part in x.walk(domain))
     if not (plain and certain(domain) and isinstance(domain.type, t.Set)):
         return None
-    if _at_sight(domain) > most:
+    if _at_sight(domain) > _MOST_VALUES:
         return None
     found = list(members(domain.type, evaluate(domain)))
-    return found if len(found) <= most else None
+    return found if len(found) <= _MOST_VALUES else None
 
 
 def _at_sight(domain: x.Expr) -> int:

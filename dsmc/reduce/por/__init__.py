@@ -1,1 +1,0 @@
-"""Partial-order reduction with stubborn sets."""
