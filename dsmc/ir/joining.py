@@ -2,13 +2,10 @@
 
 from __future__ import annotations
 
-from dsmc.base.frozen import replace
 from dsmc.ir import expr as x
 from dsmc.ir import types as t
-from dsmc.ir.expr import Quantifier
 from dsmc.ir.ops import Op
 from dsmc.ir.signatures import join
-from dsmc.ir.simplify import certain
 
 
 def same(one: x.Expr, other: x.Expr) -> x.Expr:
@@ -51,52 +48,3 @@ def _joined(one: t.Type, other: t.Type) -> t.Type:
     both = join(one, other)
     assert both is not None
     return both
-
-
-def at_point(e: x.Expr) -> x.Expr:
-    """`exists n in S: n == e and b` without going through S: `e in S and b`, with e in the place of n."""
-    match e:
-        case x.Fold(Quantifier.EXISTS, binders, body):
-            parts = [
-                part for one in (*(b.where for b in binders), body) for part in x.conjuncts(one)
-            ]
-            for binder in (
-                binders if all(map(certain, (*parts, *(b.domain for b in binders)))) else ()
-            ):
-                value = _value_of(binder, binders, parts)
-                if value is not None:
-                    return _at(binder, value, binders, parts)
-            if not parts and all(isinstance(b.domain, x.Lit) and b.domain.value for b in binders):
-                return x.TRUE
-    return e
-
-
-def _at(
-    binder: x.Binder, value: x.Expr, binders: tuple[x.Binder, ...], parts: list[x.Expr]
-) -> x.Expr:
-    """The same with a value in the place of one of the names."""
-    is_number = isinstance(value.type, t.Int)  # numbers are compared whatever their ranges are
-    known = {binder.name: value if is_number else x.Convert(value, binder.type)}
-    others = tuple(replace(b, where=x.TRUE) for b in binders if b != binder)
-    asked = x.conjunction(
-        [p for p in parts if p != x.equal(x.Local(binder.name, binder.type), value)]
-    )
-    rest = x.Fold(Quantifier.EXISTS, others, asked, t.BOOL) if others else asked
-    return x.conjunction([is_in(value, binder.domain), at_point(x.substitute(rest, known))])
-
-
-def _value_of(
-    binder: x.Binder, binders: tuple[x.Binder, ...], parts: list[x.Expr]
-) -> x.Expr | None:
-    """What it must be equal to, if that and its domain speak of none of the names."""
-    names = {one.name for one in binders}
-    if not isinstance(binder.domain.type, t.Set) or x.free_names(binder.domain) & names:
-        return None
-    for part in parts:
-        match part:
-            case x.Apply(Op.EQ, (x.Local(name), value) | (value, x.Local(name))) if (
-                name == binder.name
-            ):
-                if certain(value) and not x.free_names(value) & names:
-                    return value
-    return None

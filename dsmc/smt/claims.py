@@ -22,7 +22,6 @@ class Outcome(enum.Enum):
     """The results that a condition may have. None stands for a range error."""
 
     TRUE = (True,)
-    FALSE = (False,)
     NOT_TRUE = (False, None)
     DEFINED = (True, False)
 
@@ -34,43 +33,18 @@ class Evaluates(Frozen):
     outcome: Outcome = Outcome.TRUE
 
 
-class Satisfies(Frozen):
-    """No run of a step violates an assertion, a transition property or `no_range_error`.
-
-    For `reachable … by action`, no run of it completes.
-    """
-
-    step: s.Block
-    prop: y.Property
-
-
-class Moves(Frozen):
-    """Some run of a step changes the state."""
-
-    step: s.Block
-
-
-Fact: TypeAlias = "Evaluates | Satisfies | Moves"
-
-
 class Always(Frozen):
     """A fact holds in every state. Its `old` variables are those of any other state."""
 
-    fact: Fact
-
-
-class Initially(Frozen):
-    """A fact holds in every initial state."""
-
-    fact: Fact
+    fact: Evaluates
 
 
 class After(Frozen):
     """`post` holds after each step from a state with `pre`. Its `old` variables are those before the step."""
 
-    pre: Fact
+    pre: Evaluates
     steps: tuple[s.Block, ...]
-    post: Fact
+    post: Evaluates
 
 
 class Within(Frozen):
@@ -90,23 +64,14 @@ class Equivalent(Frozen):
     second: s.Block
 
 
-class Independent(Frozen):
-    """Where the guard of a step is true, none of the others falsifies it, and the step can go first."""
-
-    guard: x.Expr
-    step: s.Block
-    others: tuple[s.Block, ...]
-
-
-Claim: TypeAlias = "Always | Initially | After | Within | Equivalent | Independent"
+Claim: TypeAlias = "Always | After | Within | Equivalent"
 
 
 class Proved(Frozen):
-    """A claim about a system. It may assume that variables which no action assigns keep their values."""
+    """A claim about a system."""
 
     claim: Claim
     system: y.System
-    assumes_constants: bool = False
 
 
 _RECIPIENT: ContextVar[Callable[[Proved], None] | None] = ContextVar("recipient", default=None)

@@ -31,10 +31,10 @@ def generate_owing(system: System, layout: Layout, pool: Pool) -> str:
     return _module(steps, steps.owing())
 
 
-def generate_apart(system: System, layout: Layout, pool: Pool, *, unroll: bool = True) -> str:
+def generate_apart(system: System, layout: Layout, pool: Pool) -> str:
     """The source of the module that has a function for the steps of each action."""
     steps = Steps(system, layout, pool, traced=False)
-    return _module(steps, steps.by_action(unroll=unroll))
+    return _module(steps, steps.by_action())
 
 
 def generate_facts(system: System, layout: Layout, pool: Pool, conditions: Sequence[x.Expr]) -> str:

@@ -153,12 +153,9 @@ class PythonMachine:
         found: list[Labelled] = self._compiled(source)["steps"]
         return found
 
-    def apart(self, *, unroll: bool = True) -> list[ByAction]:
-        """For each action the function that appends its successors.
-
-        To `unroll` the loops over parameters pays only if the functions are called often.
-        """
-        source = generate_apart(self.system, self.layout, self._pool, unroll=unroll)
+    def apart(self) -> list[ByAction]:
+        """For each action the function that appends its successors."""
+        source = generate_apart(self.system, self.layout, self._pool)
         found: list[ByAction] = self._compiled(source)["actions"]
         return found
 

@@ -213,10 +213,10 @@ class Steps:
 
     # ------------------------------------------------------------ the steps of each action
 
-    def by_action(self, *, unroll: bool) -> list[str]:
-        """For each action a function that appends the successors by it."""
+    def by_action(self) -> list[str]:
+        """For each action a function that appends the successors by it. Few calls repay no unrolling."""
         actions = enumerate(self._system.actions)
-        steps = [self.apart(f"action_{n}", action, unroll=unroll) for n, action in actions]
+        steps = [self.apart(f"action_{n}", action, unroll=False) for n, action in actions]
         return self._table("actions", "action", steps)
 
     def owing(self) -> list[str]:

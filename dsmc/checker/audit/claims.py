@@ -19,7 +19,6 @@ from dsmc.checker.audit.steering import steer
 from dsmc.checker.audit.trial import AbandonedError, Obstacle, Point, Trial, Values
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
-from dsmc.ir import system as y
 from dsmc.ir import text
 from dsmc.ir import types as t
 from dsmc.ir.ops import RangeError
@@ -33,8 +32,6 @@ _TRANSITIONS_PER_WORK = 200
 _FIRST_TURNS, _TURNS = 1, 7
 #: The work of setting up a trial.
 _TRIAL_WORK = 20
-#: How often the initialisation is run to find an initial state.
-_STARTS = 8
 _SHOWN = 100
 
 
@@ -55,9 +52,9 @@ def refute_claims(proved: Sequence[c.Proved], work: int, seed: int = 0) -> Teste
 
     Half of those are of claims about loops and unbounded values, which the encodings approximate.
     """
-    tester, every = _Tester(Random(seed)), range(len(proved))  # noqa: S311
+    random, every = Random(seed), range(len(proved))  # noqa: S311
     delicate = [n for n in every if _is_delicate(proved[n].claim)] or every
-    shuffled = (itertools.cycle(tester.random.sample(ns, len(ns))) for ns in (delicate, every))
+    shuffled = (itertools.cycle(random.sample(ns, len(ns))) for ns in (delicate, every))
     later = itertools.chain.from_iterable(zip(*shuffled, strict=True))
     trials = 0
     for number in itertools.chain(every, later):
@@ -65,7 +62,7 @@ def refute_claims(proved: Sequence[c.Proved], work: int, seed: int = 0) -> Teste
         if lap and work <= 0:
             break
         trials += 1
-        is_refuted, spent = tester.try_claim(proved[number], lap)
+        is_refuted, spent = _try_claim(proved[number], _TURNS if lap else _FIRST_TURNS, random)
         if is_refuted:
             return Tested(number, trials)
         work -= spent if lap else 0
@@ -85,73 +82,33 @@ def _is_delicate(claim: c.Claim) -> bool:
 def describe_claim(claim: c.Claim) -> str:
     """Name a claim in a few words."""
     match claim:
-        case c.Always(fact) | c.Initially(fact) | c.After(_, _, fact) if isinstance(
-            fact, c.Evaluates
-        ):
+        case c.Always(fact) | c.After(_, _, fact):
             return f"about `{textwrap.shorten(text.expr(fact.e), _SHOWN, placeholder=' …')}`"
-        case c.Equivalent() | c.Independent():
+        case c.Equivalent():
             return "about the order of two steps"
     return "about a step"
 
 
-class _Tester:
-    def __init__(self, random: Random) -> None:
-        self.random = random
-        self._starts: dict[tuple[int, int], Values | None] = {}
-        self._constants: dict[int, frozenset[str]] = {}
+def _try_claim(proved: c.Proved, turns: int, random: Random) -> tuple[bool, int]:
+    """Make one trial, steered so many times. Return whether it refutes the claim, and its work."""
+    trial = Trial(proved.system.functions, random)
+    if isinstance(proved.claim, c.Always):
+        trial.before = {}
+    choice = random.getrandbits(32)
+    with suppress(AbandonedError, RecursionError):
+        for turn in range(turns, -1, -1):
+            trial.obstacles.clear()
+            if _refutes(trial, proved.claim, choice):
+                return True, trial.work
+            if not (turn and trial.obstacles):
+                break
+            steer(trial, _choose_obstacle(trial.obstacles, random))
+    return False, trial.work + _TRIAL_WORK
 
-    def try_claim(self, proved: c.Proved, lap: int) -> tuple[bool, int]:
-        """Make one trial. Return whether it refutes the claim, and its work."""
-        claim, system = proved.claim, proved.system
-        trial = Trial(system.functions, self.random)
-        with suppress(AbandonedError, RecursionError):
-            if isinstance(claim, c.Initially):
-                trial.start.update(self._find_start(system, trial, lap))
-                return not _holds(trial, claim.fact, {}), trial.work + _TRIAL_WORK
-            if proved.assumes_constants and (fixed := self._list_constants(system)):
-                start, trial.fixed = self._find_start(system, trial, lap), fixed
-                trial.start.update((name, start[name]) for name in fixed)
-            if isinstance(claim, c.Always) and isinstance(claim.fact, c.Evaluates):
-                trial.before = {}
-            choice = self.random.getrandbits(32)
-            for turn in range(_TURNS if lap else _FIRST_TURNS, -1, -1):
-                trial.obstacles.clear()
-                if _refutes(trial, claim, choice):
-                    return True, trial.work
-                if not (turn and trial.obstacles):
-                    break
-                steer(trial, self._choose_obstacle(trial.obstacles))
-        return False, trial.work + _TRIAL_WORK
 
-    def _choose_obstacle(self, obstacles: Sequence[Obstacle]) -> Obstacle:
-        """Mostly the last one, which ended the run. The others lead to other branches."""
-        return obstacles[-1] if self.random.randrange(3) else self.random.choice(obstacles)
-
-    def _list_constants(self, system: y.System) -> frozenset[str]:
-        if id(system) not in self._constants:
-            written = (s.assigned(action.body) for action in system.actions)
-            self._constants[id(system)] = frozenset(v.name for v in system.variables).difference(
-                *written
-            )
-        return self._constants[id(system)]
-
-    def _find_start(self, system: y.System, payer: Trial, lap: int) -> Values:
-        """Return a random initial state, the same for one lap. Raises `AbandonedError`."""
-        key = id(system), lap
-        if key not in self._starts:
-            starts = (self._initialise(system, payer) for _ in range(_STARTS))
-            self._starts[key] = next(filter(None, starts), None)
-        if (start := self._starts[key]) is None:
-            raise AbandonedError
-        return start
-
-    def _initialise(self, system: y.System, payer: Trial) -> Values | None:
-        trial, end = Trial(system.functions, self.random), None
-        trial.start.update((v.name, t.default(v.type)) for v in system.variables)
-        with suppress(AbandonedError, RangeError):
-            end = trial.run_once(system.init, dict(trial.start))
-        payer.work += trial.work
-        return end.written if end else None
+def _choose_obstacle(obstacles: Sequence[Obstacle], random: Random) -> Obstacle:
+    """Mostly the last one, which ended the run. The others lead to other branches."""
+    return obstacles[-1] if random.randrange(3) else random.choice(obstacles)
 
 
 # ---------------------------------------------------------------- the meaning of claims
@@ -161,66 +118,29 @@ def _refutes(trial: Trial, claim: c.Claim, choice: int) -> bool:
     """Is the state of the trial a counterexample? `choice` selects one of the claim's steps."""
     try:
         match claim:
-            case c.Always(fact) | c.Initially(fact):
+            case c.Always(fact):
                 return not _holds(trial, fact, {})
             case c.After(pre, steps, post):
                 step = steps[choice % len(steps)]
-                end = _holds(trial, pre, {}, wanted=True) and trial.run_once(step, {})
+                end = _holds(trial, pre, {}, wanted=True) and trial.run(step)
                 return isinstance(end, Point) and not _holds(trial, post, end.written)
             case c.Within():
                 return _fails_within(trial, claim)
             case c.Equivalent():
                 return _differ(trial, claim)
-            case c.Independent(guard, step, others):
-                return _interferes(trial, c.Evaluates(guard), step, others[choice % len(others)])
             case _:
                 assert_never(claim)
     except RangeError:
         return False
 
 
-def _holds(trial: Trial, fact: c.Fact, written: Values, *, wanted: bool = False) -> bool:
+def _holds(trial: Trial, fact: c.Evaluates, written: Values, *, wanted: bool = False) -> bool:
     """Does a fact hold after some assignments? Unless that is the `wanted` answer, it is an obstacle."""
-    match fact:
-        case c.Evaluates(e, outcome):
-            at = Point(written, {})
-            value = trial.test(e, at)
-            if (holds := value in outcome.value) is not wanted:
-                trial.obstacles.append(Obstacle(e, outcome.value[0] if wanted else not value, at))
-            return holds
-        case c.Satisfies(step, prop):
-            return _satisfies(trial, step, prop, written)
-        case c.Moves(step):
-            ends = trial.run_all(step, written)
-            return not all(trial.is_same(written, end.written) for end in ends)
-        case _:
-            assert_never(fact)
-
-
-def _satisfies(trial: Trial, step: s.Block, prop: y.Property, written: Values) -> bool:
-    try:
-        ends = trial.run_all(step, written)
-    except RangeError:
-        if isinstance(prop, y.NoError):
-            return False
-        raise
-    match prop:
-        case y.Assertion(_, number):
-            return all(number not in end.failed for end in ends)
-        case y.Fires():
-            return not ends
-        case y.Transition(_, e):
-            return all(_holds_between(trial, e, written, end.written) for end in ends)
-    return True
-
-
-def _holds_between(trial: Trial, e: x.Expr, before: Values, after: Values) -> bool:
-    trial.test(e, Point({}, {}))  # draws what it reads
-    try:
-        trial.before = {**trial.start, **before}
-        return _holds(trial, c.Evaluates(e), after)
-    finally:
-        trial.before = trial.start
+    at, results = Point(written, {}), fact.outcome.value
+    value = trial.test(fact.e, at)
+    if (holds := value in results) is not wanted:
+        trial.obstacles.append(Obstacle(fact.e, results[0] if wanted else not value, at))
+    return holds
 
 
 def _fails_within(trial: Trial, claim: c.Within) -> bool:
@@ -233,26 +153,13 @@ def _fails_within(trial: Trial, claim: c.Within) -> bool:
 
     trial.visit = visit
     with suppress(RangeError, AbandonedError):
-        trial.run_once(claim.step, {})
+        trial.run(claim.step)
     return any(failures)
 
 
 def _differ(trial: Trial, claim: c.Equivalent) -> bool:
     try:
-        first, second = (trial.run_once(step, {}) for step in (claim.first, claim.second))
+        first, second = (trial.run(step) for step in (claim.first, claim.second))
     except RangeError:
         return True
     return bool(first and second and not trial.is_same(first.written, second.written))
-
-
-def _interferes(trial: Trial, guard: c.Evaluates, step: s.Block, other: s.Block) -> bool:
-    """Does the other step disable the step, or lead to a state that the opposite order does not reach?"""
-    middle = _holds(trial, guard, {}, wanted=True) and trial.run_once(other, {})
-    if not isinstance(middle, Point):
-        return False
-    if not _holds(trial, guard, middle.written):
-        return True
-    late, first = trial.run_all(step, middle.written), trial.run_all(step, {})
-    early = [end.written for one in first for end in trial.run_all(other, one.written)]
-    is_reached = (any(trial.is_same(end.written, one) for one in early) for end in late)
-    return bool(first and not late) or not all(is_reached)

@@ -115,7 +115,7 @@ class _Steering:
         """Set a place in the state at the start, and at the obstacle. False if that is not possible."""
         trial, at = self._trial, self._at
         match trial.update(place, value, Point({}, at.names)):
-            case x.Global(name, _, old), whole if name not in trial.fixed:
+            case x.Global(name, _, old), whole:
                 (trial.before if old else trial.start)[name] = whole
                 if name in at.written and not old:
                     at.written[name] = trial.update(place, value, at)[1]

@@ -59,7 +59,7 @@ class Stepper:
     @functools.cached_property
     def _actions(self) -> list[ByAction]:
         if new := tuple(action for action in self.system.actions if action not in self._compiled):
-            compiled = PythonMachine(replace(self.system, actions=new)).apart(unroll=False)
+            compiled = PythonMachine(replace(self.system, actions=new)).apart()
             self._compiled.update(zip(new, compiled, strict=True))
         return [self._compiled[action] for action in self.system.actions]
 

@@ -37,14 +37,11 @@ class AbandonedError(Exception):
 
 
 class Point(NamedTuple):
-    """A point in a run: the variables `written` so far, the bound `names`, the block that is being left,
-    and the assertions that have failed.
-    """
+    """A point in a run: the variables `written` so far, the bound `names`, and the block being left."""
 
     written: Values
     names: Values
     leaving: str | None = None
-    failed: tuple[int, ...] = ()
 
 
 class Obstacle(NamedTuple):
@@ -67,8 +64,6 @@ class Trial(World):
         self.random = random
         self.start: Values = {}
         self.before = self.start
-        #: The variables that must keep their values in `start`.
-        self.fixed: frozenset[str] = frozenset()
         self.free: dict[x.Local, t.Value] = {}
         #: Mostly, a step acts on the node or the message that the conditions are about.
         self.picked = self.free if random.randrange(4) else {}
@@ -81,7 +76,7 @@ class Trial(World):
         self._most_elements = random.choice((1, 2, 3, 8))
         self._default_share = random.choice((0.0, 0.25, 0.5))
         self._observed: dict[Hashable, int] = {}
-        self._chosen: set[str] | None = None
+        self._chosen: set[str] = set()
 
     def _spend(self, work: int) -> None:
         poll()
@@ -146,47 +141,40 @@ class Trial(World):
 
     # ------------------------------------------------------------ statements
 
-    def run_once(self, step: s.Block, written: Values) -> Point | None:
+    def run(self, step: s.Block) -> Point | None:
         """Return the end of one run, or None if it is blocked. Raises `RangeError`."""
         self._chosen = set()
-        return next(iter(self._run(step, Point(written, {}))), None)
-
-    def run_all(self, step: s.Block, written: Values) -> list[Point]:
-        """Return the ends of all runs. Raises `RangeError`."""
-        self._chosen = None
-        return self._run(step, Point(written, {}))
+        return self._run(step, Point({}, {}))
 
     def is_same(self, first: Values, second: Values) -> bool:
         """Do two sets of assignments to `start` give the same state?"""
         return {**self.start, **first} == {**self.start, **second}
 
-    def _run(self, block: s.Block, at: Point) -> list[Point]:
-        points = [at]
+    def _run(self, block: s.Block, at: Point) -> Point | None:
+        point = at
         for statement in block:
-            going = [point for point in points if point.leaving is None]
-            if not going:
+            if (after := self._execute(statement, point)) is None:
+                return None
+            point = after
+            if point.leaving is not None:
                 break
-            points = [point for point in points if point.leaving is not None]
-            points += (end for point in going for end in self._execute(statement, point))
-        return [Point(p.written, at.names, p.leaving, p.failed) for p in points]
+        return point._replace(names=at.names)
 
-    def _execute(self, statement: s.Statement, at: Point) -> list[Point]:
+    def _execute(self, statement: s.Statement, at: Point) -> Point | None:
         self.visit(statement, at)
         match statement:
             case s.Assign(place, e):
                 self.value(place.base, at)  # `is_same` needs its value at the start
                 self.assigned[place.base.name] = e, at
                 _, value = self.update(place.value, self.value(e, at), at)
-                return [at._replace(written={**at.written, place.base.name: value})]
+                return at._replace(written={**at.written, place.base.name: value})
             case s.Let(name, e):
                 self.definitions[name] = e
-                return [_bind(at, name, self.value(e, at))]
+                return _bind(at, name, self.value(e, at))
             case s.Pick():
                 return self._pick(statement, at)
             case s.Choose(branches):
-                if branches and self._chosen is not None:
-                    branches = (self.random.choice(branches),)
-                return [end for branch in branches for end in self._run(branch, at)]
+                return self._run(self.random.choice(branches), at) if branches else None
             case s.If(condition, then, orelse):
                 is_true = bool(self.value(condition, at))
                 if orelse if is_true else then:
@@ -197,17 +185,17 @@ class Trial(World):
             case s.While():
                 return self._repeat(statement, at)
             case s.Require(condition):
-                return [at] if self._require(condition, at) else []
-            case s.Assert(condition, number):
-                failed = () if self._branch(condition, at) else (number,)
-                return [at._replace(failed=at.failed + failed)]
+                return at if self._require(condition, at) else None
+            case s.Assert(condition):
+                self._branch(condition, at)
+                return at
             case s.Scoped(name, body):
-                ends = self._run(body, at)
-                return [end._replace(leaving=None) if end.leaving == name else end for end in ends]
+                end = self._run(body, at)
+                return end._replace(leaving=None) if end and end.leaving == name else end
             case s.Leave(name):
-                return [at._replace(leaving=name)]
+                return at._replace(leaving=name)
             case s.Mark():
-                return [at]
+                return at
             case _:
                 raise AssertionError(statement)
 
@@ -222,13 +210,9 @@ class Trial(World):
             self.obstacles.pop()
         return value
 
-    def _pick(self, pick: s.Pick, at: Point) -> list[Point]:
-        """A single run repeats the first choice of each name, even if that no longer is in its domain."""
+    def _pick(self, pick: s.Pick, at: Point) -> Point | None:
+        """A run repeats the first choice of each name, even if that no longer is in its domain."""
         local, is_whole = x.Local(pick.name, pick.type), pick.domain == x.whole(pick.type)
-        if self._chosen is None:
-            values = dict.fromkeys(self._list_elements(pick.domain, at))
-            points = (_bind(at, pick.name, value) for value in values)
-            return [point for point in points if self._require(pick.where, point)]
         is_first = pick.name not in self._chosen
         self._chosen.add(pick.name)
         if is_first and local in self.picked:
@@ -242,35 +226,33 @@ class Trial(World):
                     break
             self.picked.setdefault(local, value)
         is_member = is_whole or self._require(is_in(local, pick.domain), point)
-        return [point] if is_member and self._require(pick.where, point) else []
+        return point if is_member and self._require(pick.where, point) else None
 
     def _list_elements(self, domain: x.Expr, at: Point) -> list[t.Value]:
         return list(members(domain.type, self.value(domain, at)))
 
-    def _iterate(self, loop: s.For, at: Point) -> list[Point]:
-        done: list[Point] = []
-        going = [at]
+    def _iterate(self, loop: s.For, at: Point) -> Point | None:
+        point = at
         for element in self._list_elements(loop.domain, at):
-            ends = [e for p in going for e in self._run(loop.body, _bind(p, loop.name, element))]
-            done += (end for end in ends if end.leaving is not None)
-            going = [end for end in ends if end.leaving is None]
-        return [end._replace(names=at.names) for end in (*done, *going)]
+            if (after := self._run(loop.body, _bind(point, loop.name, element))) is None:
+                return None
+            point = after
+            if point.leaving is not None:
+                break
+        return point._replace(names=at.names)
 
-    def _repeat(self, loop: s.While, at: Point) -> list[Point]:
-        done, going = [], [at]
-        while going:
-            point = going.pop()
-            if point.leaving is None and point is not at:
-                self.visit(loop, point)
-            if point.leaving is None and self._branch(loop.condition, point):
-                going += self._run(loop.body, point)
-            else:
-                done.append(point)
-        return done
+    def _repeat(self, loop: s.While, at: Point) -> Point | None:
+        while self._branch(loop.condition, at):
+            after = self._run(loop.body, at)
+            if after is None or after.leaving is not None:
+                return after
+            at = after
+            self.visit(loop, at)
+        return at
 
 
 def _bind(at: Point, name: str, value: t.Value) -> Point:
-    return Point(at.written, {**at.names, name: value}, None, at.failed)
+    return Point(at.written, {**at.names, name: value})
 
 
 class _Metered(NamedTuple):

@@ -60,7 +60,7 @@ def explain_explosion(report: Report) -> Explosion | None:
 class _Sampler:
     def __init__(self, system: y.System) -> None:
         self._machine = PythonMachine(system)
-        self._actions = list(zip(system.actions, self._machine.apart(unroll=False), strict=True))
+        self._actions = list(zip(system.actions, self._machine.apart(), strict=True))
         self._initial = some_of(self._machine.initial)
         self._calls = 0
 

@@ -2,14 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
-from typing import Any
-
 from dsmc.backends.c.codegen.expressions import Expressions
 from dsmc.backends.c.codegen.layout import Layout
 from dsmc.backends.c.codegen.pool import Pool
-from dsmc.backends.c.codegen.registers import c_type
-from dsmc.backends.families import Family, families
 from dsmc.base.escaping import escape_c
 from dsmc.engine.liveness.asked import conditions_of
 from dsmc.engine.liveness.formula import ALWAYS_SET, may_be
@@ -30,16 +25,14 @@ class Deciders:
     def _expressions(self, state: str = "s") -> Expressions:
         return Expressions(self._pool, self._layout, state)
 
-    def condition(
-        self, name: str, e: Expressions, test: str, on_failure: int, more: str = ""
-    ) -> list[str]:
-        """A function from a state (and the one before, and `more`) to whether something is true of it."""
+    def condition(self, name: str, e: Expressions, test: str, on_failure: int) -> list[str]:
+        """A function from a state (and the one before) to whether something is true of it."""
         e.w.line(f"return !!{test};")
         failure = ["\tc->broken = 0;", f"\treturn {on_failure};"]
         before = "const u64 *s, const u64 *p" if e.state == "p" else "const u64 *s"
         unused = ["\t(void)c, (void)s;"]
         unused += ["\t(void)p;"] if e.state == "p" else []
-        head = f"static int {name}(ctx *c, {before}{more})"
+        head = f"static int {name}(ctx *c, {before})"
         return [head, "{", *unused, *e.w.lines, *failed(e, failure), "}", ""]
 
     def within(self) -> list[str]:
@@ -112,19 +105,10 @@ class Deciders:
         unused = "\t(void)c, (void)s;"
         return [*lines, f"static void {name}(ctx *c, const u64 *s)", "{", unused, *calls, "}", ""]
 
-    def said(self, name: str, condition: x.Expr, params: Sequence[x.Local] = ()) -> list[str]:
+    def said(self, name: str, condition: x.Expr) -> list[str]:
         """A function from a state to whether a condition is true; 2 if it has no value."""
         e = self._expressions()
-        more = bound(e, params)
-        return self.condition(name, e, e.test(condition), 2, more)
-
-    def all_said(self, name: str, conditions: Sequence[x.Expr]) -> list[str]:
-        """The same of several, by their numbers."""
-        lines: list[str] = []
-        for number, family in enumerate(families(conditions, lambda e, f: f(e))):
-            lines += self.said(f"{name}s_{number}", family.common, family.params)
-            lines += calls(f"{name}s_{number}", name, family, self._expressions())
-        return lines
+        return self.condition(name, e, e.test(condition), 2)
 
     def facts(self) -> list[str]:
         """A bit for each condition that may be true, and one for each that may be false."""
@@ -146,19 +130,6 @@ def wanted(number: int) -> str:
 def flag(number: int) -> str:
     """A property is decided."""
     return f"c->flags[{number >> 6}] |= {1 << (number & 63):#x}ull;"
-
-
-def bound(e: Expressions, params: Sequence[x.Local]) -> str:
-    """Further parameters of a function, as they stand behind the others in its head."""
-    return "".join(f", {c_type(param.type)}{e.bind(param.name)}" for param in params)
-
-
-def calls(function: str, name: str, family: Family[Any], e: Expressions) -> list[str]:
-    """What calls the function of a family for each of its members."""
-    return [
-        f"#define {name}_{number}(c, s) {function}({', '.join(['c', 's', *map(e.value, constants)])})"
-        for number, constants in family.members
-    ]
 
 
 def used(e: Expressions, name: str) -> list[str]:

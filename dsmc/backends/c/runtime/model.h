@@ -45,35 +45,14 @@ struct shape {
 typedef struct ctx ctx;
 typedef struct memory memory;
 
-/* Sets of steps have no more words than this. */
+/* Unused. Checkpoints hash this file, apart from comments and white space, so these declarations stay. */
 #define MOST_STEP_WORDS 4
-
-/* A step that itself decides something, and what brings that about. */
-typedef struct forced_step {
-	u32 step;
-	const u64 *makers;
-} forced_step;
-
-/* Some steps have to be over where something is asked: all of them, and those that always lead elsewhere; and
- * the ways in which rest may matter, each as conditions. */
-typedef struct rest_goal {
-	const u64 *steps, *move;
-	u32 count;
-	const u32 *const *alternatives;
-} rest_goal;
-
-/* What is known of the steps of a system: see `reduce/por/stubborn.py`. Lists of conditions end with ~0. */
+typedef struct forced_step { u32 step; const u64 *makers; } forced_step;
+typedef struct rest_goal { const u64 *steps, *move; u32 count; const u32 *const *alternatives; } rest_goal;
 typedef struct order {
-	u32 steps, words;            /* how many; words of a set of them */
-	const u64 *depends;          /* for each step, a set */
-	const u64 *makers;           /* for each condition, a set */
-	const u32 *const *guards;    /* for each step, conditions */
-	const u32 *const *goals;     /* for each goal, conditions */
-	u32 goal_count, unused;      /* generated code is hashed by checkpoints, so it keeps the field */
-	const forced_step *forced;
-	u32 forced_count, rest_count;
-	const rest_goal *rests;
-	const u64 *work, *own;       /* steps without which a state is at rest, or stuck; none: nobody asks */
+	u32 steps, words; const u64 *depends; const u64 *makers; const u32 *const *guards;
+	const u32 *const *goals; u32 goal_count, unused; const forced_step *forced;
+	u32 forced_count, rest_count; const rest_goal *rests; const u64 *work, *own;
 	void (*take)(ctx *, const u64 *state, const u64 *steps);
 } order;
 
@@ -100,9 +79,7 @@ struct ctx {
 	 * remembered before and what the event is about; ~0: the event cannot be. */
 	u32 (*observe)(ctx *, u32 which, u32 event, const u64 *words, u32 count);
 	memory *memory;          /* of what observers answered */
-	/* Takes the steps of a state that are enough. Without `truths`, the conditions that are true, it is not
-	 * known what is possible, and all is tried. */
-	void (*take_enough)(ctx *, const order *, const u64 *state, const u64 *truths);
+	void (*take_enough)(ctx *, const order *, const u64 *state, const u64 *truths); /* unused, like `order` */
 	volatile u32 cancelled;  /* set by another thread when the call has to end */
 	void (*abandon)(ctx *);  /* leaves the generated code; does not return */
 	u32 self_loops;          /* does `owing` keep the steps that change nothing? */
@@ -116,7 +93,7 @@ typedef struct model {
 	u32 abi, words, packed, bits, boxes, properties, functions, error;
 	u32 ends;                /* bits: are there properties of states at rest, and stuck? */
 	u32 decides;             /* are there properties of states? */
-	u32 unused;              /* as in `order` */
+	u32 unused;              /* like `order` */
 	u32 expands_forms;       /* may a canonical form be expanded in place of the state that was found? */
 	const shape *const *shapes;
 	void (*initial)(ctx *);

@@ -214,9 +214,6 @@ void leave(worker *w);
 /* The first worker waits for the others. */
 void wait_for_others(search *s);
 
-/* stubborn.c: see `ctx` */
-void take_enough(ctx *c, const order *o, const u64 *s, const u64 *truths);
-
 /* worker.c */
 /* The functions that generated code calls, which another compiler may have made as well. */
 void adopt_worker(worker *w);

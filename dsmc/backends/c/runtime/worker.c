@@ -208,7 +208,6 @@ void adopt_worker(worker *w)
 	w->c.abandon = abandon;
 	w->c.beyond = found_beyond;
 	w->c.observe = observe;
-	w->c.take_enough = take_enough;
 }
 
 int open_worker(worker *w, search *s)

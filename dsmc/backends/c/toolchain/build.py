@@ -29,7 +29,7 @@ from dsmc.base.limits import Interrupts, poll
 
 #: The parts of the search that are C files.
 PARTS = (
-    "table.c", "store.c", "records.c", "put.c", "grow.c", "stubborn.c", "worker.c", "level.c", "search.c",
+    "table.c", "store.c", "records.c", "put.c", "grow.c", "worker.c", "level.c", "search.c",
     "depth.c", "trace.c", "checkpoint.c", "cold.c", "live_graph.c", "live_cycles.c",
     "live_inside.c", "live_near.c", "live_ways.c", "live_fair.c", "live_reduced.c", "observe.c",
     "partition.c",
