@@ -43,7 +43,7 @@ PLAIN = Options(
     handler_coverage=False,
     hunt=False,
 )
-REDUCED = replace(PLAIN, reductions=Reductions(after=0, partial_order=False))
+REDUCED = replace(PLAIN, reductions=Reductions(after=0))
 WORKER_MEMORY = 500 << 20
 KILLS = 20
 

@@ -26,10 +26,7 @@ CORE_PAXOS = Case("core Paxos B=4", HERE / "paxos.dsm", body="const B = 4")
 _GRACE = 30
 _FIRST_ATTEMPTS = ("initial", "compiled")
 #: What a user who knows the model might choose instead of the defaults.
-HAND_PICKED = (
-    "--always-reduce --no-hunt --no-partial-order",
-    "--always-reduce --no-hunt",
-)
+HAND_PICKED = ("--always-reduce --no-hunt",)
 
 
 class Outcome(StrEnum):

@@ -130,13 +130,6 @@ SIDE_CONDITIONS = {
             "if True:",
         ),
     ),
-    "partial order: no step falsifies the condition": (
-        Edit(
-            "reduce.por.questions",
-            " and not self._relations.falsifies(condition, live))\n\n    def dependent",
-            ")\n\n    def dependent",
-        ),
-    ),
     "monitors: a node delivers a message once": (
         Edit("reduce.monitors.broadcast", '"once": has(delivered, message),', '"once": x.FALSE,'),
     ),

@@ -41,7 +41,7 @@ def _limits(wanted: argparse.Namespace) -> str:
 
 
 def _arguments() -> argparse.Namespace:
-    asked = parser("bench.reductions", "Measure symmetry and partial-order reduction.")
+    asked = parser("bench.reductions", "Measure symmetry reduction.")
     asked.add_argument("--max-states", type=int, default=100_000_000, help="state limit for dsmc")
     return asked.parse_args()
 

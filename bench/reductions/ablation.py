@@ -32,10 +32,6 @@ from dsmc.reduce.plan import SWITCHES, Reductions
 FACTOR = 1.5
 #: The CPU seconds after which a row counts as undecided with all reductions.
 _LIMIT = 120
-#: The ladder has only roles, so this stands for the specs that are written as plain actions.
-_SYNOD = Case(
-    "actions synod", Path(__file__).parent / "synod.dsm", body="const BALLOTS = 3; expect all hold"
-)
 #: The reductions that have no switch: the function that finds each, and one that finds nothing.
 FINDERS: dict[str, tuple[str, Callable[..., Any]]] = {
     "decisions": ("dsmc.reduce.protocol.dead._extend_by_decisions", lambda *given: given[-1]),
@@ -66,7 +62,7 @@ def main() -> None:
     parser = page_parser("bench.reductions.ablation", "Disable one reduction at a time.")
     parser.add_argument("--reductions", default="", metavar="REGEX", help="disable only these")
     wanted = parser.parse_args()
-    cases = [c for c in (*list_verdict_cases(quick=False), _SYNOD) if wanted.only.search(c.name)]
+    cases = [c for c in list_verdict_cases(quick=False) if wanted.only.search(c.name)]
     names = [name for name in (*SWITCHES, *FINDERS) if re.search(wanted.reductions, name)]
     if not (cases and names):
         sys.exit("no row matches the selection")

@@ -1,4 +1,4 @@
-"""The columns: dsmc with none, each and both of two reductions; SPIN without its own and with it."""
+"""The columns: dsmc without and with symmetry; SPIN without and with its partial-order reduction."""
 
 from __future__ import annotations
 

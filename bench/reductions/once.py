@@ -13,12 +13,9 @@ from pathlib import Path
 from dsmc import Options, Overrides, check, load
 from dsmc.base.diagnostics import Mistakes
 from dsmc.base.diagnostics.render import render_all
-from dsmc.base.frozen import replace
 from dsmc.engine.outcome import Limits
-from dsmc.reduce.plan import NO_REDUCTIONS, Reductions
+from dsmc.reduce.plan import SWITCHES, at_once, only
 from dsmc.reports.json import as_data
-
-KINDS = ("symmetry", "partial_order")
 
 
 def main() -> None:
@@ -27,14 +24,13 @@ def main() -> None:
     (job,) = load(asked.spec, Overrides(tuple(asked.define), asked.faults))
     limits = Limits(asked.max_states, asked.max_time)
     chosen = Options(
-        tuple(asked.property), limits, threads=1, reductions=at_once(asked.use), minimise=False
+        tuple(asked.property),
+        limits,
+        threads=1,
+        reductions=at_once(only(*asked.use)),
+        minimise=False,
     )
     print(json.dumps([as_data(check(job, chosen))]))
-
-
-def at_once(kinds: list[str]) -> Reductions:
-    """These reductions and no others, from the first state on."""
-    return replace(NO_REDUCTIONS, **dict.fromkeys(kinds, True), after=0, patience=0, pays=1.0)
 
 
 def _arguments() -> argparse.Namespace:
@@ -44,7 +40,7 @@ def _arguments() -> argparse.Namespace:
     add("-D", dest="define", action="append", default=[])
     add("--property", action="append", default=[])
     add("--faults")
-    add("--use", action="append", default=[], choices=KINDS)
+    add("--use", action="append", default=[], choices=SWITCHES)
     add("--max-states", type=int)
     add("--max-time", type=float)
     return parser.parse_args()

@@ -76,7 +76,6 @@ CASES: tuple[Case, ...] = (
     _peer("Paxos, 3 ballots", "paxos", Size(3, Tier.SHORT, 185_369), _PAXOS),
     _peer("Paxos, 4 ballots", "paxos", Size(4, Tier.LONG, 8_220_065), _PAXOS),
     _own("Paxos with consumed messages, 2 ballots", Tier.SHORT, "synod", "BALLOTS=2"),
-    _own("Paxos with consumed messages, 3 ballots", Tier.LONG, "synod", "BALLOTS=3"),
     _spec(
         "Paxos with roles, 4 acceptors", Tier.SHORT, "paxos",
         "ACCEPTORS=4", "agreement decided_is_chosen",

@@ -11,20 +11,14 @@ from bench.peers.tools import Measured, Verdict
 from bench.reductions.columns import Found
 from bench.reductions.systems import Case
 
-TITLE = "Symmetry and partial-order reduction"
+TITLE = "Symmetry reduction"
 #: The columns of dsmc, and the reductions of each; then those of SPIN.
-OURS = {
-    "none": (),
-    "symmetry": ("symmetry",),
-    "partial order": ("partial_order",),
-    "both": ("symmetry", "partial_order"),
-}
+OURS = {"none": (), "symmetry": ("symmetry",)}
 SPINS = ("SPIN, none", "SPIN, partial order")
 
 NOTES = """\
 * Each cell gives the states searched and the time from text to verdict on one thread, including code
-  generation, compilation and the solver's independence queries. *over* means that a limit stopped the
-  run.
+  generation and compilation. *over* means that a limit stopped the run.
 * Only the named reductions are enabled, from the first state. By default, `dsmc check` enables a
   reduction only when it is likely to save time.
 * *factor* is the unreduced state count divided by the fully reduced one.
@@ -55,7 +49,7 @@ def _cells(row: Row, spins: Sequence[str]) -> Iterator[str]:
     yield f"**{name}**" if any(complaints(row)) else name
     yield _verdicts(row)
     yield from (_cell(row.found.get(column)) for column in OURS)
-    yield _fewer(row.found.get("none"), row.found.get("both"))
+    yield _fewer(row.found.get("none"), row.found.get("symmetry"))
     yield from (_cell(row.found.get(column)) for column in spins)
     if len(spins) == 2:
         yield _fewer(*(row.found.get(column) for column in spins))

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Callable
-from itertools import chain, count, repeat
+from itertools import chain, repeat
 from pathlib import Path
 from typing import Any
 
@@ -16,9 +16,7 @@ from dsmc.analyses import selfcheck_smt as formulas
 from dsmc.analyses.selfcheck import WAYS, Comparison, selfcheck
 from dsmc.base.frozen import replace
 from dsmc.checker.api import Report, check_program, load
-from dsmc.checker.run import preparing
 from dsmc.checker.run import temporal as lives
-from dsmc.checker.run.reduced.ordering import TOO_LONG, half_of
 from dsmc.checker.strategies.bounded import NOT_FOUND
 from dsmc.cli import main
 from dsmc.engine.outcome import Limits, Verdict
@@ -112,16 +110,6 @@ def test_whole_runs_that_there_was_no_time_for_are_not_compared(
     found = compared(text, spec)
     assert [one.limit for one in found.found] == [time_limit(1), "", "", ""]
     assert not found.differs
-
-
-def test_a_reduction_that_there_was_no_time_for_is_not_compared(
-    spec: Write, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.setattr(preparing, "half_of", lambda _: half_of(count(2, -1).__next__))
-    (job,) = load(spec(TEXT.replace("settles: true leads to Server.1.last == 0\n", "")))
-    way = next(way for way in WAYS if way.name == "partial order")
-    (found,) = selfcheck(job, Limits(), ways=[way]).found
-    assert found.limit == f"no partial order: {TOO_LONG}"
 
 
 def test_errors_are_compared(spec: Write) -> None:
@@ -269,7 +257,6 @@ def test_json_keeps_the_released_names(spec):
     assert {way["name"] for way in json.loads(result.stdout)[0]["ways"]} >= {
         "parameters tried out",
         "late for lost",
-        "partial order, led",
         "all, in the reference",
         "formulas of runs",
     }

@@ -15,12 +15,10 @@ from bench.peers.tools import Measured, Verdict
 from bench.peers.workloads import ROOT
 from bench.reductions import ablation
 from bench.reductions.columns import Found, found_of
-from bench.reductions.once import KINDS, at_once
 from bench.reductions.systems import CASES, Case
 from bench.reductions.table import OURS, SPINS, Row, complaints, render
 from dsmc import Overrides, load
 from dsmc.checker.api import compile_job
-from dsmc.reduce.plan import NO_REDUCTIONS
 
 CASE = CASES[0]
 HELD = (("agreed", "holds"),)
@@ -40,7 +38,7 @@ def over(states: int, decided: tuple[tuple[str, str], ...] = ()) -> Found:
 
 
 def row(*found: Measured | None) -> Row:
-    """Of dsmc with none, symmetry, partial order, both; of SPIN with none, and with its own."""
+    """Of dsmc with none and with symmetry; of SPIN with none, and with its own."""
     named = zip((*OURS, *SPINS), found, strict=False)
     return Row(CASE, {name: each for name, each in named if each is not None})
 
@@ -56,11 +54,11 @@ def cells(row: Row) -> list[str]:
 
 def test_states_seconds_and_how_many_times_fewer() -> None:
     found = row(
-        holds(1_000, 0.5), holds(200), holds(500), holds(50),
+        holds(1_000, 0.5), holds(50),
         Measured(Verdict.HOLDS, 1.5, 1_000), Measured(Verdict.HOLDS, 1.25, 800),
     )  # fmt: skip
     assert cells(found) == [
-        CASE.name, "holds", "1,000, 0.5 s", "200, 2 s", "500, 2 s", "50, 2 s", "20×",
+        CASE.name, "holds", "1,000, 0.5 s", "50, 2 s", "20×",
         "1,000, 1.5 s", "800, 1.25 s", "1.25×",
     ]  # fmt: skip
     assert not list(complaints(found))
@@ -68,28 +66,26 @@ def test_states_seconds_and_how_many_times_fewer() -> None:
 
 def test_without_spin() -> None:
     """Its columns are not there."""
-    page = render(["a day"], [row(holds(9), holds(9), holds(9), holds(9))])
+    page = render(["a day"], [row(holds(9), holds(9))])
     (head,) = [line for line in page.splitlines() if line.startswith("| system")]
     assert "SPIN" not in head
-    assert len(cells(row(holds(9), holds(9), holds(9), holds(9)))) == head.count("|") - 1
+    assert len(cells(row(holds(9), holds(9)))) == head.count("|") - 1
 
 
 def test_a_limit_is_said() -> None:
     """Also what it makes of the ratio."""
-    found = row(over(5_000), over(4_000), over(900), holds(50))
-    assert cells(found)[1:7] == [
-        "holds", "over 5,000, 60 s", "over 4,000, 60 s", "over 900, 60 s", "50, 2 s", "over 100×",
-    ]  # fmt: skip
+    found = row(over(5_000), holds(50))
+    assert cells(found)[1:5] == ["holds", "over 5,000, 60 s", "50, 2 s", "over 100×"]
     assert not list(complaints(found))
-    assert cells(row(holds(5_000), holds(4_000), over(900), over(50)))[6] == "—"
+    assert cells(row(holds(5_000), over(50)))[4] == "—"
 
 
 def test_nobody_came_to_the_end() -> None:
-    assert cells(row(over(1), over(1), over(1), over(1)))[1] == "unknown"
+    assert cells(row(over(1), over(1)))[1] == "unknown"
 
 
 def test_what_is_violated_is_told() -> None:
-    found = row(breaks(9), breaks(9), breaks(3), breaks(3))
+    found = row(breaks(9), breaks(3))
     assert cells(found)[1] == "agreed violated in 3 steps"
     assert not list(complaints(found))
 
@@ -107,13 +103,13 @@ def test_what_is_violated_is_told() -> None:
         ),
         (row(holds(9), over(9, BROKEN)), "agreed differs: holds (none), violated in 3 steps"),
         (row(holds(9), holds(10)), "symmetry has more states than none"),
-        (row(holds(9), None, None, Measured(Verdict.FAILED, 1)), "both failed"),
+        (row(holds(9), Measured(Verdict.FAILED, 1)), "symmetry failed"),
         (
-            row(holds(9), None, None, None, Measured(Verdict.HOLDS, 1, 8)),
+            row(holds(9), None, Measured(Verdict.HOLDS, 1, 8)),
             "SPIN has 8 states, dsmc 9",
         ),
         (
-            row(holds(9), None, None, None, Measured(Verdict.VIOLATED, 1, 9)),
+            row(holds(9), None, Measured(Verdict.VIOLATED, 1, 9)),
             "the verdicts differ: holds (none), violated (SPIN, none)",
         ),
     ],
@@ -143,18 +139,9 @@ def test_reports_are_read() -> None:
     assert found_of(report, 1.5).verdict is Verdict.FAILED
 
 
-def test_only_what_is_named() -> None:
-    """And at once."""
-    both, none = at_once(list(KINDS)), at_once([])
-    assert (both.symmetry, both.partial_order, both.dead_values, both.slices) == (1, 1, 0, 0)
-    assert (both.after, both.patience) == (0, 0)
-    assert not none.any
-    assert not NO_REDUCTIONS.any
-
-
 @pytest.mark.slow
 def test_once(tmp_path: Path) -> None:
-    """A process for one cell: the same verdicts, fewer states with both."""
+    """A process for one cell: the same verdicts, fewer states with symmetry."""
     spec = tmp_path / "three.dsm"
     spec.write_text(
         "spec three\nsymbols Peer[3]\nvar at: map<Peer, 0..3> = [n: 0 for n in Peer]\n"
@@ -162,11 +149,10 @@ def test_once(tmp_path: Path) -> None:
         "invariant small { forall n in Peer: at[n] <= 3 }\n"
         "quiescent done { forall n in Peer: at[n] == 3 }\n"
     )
-    found = {kinds: once(spec, kinds) for kinds in ((), *OURS.values())}
+    found = {kinds: once(spec, kinds) for kinds in OURS.values()}
     assert {each.decided for each in found.values()} == {(("small", "holds"), ("done", "holds"))}
     assert found[()].states == 64
     assert found["symmetry",].states == 20
-    assert found[OURS["both"]].states == found[OURS["partial order"]].states == 10
 
 
 def once(spec: Path, kinds: tuple[str, ...]) -> Found:

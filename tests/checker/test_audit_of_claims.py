@@ -1,6 +1,5 @@
 """The audit refutes false claims of the solver on random states, whether or not a property is violated."""
 
-import inspect
 from pathlib import Path
 
 import pytest
@@ -15,10 +14,7 @@ from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.reduce.interface import Goal
 from dsmc.reduce.passes import reduce_system
-from dsmc.reduce.plan import Reductions, at_once, only
-from dsmc.reduce.por.claims import Claims
-from dsmc.reduce.por.order import ordered
-from dsmc.reduce.por.questions import NEVER, Questions
+from dsmc.reduce.plan import Reductions, at_once
 from dsmc.smt import abstraction
 from dsmc.smt import claims as c
 from dsmc.smt.abstraction import Prover
@@ -39,7 +35,6 @@ action idle when b == 1 { b := 1 }
 invariant low { a < 2 }
 quiescent done { a == 2 }
 """
-FINITE = STEPS.replace("var log: seq<0..3> = []\n", "")
 VOTES = """spec votes
 message Vote
 role Voter[3] { on start { send Vote to Leader.1 } }
@@ -91,26 +86,20 @@ def collect(analyse):
     return found
 
 
-def list_static_claims(case):
-    system = compile_job(load(CASES / f"{case}.dsm")[0])
+def list_static_claims(system):
     names = frozenset(prop.name for prop in system.properties)
     goal = Goal(names, frozenset(), at_once(Reductions()))
     return collect(lambda: reduce_system(system, goal))
 
 
-def list_order_claims(text):
-    system = system_of(text)
-    wanted = frozenset(range(len(system.properties)))
-    return collect(lambda: ordered(system, wanted))
-
-
 @pytest.mark.slow
 @pytest.mark.parametrize("case", sorted(path.stem for path in CASES.glob("*.dsm")))
 def test_claims_about_unencoded_code_are_refuted_only_if_a_fault_is_planted(case, request):
-    assert refute_claims(list_static_claims(case), LONG).refuted is None
+    system = compile_job(load(CASES / f"{case}.dsm")[0])
+    assert refute_claims(list_static_claims(system), LONG).refuted is None
     request.getfixturevalue("loops_tested_once" if case.startswith("loop") else "reused_values")
     with new_workspace():
-        assert refute_claims(list_static_claims(case), 5 * LONG).refuted is not None
+        assert refute_claims(list_static_claims(system), 5 * LONG).refuted is not None
 
 
 def test_a_check_in_which_everything_holds_notices_a_false_claim(spec, reused_values, monkeypatch):
@@ -124,17 +113,9 @@ def test_a_check_in_which_everything_holds_notices_a_false_claim(spec, reused_va
     assert "quorum transitions" in next(w.message for w in report.warnings if w.code == "D820")
 
 
-def test_claims_of_the_solver_thread_reach_the_audit(spec, monkeypatch):
-    monkeypatch.setattr(Questions, "always", lambda *_: 1)
-    options = Options(engine="python", reductions=at_once(only("partial_order")))
-    (job,) = load(spec("var n: 0..3 = 0\naction a when n < 3 { n := 3 }\ninvariant i { n != 1 }"))
-    with pytest.raises(ReductionError, match="partial_order: a random state refutes"):
-        check(job, options)
-
-
 def test_a_refuted_claim_fails_every_later_audit(monkeypatch):
     pending, request = PendingClaims(), Auditing(frozenset(), ("quorums",), 0, (), 1, False)
-    false = c.Proved(c.Always(c.Evaluates(x.FALSE)), system_of(FINITE))
+    false = c.Proved(c.Always(c.Evaluates(x.FALSE)), system_of(STEPS))
     for seed in range(2):
         with pending.collect():
             c.report_proved(false)
@@ -163,36 +144,6 @@ def test_each_query_of_the_prover_reports_what_it_proves():
         assert refute_claims(proved, 1_000).refuted is None
 
 
-def test_each_question_about_steps_has_a_claim():
-    questions = {name for name, _ in inspect.getmembers(Questions, inspect.isfunction)}
-    assert {name for name in questions if name[0] != "_"} <= vars(Claims).keys()
-
-
-@pytest.mark.parametrize(
-    ("question", "answer"),
-    [
-        ("live", 1),
-        ("makers", 0),
-        ("always", 1),
-        ("dependent", 0),
-        ("moves", 1),
-        ("bringing", NEVER),
-        ("bringing", 0),
-    ],
-)
-def test_a_wrong_answer_about_steps_is_refuted(monkeypatch, question, answer):
-    text = FINITE + "reachable two { b == 2 }"
-    monkeypatch.setattr(Questions, question, lambda *_: answer)
-    assert refute_claims(list_order_claims(text), 20_000).refuted is not None
-
-
-def test_correct_answers_about_steps_are_not_refuted():
-    for one in (FINITE, VOTES + "faults { lose at most 1 }"):
-        proved = list_order_claims(one)
-        assert any(isinstance(p.claim, c.Independent) for p in proved)
-        assert refute_claims(proved, 30_000).refuted is None
-
-
 def test_rare_premises_are_met():
     system = system_of("""spec rare
 var key: 0..1000000 = 0
@@ -208,7 +159,7 @@ invariant closed { not open }
 
 
 def test_trials_are_repeatable_and_follow_the_effort():
-    proved = list_order_claims(FINITE)
+    proved = list_static_claims(system_of(VOTES))
     least, short, again, long = (refute_claims(proved, n) for n in (0, 5_000, 5_000, 20_000))
     assert short == again
     assert len(proved) == least.trials < short.trials < long.trials

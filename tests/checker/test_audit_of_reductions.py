@@ -6,7 +6,6 @@ import pytest
 
 from dsmc.base.frozen import replace
 from dsmc.checker.audit.reductions import audit_reductions
-from dsmc.checker.run.reduced.ordering import Ordering
 from dsmc.ir import expr as x
 from dsmc.ir import system as y
 from dsmc.ir.history import INITIAL
@@ -35,9 +34,7 @@ def make_goal(system, allowed):
 
 def reduce(text, allowed):
     system = system_of(text)
-    goal = make_goal(system, allowed)
-    ordering = Ordering(goal.undecided, allowed, lambda: None, None)
-    return [ordering.less(part) for part in passes.reduce_system(system, goal)]
+    return passes.reduce_system(system, make_goal(system, allowed))
 
 
 def restate(text):
@@ -58,11 +55,7 @@ def apply_alone(switch):
 def list_corruptions(switch, part):
     """Yield versions of a reduced system that lose some runs."""
     system, check = part.system, SWITCHES[switch].check
-    if check is Check.STUBBORN_SETS:
-        led = part.hints.led
-        order = replace(led.order, makers=(0,) * len(led.order.makers))
-        yield replace(part, hints=replace(part.hints, led=replace(led, order=order)))
-    elif check is Check.PERMUTATIONS:
+    if check is Check.PERMUTATIONS:
         yield from reduce(FAVOURITE, allow(switch))
     elif part.settled:
         records = tuple(replace(record, settled=part.names) for record in part.applied)
@@ -90,7 +83,7 @@ def test_a_corrupted_reduction_fails_its_test(switch, monkeypatch):
 
 @pytest.mark.parametrize("name", SPECS)
 def test_reductions_pass_in_combination(name):
-    allowed = at_once(Reductions()).without(["partial_order", "nonblocking"])
+    allowed = at_once(Reductions()).without(["nonblocking"])
     tested = audit_reductions(reduce(SPECS[name][0], allowed), STEPS)
     assert not tested.failure
     assert tested.passed > tested.inconclusive
@@ -163,40 +156,6 @@ def test_a_wrong_restatement_is_found():
     weaker = tuple(y.map_property(prop, lambda _: x.TRUE) for prop in part.system.properties)
     corrupted = replace(part, system=replace(part.system, properties=weaker))
     assert "verdict on `full`" in audit_reductions([corrupted], STEPS).failure
-
-
-def test_steps_that_are_wrongly_independent_are_found():
-    (part,) = reduce(
-        """var n: 0..9 = 1
-        var a: bool
-        var b: bool
-        action double when not a { a := true; n := min(9, 2 * n) }
-        action add when not b { b := true; n := min(9, n + 1) }
-        invariant late { not a or n != 7 }""",
-        allow("partial_order"),
-    )
-    led = part.hints.led
-    order = replace(led.order, depends=(0,) * len(led.order.depends))
-    corrupted = replace(part, hints=replace(part.hints, led=replace(led, order=order)))
-    assert "does not commute" in audit_reductions([corrupted], STEPS).failure
-
-
-@pytest.mark.parametrize(
-    "goal",
-    [
-        "action last { z := 1; require n + z == 3 }\nreachable taken by action last",
-        "action last { z := 1; assert n < 2 }",
-    ],
-)
-def test_a_stubborn_set_that_ignores_how_a_step_comes_to_decide_is_found(goal):
-    text = f"var n: 0..2\nvar z: 0..1\naction up when n < 2 {{ n += 1 }}\n{goal}"
-    (part,) = reduce(text, allow("partial_order"))
-    assert not audit_reductions([part], STEPS).failure
-    led = part.hints.led
-    forced = tuple(replace(one, makers=0) for one in led.order.forced)
-    order = replace(led.order, forced=forced, depends=(0,) * len(led.order.depends))
-    corrupted = replace(part, hints=replace(part.hints, led=replace(led, order=order)))
-    assert "decide" in audit_reductions([corrupted], STEPS).failure
 
 
 def test_a_probe_of_an_observer_is_no_claim_of_its_monitor():

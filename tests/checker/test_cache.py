@@ -4,8 +4,6 @@ from __future__ import annotations
 
 import os
 import re
-import subprocess
-import sys
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
@@ -20,10 +18,7 @@ from dsmc.checker.cache import key
 from dsmc.checker.cache.store import Store, cache
 from dsmc.checker.run.runner import Runner
 from dsmc.cli import main
-from dsmc.engine.doubts import ReductionError
 from dsmc.engine.outcome import Limits
-from dsmc.reduce.plan import Reductions
-from dsmc.reduce.por.questions import Questions
 from dsmc.reports.commands.check import report_text
 from tests.support.common import MODELS, words
 
@@ -413,61 +408,6 @@ def test_check_and_test(spec: Callable[[str], Path], searches: list[int]) -> Non
     for command in ("check", "test"):
         assert "cached" not in run(command, path, "--no-cache")
     assert len(searches) == 3
-
-
-#: Three counters, of which one leads to what is asked for.
-STEPS = """spec steps
-var a: 0..9 = 0
-var b: 0..9 = 0
-var c: 0..9 = 0
-action one when a < 9 { a += 1 }
-action two when b < 9 { b += 1 }
-action three when c < 9 { c += 1 }
-invariant small { a <= 9 and b <= 9 }
-quiescent done { a + b + c == 27 }
-"""
-
-
-def test_no_solver_is_asked_again(
-    spec: Callable[[str], Path], monkeypatch: pytest.MonkeyPatch
-) -> None:
-    """Whatever the limits are."""
-    at_once = Reductions(after=0, slices=False, patience=0)
-    (job,) = load(spec(STEPS))
-
-    def found(reductions: Reductions, states: int) -> Report:
-        limits = Limits(states)
-        return check(job, Options(limits=limits, reductions=reductions), cache=cache())
-
-    first = found(at_once, 2_000)
-    monkeypatch.setattr(Questions, "live", None)
-    again = found(at_once, 3_000)
-    for report in (first, again):
-        assert not report.cached
-        assert "partial order" in report.statistics.reductions
-    assert again.statistics.states == first.statistics.states < 500
-    with pytest.raises(ReductionError, match="TypeError"):
-        check(job, Options(reductions=at_once))
-
-
-#: A check whose answer is not known from one of other limits.
-ASKED = """import sys
-from dsmc.cli import main
-main(["check", sys.argv[1], "--always-reduce", "--max-states", sys.argv[2]], standalone_mode=False)
-"""
-
-
-@pytest.mark.slow
-def test_a_solver_that_is_not_asked_is_not_loaded(spec: Callable[[str], Path]) -> None:
-    """That alone would take a tenth of a second."""
-    path = str(spec(STEPS))
-    command = [sys.executable, "-X", "importtime", "-c", ASKED, path]
-    first, again = (
-        subprocess.run([*command, states], check=True, capture_output=True, text=True).stderr
-        for states in ("2000", "3000")
-    )
-    assert "z3.z3core" in first
-    assert "z3" not in again
 
 
 def test_the_cache_itself(spec: Callable[[str], Path], folder: Path) -> None:

@@ -16,14 +16,13 @@ from dsmc.backends.c.search import checkpoint, explore, keeping
 from dsmc.base.frozen import replace
 from dsmc.checker.plan import supervisors
 from dsmc.engine import milestones
-from tests.checker.test_repeatable import INDEPENDENT
 from tests.checker.test_resume import SYMMETRIC, summarise
 from tests.reduce import test_rounds, test_saturation
 
 OPTIONS = Options(
     engine="c", compiler="tcc", threads=1, handler_coverage=False, hunt=False, minimise=False
 )
-LATE = Reductions(after=20, partial_order=False, subsystems=False)
+LATE = Reductions(after=20, subsystems=False)
 SATURATING = replace(test_saturation.SATURATED, slices=True, after=5, sorting=0.0, saturating=10)
 #: Only a search that is reduced already is saturated later.
 UNREAD = "var noise: bool\naction flip { noise := true }"
@@ -45,7 +44,6 @@ refines hidden of "halves.dsm" {{ low = min(9, sum(a.n for a in A)); hide high }
 """
 CASES = {
     "after": (SYMMETRIC, LATE, "symmetry"),
-    "patience": (INDEPENDENT, replace(LATE, partial_order=True, patience=100), "partial"),
     "sorting": (
         test_rounds.TERMS.format(**test_rounds.USUAL).replace("N[2]", "N[3]"),
         replace(LATE, sorting=1e-9),
@@ -75,7 +73,7 @@ def copies(tmp_path, monkeypatch):
         keeping: {"LEAST": 0, "MOST": 0},
         explore: {"_SLICE": 1e4, "_FIRST_SLICE": 1e4},
         milestones: {"_LEAST": 16, "_FRACTION": 2},
-        supervisors: {"GROWING_SYMMETRIC_STATES": 50},
+        supervisors: {"REANALYSIS_STATES": 50},
     }.items():
         for name, value in values.items():
             monkeypatch.setattr(module, name, value)

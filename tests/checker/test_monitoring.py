@@ -22,9 +22,7 @@ MONITORS = replace(NO_REDUCTIONS, monitors=True)
 WAYS = (
     replace(MONITORS, symmetry=True, slices=True, dead_values=True, late=True),
     replace(NO_REDUCTIONS, symmetry=True, late=True),
-    Reductions(partial_order=False, nonblocking=False),
-    replace(NO_REDUCTIONS, partial_order=True),
-    replace(MONITORS, partial_order=True),
+    Reductions(nonblocking=False),
 )
 
 

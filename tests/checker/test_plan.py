@@ -7,14 +7,14 @@ import pytest
 from dsmc.base.frozen import replace
 from dsmc.checker.findings import Outcome
 from dsmc.checker.ledger import Ledger, Proved, RunFound
-from dsmc.checker.plan.requests import Preparation, Prepared, Query, Reason, Snapshot, follow
+from dsmc.checker.plan.requests import Prepared, Query, Reason, Snapshot, follow
 from dsmc.checker.plan.searches import PYTHON_STATES, plan_searches
-from dsmc.checker.plan.supervisors import Deadline, OrderFinder, Reanalyser, SaturationFinder
+from dsmc.checker.plan.supervisors import Deadline, Reanalyser, SaturationFinder
 from dsmc.engine.doubts import Doubt, DoubtKind
-from dsmc.engine.outcome import Engine, Limits, Run, SearchConfig, Statistics
+from dsmc.engine.outcome import Engine, Run, SearchConfig, Statistics
 from dsmc.engine.pumps import ENOUGH
 from dsmc.engine.stop import Cause, Stop
-from dsmc.reduce.interface import KEEP_ORDER, Applied, Identity, Led, Reduced
+from dsmc.reduce.interface import Applied, Disable, Fallback, Identity, Reduced
 from dsmc.reduce.plan import NO_REDUCTIONS, Reductions, at_once
 
 ERROR = 2
@@ -49,11 +49,6 @@ def searched(cause=None, decided=None, *, depth=5, engine="c", proven=(), shorte
     statistics = Statistics(10 * depth, 0, 1, depth, depth, 1.0, not cause, stop, Engine(engine))
     runs = {number: RunFound(run, shortest) for number, run in (decided or {}).items()}
     return Outcome(Ledger(dict.fromkeys(proven, Proved()) | runs), statistics)
-
-
-def ordered():
-    led = Led(None, 0.5)
-    return Prepared((PART.add(record("partial_order", KEEP_ORDER), led=led),))
 
 
 def doubted(found, kind, *suspects, properties=None):
@@ -149,17 +144,6 @@ def test_a_saturated_search_proves_or_is_given_up(proof, is_proved):
         assert (again.properties, again.part.applied) == ({0, 1}, part.applied)
 
 
-def test_the_solver_is_asked_last():
-    def solver_requests(query):
-        supervisors = follow_log(query, TOO_LARGE, STATIC).supervisors
-        return [s.request for s in supervisors if isinstance(s, OrderFinder)]
-
-    solve = Preparation(Reason.SOLVER_REDUCTIONS, QUERY.wanted, Reductions(), STATIC.parts)
-    assert solver_requests(QUERY) == [solve]
-    small = replace(QUERY, limits=Limits(60_000))
-    assert solver_requests(small) == []
-
-
 def test_an_interrupted_preparation_keeps_earlier_results():
     stopped = Prepared((), stopped=Stop(Cause.INTERRUPTED))
     found = follow_log(QUERY, searched(Cause.STATE_BUDGET, {0: RUN}), stopped)
@@ -168,9 +152,10 @@ def test_an_interrupted_preparation_keeps_earlier_results():
 
 
 def test_a_range_error_is_confirmed_without_reordering():
-    log = (STATIC, ordered(), doubted(searched(), DoubtKind.RANGE_ERROR, "partial_order"))
-    allowed = follow_log(AT_ONCE, *log).reductions
-    assert allowed == AT_ONCE.reductions.without(("symmetry", "partial_order"))
+    fallback = Fallback(DoubtKind.RANGE_ERROR, 1, Disable(("symmetry",)))
+    symmetric = Prepared((PART.add(record("symmetry", fallback)),))
+    log = (symmetric, doubted(searched(), DoubtKind.RANGE_ERROR, "symmetry"))
+    assert follow_log(AT_ONCE, *log).reductions == AT_ONCE.reductions.without(("symmetry",))
     request = follow_log(AT_ONCE, *log, STATIC)
     assert (request.reason, request.part) == (Reason.RANGE_ERROR, PART)
 
@@ -189,7 +174,8 @@ def test_a_hunt_ends_the_check_if_the_other_properties_are_proved(proven, stoppe
 def test_only_the_last_search_proves_anything():
     plan = plan_searches(QUERY)
     *_, attempt = map(plan.send, (None, TOO_LARGE, STATIC))
-    attempt.supervisors[-1].solved = ordered()
+    (finder,) = (s for s in attempt.supervisors if isinstance(s, Reanalyser))
+    finder.better = STATIC
     assert plan.send(searched(Cause.ABANDONED, proven={0})).properties == {0, 1}
     with pytest.raises(StopIteration) as end:
         plan.send(searched(Cause.TIME_LIMIT))
@@ -219,10 +205,10 @@ def test_shortening_has_a_deadline_unless_a_length_is_expected(expected):
     assert not found.statistics.complete
 
 
-def test_shortening_skips_the_solver_and_the_traces_that_were_slow_to_find():
+def test_shortening_skips_the_traces_that_were_slow_to_find():
     plan = plan_searches(QUERY)
     *_, attempt = map(plan.send, (None, TOO_LARGE, STATIC))
     for supervisor in attempt.supervisors:
         follow(supervisor.advise(attempt, Snapshot(1, 1.0, 10.0, decided=frozenset({0}))), None)
     request = plan.send(searched(None, {0: RUN, 1: RUN}, shortest=False))
-    assert (request.properties, request.reductions.partial_order) == ({0}, False)
+    assert request.properties == {0}

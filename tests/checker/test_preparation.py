@@ -21,7 +21,7 @@ from tests.support.common import system_of, words
 
 CASES = Path(__file__).parents[1] / "data" / "planning"
 OPTIONS = Options(engine="python", minimise=False, handler_coverage=False)
-AT_ONCE = replace(OPTIONS, reductions=at_once(Reductions(partial_order=False)))
+AT_ONCE = replace(OPTIONS, reductions=at_once(Reductions()))
 
 
 def reduce(system, work):

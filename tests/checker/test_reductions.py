@@ -15,17 +15,15 @@ from dsmc.backends.tiers import search as search_plainly
 from dsmc.base.frozen import replace
 from dsmc.checker.api import Options, check, compile_job, load
 from dsmc.checker.cache.key import key_of
-from dsmc.checker.run.reduced.ordering import half_of
 from dsmc.cli import main
 from dsmc.engine.outcome import Explored, Limits, Run
 from dsmc.frontend.project import Job
 from dsmc.reduce.plan import NO_REDUCTIONS, Reductions
-from dsmc.reduce.por.order import NoOrderError
 from dsmc.traces.lifting.stepwise import Lift
 from dsmc.traces.replay import ReplayError
 from tests.support import random_systems
 from tests.support.common import MODELS, ROOT, one_of_some_specs, system_of, words
-from tests.support.reduced import ORDER, WITH_ORDER, assert_same_answers
+from tests.support.reduced import assert_same_answers
 
 Write = Callable[[str], Path]
 
@@ -49,12 +47,6 @@ def test_models(job: Job) -> None:
 @pytest.mark.parametrize("job", one_of_some_specs("each reduction", 80))
 def test_each_alone(job: Job) -> None:
     assert_same_answers(compile_job(job), SYMMETRY, DEAD_VALUES, SLICES)
-
-
-@pytest.mark.sampled
-@pytest.mark.parametrize("job", one_of_some_specs("order", 50))
-def test_order(job: Job) -> None:
-    assert_same_answers(compile_job(job), ORDER, WITH_ORDER)
 
 
 PROPERTIES = (
@@ -84,31 +76,10 @@ reachable last { a + b + c == 12 }
 """
 
 
-def test_an_order_that_leaves_too_many_steps_is_not_used(spec: Write) -> None:
-    """Of the two steps that are possible at first only one is needed."""
-    (job,) = load(
-        spec(
-            "spec two\nvar a: 0..1 = 0\nvar b: 0..1 = 0\n"
-            "action left when a == 0 { a := 1 }\naction right when b == 0 { b := 1 }\n"
-            "quiescent done { a == 1 and b == 1 }\n"
-        )
-    )
-    used = {}
-    for pays in (0.4, 1.0):
-        report = check(job, Options(reductions=replace(ORDER, pays=pays), engine="python"))
-        assert report.result("done").verdict.value == "holds"
-        used[pays] = report.statistics.states, *report.notes
-    assert used == {
-        0.4: (4, "no partial order: it would prune too few transitions"),
-        1.0: (3, "partial order (about 75% of transitions explored)"),
-    }
-
-
 @pytest.mark.parametrize("after", [0, 5, 40])
-@pytest.mark.parametrize("patience", [0, 10, 60, 1_000])
-def test_what_was_decided_on_the_way_stays_so(spec: Write, after: int, patience: int) -> None:
+def test_what_was_decided_on_the_way_stays_so(spec: Write, after: int) -> None:
     (job,) = load(spec(LONG))
-    for reductions in (Reductions(after=after, patience=patience), NO_REDUCTIONS):
+    for reductions in (Reductions(after=after), NO_REDUCTIONS):
         found = {
             r.name: (r.word, r.steps) for r in check(job, Options(reductions=reductions)).results
         }
@@ -135,13 +106,22 @@ def test_the_search_that_got_farthest_is_told(spec: Write, monkeypatch: pytest.M
     assert "seconds" in report.statistics.stopped
 
 
-def test_a_solver_takes_half_of_the_time() -> None:
-    left = iter([8.0, 8.0, 4.1, None, 4.0])
-    tick = half_of(lambda: next(left))
-    for _ in range(3):
-        tick()
-    with pytest.raises(NoOrderError, match="share of the time"):
-        tick()
+@pytest.mark.parametrize(
+    ("text", "expected"),
+    [
+        ("action a { z := 1; require x + z == 3 }\nreachable r by action a", "reachable"),
+        ("action a { pick k in 0..2 where k + x == 4 }\nreachable r by action a", "reachable"),
+        (
+            "action a { either { z := 1 } or { z := 2 }; assert z == 2 and x < 2; require z == 2 }",
+            "violated",
+        ),
+    ],
+)
+def test_a_step_that_its_body_blocks_decides_later(spec: Write, text: str, expected: str) -> None:
+    (job,) = load(spec(f"var x: 0..2\nvar z: 0..2\naction up when x < 2 {{ x += 1 }}\n{text}"))
+    for reductions in (NO_REDUCTIONS, ALL):
+        (result,) = check(job, Options(reductions=reductions, engine="python")).results
+        assert result.word == expected
 
 
 # ---------------------------------------------------------------- what was left out comes back
@@ -277,7 +257,7 @@ def test_switched_off(spec: Write) -> None:
 def test_from_the_first_state_on() -> None:
     """A small space is searched with reductions if that is asked for."""
     path = str(ROOT / "specs" / "two_phase.dsm")
-    alone = ("--no-partial-order", "--no-dead-values", "--no-slices")
+    alone = ("--no-dead-values", "--no-slices")
     assert "288 states" in dsmc("check", path, *alone)
     assert "80 states" in dsmc("check", path, "--always-reduce", *alone)
     assert "288 states" in dsmc("check", path, "--always-reduce", "--no-reductions")
@@ -313,9 +293,7 @@ def test_part_of_the_question() -> None:
 
 def test_an_analysis_before_the_search_has_a_limit(monkeypatch) -> None:
     monkeypatch.setattr("dsmc.checker.run.preparing.MAX_SOLVER_WORK", 0.001)
-    (job,) = load(ROOT / "specs/two_phase.dsm")
-    report = check(job, Options(reductions=Reductions(after=0, patience=0, pays=1)))
-    assert not report.surprises
+    (job,) = load(ROOT / "specs/two_phase_commit.dsm")
+    report = check(job, Options(reductions=Reductions(after=0)))
     assert report.statistics.complete
-    assert "partial_order" not in report.statistics.applied
-    assert any("0.001 units of work" in note for note in report.notes)
+    assert any("reached its budget" in attempt.prepared for attempt in report.attempts)

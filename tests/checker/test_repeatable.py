@@ -7,10 +7,8 @@ import pytest
 from dsmc import Options, Reductions, check, load
 from dsmc.backends.c.search import explore, simulate
 from dsmc.backends.python.machine import PythonMachine
-from dsmc.base.frozen import replace
-from dsmc.checker.cache.store import cache
 from dsmc.checker.plan import supervisors
-from dsmc.engine.outcome import Limits, SearchConfig
+from dsmc.engine.outcome import SearchConfig
 from dsmc.smt import laws
 from dsmc.smt.solving import GaveUp
 from tests.support.common import system_of
@@ -41,34 +39,20 @@ def summarise(report):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(
-    ("text", "partial_order", "reason"),
-    [(DEEP, False, "random"), (INDEPENDENT, True, "solver_reductions")],
-    ids=["hunts", "solver"],
-)
-def test_a_scaled_clock_changes_nothing(spec, monkeypatch, tmp_path, text, partial_order, reason):
-    monkeypatch.setenv("DSMC_CACHE", str(tmp_path / "cache"))
+def test_a_scaled_clock_changes_nothing(spec, monkeypatch):
     budgets = {"HUNT_SHARE": 2, "HUNT_WORK": 0.01, "SHORTEN_WORK": 0.005}
-    for name, value in (budgets | {"SOLVER_WORK": 0.002, "SOLVER_SHARE": 1}).items():
+    for name, value in budgets.items():
         monkeypatch.setattr(supervisors, name, value)
-    (job,) = load(spec(text))
-    reductions = Reductions(partial_order=partial_order, after=100, patience=1000)
-    options = Options(
-        threads=1,
-        compiler="tcc",
-        engine="c",
-        reductions=reductions,
-        hunt=not partial_order,
-        minimise=False,
-    )
+    (job,) = load(spec(DEEP))
+    reductions = Reductions(after=100)
+    options = Options(threads=1, compiler="tcc", engine="c", reductions=reductions, minimise=False)
     found = []
-    for factor in (1, 30, 0.03):  # the solver's answers are cached after the first check
+    for factor in (1, 30, 0.03):
         with monkeypatch.context() as patch:
             scale_clock(patch, factor)
-            unreached = Limits(10**8 + len(found))
-            found.append(summarise(check(job, replace(options, limits=unreached), cache=cache())))
+            found.append(summarise(check(job, options)))
     assert found[0] == found[1] == found[2]
-    assert reason in [reason for reason, _ in found[0][0]]
+    assert "random" in [reason for reason, _ in found[0][0]]
 
 
 @pytest.mark.slow

@@ -36,14 +36,6 @@ role Reader[2] {
 guarantee monotonic_reads(reg)
 guarantee read_your_writes(reg)
 """
-INDEPENDENT = """role A[3] {
-  var n: 0..5 = 0
-  var m: 0..5 = 0
-  action first when n < 5 { n += 1 }
-  action second when m < 5 { m += 1 }
-}
-invariant small { forall a in A: a.n + a.m < 10 }
-"""
 OPTIONS = Options(
     engine="c", compiler="tcc", threads=1, reductions=Reductions(after=20), handler_coverage=False
 )
@@ -91,9 +83,8 @@ def refuse(path, **changes):
         (OBSERVED, only(), (50, 300)),
         (OBSERVED, at_once(only("symmetry")), (50, 200)),
         (OBSERVED, OPTIONS.reductions.without(["subsystems"]), (30, 60)),
-        (INDEPENDENT, at_once(only("symmetry", "partial_order")), (5, 12)),
     ],
-    ids=["symmetry", "liveness", "observers", "renamed observers", "monitors", "partial order"],
+    ids=["symmetry", "liveness", "observers", "renamed observers", "monitors"],
 )
 def test_a_resumed_check_equals_an_uninterrupted_one(spec, text, reductions, limits):
     path = spec(text)
@@ -130,7 +121,7 @@ def test_safety_verdicts_survive_an_interrupted_liveness_phase(spec, monkeypatch
 def test_hunts_are_not_repeated(spec, monkeypatch):
     for name, value in {"HUNT_SHARE": 2, "HUNT_WORK": 0.01, "SHORTEN_WORK": 0.03}.items():
         monkeypatch.setattr(supervisors, name, value)
-    path, options = spec(DEEP), {"reductions": Reductions(partial_order=False, after=100)}
+    path, options = spec(DEEP), {"reductions": Reductions(after=100)}
     expected = run(path, checkpoint="", **options)
     assert run(path, expected.statistics.states * 2 // 3, **options).result("small").trace
     monkeypatch.setattr(runner._Execution, "_run_hunt", None)

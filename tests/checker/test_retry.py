@@ -17,7 +17,7 @@ from dsmc.reduce import passes
 from dsmc.reduce.plan import NO_REDUCTIONS, Reductions, at_once, only
 from tests.support.common import words
 
-STATIC = at_once(Reductions(partial_order=False, nonblocking=False, subsystems=False))
+STATIC = at_once(Reductions(nonblocking=False, subsystems=False))
 OPTIONS = Options(engine="python", minimise=False, handler_coverage=False, limits=Limits(3_000))
 COUNTERS = """spec s
 var noise: bool
@@ -105,7 +105,7 @@ def test_the_command_prints_the_warning_each_time(spec, monkeypatch, tmp_path):
     monkeypatch.delenv(STRICT)
     monkeypatch.setenv("DSMC_CACHE", str(tmp_path / "cache"))
     raise_in_pass(monkeypatch)
-    command = ["check", str(spec(COUNTERS)), "--always-reduce", "--no-partial-order"]
+    command = ["check", str(spec(COUNTERS)), "--always-reduce"]
     command += ["--no-nonblocking", "--no-subsystems", "--engine", "python"]
     result = CliRunner().invoke(main, command)
     assert (result.exit_code, "warning[D822]" in result.output) == (1, True)
@@ -129,14 +129,6 @@ def test_liveness_continues_too(run, monkeypatch):
     text = COUNTERS + "eventually done { forall a in A: a.n == 3 }"
     report = run(text, engine="c", compiler="tcc", threads=1)
     assert (words(report), list_codes(report)) == (RIGHT | {"done": "violated"}, ["D822"])
-
-
-def test_the_solver_may_fail(run, monkeypatch):
-    monkeypatch.delenv(STRICT)
-    monkeypatch.setattr("dsmc.reduce.por.order.ordered", None)
-    report = run(COUNTERS, at_once(only("partial_order", "symmetry")))
-    assert (words(report), list_codes(report)) == (RIGHT, ["D822"])
-    assert report.statistics.applied == ("symmetry",)
 
 
 FIRING = """spec s
@@ -264,7 +256,7 @@ invariant acknowledged { Client.1.n >= 1 implies 0 in Server.1.seen }
 
 @pytest.mark.slow
 def test_no_reduction_is_blamed_for_real_growth(run):
-    report = run(RETRANSMITTING, at_once(only("dead_messages", "partial_order")))
+    report = run(RETRANSMITTING, at_once(only("dead_messages")))
     assert (words(report), list_codes(report)) == ({"acknowledged": "holds"}, [])
 
 

@@ -1,42 +1,33 @@
-"""What happens while a long search is paused: solver instalments and bug hunts."""
-
-import math
-import time
+"""What happens while a long search is paused: bug hunts."""
 
 import pytest
 
 from dsmc import Limits, Options, Reductions, check, load
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
-from dsmc.base.work import add_work
 from dsmc.checker.cache.store import cache
 from dsmc.checker.findings import skip_search
 from dsmc.checker.ledger import record_runs
 from dsmc.checker.plan import searches, supervisors
 from dsmc.checker.plan.requests import (
     Attempt,
-    Preparation,
-    Prepared,
     Query,
     Reason,
     Snapshot,
     follow,
 )
-from dsmc.checker.plan.supervisors import BugHunter, OrderFinder
+from dsmc.checker.plan.supervisors import BugHunter
 from dsmc.checker.run.hunts import count_most_faults, restrict_faults
-from dsmc.checker.run.reduced.pausable import Pausable
 from dsmc.engine import pumps
 from dsmc.engine.outcome import Run, SearchConfig
 from dsmc.engine.search import explore
 from dsmc.engine.stop import Cause, Stop
-from dsmc.reduce.interface import Hints, Led, Reduced
 from dsmc.reports.commands.check import report_text
 from tests.support.common import system_of
 
 WANTED = frozenset({0, 1})
 QUERY = Query(WANTED, 2, most_faults=2)
 ATTEMPT = Attempt(Reason.STATIC_REDUCTIONS, WANTED, SearchConfig())
-PART = Reduced(None)
 NOTHING = skip_search(Stop(Cause.ABANDONED))
 
 
@@ -50,15 +41,10 @@ def supervise(supervisor, result, seconds, decided=frozenset(), growth=1.0):
     return requests, None
 
 
-def finder():
-    return OrderFinder(Preparation(Reason.SOLVER_REDUCTIONS, WANTED, Reductions(), (PART,)), 10**6)
-
-
 @pytest.mark.parametrize("seconds", [5, 13, 60, 600])
-def test_fruitless_work_costs_at_most_30_percent(seconds):
-    instalments, _ = supervise(finder(), Prepared((), stopped="paused"), seconds)
+def test_fruitless_hunts_cost_at_most_12_percent(seconds):
     hunts, _ = supervise(BugHunter(QUERY), NOTHING, seconds)
-    assert instalments[-1].work + sum(hunt.work for hunt in hunts) <= 0.3 * seconds
+    assert sum(hunt.work for hunt in hunts) <= 0.12 * seconds
 
 
 @pytest.mark.parametrize(("seconds", "least", "most"), [(6, 0, 0), (8, 1, 2.4), (60, 40, 60)])
@@ -72,15 +58,6 @@ def test_hunts_start_early_if_one_violation_ends_the_check(seconds, least, most)
     hunter = BugHunter(replace(QUERY, limits=Limits(enough=WANTED)))
     hunts, _ = supervise(hunter, NOTHING, seconds)
     assert least <= sum(hunt.work for hunt in hunts) <= most
-
-
-def test_a_search_is_abandoned_only_for_an_order_that_pays():
-    requests, abandoned = supervise(finder(), Prepared((PART,)), 100)
-    assert (len(requests), abandoned) == (1, None)
-    assert (
-        supervise(finder(), Prepared((Reduced(None, hints=Hints(led=Led(None, 0.1))),)), 100)[1]
-        == 1
-    )
 
 
 def test_hunts_take_turns_and_leave_expected_lengths_alone():
@@ -101,29 +78,6 @@ def test_a_search_goes_on_until_every_property_has_a_trace():
     assert supervise(BugHunter(replace(QUERY, limits=Limits(enough=WANTED))), found, 50)[1] == 3
 
 
-def test_a_paused_computation_resumes_or_ends():
-    steps = []
-
-    def compute(tick):
-        for step in range(3):
-            steps.append(step)
-            add_work(1)
-            tick()
-        return "done"
-
-    job = Pausable(compute)
-    assert (job.run(1), job.run(1), job.run(2)) == (None, None, None)
-    time.sleep(0.01)
-    assert steps == [0, 1]
-    assert job.run(math.inf) == "done"
-    job = Pausable(compute)
-    job.run(0)
-    job.cancel()
-    assert steps == [0, 1, 2, 0]
-    with pytest.raises(ZeroDivisionError):
-        Pausable(lambda _: 1 / 0).run(1)
-
-
 WIDE = """spec wide
 var x: map<0..11, 0..9>
 action count(i in 0..11) when x[i] < 9 { x[i] += 1 }
@@ -139,9 +93,7 @@ role A {
 faults { restart A at most 3 }
 invariant bounded { sum(A.1.x[i] for i in 0..11) < 200 - A.1.lives }
 """
-HUNTING = Options(
-    threads=1, compiler="tcc", engine="c", reductions=Reductions(partial_order=False, after=100)
-)
+HUNTING = Options(threads=1, compiler="tcc", engine="c", reductions=Reductions(after=100))
 
 
 @pytest.fixture

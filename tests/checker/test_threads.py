@@ -20,7 +20,6 @@ from dsmc.histories.budget import Budget
 from dsmc.histories.formats.reading import read_transactions
 from dsmc.histories.isolation.levels import decide
 from dsmc.histories.isolation.solve import choose
-from dsmc.reduce.plan import at_once, only
 from dsmc.smt import scalar as sc
 from dsmc.smt.translation import get_context
 from dsmc.smt.workspace import new_workspace
@@ -102,9 +101,6 @@ def test_mixed_calls_on_four_threads_give_the_results_of_single_calls(spec):
     history = ROOT / "tests/data/release/transactions.edn"
     calls = {
         "solver reductions": lambda: check(ballots),
-        "solver thread": lambda: check(
-            "specs/peterson.dsm", reductions=at_once(only("partial_order"))
-        ),
         "python": lambda: check(commit, "restart", engine="python"),
         "c": lambda: check(commit, "restart", engine="c", threads=2),
         "bounded": lambda: check("models/peterson.dsm", "turn_first", engine="z3", depth=10),
@@ -122,7 +118,7 @@ def test_mixed_calls_on_four_threads_give_the_results_of_single_calls(spec):
     }
     order = [*calls, "c", "observer", "bounded", "version orders"]
     random.Random(0).shuffle(order)
-    order[:0] = ["solver reductions", "solver thread"] * 2
+    order[:0] = ["solver reductions"] * 4
     with ThreadPoolExecutor(4) as pool:
         together = list(pool.map(lambda name: calls[name](), order))
     alone = {name: call() for name, call in calls.items()}

@@ -39,7 +39,7 @@ from dsmc.engine.simulate import Plan
 from dsmc.engine.stop import Cause
 from dsmc.frontend.project import Overrides
 from dsmc.ir.system import APART
-from dsmc.reduce.plan import NO_REDUCTIONS, Reductions, at_once
+from dsmc.reduce.plan import NO_REDUCTIONS, Reductions
 from dsmc.traces.validate import decides
 from tests.support.agreement import all_of
 from tests.support.common import ROOT, jobs_of, system_of, words
@@ -120,7 +120,7 @@ UNREDUCED = Options(
     handler_coverage=False,
     hunt=False,
 )
-REDUCED = replace(UNREDUCED, reductions=Reductions(after=0, partial_order=False))
+REDUCED = replace(UNREDUCED, reductions=Reductions(after=0))
 
 
 def load_twophase(size):
@@ -531,14 +531,6 @@ class TestOnRay:
         report = check(load(spec(LINEARIZABLE))[0], replace(UNREDUCED, cluster=address))
         assert report.statistics.cause is Cause.PARTITION_LOST
         assert words(report)["linearizable"] == "unknown"
-
-    def test_partial_order_reduction(self, address, spec):
-        (job,) = load(spec(INDEPENDENT))
-        options = replace(UNREDUCED, reductions=at_once(Reductions(symmetry=False)))
-        report = check(job, replace(options, cluster=address))
-        assert "partial" in report.statistics.reductions
-        assert "partitioned" in report.notes[0]
-        assert summarise(report) == summarise(check(job, options))
 
     @pytest.mark.slow
     @pytest.mark.parametrize("guarantee", ["sequential", "causal"])

@@ -16,7 +16,8 @@ import dsmc
 from dsmc.backends.c.search.driver import Driver
 from dsmc.base import limits
 from dsmc.checker import api
-from dsmc.checker.run.preparing import Preparer
+from dsmc.checker.ledger import Ledger
+from dsmc.checker.run import runner
 from dsmc.cli import main
 from dsmc.engine import search
 from dsmc.smt.translation import check as solve
@@ -126,8 +127,8 @@ def test_violation_survives_a_stop_inside_one_state(engine, text, write, expire_
 
 
 def test_violation_survives_a_limit_that_expires_between_phases(write, monkeypatch, expire_in):
-    monkeypatch.setattr(Preparer, "cancel_solver", lambda _: time.sleep(0.3))
-    expire_in(Preparer, "cancel_solver")
+    monkeypatch.setattr(runner._Execution, "record_bounds", lambda _: time.sleep(0.3) or Ledger())
+    expire_in(runner._Execution, "record_bounds")
     (job,) = dsmc.load(write(COUNTER + EARLY))
     assert dsmc.check(job).result("early").steps == 1
 

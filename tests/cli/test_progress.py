@@ -10,7 +10,8 @@ from click.testing import CliRunner
 
 import dsmc
 from dsmc.base.limits import LimitReached
-from dsmc.checker.run.preparing import Preparer
+from dsmc.checker.ledger import Ledger
+from dsmc.checker.run import runner
 from dsmc.checker.run.runner import _Execution
 from dsmc.cli import main
 from dsmc.cli.process import progress
@@ -79,7 +80,7 @@ def test_long_check_shows_progress_and_each_trace_once(options, spec, monkeypatc
     monkeypatch.delenv("DSMC_PROGRESS")
     for name, value in (("_TICK", 0.01), ("_QUIET", 0), ("_FIRST_LINE", 0), ("_LONGEST_GAP", 0)):
         monkeypatch.setattr(progress, name, value)
-    monkeypatch.setattr(Preparer, "cancel_solver", lambda _: time.sleep(0.3))
+    monkeypatch.setattr(runner._Execution, "record_bounds", lambda _: time.sleep(0.3) or Ledger())
     long = CliRunner().invoke(main, args)
     assert (short.stderr, long.stderr.count("shallow violated")) == ("", 1)
     assert " MiB" in long.stderr

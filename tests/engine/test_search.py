@@ -103,7 +103,7 @@ def test_exit_code_of_a_limit(spec: Callable[[str], Path], limit: str) -> None:
 @pytest.mark.slow
 def test_control_c(spec: Callable[[str], Path]) -> None:
     """What is known so far is printed. There are a billion states, and no search is led."""
-    process = dsmc("check", spec(ODOMETER.replace("N = 7", "N = 9")), "--no-partial-order")
+    process = dsmc("check", spec(ODOMETER.replace("N = 7", "N = 9")))
     until(lambda: worked(process.pid) > 3)
     process.send_signal(signal.SIGINT)
     out, err = process.communicate(timeout=60)

@@ -7,12 +7,11 @@ import pytest
 from dsmc.base.diagnostics import Mistakes
 from dsmc.frontend.syntax.format import format_source
 from dsmc.ir.print import print_system
-from dsmc.reduce.plan import Reductions
 from tests.support.agreement import assert_agree, assert_c_agrees, by_reference
 from tests.support.assumptions import CASES, count_states
 from tests.support.common import is_evening, system_of, words
 from tests.support.manual import read_page
-from tests.support.reduced import WITH_ORDER, assert_same_answers
+from tests.support.reduced import EAGER, assert_same_answers
 
 SAMPLE = (
     list(CASES) if is_evening() else ["unordered delay", "fifo drift", "equal values", "cascade"]
@@ -33,8 +32,7 @@ def test_c_engine_agrees(name):
 @pytest.mark.sampled
 @pytest.mark.parametrize("name", CASES)
 def test_reductions_agree(name):
-    reductions = WITH_ORDER if name in SAMPLE else Reductions(after=0)
-    assert_same_answers(system_of(CASES[name].text), reductions)
+    assert_same_answers(system_of(CASES[name].text), EAGER)
 
 
 @pytest.mark.parametrize(

@@ -17,7 +17,7 @@ from tests.support.generator.code import Code
 from tests.support.generator.draft import Unavailable
 from tests.support.generator.shapes import SHAPES
 from tests.support.oracle import Now, Oracle
-from tests.support.reduced import WITH_ORDER, assert_same_answers
+from tests.support.reduced import EAGER, assert_same_answers
 
 HOST = """spec host
 record Cell {{ a: 0..2, b: bool }}
@@ -122,7 +122,7 @@ def test_engines_and_reductions_agree(name):
     transition stays { old(enabled(flip)) implies enabled(flip) }
     """
     assert_c_agrees(system_of(text))
-    assert_same_answers(system_of(text), WITH_ORDER)
+    assert_same_answers(system_of(text), EAGER)
 
 
 def test_it_works_in_roles_functions_and_temporal_properties(checked):

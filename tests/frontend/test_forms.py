@@ -10,7 +10,7 @@ from dsmc.traces.render.text import render
 from tests.support import random_forms
 from tests.support.agreement import assert_agree, assert_c_agrees
 from tests.support.common import is_evening, size, system_of, words
-from tests.support.reduced import WITH_ORDER, assert_same_answers
+from tests.support.reduced import EAGER, assert_same_answers
 
 
 @pytest.mark.sampled
@@ -94,7 +94,7 @@ def test_locals_add_no_states_and_keep_symmetry(network):
     found, expected = assert_agree(system), assert_agree(system_of(fill(text, WITHOUT_LOCALS)))
     assert (found.states, found.decided) == (expected.states, expected.decided)
     if network == "unordered":
-        assert "symmetry" in assert_same_answers(system, WITH_ORDER)
+        assert "symmetry" in assert_same_answers(system, EAGER)
 
 
 def test_a_local_keeps_its_value_after_a_throw(checked):
@@ -185,7 +185,7 @@ def test_values_in_the_state_and_in_messages():
     system = system_of(VALUES)
     assert assert_agree(system).decided == {"assert_line_14": 3}
     assert_c_agrees(system)
-    assert "symmetry" in assert_same_answers(system, WITH_ORDER)
+    assert "symmetry" in assert_same_answers(system, EAGER)
 
 
 def test_traces_show_values_as_written(checked):

@@ -4,12 +4,11 @@ from random import Random
 
 import pytest
 
-from dsmc.base.frozen import replace
 from dsmc.ir.access import find_observed_channels
 from tests.support.agreement import assert_c_agrees, by_reference
 from tests.support.common import is_evening, size, system_of, words
 from tests.support.protocols import Code, Fault, Meaning, Protocol, Quorum, Role
-from tests.support.reduced import WITH_ORDER, assert_same_answers
+from tests.support.reduced import EAGER, assert_same_answers
 
 #: Each query, and its meaning on messages given as (kind, value, sender, receiver).
 QUERIES = {
@@ -65,8 +64,7 @@ def test_queries_agree_with_the_independent_semantics(network, fault):
     if fault[0] == "lose":
         assert_c_agrees(system)
     for one in Random(fault[0]).sample(properties, 6 if is_evening() else 1):
-        reduced = replace(WITH_ORDER, partial_order=is_evening())
-        assert_same_answers(system_of(protocol.text() + one), reduced)
+        assert_same_answers(system_of(protocol.text() + one), EAGER)
 
 
 def test_only_the_mentioned_kinds_are_observed():

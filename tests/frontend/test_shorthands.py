@@ -9,7 +9,7 @@ from dsmc.frontend.typecheck.instance import Instance
 from dsmc.frontend.typecheck.program import check_spec
 from tests.support.agreement import assert_agree
 from tests.support.common import size, system_of, words
-from tests.support.reduced import WITH_ORDER, assert_same_answers
+from tests.support.reduced import EAGER, assert_same_answers
 
 TIMEOUTS = """spec timeouts
 role R[2] {
@@ -177,7 +177,7 @@ def test_a_guarded_quorum_waits_as_a_handler_does(checked, network, head, finish
         found = words(checked(text))
         assert (found["finishes"], found["waits"]) == (finishes, waits)
     assert_agree(system := system_of(process))
-    assert_same_answers(system, WITH_ORDER)
+    assert_same_answers(system, EAGER)
 
 
 @pytest.mark.parametrize(("guard", "ends"), [("open", "holds"), ("done", "violated")])

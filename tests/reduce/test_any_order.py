@@ -12,7 +12,7 @@ from dsmc.reports.commands.check import report_text
 from tests.support.automorphisms import assert_symmetric
 from tests.support.common import is_evening, system_of, words
 
-STATIC = Reductions(after=0, partial_order=False, nonblocking=False)
+STATIC = Reductions(after=0, nonblocking=False)
 
 
 def compare(path):

@@ -14,7 +14,6 @@ from dsmc import Options, check, load
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
 from dsmc.checker.plan.requests import Attempt, Reason
-from dsmc.checker.run.reduced.ordering import Ordering
 from dsmc.checker.run.reduced.search import search_reduced
 from dsmc.engine.outcome import Limits, SearchConfig
 from dsmc.engine.search import explore
@@ -39,7 +38,7 @@ role Leader {
 faults { lose at most 1 }
 invariant waits { not Leader.1.done }
 invariant informed { Leader.1.done implies exists v in Voter: v.asked }""",
-        "symmetry dead_messages quorums late partial_order",
+        "symmetry dead_messages quorums late",
     ),
     "counting": (
         """message Vote
@@ -214,8 +213,7 @@ def check_claims(name, switches):
     properties, allowed = machine.system.properties, allow(*switches)
     names = list_names(properties)
     goal = Goal(names, names, allowed)
-    ordering = Ordering(names, allowed, lambda: None, None)
-    parts = [ordering.less(part) for part in reduce_system(machine.system, goal)]
+    parts = reduce_system(machine.system, goal)
     assert pickle.loads(pickle.dumps(parts)) == parts  # as for the workers of a cluster
     counts = Counter()
     for part in filter(lambda part: part.applied, parts):
@@ -243,7 +241,7 @@ def check_claims(name, switches):
 
 def test_every_switch_has_a_pass_and_a_spec():
     in_passes = {switch for one in PASSES for switch in one.switches}
-    assert in_passes | {"partial_order", "rejections", "rounds", "tallies"} == FOR_SAFETY.keys()
+    assert in_passes | {"rejections", "rounds", "tallies"} == FOR_SAFETY.keys()
     assert {switch for _, some in SPECS.values() for switch in some.split()} == FOR_SAFETY.keys()
 
 

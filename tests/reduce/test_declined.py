@@ -4,7 +4,7 @@ from dsmc import Options, check, load
 from dsmc.reduce.plan import Reductions
 from dsmc.reports.commands.check import reductions_text
 
-STATIC = Reductions(after=0, partial_order=False, nonblocking=False)
+STATIC = Reductions(after=0, nonblocking=False)
 
 
 def explain(path):

@@ -100,7 +100,7 @@ def test_percolator_needs_no_observer(spec, waits, word):
     text = (ROOT / "bench/ladder/production/protocols/percolator.dsm").read_text()
     text = text.partition("\nmodel")[0].replace("READS_WAIT = true", f"READS_WAIT = {waits}")
     (job,) = load(spec(text))
-    reductions = at_once(Reductions(partial_order=False, nonblocking=False))
+    reductions = at_once(Reductions(nonblocking=False))
     report = check(job, Options(reductions=reductions, minimise=False))
     assert {r.word for r in report.results if r.name == "snapshot_isolation"} == {word}
     assert not any("full histories" in note for note in report.notes)

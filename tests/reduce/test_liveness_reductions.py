@@ -9,7 +9,7 @@ from dsmc.engine.outcome import Limits
 from dsmc.reduce.plan import NO_REDUCTIONS, Reductions, at_once
 from tests.support.common import words
 
-STATIC = at_once(Reductions(partial_order=False, nonblocking=False, quiescence=False))
+STATIC = at_once(Reductions(nonblocking=False, quiescence=False))
 OPTIONS = Options(
     engine="c", compiler="tcc", threads=1, minimise=False, limits=Limits(states=5_000)
 )

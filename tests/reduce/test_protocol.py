@@ -136,7 +136,7 @@ def test_discarding_keeps_the_verified_depth(spec):
     counter = (
         "var n: 0..5000\naction up when n < 5000 { n += 1 }\ninvariant low { n < 4000 + B.1.last }"
     )
-    reductions = Reductions(after=0, slices=False, partial_order=False)
+    reductions = Reductions(after=0, slices=False)
     options = Options(limits=Limits(100), reductions=reductions, engine="python")
     report = check(load(spec(epochs(rest=counter)))[0], options)
     assert "dead messages" in report.statistics.reductions

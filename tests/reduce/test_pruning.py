@@ -139,15 +139,11 @@ faults { crash B at most 1 between steps"""
 
 
 @pytest.mark.slow
-def test_a_weak_partial_order_does_not_replace_postponed_losses():
+def test_losses_of_a_quorum_write_are_postponed():
     (job,) = load(ROOT / "bench/reductions/quorum.dsm", Overrides(("N=3",), "lose at most 1"))
     allowed = at_once(Reductions(subsystems=False))
-    with_order, without = (
-        check(job, Options(("all_done",), reductions=reductions, hunt=False)).statistics
-        for reductions in (allowed, allowed.without(["partial_order"]))
-    )
-    assert "losses postponed" in with_order.reductions
-    assert with_order.states == without.states
+    report = check(job, Options(("all_done",), reductions=allowed, hunt=False))
+    assert "losses postponed" in report.statistics.reductions
 
 
 @pytest.mark.parametrize(("crashes", "word"), [(1, "holds"), (2, "violated")])

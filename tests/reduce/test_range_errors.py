@@ -42,7 +42,13 @@ MASKED = [
 ]
 OPENS = "\naction unlock when used { open := true }"
 CASES = [
-    *((SLOTS + action + OPENS, "partial_order", True) for action in MASKED),
+    *((SLOTS + action + OPENS, "slices", True) for action in MASKED),
+    (
+        "var s: set<bool> = {true}\nvar x: bool\naction empty { s := {} }\naction set { x := true }\n"
+        "action use when x and not (choose c in s: true) { x := false }",
+        "slices",
+        True,
+    ),
     *(
         (
             f"{CLOSING}action close {{ open := false; {then} }}\n{use} {{ used := true }}",

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.backends.tiers import search as search_plainly
-from dsmc.base.frozen import replace
 from dsmc.engine.outcome import Limits, Run, SearchConfig
 from dsmc.ir import system as y
 from dsmc.ir.system import System
@@ -19,17 +18,8 @@ def wanted_of(system: System) -> frozenset[int]:
     return frozenset(n for n, p in enumerate(system.properties) if not isinstance(p, y.APART))
 
 
-#: Steps are left out, however few.
-WITH_ORDER = Reductions(after=0, patience=0, pays=1)
-ORDER = replace(
-    WITH_ORDER,
-    symmetry=False,
-    dead_values=False,
-    slices=False,
-    dead_messages=False,
-    quorums=False,
-    local_steps=False,
-)
+#: The reductions begin with the first state.
+EAGER = Reductions(after=0)
 SMALL = 2_000
 
 

@@ -27,8 +27,7 @@ from tests.support.fuzz import independent
 from tests.support.generator import load_text
 from tests.support.generator.properties import STATES
 
-#: The solver's analysis gets half of its limit, and is then abandoned.
-_SECONDS, _SOLVER_SECONDS = 60, 10
+_SECONDS = 60
 _PROOF_SECONDS = 2
 _REFERENCE = Options(
     limits=Limits(states=4 * STATES),
@@ -45,7 +44,6 @@ _REFERENCE = Options(
 _WAYS = ("reduced", "c", "prove", "oracle", "encoding")
 #: The options of a reduced check, besides `no-SWITCH`.
 _OPTIONS = {
-    "solver": "start the reductions that need a solver at once, too",
     "unordered": "try the unordered network in place of FIFO links at once",
     "finer": "start each guarantee with the monitor that follows a false alarm",
     "python": "use the reference engine",
@@ -145,15 +143,11 @@ def _add_finer_monitors(system, wanted, false_alarms):
 
 
 def _configure(way):
-    allowed = Reductions(after=0, sorting=0.0, saturating=0).without(
-        s for s in SWITCHES if f"no-{s}" in way.options
-    )
+    allowed = Reductions().without(s for s in SWITCHES if f"no-{s}" in way.options)
     return replace(
         _REFERENCE,
-        limits=Limits(
-            states=30 * STATES, seconds=_SOLVER_SECONDS if "solver" in way.options else _SECONDS
-        ),
-        reductions=at_once(allowed) if "solver" in way.options else allowed,
+        limits=Limits(states=30 * STATES, seconds=_SECONDS),
+        reductions=at_once(allowed),
         to_the_end=False,
         engine="python" if "python" in way.options else "auto",
         minimise="full" in way.options,

@@ -23,8 +23,8 @@ from tests.support.fuzz.coverage import find_constructs, find_reductions
 from tests.support.generator import GenerationError, generate
 from tests.support.generator.shapes import SHAPES
 
-#: The solver's analyses take time quadratic in the actions, so only small systems get them.
-_SOLVER_ACTIONS = 8
+#: Proofs are slow, so only systems of at most this many actions get them.
+_PROOF_ACTIONS = 8
 #: With more states, symmetry reduction in Python takes longer than compiling C.
 _PYTHON_STATES = 100
 
@@ -118,12 +118,9 @@ def _compare_model(trial, spec, reference):
 
 def _draw_ways(rng, shape, reference):
     """One reduction can mask another, so some checks go without some of them."""
-    system, is_small = reference.system, len(reference.system.actions) <= _SOLVER_ACTIONS
+    system, is_small = reference.system, len(reference.system.actions) <= _PROOF_ACTIONS
     share = rng.choice((0, 0, 0.3))
     options = {f"no-{switch}" for switch in SWITCHES if rng.random() < share}
-    if is_small and rng.random() < max(shape.solver, 0.03):
-        # Partial-order reduction yields to safe states and postponed faults.
-        options |= {"solver", "no-safe_states", "no-late"} if rng.random() < 0.5 else {"solver"}
     needs_c = any(isinstance(prop, y.Temporal) for prop in system.properties)
     if not needs_c and reference.statistics.states < _PYTHON_STATES and rng.random() < 0.6:
         options.add("python")

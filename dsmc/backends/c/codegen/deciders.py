@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+
 from dsmc.backends.c.codegen.expressions import Expressions
 from dsmc.backends.c.codegen.layout import Layout
 from dsmc.backends.c.codegen.pool import Pool
+from dsmc.backends.c.codegen.registers import c_type
 from dsmc.base.escaping import escape_c
 from dsmc.engine.liveness.asked import conditions_of
 from dsmc.engine.liveness.formula import ALWAYS_SET, may_be
@@ -130,6 +133,11 @@ def wanted(number: int) -> str:
 def flag(number: int) -> str:
     """A property is decided."""
     return f"c->flags[{number >> 6}] |= {1 << (number & 63):#x}ull;"
+
+
+def bound(e: Expressions, params: Sequence[x.Local]) -> str:
+    """Further parameters of a function, as they stand behind the others in its head."""
+    return "".join(f", {c_type(param.type)}{e.bind(param.name)}" for param in params)
 
 
 def used(e: Expressions, name: str) -> list[str]:

@@ -42,8 +42,6 @@ class Shape:
     #: Most specs of this shape get one of these faults, and one of these mixes of properties.
     faults: tuple[str, ...] = ()
     mixes: tuple[tuple[str, ...], ...] = MIXES
-    #: How often it is checked with the reductions that need a solver, which are slow.
-    solver: float = 0.0
     is_unbounded: bool = False
     #: How often it may get random constructs and faults, most of which would rule out its reduction.
     additions: float = 1.0
@@ -97,14 +95,12 @@ SHAPES = {
     "crashing calls": Shape(calls.write_calls, 7, ("crash",), (("safety",), ("rest",), ("rest",))),
     "requests": Shape(calls.write_requests, 5, mixes=(*_SAFETY, ("rest",))),
     "sessions": Shape(calls.write_sessions, 5, mixes=(*_SAFETY, ("rest",)), additions=0.5),
-    "pipeline": Shape(calls.write_pipeline, 4, solver=0.4),
+    "pipeline": Shape(calls.write_pipeline, 4),
     "lossy pipeline": Shape(calls.write_pipeline, 5, ("lose",), (*_SAFETY * 2, ("rest",))),
     "faulty pipeline": Shape(calls.write_pipeline, 6, ("crash", "restart", "restart", "partition")),
-    "budgeted pipeline": Shape(
-        calls.write_pipeline, 4, ("lose", "lose", "crash"), (("rest",),), 1.0
-    ),
+    "budgeted pipeline": Shape(calls.write_pipeline, 4, ("lose", "lose", "crash"), (("rest",),)),
     "queues": Shape(
-        partial(calls.write_pipeline, fifo=1), 5, _IN_QUEUES, _SAFETY, 1.0, grafts=(add_race,)
+        partial(calls.write_pipeline, fifo=1), 5, _IN_QUEUES, _SAFETY, grafts=(add_race,)
     ),
     "rendezvous": Shape(calls.write_rendezvous, 3, mixes=(("temporal",), ("safety", "rest"))),
     "throws": Shape(throws.write_throws, 3, mixes=(("temporal",), ("rest",)), additions=0.5),
@@ -112,13 +108,10 @@ SHAPES = {
     "bounded retries": Shape(jobs.write_bounded_retries, 6, mixes=(("ending",),), additions=0.35),
     "late faults": Shape(jobs.write_bounded_retries, 7, mixes=(("rest",),), additions=0.35),
     "gossip": Shape(calls.write_gossip, 1),
-    "lock": Shape(
-        memory.write_lock, 5, mixes=(("temporal",), ("temporal",), ("safety",)), solver=0.2
-    ),
-    "stages": Shape(memory.write_stages, 6, solver=0.4),
-    "threads": Shape(memory.write_threads, 7, solver=0.2),
+    "lock": Shape(memory.write_lock, 5, mixes=(("temporal",), ("temporal",), ("safety",))),
+    "stages": Shape(memory.write_stages, 6),
+    "threads": Shape(memory.write_threads, 7),
     "choosers": Shape(memory.write_choosers, 4, mixes=(*_SAFETY, ("rest",), ("control",))),
-    "latches": Shape(memory.write_latches, 5, mixes=(("lasting",),), solver=1.0),
     "phases": Shape(memory.write_phases, 7, mixes=(("control",),)),
     "choices": Shape(elections.write_choices, 3, mixes=_SAFETY, grafts=(add_scan,)),
     "witnesses": Shape(elections.write_witnesses, 7, mixes=_SAFETY, additions=0.5, variants=0.6),
@@ -130,7 +123,7 @@ SHAPES = {
     "history": Shape(histories.write_history, 12),
     "late commits": Shape(transactions.write_late_commits, 2),
     "shared sessions": Shape(transactions.write_shared_sessions, 4, additions=0.4),
-    "near misses": Shape(near_misses.write_near_miss, 14, mixes=(("true",), *_SAFETY), solver=0.3),
+    "near misses": Shape(near_misses.write_near_miss, 14, mixes=(("true",), *_SAFETY)),
     "plain": Shape(modelled.draw_plain, 1),
     "modelled voting": Shape(modelled.draw_voting, 1),
 }

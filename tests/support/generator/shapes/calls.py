@@ -161,7 +161,7 @@ role Client[{clients}] {{
 
 
 def write_pipeline(rng, fifo=0.3):
-    """A few messages between two or three nodes. Few steps keep the solver's analyses cheap."""
+    """A few messages between two or three nodes."""
     sends = [
         f"send {rng.choice(('Put(0)', 'Put(1)', 'Put(1)', 'Flush'))} to Store.1" for _ in range(2)
     ]

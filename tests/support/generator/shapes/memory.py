@@ -131,25 +131,6 @@ role P[{nodes}] {{
 """
 
 
-def write_latches(rng):
-    """Nodes that cycle almost independently, and a step whose effect may last."""
-    guard = rng.choice(("true", "true", "place < 2", "not latched"))
-    value = rng.choice(
-        ("(place + 1) mod 3", "(place + 1) mod 3", "1 - place mod 2", "min(2, place + 1)")
-    )
-    return f"""spec latches
-var latched: bool = false
-role Wheel[{rng.choice("23")}] {{
-var place: 0..2 = 0
-action turn when {guard} {{ place := {value} }}
-action latch when place == {rng.choice("12")} {{ latched := true }}
-{"action unlatch when place == 0 { latched := false }" * (rng.random() < 0.15)}
-}}
-action idle(n in 0..1) when {rng.choice(("true", "latched", "not latched"))} {{ spare := n }}
-var spare: 0..1 = 0
-"""
-
-
 def write_phases(rng):
     """Processes that pass through a critical phase, usually only once."""
     enter = rng.choice(
