@@ -292,8 +292,8 @@ def test_part_of_the_question() -> None:
 
 
 def test_an_analysis_before_the_search_has_a_limit(monkeypatch) -> None:
-    monkeypatch.setattr("dsmc.checker.run.preparing.MAX_SOLVER_WORK", 0.001)
+    monkeypatch.setattr("dsmc.checker.run.preparing.MAX_SOLVER_WORK", 1e-9)
     (job,) = load(ROOT / "specs/two_phase_commit.dsm")
-    report = check(job, Options(reductions=Reductions(after=0)))
+    report = check(job, Options(reductions=Reductions(after=0, sorting=0.0)))
     assert report.statistics.complete
     assert any("reached its budget" in attempt.prepared for attempt in report.attempts)

@@ -120,6 +120,17 @@ def test_checkpoints_resume(args, counts):
     assert counts in result.stdout
 
 
+def test_a_search_that_used_partial_order_starts_again(monkeypatch):
+    monkeypatch.chdir(shutil.copytree(ROOT / "tests/data/release_246d402c", Path("later")))
+    original = {path: path.read_bytes() for path in Path("checkpoint").glob("counters/*/*")}
+    result = resume("counters.dsm", "--always-reduce", "--without", "partial-order")
+    assert result.exit_code == 0, result.output
+    assert "it was reduced differently (partial order" in result.stdout
+    assert "625 states" in result.stdout
+    assert len(original) == 4
+    assert {path: path.read_bytes() for path in original} == original
+
+
 def test_an_interrupted_migration_continues_and_keeps_the_original():
     original = read_checkpoints()
     assert " of 11 levels" in resume(*GRID, "--max-states", "500").stdout

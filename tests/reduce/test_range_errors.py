@@ -44,7 +44,7 @@ OPENS = "\naction unlock when used { open := true }"
 CASES = [
     *((SLOTS + action + OPENS, "slices", True) for action in MASKED),
     (
-        "var s: set<bool> = {true}\nvar x: bool\naction empty { s := {} }\naction set { x := true }\n"
+        "var s: set<bool> = {true}\nvar x: bool\naction empty { s := {} }\naction arm { x := true }\n"
         "action use when x and not (choose c in s: true) { x := false }",
         "slices",
         True,
