@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from typing import Literal, TypeAlias
 
 from dsmc.backends.python.access import Pool
 from dsmc.backends.python.deciders import Deciders
@@ -11,12 +12,22 @@ from dsmc.backends.python.steps import Steps
 from dsmc.ir import expr as x
 from dsmc.ir.system import System
 
+Part: TypeAlias = Literal["initial", "expand", "deciders"]
+
 
 def generate(system: System, layout: Layout, pool: Pool) -> str:
     """The source of the module that searches need."""
     steps = Steps(system, layout, pool, traced=False)
     deciders = Deciders(system, layout, steps)
     return _module(steps, steps.initial(), steps.expand(), deciders.all())
+
+
+def generate_part(system: System, layout: Layout, pool: Pool, part: Part) -> str:
+    """Return the source of a module with one part of what `generate` writes."""
+    steps = Steps(system, layout, pool, traced=False)
+    deciders = Deciders(system, layout, steps)
+    write = {"initial": steps.initial, "expand": steps.expand, "deciders": deciders.all}[part]
+    return _module(steps, write())
 
 
 def generate_traced(system: System, layout: Layout, pool: Pool) -> str:

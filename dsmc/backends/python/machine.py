@@ -11,7 +11,7 @@ import functools
 from collections import Counter
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import suppress
-from typing import Any, NamedTuple, TypeAlias
+from typing import Any, NamedTuple, TypeAlias, get_args
 
 from dsmc.backends.acting import actor
 from dsmc.backends.acting import labels as labels_of
@@ -19,10 +19,12 @@ from dsmc.backends.codec import Register, decode, encode
 from dsmc.backends.python.access import Pool
 from dsmc.backends.python.expressions import Expressions
 from dsmc.backends.python.generate import (
+    Part,
     generate,
     generate_apart,
     generate_facts,
     generate_owing,
+    generate_part,
     generate_traced,
 )
 from dsmc.backends.python.layout import Layout
@@ -94,25 +96,27 @@ class TracedStep(Frozen):
         return (action.owed or action.name, *(values[name] for name in action.key))
 
 
-def _of_run(name: str) -> Any:
-    """What the generated source defines under a name."""
-    return cached_property(lambda machine: machine._run[name])
+def _define(name: str, part: Part) -> Any:
+    """Return a property for what a part of the generated source defines under a name."""
+    return cached_property(lambda machine: machine._load(part)[name])
 
 
 class PythonMachine:
-    """Runs the generated source, each half of it once it is needed: a run is told without a search."""
+    """Runs the generated source. Each part is generated when it is first needed."""
 
-    expand = _of_run("expand")
-    state_deciders = _of_run("state_deciders")
-    step_deciders = _of_run("step_deciders")
-    rest_deciders = _of_run("rest_deciders")
-    stuck_deciders = _of_run("stuck_deciders")
-    is_within = _of_run("is_within")
+    _initial = _define("initial", "initial")
+    expand = _define("expand", "expand")
+    state_deciders = _define("state_deciders", "deciders")
+    step_deciders = _define("step_deciders", "deciders")
+    rest_deciders = _define("rest_deciders", "deciders")
+    stuck_deciders = _define("stuck_deciders", "deciders")
+    is_within = _define("is_within", "deciders")
 
     def __init__(self, system: System) -> None:
         self.system = system
         self.layout = Layout(system)
         self._pool = Pool(system.observers)
+        self._parts: dict[Part, dict[str, Any]] = {}
         self.error = next(n for n, p in enumerate(system.properties) if isinstance(p, NoError))
 
     @cached_property
@@ -121,13 +125,17 @@ class PythonMachine:
         """What is run by a search."""
         return generate(self.system, self.layout, self._pool)
 
-    @cached_property
-    def _run(self) -> dict[str, Any]:
-        return self._compiled(self.source)
+    def _load(self, part: Part) -> dict[str, Any]:
+        if part not in self._parts:
+            with refusing_deep_nesting():
+                source = generate_part(self.system, self.layout, self._pool, part)
+            self._parts[part] = self._compiled(source)
+        return self._parts[part]
 
     def prepare(self) -> None:
         """Generate and compile what is run by a search. Raises `Mistakes`."""
-        assert self._run
+        for part in get_args(Part):
+            self._load(part)
 
     def _compiled(self, source: str) -> dict[str, Any]:
         namespace: dict[str, Any] = dict(self._pool.objects)
@@ -142,7 +150,7 @@ class PythonMachine:
         """See `Machine`."""
         found = [] if found is None else found
         violated: list[int] = []
-        self._run["initial"](found, violated)
+        self._initial(found, violated)
         return list(dict.fromkeys(found)), violated
 
     def labelled(self) -> list[Labelled]:

@@ -74,7 +74,7 @@ class _Counting(PythonMachine):
     @cached_property
     def expand(self) -> Callable[[Any, list[Any], list[int]], tuple[int, int]]:
         """See `Machine`."""
-        run = self._run["expand"]
+        run = self._load("expand")["expand"]
 
         def counted(state: Any, successors: list[Any], violated: list[int]) -> tuple[int, int]:
             passed: list[int] = []

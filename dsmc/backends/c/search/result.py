@@ -101,5 +101,4 @@ class Result:
         """
         if (self._machine.system.within == TRUE and not self._told.symmetric) or not levels:
             return inside
-        alone = replace(self._machine.system, actions=())  # soon made ready
-        return len(PythonMachine(alone).initial()[0])
+        return len(self._machine.initial()[0])
