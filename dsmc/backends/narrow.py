@@ -11,7 +11,7 @@ from __future__ import annotations
 from dsmc.backends.connectives import conjuncts
 from dsmc.backends.gathered import one_by_one
 from dsmc.backends.ranges import Range
-from dsmc.base.frozen import Node, replace
+from dsmc.base.frozen import Node, cache_on_node, replace
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
@@ -30,6 +30,19 @@ class Staged(Node):
 
 def staged(action: Action, system: System) -> Staged:
     """The action with its guard tested as early as can be, and narrow ranges of parameters and picks."""
+    known, key = _get_stagings(action), (system.functions, system.tries_all)
+    if key not in known:
+        known[key] = _stage(action, system)
+    return known[key]
+
+
+@cache_on_node
+def _get_stagings(_: Action) -> dict[object, Staged]:
+    """Return the results of `staged` for an action, by what they depend on in the system."""
+    return {}
+
+
+def _stage(action: Action, system: System) -> Staged:
     functions = {f.name: f for f in system.functions}
     action = _required(replace(action, body=narrow(action.body, system)))
     if system.tries_all or not action.params or not _is_free(action, functions):
@@ -66,10 +79,18 @@ def _picks(block: s.Block, functions: Functions) -> s.Block:
 
 
 def _pick(statement: s.Statement, functions: Functions) -> s.Statement:
+    if not _has_pick(statement):
+        return statement
     if not isinstance(statement, s.Pick):
         return s.map_parts(statement, lambda e: e, lambda block: _picks(block, functions))
     tests = take_total(x.conjuncts(statement.where), functions)
     return replace(statement, domain=Range(tests, (), functions, NO_FACTS).narrowed(statement))
+
+
+@cache_on_node
+def _has_pick(statement: s.Statement) -> bool:
+    inner = (one for block in s.blocks_of(statement) for one in block)
+    return isinstance(statement, s.Pick) or any(map(_has_pick, inner))
 
 
 def _is_free(action: Action, functions: Functions) -> bool:

@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import itertools
+from collections.abc import Iterable
 
-from dsmc.base.frozen import replace
+from dsmc.base.frozen import cache_on_node, replace
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
@@ -29,7 +30,7 @@ def written_out(e: x.Fold) -> list[x.Expr] | None:
     """`forall` or `exists` over few values as the tests to be joined; None if it is better looped."""
     binder, rest = e.binders[0], e.binders[1:]
     values = _few_values(binder.domain, UNROLL_QUANTIFIER)
-    if not values or sum(1 for _ in x.walk(e)) > _SMALL_QUANTIFIER:
+    if not values or not _has_at_most([e], _SMALL_QUANTIFIER):
         return None
     inner = x.Fold(e.quantifier, rest, e.body, t.BOOL) if rest else e.body
     every = e.quantifier is x.Quantifier.FORALL
@@ -81,9 +82,15 @@ def instances(action: Action) -> list[Action]:
     """The action for each choice of its first parameters, as far as these are few and it is small. What
     comes after them is looped over.
     """
+    found = _unroll_action(action)
+    return [action] if found is None else list(found)
+
+
+@cache_on_node
+def _unroll_action(action: Action) -> list[Action] | None:
     choices = _first_choices(action)
     if not choices or not is_straight(action) or not _is_small(action):
-        return [action]
+        return None
     found = []
     for chosen in itertools.product(*choices):
         values = _values(action, chosen)
@@ -91,14 +98,19 @@ def instances(action: Action) -> list[Action]:
         if where == x.FALSE:
             continue
         if where != x.TRUE and len(chosen) < len(action.params):
-            return [action]  # what is looped over may have a value only where it is true
+            return None  # what is looped over may have a value only where it is true
         found.append(_instance(action, values, where))
     return found
 
 
 def _is_small(action: Action) -> bool:
     parts = (action.guard, *s.all_exprs(action.body))
-    return sum(1 for e in parts for _ in x.walk(e)) <= SMALL
+    return _has_at_most(parts, SMALL)
+
+
+def _has_at_most(expressions: Iterable[x.Expr], nodes: int) -> bool:
+    inside = itertools.chain.from_iterable(map(x.walk, expressions))
+    return next(itertools.islice(inside, nodes, None), None) is None
 
 
 def _values(action: Action, chosen: tuple[Value, ...]) -> dict[str, x.Expr]:

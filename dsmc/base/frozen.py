@@ -12,16 +12,19 @@ events rarely needs one of its own. Making one is also a step of the `budget`.
 
 from __future__ import annotations
 
+import functools
 import operator
 from collections.abc import Callable
 from typing import Any, Self, TypeVar, dataclass_transform
 
-from dsmc.base.budget import counting, spend
+from dsmc.base.budget import counting, is_counting, spend
 from dsmc.base.limits import due, poll
 from dsmc.base.source import NOWHERE, Span
 
 T = TypeVar("T")
+F = TypeVar("F", bound="Frozen")
 _set = object.__setattr__
+_MISSING: Any = object()
 
 
 def _getter(fields: tuple[str, ...]) -> Callable[[Any], Any]:
@@ -41,6 +44,8 @@ class Frozen:
     _fields: Any = ()
     _defaults: Any = {}  # noqa: RUF012 - of each class its own
     _key: Any = _getter(())
+    #: The hash once it is known, in a list that records share when they have been found equal.
+    _hash: Any = None
     __match_args__: Any = ()
 
     def __init_subclass__(cls) -> None:  # no metaclass: with one, every `match` takes its time
@@ -64,17 +69,14 @@ class Frozen:
         fields = self._fields
         if len(args) > len(fields):
             raise TypeError(f"{type(self).__name__} takes {len(fields)} fields, got {len(args)}")
-        found = (*args, *(self._value(field, named) for field in fields[len(args) :]))
-        if named:
-            raise TypeError(f"{type(self).__name__} has no field {', '.join(named)}")
+        rest, given = fields[len(args) :], self._defaults | named if named else self._defaults
+        try:
+            found = args + tuple(map(given.__getitem__, rest))
+        except KeyError as error:
+            raise TypeError(f"{type(self).__name__} needs a value for {error}") from None
+        if named and (unknown := [name for name in named if name not in rest]):
+            raise TypeError(f"{type(self).__name__} has no field {', '.join(unknown)}")
         return found
-
-    def _value(self, field: str, named: dict[str, Any]) -> Any:
-        if field in named:
-            return named.pop(field)
-        if field in self._defaults:
-            return self._defaults[field]
-        raise TypeError(f"{type(self).__name__} needs a value for {field!r}")
 
     def __setattr__(self, name: str, value: object) -> None:
         raise AttributeError(f"{type(self).__name__} is immutable")
@@ -86,17 +88,21 @@ class Frozen:
             return NotImplemented
         if due:
             poll()
-        return bool(self._key(self) == self._key(other))
+        mine, theirs = self._hash, other._hash
+        if mine is None or theirs is None:
+            return bool(self._key(self) == self._key(other))
+        if mine is not theirs:
+            if mine != theirs or self._key(self) != self._key(other):
+                return False
+            _set(other, "_hash", mine)
+        return True
 
     def __hash__(self) -> int:
         if due:
             poll()
-        try:
-            return self._hash  # type: ignore[no-any-return, attr-defined]
-        except AttributeError:
-            value = hash((self.__class__, self._key(self)))
-            _set(self, "_hash", value)
-            return value
+        if self._hash is None:
+            _set(self, "_hash", [hash((self.__class__, self._key(self)))])
+        return self._hash[0]  # type: ignore[no-any-return]
 
     def __repr__(self) -> str:
         inner = ", ".join(f"{field}={getattr(self, field)!r}" for field in self._fields)
@@ -113,6 +119,8 @@ class Node(Frozen):
     wherever they stand.
     """
 
+    _span = NOWHERE
+
     def at(self, span: Span) -> Self:
         """The same node, placed at `span`. Only for a node that was just made."""
         _set(self, "_span", span)
@@ -121,7 +129,7 @@ class Node(Frozen):
     @property
     def span(self) -> Span:
         """Where the node was written; `NOWHERE` for one that the tool made."""
-        return getattr(self, "_span", NOWHERE)
+        return self._span
 
     def __reduce__(self) -> tuple[Any, ...]:
         return *super().__reduce__(), None if self.span is NOWHERE else {"_span": self.span}
@@ -129,10 +137,30 @@ class Node(Frozen):
 
 def replace(node: T, /, **changes: Any) -> T:
     """A copy of a `Frozen` node with some fields changed (and, for trees, the same place)."""
-    fields = node._fields  # type: ignore[attr-defined]
-    copy = type(node)(
-        *(changes.pop(field) if field in changes else getattr(node, field) for field in fields)
-    )
+    values = map(changes.pop, node._fields, node._key(node))  # type: ignore[attr-defined]
+    copy = type(node)(*values)
     if changes:
         raise TypeError(f"{type(node).__name__} has no field {', '.join(changes)}")
-    return copy.at(node.span) if isinstance(node, Node) and isinstance(copy, Node) else copy
+    return copy.at(node._span) if isinstance(node, Node) else copy  # type: ignore[attr-defined]
+
+
+def cache_on_node(function: Callable[[F], T]) -> Callable[[F], T]:
+    """Keep the result of a function on its argument, so that it lives as long and no equal node gets it.
+
+    Under a `budget` the function always runs: the count must not depend on earlier calls.
+    """
+    name = f"_cached_{function.__name__}"
+
+    @functools.wraps(function)
+    def call(node: F) -> T:
+        if counting and is_counting():
+            return function(node)
+        if due:
+            poll()
+        found: T = getattr(node, name, _MISSING)
+        if found is _MISSING:
+            found = function(node)
+            _set(node, name, found)
+        return found
+
+    return call

@@ -17,7 +17,7 @@ from dsmc.ir.temporal import conditions
 
 def variables_in(expressions: Iterable[x.Expr]) -> set[str]:
     """The variables that the expressions read directly. `looked_at` also follows calls."""
-    return {part.name for e in expressions for part in x.walk(e) if isinstance(part, x.Global)}
+    return {name for e in expressions for name in x.collect_names(e).variables}
 
 
 def looked_at(
@@ -40,7 +40,7 @@ def looked_at(
 
 def reads_state(e: x.Expr) -> bool:
     """Does the expression read a state variable?"""
-    return any(isinstance(part, x.Global) for part in x.walk(e))
+    return bool(x.collect_names(e).variables)
 
 
 def uses_enabled(expressions: Iterable[x.Expr]) -> bool:
@@ -144,16 +144,15 @@ class Read(Frozen):
 
 def reads(e: x.Expr) -> Iterator[Read]:
     """The places that an expression looks at, each with the keys that are written there."""
-    way = _way(e)
-    if way is None:
-        for child in x.children(e):
-            yield from reads(child)
-        return
-    base, keys = way
-    yield Read(base.name, keys, e)
-    for key in keys:
-        if key is not None:
-            yield from reads(key)
+    waiting = [e]
+    while waiting:
+        e = waiting.pop()
+        if way := isinstance(e, (x.Global, x.Apply, x.Field)) and _way(e):
+            base, keys = way
+            yield Read(base.name, keys, e)
+            waiting += [key for key in reversed(keys) if key is not None]
+        else:
+            waiting += reversed(x.children(e))
 
 
 def is_partitioned(loop: s.For, variables: Container[str]) -> bool:

@@ -78,14 +78,14 @@ def evaluate(e: Expr, world: World = NOTHING, names: Mapping[str, Value] | None 
 
 def _value(e: Expr, world: World, names: Mapping[str, Value]) -> Value:
     match e:
-        case Lit(value):
-            return value
-        case Local(name):
-            return names[name]
-        case Global(name, _, old):
-            return (world.old if old else world.state)[name]
         case Apply():
             return _apply(e, world, names)
+        case Lit():
+            return e.value
+        case Local():
+            return names[e.name]
+        case Global():
+            return (world.old if e.old else world.state)[e.name]
         case Make(type, args, case):
             return make(type, [_value(a, world, names) for a in args], case)
         case Field(of, case, index):

@@ -10,10 +10,10 @@ from __future__ import annotations
 import enum
 import operator
 from collections.abc import Callable, Iterator, Mapping
-from typing import TypeAlias, assert_never
+from typing import Any, NamedTuple, TypeAlias, assert_never
 
 from dsmc.base.budget import counting, spend
-from dsmc.base.frozen import Node, replace
+from dsmc.base.frozen import Node, cache_on_node, replace
 from dsmc.base.limits import due
 from dsmc.ir import types as t
 from dsmc.ir.names import own
@@ -168,27 +168,21 @@ TRUE = Lit(True, t.BOOL)
 FALSE = Lit(False, t.BOOL)
 #: Half of all nodes. Traversals test for them first, which is several times faster than a call.
 _LEAVES = frozenset({Lit, Local, Global})
+_CHILDREN: dict[type, Callable[[Any], tuple[Expr, ...]]] = {
+    **dict.fromkeys(_LEAVES, lambda _: ()),
+    **dict.fromkeys((Apply, Make, Call, Observe), operator.attrgetter("args")),
+    **dict.fromkeys((Field, IsCase, Convert), lambda e: (e.of,)),
+    Cond: operator.attrgetter("condition", "yes", "no"),
+    Let: operator.attrgetter("value", "body"),
+    Fold: lambda e: (*[part for b in e.binders for part in (b.domain, b.where)], e.body),
+}
 
 
 def children(e: Expr) -> tuple[Expr, ...]:
     """The expressions directly inside one."""
     if due or counting:
         spend()
-    match e:
-        case Apply() | Make() | Call() | Observe():
-            return e.args
-        case Field() | IsCase() | Convert():
-            return (e.of,)
-        case Cond():
-            return e.condition, e.yes, e.no
-        case Let():
-            return e.value, e.body
-        case Fold():
-            return *(part for b in e.binders for part in (b.domain, b.where)), e.body
-        case Lit() | Local() | Global():
-            return ()
-        case _:
-            assert_never(e)
+    return _CHILDREN[type(e)](e)
 
 
 def map_children(f: Callable[[Expr], Expr], e: Expr) -> Expr:
@@ -203,8 +197,6 @@ def map_children(f: Callable[[Expr], Expr], e: Expr) -> Expr:
 def _with_children(e: Expr, new: Iterator[Expr]) -> Expr:
     """The expression with others inside it, in the order of `children`."""
     match e:
-        case Lit() | Local() | Global():
-            return e
         case Apply(op, _, type):
             return Apply(op, tuple(new), type)
         case Make(type, _, case):
@@ -226,6 +218,8 @@ def _with_children(e: Expr, new: Iterator[Expr]) -> Expr:
             return Convert(next(new), type)
         case Observe(observer, event, _, type):
             return Observe(observer, event, tuple(new), type)
+        case Lit() | Local() | Global():
+            return e
         case _:
             assert_never(e)
 
@@ -251,12 +245,7 @@ def substitute(e: Expr, values: Mapping[str, Expr]) -> Expr:
 
 def bound_in(e: Expr) -> Iterator[str]:
     """The local names that an expression binds."""
-    for part in walk(e):
-        match part:
-            case Let(name):
-                yield name
-            case Fold(_, binders):
-                yield from (binder.name for binder in binders)
+    yield from collect_names(e).bound
 
 
 def renamed(e: Expr, names: Mapping[str, str]) -> Expr:
@@ -330,7 +319,31 @@ def number(value: int) -> Lit:
 
 def free_names(e: Expr) -> set[str]:
     """The local names that an expression mentions (bound ones too: they are unique)."""
-    return {part.name for part in walk(e) if isinstance(part, Local)}
+    return set(collect_names(e).locals)
+
+
+class Names(NamedTuple):
+    """The distinct locals and variables that an expression reads, and the locals that it binds."""
+
+    locals: tuple[str, ...]
+    variables: tuple[str, ...]
+    bound: tuple[str, ...]
+
+
+@cache_on_node
+def collect_names(e: Expr) -> Names:
+    """Return the names in an expression, in the order of `walk`."""
+    locals_, variables, bound = {}, {}, []
+    for part in walk(e):
+        if type(part) is Local:
+            locals_[part.name] = True
+        elif type(part) is Global:
+            variables[part.name] = True
+        elif type(part) is Let:
+            bound.append(part.name)
+        elif type(part) is Fold:
+            bound += [binder.name for binder in part.binders]
+    return Names(tuple(locals_), tuple(variables), tuple(bound))
 
 
 def is_first_of(e: Fold) -> bool:

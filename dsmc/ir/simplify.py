@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from dsmc.base.frozen import replace
+from dsmc.base.frozen import cache_on_node, replace
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.evaluate import evaluate
@@ -68,7 +68,7 @@ def _simpler(e: Expr) -> Expr:
     ):
         return Lit(next(t.values(e.type)), e.type)
     match e:
-        case Local() | Global():
+        case Lit() | Local() | Global():
             return e
         case Apply(Op.AND | Op.OR | Op.IMPLIES):
             return _connective(e)
@@ -220,6 +220,7 @@ def cheap(e: Expr) -> bool:
             return False
 
 
+@cache_on_node
 def certain(e: Expr) -> bool:
     """Is it never a range error? A call counts as one that can fail."""
     return total(e, {})

@@ -7,11 +7,11 @@ layer's; each of its kinds is removed by one pass of `lower/`.
 from __future__ import annotations
 
 import operator
-from collections.abc import Callable, Iterator, Mapping
-from typing import Any, TypeAlias, TypeGuard, cast
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from typing import Any, TypeAlias, TypeGuard
 
 from dsmc.base.budget import spend
-from dsmc.base.frozen import Node, replace
+from dsmc.base.frozen import Node, cache_on_node, replace
 from dsmc.ir import expr
 from dsmc.ir import types as t
 from dsmc.ir.expr import TRUE, Apply, Expr, Field, Global
@@ -359,6 +359,8 @@ _STATEMENTS = frozenset({
     Broadcast, CallProc, Return, Labelled, Try, Throw, Sync, Forget, Event, Await, Receive, Atomic,
     Lock, Loop, Break, Stop, SetLocal,
 })  # fmt: skip
+#: The common statements without blocks.
+_FLAT = frozenset({Assign, Mark, Let, Require})
 
 
 def map_parts(
@@ -368,25 +370,46 @@ def map_parts(
     changes.
     """
     spend()
+    old = _list_parts(statement)
+    new: list[Expr | Block] = []
+    for part in old:
+        made = on_block(part) if isinstance(part, tuple) else on_expr(part)
+        new.append(part if isinstance(part, tuple) and _same(part, made) else made)
+    return statement if _same(old, new) else _with_parts(statement, iter(new))
 
-    def mapped(value: Any) -> Any:
+
+@cache_on_node
+def _list_parts(statement: Statement) -> tuple[Expr | Block, ...]:
+    """Return the expressions and the non-empty blocks directly in a statement."""
+    return tuple(_collect_parts(_fields(statement), []))
+
+
+def _collect_parts(values: tuple[Any, ...], found: list[Expr | Block]) -> list[Expr | Block]:
+    for value in values:
         kind = type(value)
-        if kind in _EXPRESSIONS:
-            return on_expr(value)
-        if kind is tuple:
-            made = on_block(value) if _is_block(value) else tuple(map(mapped, value))
-            return value if _same(value, made) else made
-        return rebuilt(value) if kind in _PARTS else value
+        if kind in _EXPRESSIONS or (kind is tuple and _is_block(value)):
+            found.append(value)
+        elif kind is tuple or kind in _PARTS:
+            _collect_parts(value if kind is tuple else _fields(value), found)
+    return found
 
-    def rebuilt(node: Any) -> Any:
-        old = _fields(node)
-        new = tuple(map(mapped, old))
-        if _same(old, new):
-            return node
-        first = (node.base,) if isinstance(node, Place) else ()
-        return type(node)(*first, *new).at(node.span)
 
-    return cast("Statement", rebuilt(statement))
+def _with_parts(node: Any, parts: Iterator[Expr | Block]) -> Any:
+    """Return a node or tuple with other parts, in the order of `_list_parts`."""
+    old = node if type(node) is tuple else _fields(node)
+    new = []
+    for value in old:
+        kind = type(value)
+        if kind in _EXPRESSIONS or (kind is tuple and _is_block(value)):
+            new.append(next(parts))
+        else:
+            new.append(_with_parts(value, parts) if kind is tuple or kind in _PARTS else value)
+    if _same(old, new):
+        return node
+    if type(node) is tuple:
+        return tuple(new)
+    first = (node.base,) if isinstance(node, Place) else ()
+    return type(node)(*first, *new).at(node.span)
 
 
 def _fields(node: Any) -> tuple[Any, ...]:
@@ -394,7 +417,7 @@ def _fields(node: Any) -> tuple[Any, ...]:
     return (node.path,) if isinstance(node, Place) else node._key(node)
 
 
-def _same(old: tuple[object, ...], new: tuple[object, ...]) -> bool:
+def _same(old: Sequence[object], new: Any) -> bool:
     return len(old) == len(new) and all(map(operator.is_, old, new))
 
 
@@ -436,34 +459,24 @@ def map_emits(block: Block, f: Callable[[Mark], Block]) -> Block:
 
 def exprs_of(statement: Statement) -> list[Expr]:
     """The expressions directly in a statement, not those of its inner blocks."""
-    return [part for part in _inside(_fields(statement)) if not isinstance(part, tuple)]
+    return [part for part in _list_parts(statement) if not isinstance(part, tuple)]
 
 
 def blocks_of(statement: Statement) -> list[Block]:
     """The blocks directly in a statement."""
-    if isinstance(statement, (Assign, Mark, Let, Require)):  # a shortcut for the common ones
-        return []
-    return [part for part in _inside(_fields(statement)) if isinstance(part, tuple)]
-
-
-def _inside(values: tuple[Any, ...]) -> Iterator[Expr | Block]:
-    """What `map_parts` replaces in the fields of a node, in the same order."""
-    for value in values:
-        kind = type(value)
-        if kind in _EXPRESSIONS or (kind is tuple and _is_block(value)):
-            yield value
-        elif kind is tuple:
-            yield from _inside(value)
-        elif kind in _PARTS:
-            yield from _inside(_fields(value))
+    return [part for part in _list_parts(statement) if isinstance(part, tuple)]
 
 
 def walk(block: Block) -> Iterator[Statement]:
     """Every statement of a block and of the blocks inside it, in the order of the text."""
-    for statement in block:
+    waiting = list(reversed(block))
+    while waiting:
+        statement = waiting.pop()
         yield statement
-        for inner in blocks_of(statement):
-            yield from walk(inner)
+        if type(statement) not in _FLAT:
+            for part in reversed(_list_parts(statement)):
+                if isinstance(part, tuple):
+                    waiting += reversed(part)
 
 
 def all_exprs(block: Block) -> Iterator[Expr]:
@@ -477,7 +490,12 @@ Rewrite: TypeAlias = Callable[[Block], Block]
 
 def assigned(block: Block) -> frozenset[str]:
     """The variables that a block may assign to."""
-    return frozenset(one.place.base.name for one in walk(block) if isinstance(one, Assign))
+    return frozenset[str]().union(*map(_find_assigned, block))
+
+
+@cache_on_node
+def _find_assigned(statement: Statement) -> frozenset[str]:
+    return frozenset(one.place.base.name for one in walk((statement,)) if isinstance(one, Assign))
 
 
 def binds(statement: Statement) -> tuple[str, ...]:

@@ -19,7 +19,7 @@ from itertools import chain, combinations, product
 from typing import Any, TypeAlias, TypeGuard
 
 from dsmc.base.budget import spend
-from dsmc.base.frozen import Frozen
+from dsmc.base.frozen import Frozen, cache_on_node
 
 Value: TypeAlias = Any
 
@@ -208,6 +208,7 @@ def field_types(type: Variant, case: int) -> tuple[Type, ...]:
     return tuple(of for _, of in cases(type)[case][1])
 
 
+@cache_on_node
 def size(type: Type) -> int | None:
     """How many values a type has; None if there is no bound."""
     match type:

@@ -16,6 +16,7 @@ from dsmc.backends.python.writer import Then
 from dsmc.base.escaping import escape_python
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
+from dsmc.ir.access import reads_state
 from dsmc.ir.simplify import certain
 
 #: Continuations of at most so many statements are written twice rather than called.
@@ -44,7 +45,7 @@ class Statements(Assignments):
 
     def _reading(self, *parts: x.Expr) -> None:
         super()._reading(*parts)
-        if not all(map(certain, parts)):
+        if self._traced and not all(map(certain, parts)):
             self._computing(*parts)
 
     def _computing(self, *parts: x.Expr) -> None:
@@ -330,8 +331,4 @@ def _conditions(statement: s.If) -> Iterator[x.Expr]:
 
 def _lasting(condition: x.Expr) -> x.Expr:
     """The part of a condition that stays true while the state changes."""
-    kept = [
-        c for c in x.conjuncts(condition)
-        if not any(isinstance(part, x.Global) for part in x.walk(c))
-    ]  # fmt: skip
-    return x.conjunction(kept)
+    return x.conjunction([c for c in x.conjuncts(condition) if not reads_state(c)])

@@ -11,6 +11,7 @@ from typing import TypeAlias
 from dsmc.backends.python.expressions import Expressions
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
+from dsmc.ir.access import reads_state
 
 #: What is written after a statement, in the state that it leaves.
 Then: TypeAlias = Callable[[], None]
@@ -112,9 +113,7 @@ class Writer:
 
     def _reading(self, *parts: x.Expr) -> None:
         """Before the state is read, what is saved up must be written."""
-        if (self._clear or self._set) and any(
-            isinstance(inner, x.Global) for part in parts for inner in x.walk(part)
-        ):
+        if (self._clear or self._set) and any(map(reads_state, parts)):
             self.flush()
 
     def apart(self, body: Then) -> None:

@@ -13,6 +13,7 @@ from dsmc.backends.c.codegen.ops import put_in_word
 from dsmc.backends.c.codegen.pool import box_fields
 from dsmc.backends.codec import slots
 from dsmc.backends.limits import MAX_ROUNDS
+from dsmc.base.frozen import cache_on_node
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
@@ -58,15 +59,11 @@ class Statements:
         """
         if not (self._shares and isinstance(statement, s.If | s.For)):
             return None
-        inner = list(s.walk((statement,)))
-        if not all(isinstance(st, s.If | s.For | s.Let | s.Assign | s.Mark) for st in inner):
-            return None
         if s.assigned((statement,)).isdisjoint(self.e.layout.boxed):
             return None
-        exprs = [e for st in inner for e in s.exprs_of(st)]
-        names = set[str]().union(*map(s.binds, inner), *map(x.bound_in, exprs))
-        read = dict.fromkeys(p for e in exprs for p in x.walk(e) if isinstance(p, x.Local))
-        params = tuple(p for p in read if p.name not in names)
+        if (scope := _find_scope(statement)) is None:
+            return None
+        names, params = scope
         fits = names.isdisjoint(self.e.locals) and Form.WIDE not in (form(p.type) for p in params)
         return params if fits else None
 
@@ -300,3 +297,15 @@ def _lasting(condition: x.Expr) -> x.Expr:
 
 def _reads(e: x.Expr) -> bool:
     return any(isinstance(part, x.Global) for part in x.walk(e))
+
+
+@cache_on_node
+def _find_scope(statement: s.Statement) -> tuple[set[str], tuple[x.Local, ...]] | None:
+    """Return the names that a statement binds and the other locals that it reads, if it can be shared."""
+    inner = list(s.walk((statement,)))
+    if not all(isinstance(st, s.If | s.For | s.Let | s.Assign | s.Mark) for st in inner):
+        return None
+    exprs = [e for st in inner for e in s.exprs_of(st)]
+    names = set[str]().union(*map(s.binds, inner), *map(x.bound_in, exprs))
+    read = (p for e in exprs for p in x.walk(e) if isinstance(p, x.Local) and p.name not in names)
+    return names, tuple(dict.fromkeys(read))
