@@ -7,7 +7,7 @@ as before.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 
 from dsmc.engine.machine import Machine, State
 from dsmc.engine.outcome import Pump, Run
@@ -35,7 +35,7 @@ class Pumps:
     def among(
         self,
         full: Sequence[State],
-        path_to: Callable[[State], Sequence[State]],
+        paths_to: Callable[[Sequence[State]], Iterable[Sequence[State]]],
         level: int,
         states: int,
     ) -> Pump | None:
@@ -43,12 +43,14 @@ class Pumps:
         where they began to grow, or after many states. Shown are the states of a level that are `full`.
         """
         in_vain = self.since > 0 and (level >= 3 * self.since or states >= ENOUGH)
-        pump = self._found(full, path_to) if in_vain or not self.since else None
-        if pump is not None and not self.since:
-            self.since = level
         load = self._machine.load
         assert load is not None
-        self.limit = max(map(load, full)) if self.since else 2 * self.limit
+        fullest = sorted(full, key=lambda s: (-load(s), s))[:_SUSPECTS]
+        paths = paths_to(fullest) if in_vain or not self.since else ()
+        pump = next(filter(None, (find_pump(self._machine, tuple(path)) for path in paths)), None)
+        if pump is not None and not self.since:
+            self.since = level
+        self.limit = load(fullest[0]) if self.since else 2 * self.limit
         return pump if in_vain else None
 
     def at_end_of(self, run: Sequence[State]) -> Pump | None:
@@ -56,18 +58,7 @@ class Pumps:
         to go on, once they grow.
         """
         self.limit *= 2
-        return self._found(run[-1:], lambda _: run)
-
-    def _found(
-        self, full: Sequence[State], path_to: Callable[[State], Sequence[State]]
-    ) -> Pump | None:
-        """A run to one of the states that hold the most."""
-        load = self._machine.load
-        assert load is not None
-        for state in sorted(full, key=lambda s: (-load(s), s))[:_SUSPECTS]:
-            if pump := find_pump(self._machine, tuple(path_to(state))):
-                return pump
-        return None
+        return find_pump(self._machine, tuple(run))
 
 
 def find_pump(machine: Machine, path: tuple[State, ...]) -> Pump | None:

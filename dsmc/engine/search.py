@@ -270,7 +270,9 @@ class _Search:
         load = self._machine.load
         full = [s for s in states if load(s) > self._pumps.limit] if load is not None else []
         if full:
-            self._pump = self._pumps.among(full, self.path, self._levels, len(self.parents))
+            self._pump = self._pumps.among(
+                full, lambda states: map(self.path, states), self._levels, len(self.parents)
+            )
             self.stopped = GROWS if self._pump is not None else ""
 
     # ------------------------------------------------------------ limits

@@ -9,13 +9,12 @@ from pathlib import Path
 import pytest
 from click.testing import CliRunner
 
-from dsmc.backends.c.search import growth
-from dsmc.backends.c.search.driver import Driver
 from dsmc.backends.c.search.explore import explore
 from dsmc.backends.c.search.result import error_bound
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.checker.api import Options, check, compile_job, load
 from dsmc.cli import main
+from dsmc.engine import pumps, search
 from dsmc.engine.outcome import Explored, Limits, Run, SearchConfig
 from dsmc.engine.search import GROWS, states_limit
 from dsmc.frontend.project import Job
@@ -141,18 +140,15 @@ role A {
 
 
 @pytest.mark.slow
-def test_a_large_search_rebuilds_one_run_in_each_look_for_growth(monkeypatch) -> None:
-    levels, path = [], Driver.path
-
-    def record(driver, prop, level, *rest):
-        levels.append(level)
-        return path(driver, prop, level, *rest)
-
-    monkeypatch.setattr(Driver, "path", record)
-    monkeypatch.setattr(growth, "_FURTHER_RUNS", 0)
-    assert found(PythonMachine(system_of(BOUNDED)), EXACT).statistics.complete
-    assert 0 < len(levels) == len(set(levels))
-    assert found(PythonMachine(system_of(GROWING.format(network="network fifo"))), EXACT).pump
+def test_one_pass_rebuilds_the_runs_that_the_reference_examines_for_growth(monkeypatch) -> None:
+    runs, machine = [], PythonMachine(system_of(BOUNDED))
+    monkeypatch.setattr(pumps, "find_pump", lambda _, run: runs.append(run))
+    assert found(machine, EXACT).statistics.complete
+    rebuilt = runs.copy()
+    runs.clear()
+    search.explore(machine, frozenset(), to_the_end=True)
+    assert rebuilt == runs
+    assert len(set(runs)) > 16
 
 
 def test_error_bound() -> None:

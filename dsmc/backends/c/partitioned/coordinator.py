@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import pickle
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
 from typing import Any, TypeVar
 
@@ -13,7 +13,7 @@ from ray.exceptions import RayError, RayTaskError
 from dsmc.backends.c.partitioned.actor import RestartedError, Status, StoppedError, Worker
 from dsmc.backends.c.partitioned.observers import ObserverServer
 from dsmc.backends.c.partitioned.partition import Counts, Located, Model
-from dsmc.backends.c.search.driver import KEY, LostError
+from dsmc.backends.c.search.driver import LostError
 from dsmc.base.cluster import Cluster, fetch
 from dsmc.base.executor import Interpreter
 from dsmc.engine.machine import State
@@ -30,6 +30,8 @@ _RESTART_RETRIES = 20
 _CLOSE_SECONDS = 2.0
 #: As in `runtime/search.h`.
 _MOST_THREADS = 64
+#: In a look for growth, the runs after the first may expand this many transitions.
+_FURTHER_RUNS = 500_000
 
 
 class Coordinator:
@@ -189,11 +191,18 @@ class Coordinator:
         """See `Driver`."""
         return self._overloaded[key].state
 
-    def path(self, prop: int, level: int, kind: int, key: int = 0) -> list[State]:
-        """See `Driver`. It asks all workers for a predecessor, one level at a time."""
-        path = [
-            self._overloaded[key] if kind == KEY else self._find("find_goal", level - 1, prop, kind)
-        ]
+    def path(self, prop: int, level: int, kind: int) -> list[State]:
+        """See `Driver`."""
+        return self._trace_back(level, self._find("find_goal", level - 1, prop, kind))
+
+    def list_paths(self, level: int, keys: Sequence[int]) -> Iterable[list[State]]:
+        """See `Driver`. Here each run takes a pass, so a large search gives only the first."""
+        count = 1 + _FURTHER_RUNS // max(1, self.stats()[1])
+        return (self._trace_back(level, self._overloaded[key]) for key in keys[:count])
+
+    def _trace_back(self, level: int, last: Located) -> list[State]:
+        """Ask all workers for a predecessor, one level at a time."""
+        path = [last]
         for earlier in reversed(range(level - 1)):
             path.append(self._find("find_parent", earlier, path[-1].encoded))
         return [one.state for one in reversed(path)]

@@ -395,7 +395,7 @@ int dsmc_part_restore(search *s, const u64 *states, u64 words, const u64 *pairs,
 
 /* ---- counterexamples. Levels count from 0, and results are those of `dsmc_trace`. */
 
-int dsmc_trace(search *s, u32 property, u32 kind, u64 key, u32 levels, u64 *path, double seconds);
+int dsmc_trace(search *s, u32 property, u32 kind, u32 count, u32 levels, u64 *path, double seconds);
 
 /* Find a state of a level that decides a property: a trace of one state, if the levels began there. */
 int dsmc_part_find_goal(search *s, u32 level, u32 property, u32 kind, u64 *handle)

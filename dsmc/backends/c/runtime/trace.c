@@ -7,56 +7,55 @@
  * Where a state stands for others, its canonical form is marked. The way leads through states as they
  * are, to the first successor whose form is marked: so it does not depend on which was found first.
  *
- * Marking costs as much as the search. When time runs short, one state per level is marked instead:
- * the run is still a shortest one, but may not be the first.
+ * Marking expands every state again, so one pass serves several targets: a mark is the set of those
+ * that the state leads to. When time runs short, a level ends once each target has a marked state: the
+ * run is still a shortest one, but may not be the first.
  */
 #include "search.h"
 #include "values.h"
 
-/* A set of keys for one thread, those of canonical forms if there are such; the state, as it was
- * found, that the first is of. */
+enum { SIGNATURES = 1024, TARGETS = 16 };
+
+/* The marked states of a level. Keys are those of canonical forms, if there are such. A set of targets
+ * has one bit for each. */
 typedef struct marks {
-	u64 *slot;
-	u64 size, first;
-	int greatest; /* is the key there that plus one is 0? */
-	double position; /* of `first` in its level, from 0 to 1 */
-	list all;
+	list all; /* pairs of a key and its targets */
+	u64 *slot, size; /* a hash table of those pairs; a free slot has no targets */
+	u64 targets; /* of all states */
+	u64 first[TARGETS]; /* the handle of the first state that leads to each */
+	double position; /* of the first state in its level, from 0 to 1 */
+	u64 signatures[SIGNATURES / 64]; /* one bit for each */
 } marks;
 
 typedef struct goal {
-	u32 kind, property;
-	u64 key;
-	double hurry_at; /* the time from which one state per level is enough */
+	u32 kind, property, count;
+	u64 targets, keys[TARGETS];
+	double hurry_at; /* the time from which one state per level and target is enough */
 } goal;
 
-static int has(const marks *m, u64 key)
-{
-	if (!(key + 1))
-		return m->greatest;
-	for (u64 at = mix(key, 64) & (m->size - 1); m->slot[at]; at = (at + 1) & (m->size - 1))
-		if (m->slot[at] == key + 1)
-			return 1;
-	return 0;
-}
-
-static void put(marks *m, u64 key)
+/* The slot of a key, or the free one where it belongs. */
+static u64 *find_mark(const marks *m, u64 key)
 {
 	u64 at = mix(key, 64) & (m->size - 1);
-	m->greatest |= !(key + 1);
-	while (m->slot[at])
+	while (m->slot[2 * at + 1] && m->slot[2 * at] != key)
 		at = (at + 1) & (m->size - 1);
-	m->slot[at] = key + 1;
+	return &m->slot[2 * at];
 }
 
-/* The set of the keys of a list. */
 static int open_marks(marks *m)
 {
-	for (m->size = 16; m->size < 2 * m->all.count; m->size *= 2)
+	for (m->size = 16; m->size < m->all.count; m->size *= 2)
 		;
-	m->slot = calloc(m->size, sizeof(u64));
-	for (u64 i = 0; m->slot && i < m->all.count; i++)
-		put(m, m->all.at[i]);
+	m->slot = calloc(2 * m->size, sizeof(u64));
+	for (u64 i = 0; m->slot && i < m->all.count; i += 2)
+		copy(find_mark(m, m->all.at[i]), &m->all.at[i], 2);
 	return m->slot != NULL;
+}
+
+static void close_marks(marks *m)
+{
+	free(m->slot);
+	m->slot = NULL;
 }
 
 /* Are states marked by what their handles do not tell? */
@@ -75,18 +74,21 @@ static u64 mark_of(worker *w, u64 handle)
 /* The same for any state. */
 static u64 mark_at(worker *w, u64 handle)
 {
-	if (by_another_key(w->s)) {
-		reset_room(w);
-		unfold(w, handle);
-	}
+	reset_room(w);
+	unfold(w, handle);
 	return mark_of(w, handle);
 }
 
-static int is_goal(worker *w, u64 key, const goal *g)
+/* The targets that a state of the last level is. */
+static u64 targets_at(worker *w, u64 key, const goal *g)
 {
 	u64 count;
-	if (g->kind == KEY)
-		return mark_at(w, key) == g->key;
+	if (g->kind == KEY) {
+		u64 own = mark_at(w, key), targets = 0;
+		for (u32 i = 0; i < g->count; i++)
+			targets |= (u64)(own == g->keys[i]) << i;
+		return targets;
+	}
 	for (u32 i = 0; i < 3; i++)
 		clear(w->flags[i], w->s->m->properties / 64 + 1);
 	reset_room(w);
@@ -98,14 +100,43 @@ static int is_goal(worker *w, u64 key, const goal *g)
 	return w->flags[g->kind][g->property >> 6] >> (g->property & 63) & 1;
 }
 
-static int leads_to(worker *w, u64 key, const marks *later)
+/* A hash that is much cheaper than a key, and equal for states with the same canonical form. */
+static u64 signature(const model *m, const u64 *state)
 {
-	u64 count;
-	const u64 *found = successors_of(w, key, &count);
-	for (u64 i = 0; i < count; i++)
-		if (has(later, found[i]))
-			return 1;
-	return 0;
+	u64 hash = m->load ? m->load(state) : 0;
+	for (u32 i = 0; !m->canonical && i < m->packed; i++)
+		hash = mix(hash ^ state[i], 64);
+	return hash % SIGNATURES;
+}
+
+/* The targets of the marked successors. Most successors are ruled out by their signature. */
+static u64 targets_after(worker *w, u64 handle, const marks *later)
+{
+	const model *m = w->s->m;
+	u64 targets = 0;
+	reset_room(w);
+	unfold(w, handle);
+	m->expand(&w->c, w->state);
+	w->outside.count = 0;
+	for (const u64 *at = w->out; at < w->c.out && targets != later->targets; at += m->words) {
+		u64 orbit, bit = signature(m, at);
+		int is_repeat = at > w->out && same(at, at - m->words, m->words);
+		if (later->signatures[bit / 64] >> bit % 64 & 1 && !is_repeat)
+			targets |= find_mark(later, form_key(w, at, &orbit))[1];
+	}
+	return targets;
+}
+
+/* Mark the state that is unfolded. */
+static int add_mark(worker *w, marks *m, u64 handle, u64 targets)
+{
+	u64 bit = signature(w->s->m, w->state), fresh = targets & ~m->targets;
+	m->signatures[bit / 64] |= 1ull << bit % 64;
+	m->targets |= targets;
+	for (u32 i = 0; fresh; i++, fresh >>= 1)
+		if (fresh & 1)
+			m->first[i] = handle;
+	return list_add(&m->all, mark_of(w, handle)) && list_add(&m->all, targets);
 }
 
 /* The n-th of `size` offsets, alternating around `centre` and wrapping at the ends. */
@@ -125,29 +156,28 @@ static int mark(worker *w, u32 level, const goal *g, const marks *later, marks *
 	int hurried = seconds_now() >= g->hurry_at;
 	int outwards = hurried && later && !s->hashed;
 	u64 centre = outwards ? (u64)(long long)(later->position * (long long)(end - begin)) : 0;
-	for (u64 i = begin, n = 0; i < end && !(hurried && found->all.count); i = next_at(s, i), n++) {
+	for (u64 i = begin, n = 0; i < end; i = next_at(s, i), n++) {
 		u64 at = outwards ? begin + offset_around(centre, n, end - begin) : i;
 		u64 key = state_at(s, at);
 		if (n % 1024 == 1023)
 			hurried = seconds_now() >= g->hurry_at;
-		if (later ? !leads_to(w, key, later) : !is_goal(w, key, g))
-			continue;
-		if (!found->all.count) {
-			found->first = key;
+		if (hurried && found->targets == g->targets)
+			break;
+		u64 targets = later ? targets_after(w, key, later) : targets_at(w, key, g);
+		if (targets && !found->targets)
 			found->position = (double)(long long)(at - begin) / (long long)(end - begin);
-		}
-		if (!list_add(&found->all, mark_of(w, key)))
+		if (targets && !add_mark(w, found, key, targets))
 			return 0;
 	}
 	return 1;
 }
 
-/* The first successor that is marked; false if there is none. */
-static int step(worker *w, const marks *at, u64 *key)
+/* The first successor that leads to a target; false if there is none. */
+static int step(worker *w, const marks *at, u32 target, u64 *key)
 {
 	u64 count, i = 0;
 	const u64 *found = successors_of(w, *key, &count);
-	while (i < count && !has(at, found[i]))
+	while (i < count && !(find_mark(at, found[i])[1] >> target & 1))
 		i++;
 	if (i == count)
 		return 0;
@@ -155,38 +185,37 @@ static int step(worker *w, const marks *at, u64 *key)
 	return 1;
 }
 
-static int walk(worker *w, marks *at, u32 levels, u64 *path)
+/* The paths have a row for each level and a column for each target. */
+static int walk(worker *w, marks *at, u32 levels, u32 count, u64 *paths)
 {
-	int good = FOUND;
-	path[0] = at[0].first;
-	for (u32 d = 1; good == FOUND && d < levels; d++) {
-		path[d] = path[d - 1];
+	copy(paths, at[0].first, count);
+	for (u32 d = 1; d < levels; d++, paths += count) {
 		if (!open_marks(&at[d]))
 			return NO_SPACE;
-		good = step(w, &at[d], &path[d]) ? FOUND : LOST;
-		free(at[d].slot);
-		at[d].slot = NULL;
+		copy(paths + count, paths, count);
+		for (u32 i = 0; i < count; i++)
+			if (!step(w, &at[d], i, &paths[count + i]))
+				return LOST;
+		close_marks(&at[d]);
 	}
-	return good;
+	return FOUND;
 }
 
 /* Backwards, then forwards. */
 OWN_FRAME static int find_way(worker *w, goal *g, marks *at, u32 levels, u64 *path)
 {
 	int good = FOUND;
-	if (g->kind == KEY)
-		g->key = mark_at(w, g->key);
+	for (u32 i = 0; g->kind == KEY && i < g->count; i++)
+		g->keys[i] = mark_at(w, path[i]);
 	for (u32 d = levels; good == FOUND && d-- > 0;) {
 		marks *later = d + 1 < levels ? &at[d + 1] : NULL;
 		good = (!later || open_marks(later)) && mark(w, d, g, later, &at[d]);
-		if (good && !at[d].all.count)
+		if (good && at[d].targets != g->targets)
 			good = LOST;
-		if (later) {
-			free(later->slot);
-			later->slot = NULL;
-		}
+		if (later)
+			close_marks(later);
 	}
-	return good == FOUND ? walk(w, at, levels, path) : good;
+	return good == FOUND ? walk(w, at, levels, g->count, path) : good;
 }
 
 OWN_FRAME static int find_way_or_not(worker *w, goal *g, marks *at, u32 levels, u64 *path)
@@ -194,12 +223,13 @@ OWN_FRAME static int find_way_or_not(worker *w, goal *g, marks *at, u32 levels, 
 	return AGAIN(&w->back) ? NO_SPACE : find_way(w, g, at, levels, path);
 }
 
-/* The handles of the states of the run that decided a property (of the kind KEY: that leads to a state).
- * After `seconds`, any shortest run will do. */
-int dsmc_trace(search *s, u32 property, u32 kind, u64 key, u32 levels, u64 *path, double seconds)
+/* The handles of the states of the run that decided a property. For the kind KEY, those of the runs to the
+ * first `count` states in `path`, level by level. After `seconds`, any shortest run will do. */
+int dsmc_trace(search *s, u32 property, u32 kind, u32 count, u32 levels, u64 *path, double seconds)
 {
 	worker *w = &s->workers[0];
-	goal g = {kind, property, key, seconds_now() + seconds};
+	count = kind == KEY ? count : 1;
+	goal g = {kind, property, count, (1ull << count) - 1, {0}, seconds_now() + seconds};
 	u64 *wanted = calloc(s->m->properties / 64 + 1, sizeof(u64));
 	marks *at = calloc(levels, sizeof(marks));
 	int good = NO_SPACE;
@@ -213,7 +243,7 @@ int dsmc_trace(search *s, u32 property, u32 kind, u64 key, u32 levels, u64 *path
 		good = NO_SPACE;
 	for (u32 d = 0; at && d < levels; d++) {
 		list_free(&at[d].all);
-		free(at[d].slot);
+		close_marks(&at[d]);
 	}
 	for (u32 i = 0; i < 3; i++)
 		clear(w->flags[i], s->m->properties / 64 + 1);

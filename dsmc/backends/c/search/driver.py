@@ -7,9 +7,10 @@ runs can be taken again there.
 from __future__ import annotations
 
 import ctypes
+import functools
 import math
 import time
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Any, Protocol
 
 from dsmc.backends.c.codegen.layout import Layout, box_register
@@ -102,7 +103,7 @@ _SIGNATURES: dict[str, tuple[Any, tuple[Any, ...]]] = {
     "dsmc_part_find_goal": (ctypes.c_int, (_POINTER, _U32, _U32, _U32, _POINTER)),
     "dsmc_part_find_parent": (ctypes.c_int, (_POINTER, _U32, _POINTER, _POINTER, _POINTER)),
     "dsmc_part_encode": (_U64, (_POINTER, _POINTER, _U64, _POINTER)),
-    "dsmc_trace": (ctypes.c_int, (_POINTER, _U32, _U32, _U64, _U32, _POINTER, ctypes.c_double)),
+    "dsmc_trace": (ctypes.c_int, (_POINTER, _U32, _U32, _U32, _U32, _POINTER, ctypes.c_double)),
 }
 
 
@@ -136,8 +137,11 @@ class StateSpace(Protocol):
     def state(self, key: int) -> State:
         """Decode a state."""
 
-    def path(self, prop: int, level: int, kind: int, key: int = 0) -> list[State]:
+    def path(self, prop: int, level: int, kind: int) -> list[State]:
         """Reconstruct a trace. Raises `LostError`."""
+
+    def list_paths(self, level: int, keys: Sequence[int]) -> Iterable[list[State]]:
+        """Reconstruct the runs to up to 16 `loaded` states, in order. Raises `LostError`."""
 
 
 class Driver:
@@ -322,17 +326,27 @@ class Driver:
 
     # ------------------------------------------------------------ states
 
-    def path(self, prop: int, level: int, kind: int, key: int = 0) -> list[State]:
-        """The run that decided a property, or (`KEY`) that leads to a state."""
+    def path(self, prop: int, level: int, kind: int) -> list[State]:
+        """The run that decided a property."""
         keys = (_U64 * level)()
-        if self._at_start is not None and kind != KEY and prop not in self._at_start:
+        if self._at_start is not None and prop not in self._at_start:
             self.call("dsmc_way", self._s, prop, keys)
-            return [self.state(key) for key in keys]
+        else:
+            self._trace(prop, kind, 1, level, keys)
+        return [self.state(key) for key in keys]
+
+    def list_paths(self, level: int, keys: Sequence[int]) -> Iterable[list[State]]:
+        """The runs to some states. They take one pass over the levels."""
+        count, state = len(keys), functools.cache(self.state)
+        found = (_U64 * (level * count))(*keys)
+        self._trace(0, KEY, count, level, found)
+        return (list(map(state, found[first::count])) for first in range(count))
+
+    def _trace(self, prop: int, kind: int, count: int, level: int, keys: object) -> None:
         seconds = (self._deadline - time.perf_counter()) * _FIRST_RUN_SHARE
-        found = self.call_with_search("dsmc_trace", prop, kind, key, level, keys, seconds)
+        found = self.call_with_search("dsmc_trace", prop, kind, count, level, keys, seconds)
         if found != FOUND:
             raise LostError if found == LOST else MemoryError
-        return [self.state(key) for key in keys]
 
     def key_at(self, number: int) -> int:
         """The key of a state by its number."""

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-import itertools
 import time
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
+from contextlib import suppress
 
 from dsmc.backends.c.search.checkpoint import Mark
-from dsmc.backends.c.search.driver import KEY, LostError, StateSpace
+from dsmc.backends.c.search.driver import LostError, StateSpace
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.engine.machine import State
 from dsmc.engine.outcome import Pump, Run
@@ -15,8 +15,6 @@ from dsmc.engine.pumps import Pumps
 
 #: The costs of looking for growth, in transitions: the least allowance, and one state of a run.
 _LEAST, _STATE = 4_000_000, 1_000
-#: Until growth has been seen, the runs after the first of each look may expand this many transitions.
-_FURTHER_RUNS = 500_000
 
 
 class Growth:
@@ -39,19 +37,14 @@ class Growth:
         """Return a run that makes the messages grow, once it is useless to search on."""
         states, transitions, _, level, _ = self._driver.stats()
         suspects = {self._driver.state(key): key for key in self._driver.loaded()}
-        end, tried = time.perf_counter() + seconds_left, itertools.count()
 
-        def path_to(state: State) -> list[State]:
-            is_costly = not self._pumps.since and next(tried) * transitions > _FURTHER_RUNS
-            if is_costly or self._count_allowance() <= 0 or time.perf_counter() >= end:
-                return []  # the search goes on, and may find it later
-            self._spent += transitions + level * _STATE  # every level is expanded again
-            try:
-                return self._driver.path(0, level, KEY, suspects[state])
-            except LostError:
-                return []
+        def paths_to(fullest: Sequence[State]) -> Iterator[list[State]]:
+            if self._count_allowance() > 0 and seconds_left > 0:  # else a later look may find it
+                self._spent += transitions + level * _STATE  # every level is expanded again
+                with suppress(LostError):
+                    yield from self._driver.list_paths(level, [suspects[s] for s in fullest])
 
-        pump = self._pumps.among(list(suspects), path_to, level, states)
+        pump = self._pumps.among(list(suspects), paths_to, level, states)
         self._driver.load_limit(self._pumps.limit, self._pumps.since)
         return pump
 
