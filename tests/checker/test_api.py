@@ -97,6 +97,24 @@ def test_the_handler_of_an_unsent_message_needs_no_search(spec):
     assert len(report.attempts) == 1
 
 
+LONG_EXCHANGE = """spec long_exchange
+message Ping(n: 0..30)
+message Done
+role A {
+  var quit: bool = false
+  start { send Ping(0) to self }
+  action give_up when not quit { quit := true }
+  on Ping(n) { if n == 30 { send Done to self } else if not quit { send Ping(n + 1) to self } }
+  on Done { skip }
+}
+"""
+
+
+def test_random_runs_reach_the_end_of_an_exchange_that_any_step_may_abort(spec):
+    report = check(load(spec(LONG_EXCHANGE))[0])
+    assert (report.unused_handlers, len(report.attempts)) == (None, 1)
+
+
 def test_unused_handlers_come_from_the_cache(spec, tmp_path, monkeypatch):
     monkeypatch.setenv("DSMC_CACHE", str(tmp_path / "cache"))
     path = str(spec(SHADOWED))

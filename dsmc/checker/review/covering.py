@@ -6,24 +6,24 @@ main search. Passing a point violates an assertion there, and every reduction pr
 
 from __future__ import annotations
 
-import functools
 from collections.abc import Iterable
+from functools import partial
 from itertools import islice
 
-from dsmc.backends.python.machine import PythonMachine
+from dsmc.backends.python.machine import ByAction, PythonMachine
 from dsmc.base.frozen import replace
 from dsmc.checker.coverage.count import REQUIRED, Passed
-from dsmc.checker.coverage.instrument import Instrumented, instrument_points, instrumented
+from dsmc.checker.coverage.instrument import instrument_points, instrumented
 from dsmc.checker.coverage.points import Point, marked
 from dsmc.checker.findings import Outcome
-from dsmc.checker.options import Report
+from dsmc.checker.options import Options, Report
 from dsmc.checker.plan.requests import Query
 from dsmc.checker.strategies.explicit import Check
 from dsmc.engine.growing import some_of
 from dsmc.engine.judge import is_within
 from dsmc.engine.machine import State
 from dsmc.engine.outcome import Limits
-from dsmc.engine.sampling import repeat_walks, sample_successors
+from dsmc.engine.sampling import walk
 from dsmc.engine.splitmix import SplitMix
 from dsmc.engine.stop import Cause, cause_of
 from dsmc.frontend.lower import lower
@@ -36,6 +36,8 @@ from dsmc.reduce.plan import NO_REDUCTIONS
 HANDLER_STATES = 1_000_000
 #: Random walks come first, and usually pass every handler: their steps in all, and in one walk.
 _RANDOM_STEPS, _WALK_LENGTH = 10_000, 200
+#: Half of the walks postpone no step of these kinds.
+_REACTIONS = (y.Kind.HANDLER, y.Kind.STEP)
 
 
 def find_uncovered(check: Check, program: Program) -> Passed:
@@ -46,7 +48,9 @@ def find_uncovered(check: Check, program: Program) -> Passed:
     machine = PythonMachine(replace(made.system, properties=properties))
     points = {n: point for point, n in made.points if point.sort in REQUIRED}
     options = replace(check.options, reductions=NO_REDUCTIONS)
-    return _search(replace(check, options=options), machine, points, options.limits.states)
+    return _search(
+        replace(check, options=options), machine, points, set(points), options.limits.states
+    )
 
 
 def find_unused_handlers(check: Check, program: Program, report: Report) -> Passed | None:
@@ -65,12 +69,13 @@ def find_unused_handlers(check: Check, program: Program, report: Report) -> Pass
                 never = tuple(point for n, point in enumerate(marks.points) if n in numbers)
                 return Passed(never, certain, why) if never else None
     made = instrument_points(marks, lower(marks.program), spans)
-    machine = PythonMachine(made.system)
-    points = _walk(machine, made, min(report.statistics.transitions, _RANDOM_STEPS))
-    if points and not list_possible(made.system).isdisjoint(points):
-        found = _search(check, machine, points, states)
-    else:
-        found = Passed(tuple(points.values()), certain=True)
+    points = {n: point for point, n in made.points}
+    missed = _walk(made.system, set(points), min(report.statistics.transitions, _RANDOM_STEPS))
+    points = {n: point for n, point in points.items() if n in missed}
+    found = Passed(tuple(points.values()), certain=True)
+    if sought := missed and missed & list_possible(made.system):
+        check = replace(check, options=skip_small_attempts(check.options, report))
+        found = _search(check, PythonMachine(made.system), points, sought, states)
     if check.cache and cause_of(found.why) in (None, Cause.STATE_LIMIT, Cause.UNBOUNDED_CHANNEL):
         numbers = [marks.points.index(point) for point in found.never]
         check.cache.answers.put(key, {"never": numbers, "certain": found.certain, "why": found.why})
@@ -85,32 +90,63 @@ def list_possible(system: y.System) -> set[int]:
     return {st.number for block in code for st in s.walk(block) if isinstance(st, s.Assert)}
 
 
-def _walk(machine: PythonMachine, made: Instrumented, steps: int) -> dict[int, Point]:
-    """Return the points that seeded random walks do not pass."""
-    left = {n: point for point, n in made.points}
-    passed: list[int] = []
+def skip_small_attempts(options: Options, report: Report) -> Options:
+    """Return the options for a system about as large as the one reported: its search begins with the
+    engine and the reductions that the check turned out to need.
+    """
+    if report.statistics.engine.name == "c":
+        options = replace(options, engine="c")
+    if report.statistics.applied:
+        options = replace(options, reductions=replace(options.reductions, after=0))
+    return options
 
-    @functools.lru_cache(1)
-    def expand(state: State) -> list[State]:
-        return sample_successors(machine, state, passed) if is_within(machine, state) else []
 
-    walks = repeat_walks(some_of(machine.initial), expand, SplitMix(0), _WALK_LENGTH)
-    for state in islice(walks, steps):
-        expand(state)
-        while passed:
-            left.pop(passed.pop(), None)
-        if not left:
-            break
+def _walk(system: y.System, assertions: set[int], steps: int) -> set[int]:
+    """Return the assertions that seeded random walks do not violate.
+
+    Each walk postpones random actions for as long as others are enabled (swarm testing). Otherwise
+    timeouts, faults and retransmissions would keep nearly all walks from the end of a long exchange.
+    """
+    left, random = set(assertions), SplitMix(0)
+    actions = PythonMachine(system).apart()
+    idle = PythonMachine(replace(system, actions=()))  # compiles no action a second time
+    initial = some_of(idle.initial)
+    violated: list[int] = []
+
+    def expand(groups: list[list[ByAction]], state: State) -> list[State]:
+        """Return the successors by a random enabled action of the first group that has one."""
+        for untried in map(list, groups if is_within(idle, state) else ()):
+            while untried:
+                run = untried.pop(random.below(len(untried)))
+                found = some_of(lambda out: run(state, out, violated))  # noqa: B023
+                if moves := [other for other in found if other != state]:
+                    return moves
+        return []
+
+    while left and initial and steps > 0:
+        groups: list[list[ByAction]] = [[], []]
+        spared = _REACTIONS if random.below(2) else ()
+        for action, run in zip(system.actions, actions, strict=True):
+            groups[action.origin.kind not in spared and random.below(2)].append(run)
+        states = walk(random.choice(initial), partial(expand, groups), random)
+        steps -= len(list(islice(states, _WALK_LENGTH)))
+        left.difference_update(violated)
+        violated.clear()
     return left
 
 
 def _search(
-    check: Check, machine: PythonMachine, points: dict[int, Point], states: int | None
+    check: Check,
+    machine: PythonMachine,
+    points: dict[int, Point],
+    sought: set[int],
+    states: int | None,
 ) -> Passed:
-    found = search_assertions(check, machine, points, states)
+    """The `points` that are not `sought` are known never to be passed."""
+    found = search_assertions(check, machine, sought, states)
     passed = {point.span for n, point in points.items() if n in found.ledger.runs}
     never = tuple(point for point in points.values() if point.span not in passed)
-    return Passed(never, points.keys() <= found.ledger.decided, found.statistics.stopped)
+    return Passed(never, sought <= found.ledger.decided, found.statistics.stopped)
 
 
 def search_assertions(
