@@ -9,7 +9,7 @@ from dsmc.base.frozen import replace
 from dsmc.checker.api import Options, check, load, program_of
 from dsmc.checker.cache.store import cache
 from dsmc.checker.coverage.faults import describe_fault
-from dsmc.checker.review.hazards import sample
+from dsmc.checker.review.hazards import sample, searches
 from dsmc.checker.review.warnings import find_warnings
 from dsmc.cli import main
 from dsmc.engine.outcome import Limits
@@ -342,3 +342,11 @@ def test_an_absence_is_the_claim_and_not_its_antecedent(checked, network, claim,
                   on Abort {{ failed := true }} }}
         invariant absent {{ {claim} }}""").results
     assert (result.word, bool(result.vacuity)) == ("holds", vacuous)
+
+
+def test_a_safe_form_is_checked_once_for_all_its_suspects(codes, monkeypatch):
+    checked, decide = [], searches.decide
+    monkeypatch.setattr(searches, "decide", lambda *args: checked.append(args) or decide(*args))
+    twice = "process { receive 2 of M { n += 1 }; receive 2 of M { n += 1 } }"
+    assert "D811" in codes(CODES["D811"].wrong.replace("on 2 of M { n += 1 }", twice))
+    assert len(checked) == 1

@@ -15,6 +15,7 @@ from dsmc.checker.configuration import evaluate_configuration, read_configuratio
 from dsmc.checker.limited import enforce_limits
 from dsmc.checker.options import Options, Report
 from dsmc.checker.results import Result
+from dsmc.checker.review.covering import skip_small_attempts
 from dsmc.engine.stop import Cause, stop_of
 from dsmc.frontend.compile import unchosen
 from dsmc.frontend.hints import warn_of_comments
@@ -95,6 +96,7 @@ def _sort(found: Iterable[Diagnostic]) -> tuple[Diagnostic, ...]:
 def add_basis(report: Report, options: Options, cache: Cache | None) -> Report:
     """Record the configuration, and add the model's warnings to those of the check."""
     configuration, found = None, list(report.warnings)
+    options = skip_small_attempts(options, report)
     try:
         if not report.interrupted:
             with enforce_limits(options.limits):

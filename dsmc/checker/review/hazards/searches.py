@@ -33,7 +33,7 @@ class Searches:
     def __init__(self, job: Job, options: Options) -> None:
         self._job = replace(job, expectations=())
         self.options = Options(
-            engine="python" if options.engine == "python" else "auto",
+            engine=options.engine if options.engine in ("python", "c") else "auto",
             limits=Limits(max(0, options.limits.states or 0) or None),
             threads=1,
             compiler=options.compiler,
@@ -41,6 +41,7 @@ class Searches:
             minimise=False,
             hunt=False,
         )
+        self._rechecked: dict[Program, dict[str, Result]] = {}
 
     def find_unviolated(self, machine: PythonMachine, assertions: set[int]) -> set[int] | None:
         """Return those of the assertions that certainly hold; None if channels grow without bound."""
@@ -62,13 +63,18 @@ class Searches:
                 p for p in program.promises if any(name.startswith(p.property) for name in names)
             ),
         )
+        if program not in self._rechecked:  # several suspects may have one safe form
+            self._rechecked[program] = self._decide(program)
+        return {name: result for name, result in self._rechecked[program].items() if name in names}
+
+    def _decide(self, program: Program) -> dict[str, Result]:
         check = self._prepare(NO_REDUCTIONS, is_slow=checks_liveness(program))
         try:
             report = decide(check, Variant(program, "warnings", states=check.options.limits.states))
         except Mistakes:
             return {}
         _pass_on_interrupt(check, report.statistics)
-        return {result.name: result for result in report.results if result.name in names}
+        return {result.name: result for result in report.results}
 
     def _prepare(self, reductions: Reductions, *, is_slow: bool) -> Check:
         states = SLOW_STATES if is_slow or self.options.engine == "python" else FAST_STATES
