@@ -50,6 +50,16 @@ WRITE = """begin h.write(self.index + 1); send Put(self.index + 1) to Server.1
     receive { Value(_) { end h.write } }"""
 EITHER = f"either {{ {READ} }} or {{ {WRITE} }}"
 CHOICE = "pick v in 0..1; either { mine := v } or { mine := 2 }"
+SYNCHRONOUS = """spec door
+message Open synchronous
+message Close synchronous
+role Q {
+  volatile is_open: bool = false
+  on Open { assert not is_open; is_open := true }
+  on Close { is_open := false }
+}
+role P { process { send Open to Q.1; send Close to Q.1 } }
+"""
 
 
 def reduce(text):
@@ -152,6 +162,16 @@ def test_an_operation_with_one_call_is_one_step():
             ),
             "zero",
             id="threads share a variable",
+        ),
+        pytest.param(
+            SYNCHRONOUS + "faults { crash P at most 1 }\nquiescent closed { not Q.1.is_open }",
+            "closed",
+            id="crash after a synchronous call",
+        ),
+        pytest.param(
+            SYNCHRONOUS + "faults { restart P at most 1 }",
+            "assert_line_6",
+            id="restart after a synchronous call",
         ),
         pytest.param(
             store(EITHER, "on Get when value > 0 { reply Value(value) }"),

@@ -206,7 +206,9 @@ class Process:
         remote = (*self._remote_reads(code), *(network.functions[c.function].body for c in calls))
         shared = written & (self._read | self._written) | network.reads(*remote) & self._changing
         shared |= network.reads(*evaluated(code)) & self._written
-        lasting = (v for v in written if network.system.variable(v).storage not in LOST)
+        # A synchronous handler writes the variables of its own node, which outlast the sender.
+        variables = map(network.system.variable, written)
+        lasting = (v.storage not in LOST or v.owner != self.role for v in variables)
         return not (
             shared.difference(ignored)
             or self._watched & {point, *self._list_successors(point, step)}

@@ -85,6 +85,19 @@ def add_call(draft):
     _add_listener(draft, of, f"{members}process {{ {code}; heard := got }}")
 
 
+def add_helper(draft):
+    """A process that changes another node in two synchronous calls, and may stop between them."""
+    first, second, client, helper, held = map(draft.name, ("Msg", "Msg", "Extra", "Extra", "w"))
+    draft.declare(f"message {first} synchronous\nmessage {second} synchronous")
+    take = f"on {first} {{ {draft.choose(('', f'assert not {held}; '))}{held} := true }}"
+    code = f"volatile {held}: bool = false\n{take}\non {second} {{ {held} := false }}"
+    draft.declare(f"role {helper} {{\n{code}\n}}")
+    calls = f"send {first} to {helper}.1; send {second} to {helper}.1"
+    draft.declare(f"role {client} {{ process {{ {calls} }} }}")
+    draft.declare(f"faults {{ {draft.choose(('crash', 'restart'))} {client} at most 1 }}")
+    draft.top.observations.append(f"{helper}.1.{held}")
+
+
 def add_notification(draft):
     """A node reports a variable once, to a listener that only records it."""
     role, name, of = _choose_variable(draft)

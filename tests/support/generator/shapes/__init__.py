@@ -6,7 +6,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from functools import partial
 
-from tests.support.generator.grafts import add_gate, add_race, add_refusal, add_scan
+from tests.support.generator.grafts import add_gate, add_helper, add_race, add_refusal, add_scan
 from tests.support.generator.properties import MIXES
 from tests.support.generator.shapes import (
     calls,
@@ -111,7 +111,9 @@ SHAPES = {
     "lock": Shape(memory.write_lock, 5, mixes=(("temporal",), ("temporal",), ("safety",))),
     "stages": Shape(memory.write_stages, 6),
     "threads": Shape(memory.write_threads, 7),
-    "choosers": Shape(memory.write_choosers, 4, mixes=(*_SAFETY, ("rest",), ("control",))),
+    "choosers": Shape(
+        memory.write_choosers, 4, mixes=(*_SAFETY, ("rest",), ("control",)), grafts=(add_helper,)
+    ),
     "phases": Shape(memory.write_phases, 7, mixes=(("control",),)),
     "choices": Shape(elections.write_choices, 3, mixes=_SAFETY, grafts=(add_scan,)),
     "witnesses": Shape(elections.write_witnesses, 7, mixes=_SAFETY, additions=0.5, variants=0.6),
