@@ -30,6 +30,7 @@ from dsmc.checker.limited import enforce_limits, limited
 from dsmc.checker.options import Options, Report, apply_settings, within
 from dsmc.checker.plan.variants import MOST_ALIKE, Variant, believed
 from dsmc.checker.results import LogEntry, Surprise, refuse_no_start
+from dsmc.checker.review.antecedents import confirm_antecedents
 from dsmc.checker.review.covering import find_uncovered, find_unused_handlers
 from dsmc.checker.review.warnings import add_basis, find_warnings
 from dsmc.checker.run.announcing import Listener
@@ -217,7 +218,8 @@ def _add_coverage(check: Check, program: Program, report: Report) -> Report:
     if options.strict or any(isinstance(e, ExpectCovered) for e in check.job.expectations):
         try:
             with no_overtime():
-                unmet = tuple(uncovered(find_uncovered(check, program)))
+                unmet = tuple(confirm_antecedents(check, report) if options.strict else ())
+                unmet += tuple(uncovered(find_uncovered(check, program)))
         except (KeyboardInterrupt, MemoryError) as error:
             runner.notice(stop_of(error))
             unmet = (Surprise("covered", stop_of(error), unknown=True),)

@@ -206,14 +206,12 @@ def _make_query(target: Subject, options: Options) -> Query:
         limits = replace(limits, enough=all_except(y.Reachable, y.Fires))
     config = replace(options.config, cluster=options.cluster, workers=options.workers)
     temporals = dict(temporal(target.machine.system))
-    # Saturation may invent the state that makes a property look non-vacuous.
-    reductions = options.reductions.without(("saturation",) if options.strict and probes else ())
     asks_nothing = not (options.properties or temporals or all_except(y.NoError))
     return Query(
         wanted | probes,
         target.machine.error,
         config,
-        reductions,
+        options.reductions,
         limits,
         exhaustive=options.to_the_end or target.is_counted or asks_nothing,
         temporal=frozenset(temporals),

@@ -1,0 +1,46 @@
+"""Confirms that the properties which hold are not vacuous, for `dsmc test --vacuity error`.
+
+The main search does not replay the runs to its vacuity probes, so a reduction or an abstraction may have
+invented them. Here the probes are ordinary properties of the original system, whose runs must lift.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from dsmc.base.frozen import replace
+from dsmc.checker.expectations import vacuous
+from dsmc.checker.options import Report
+from dsmc.checker.plan.requests import Query
+from dsmc.checker.results import Surprise
+from dsmc.checker.strategies.explicit import Check
+from dsmc.checker.subject import subject
+from dsmc.engine.outcome import Limits, Verdict
+
+
+def confirm_antecedents(check: Check, report: Report) -> Iterator[Surprise]:
+    """Yield each property that the report does not call vacuous, but that is or may be."""
+    target, options = subject(check.job, report.system), check.options
+    probed, names = target.probed, [prop.name for prop in report.system.properties]
+    held = {
+        names.index(r.name): r
+        for r in report.results
+        if r.verdict is Verdict.HOLDS and not (r.vacuity and r.vacuity.whole)
+    }
+    claims = (claim for number in held for claim in probed.asked.get(number, ()))
+    probes = probed.probes.intersection(one.probe for claim in claims for one in claim)
+    if not probes:
+        return
+    config = replace(options.config, depth_first=False, fingerprints=False)
+    limits = Limits(options.limits.states)
+    query = Query(probes, target.machine.error, config, options.reductions, limits, shorten=False)
+    found = check.runner.decide(target.machine, query, "vacuity")
+    unreached = probes.difference(found.ledger.runs)
+    for number, result in held.items():
+        vacuity = probed.vacuity(number, found.ledger.proved.__contains__)
+        doubt = probed.vacuity(number, unreached.__contains__)
+        if vacuity and vacuity.whole:
+            yield from vacuous((replace(result, vacuity=vacuity),))
+        elif doubt and doubt.whole:
+            reason = f"no run showed that before the search stopped: {found.statistics.stopped}"
+            yield Surprise(f"{result.name} holds non-vacuously", reason, unknown=True)
