@@ -228,3 +228,17 @@ guarantee linearizable(h)
         "linearizable",
         "no_range_error",
     }
+
+
+def test_an_observer_that_gives_up_earlier_hides_no_misuse(spec):
+    # `causal` cannot judge a `cas`. The second `begin` is noticed only while that is pending.
+    text = """spec misuse
+history h: cas_register<0..1> = 0
+var stage: 0..1 = 0
+role Writer { process { var k: 0..1 = 0; begin h.cas(0, 1); stage := 1; k := 1; end h.cas -> true } }
+role Reader { process { await stage == 1; begin h.read; begin h.read } }
+guarantee causal(h)
+"""
+    options = Options(reductions=at_once(MOVERS), engine="python", audit_length=0, minimise=False)
+    report = check(load(spec(text))[0], options)
+    assert {r.name for r in report.results if r.word == "violated"} == {"no_range_error"}

@@ -14,6 +14,7 @@ from dsmc.engine.doubts import DoubtKind, blame
 from dsmc.engine.liveness.asked import tolerates_stuttering
 from dsmc.ir import system as y
 from dsmc.ir import types as t
+from dsmc.ir.access import variables_in
 from dsmc.ir.labels import label_variable
 from dsmc.reduce.dead import Forgotten, forgetful
 from dsmc.reduce.interface import (
@@ -55,8 +56,7 @@ def rewrite_protocol(part: Reduced, goal: Goal) -> Reduced:
 
     systems = [*(record.source for record in part.applied), source]
     has_monitors = "monitors" in list_switches(part.applied[:1])  # they come first
-    # An observer ignores misuse after a violation, and moving its events may bring that forward.
-    observed = frozenset(observer.properties[0] for observer in source.observers)
+    observed = _list_observer_ends(source)
     may_reorder = observed <= goal.undecided
     rewriter = Rewriter(
         source,
@@ -92,6 +92,17 @@ def rewrite_protocol(part: Reduced, goal: Goal) -> Reduced:
             with blame("rounds"):
                 part = _forget_rounds(part, rewriter.order, decided)
     return replace(part, system=rewriter.discard_dead(part.system))
+
+
+def _list_observer_ends(system: y.System) -> frozenset[str]:
+    """Return the properties that are decided where an observer finds a violation or gives up.
+
+    From there on it ignores misuse of its history, and moving its events may bring that point forward.
+    """
+    variables = {observer.variable for observer in system.observers}
+    probes = (p for p in system.properties if isinstance(p, y.Reachable))
+    gives_up = list_names(p for p in probes if variables & variables_in([p.expr]))
+    return gives_up.union(observer.properties[0] for observer in system.observers)
 
 
 def _forget_rounds(part: Reduced, order: Order, kept: Collection[str]) -> Reduced:

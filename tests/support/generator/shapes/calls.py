@@ -109,6 +109,7 @@ def write_sessions(rng):
         return rng.choice(others) if rng.random() < 0.08 else usual
 
     has_history = rng.random() < 0.6
+    has_cas = has_history and rng.random() < 0.15  # most observers give up on it
 
     def event(text):
         return text if has_history else "skip"
@@ -117,7 +118,8 @@ def write_sessions(rng):
         before = rarely("", "shown := 1; ", "got := stored[target]; ", "await open; ")
         after = rng.choice(("", "", "; shown := min(2, got)", "; assert got < 2"))
         after += rarely("", f"; if n == 0 {{ shown := 2; {event(answer)} }}")
-        arms = f"Value(n) {rarely('', 'when n > 0')} {{ got := n; {event(answer)}{after} }}"
+        misuse = f"if n > 0 {{ {asked} }}; " * (has_cas and request == "Get" and rng.random() < 0.7)
+        arms = f"Value(n) {rarely('', 'when n > 0')} {{ got := n; {misuse}{event(answer)}{after} }}"
         arms += rarely("", f" timeout {{ {event('unknown ' + answer.split()[1])} }}")
         send = f"send {request} to target"
         send = rarely(send, f"{send}; {send}", f"{send}; open := false")
@@ -125,7 +127,10 @@ def write_sessions(rng):
 
     written = rng.choice(("self.index + 1", "self.index + 1", "2"))
     read = operation("Get", "begin h.read", "end h.read -> n")
-    write = operation(f"Put({written})", f"begin h.write({written})", "end h.write")
+    asked, ended = (
+        (f"cas(0, {written})", "cas -> true") if has_cas else (f"write({written})", "write")
+    )
+    write = operation(f"Put({written})", f"begin h.{asked}", f"end h.{ended}")
     both = f"either {{ {read} }} or {{ {write} }}"
     servers, clients = rng.choice(((1, 2), (1, 2), (2, 1), (1, 1)))
     longer = (f"{write}; {read}", f"{read}; {write}", f"{write}; {both}")
@@ -144,7 +149,7 @@ message Get
 message Put(v: 1..2)
 message Value(n: 0..2)
 {"message Copy(v: 1..2)" * ("Copy" in put)}
-{f"history h: register<0..2> = 0{chr(10)}guarantee {guarantee}(h)" * has_history}
+{f"history h: {'cas_' * has_cas}register<0..2> = 0{chr(10)}guarantee {guarantee}(h)" * has_history}
 var stored: map<Server, 0..2>
 var open: bool = true
 role Server[{servers}] {{
