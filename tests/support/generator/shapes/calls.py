@@ -118,7 +118,9 @@ def write_sessions(rng):
         before = rarely("", "shown := 1; ", "got := stored[target]; ", "await open; ")
         after = rng.choice(("", "", "; shown := min(2, got)", "; assert got < 2"))
         after += rarely("", f"; if n == 0 {{ shown := 2; {event(answer)} }}")
-        misuse = f"if n > 0 {{ {asked} }}; " * (has_cas and request == "Get" and rng.random() < 0.7)
+        misuse = f"if n > 0 {{ {asked}; stop }}; got := 0; " * (
+            has_cas and request == "Get" and rng.random() < 0.7
+        )
         arms = f"Value(n) {rarely('', 'when n > 0')} {{ got := n; {misuse}{event(answer)}{after} }}"
         arms += rarely("", f" timeout {{ {event('unknown ' + answer.split()[1])} }}")
         send = f"send {request} to target"
