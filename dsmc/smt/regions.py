@@ -26,10 +26,14 @@ class Region:
     """The valuations from which a goal is known to become false are `outside`; the others seen, `inside`."""
 
     def __init__(self, samples: Samples, goal: Truth, predicates: Sequence[Truth]) -> None:
-        self._samples, self._predicates = samples, predicates
+        self._samples = samples
+        #: For each predicate, the samples in which it is true.
+        self._truths = [samples.satisfying(predicate) for predicate in predicates]
         #: With the samples that have each valuation.
         self.inside = samples.partition(ALL, predicates)
         self.outside: set[int] = set()
+        #: The samples whose valuations are inside.
+        self._remaining = ALL
         #: For each valuation, the samples from which a step leads to it.
         self._sources: dict[int, int] = {}
         #: For each predicate and truth value, the outside valuations that agree, as a bit set.
@@ -39,29 +43,32 @@ class Region:
     def add_step(self, taken: Truth, after: Sequence[Truth]) -> None:
         """Exclude the valuations from which a step, in some sample, leads outside."""
         satisfying, changed, leaving = self._samples.satisfying, 0, 0
-        for old, new in zip(self._predicates, after, strict=True):
-            changed |= satisfying(old) ^ satisfying(new)
-        moving = changed & satisfying(taken) & sum(self.inside.values())
+        for old, new in zip(self._truths, after, strict=True):
+            changed |= old ^ satisfying(new)
+        moving = changed & satisfying(taken) & self._remaining
         for valuation, sources in self._samples.partition(moving, after).items():
             self._sources[valuation] = self._sources.get(valuation, 0) | sources
             leaving |= sources if valuation in self.outside else 0
         self._exclude_samples(leaving)
 
-    def exclude(self, *valuations: int) -> None:
-        """Move valuations outside, with those that are known to lead to them."""
-        sources = 0
-        for valuation in valuations:
-            bit = 1 << len(self.outside)
-            for n, agreeing in enumerate(self._agreeing):
-                agreeing[valuation >> n & 1] |= bit
-            self.outside.add(valuation)
-            self.inside.pop(valuation, None)
-            sources |= self._sources.get(valuation, 0)
-        self._exclude_samples(sources)
+    def exclude(self, valuation: int) -> None:
+        """Move a valuation outside, with those that are known to lead to it."""
+        self._exclude_samples(self._move_outside(valuation))
 
     def _exclude_samples(self, samples: int) -> None:
-        if found := [valuation for valuation, group in self.inside.items() if group & samples]:
-            self.exclude(*found)
+        while samples := samples & self._remaining:
+            last = samples.bit_length() - 1
+            valuation = sum((true >> last & 1) << n for n, true in enumerate(self._truths))
+            samples |= self._move_outside(valuation)
+
+    def _move_outside(self, valuation: int) -> int:
+        """Return the samples from which a step leads to the valuation."""
+        bit = 1 << len(self.outside)
+        for n, agreeing in enumerate(self._agreeing):
+            agreeing[valuation >> n & 1] |= bit
+        self.outside.add(valuation)
+        self._remaining ^= self.inside.pop(valuation, 0)
+        return self._sources.get(valuation, 0)
 
     def guess(self) -> list[Cube]:
         """A few short cubes that cover every inside valuation and no outside one."""
