@@ -72,7 +72,7 @@ FALSE_PROOFS = {
         ),
     ),
     "false proof: a loop's condition is read only on entry": (
-        Edit("smt.abstraction", "0 if isinstance(statement, s.While) else 1 :", "1:"),
+        Edit("smt.havoc", "0 if isinstance(statement, s.While) else 1 :", "1:"),
     ),
     "false proof: a refusal reports a tally": (
         Edit("reduce.protocol.rewrite", "find_tallies(network,", "find_tallies(self._sending,"),

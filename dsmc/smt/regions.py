@@ -15,7 +15,7 @@ from dsmc.smt.scalar import Truth
 Cube: TypeAlias = dict[int, bool]
 
 #: A longer condition would cost more to evaluate in a search than it saves.
-_MAX_CUBES = 24
+_MAX_CUBES = 32
 
 
 class UndecidedError(Exception):

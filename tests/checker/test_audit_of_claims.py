@@ -15,8 +15,8 @@ from dsmc.ir import stmt as s
 from dsmc.reduce.interface import Goal
 from dsmc.reduce.passes import reduce_system
 from dsmc.reduce.plan import Reductions, at_once
-from dsmc.smt import abstraction
 from dsmc.smt import claims as c
+from dsmc.smt import havoc as smt_havoc
 from dsmc.smt.abstraction import Prover
 from dsmc.smt.workspace import new_workspace
 from tests.support.common import system_of, words
@@ -72,11 +72,11 @@ def loops_tested_once(monkeypatch):
     """Plants a past fault: the condition of a `while` is examined only on entry."""
 
     def havoc(steps, statement, way):
-        ways = abstraction._HavocSteps._havoc(steps, statement, way)
+        ways = smt_havoc.HavocSteps._havoc(steps, statement, way)
         steps._reached += ((part, ways[0]) for part in list(s.walk((statement,)))[1:])
         return ways
 
-    monkeypatch.setattr(abstraction._RecordingSteps, "_havoc", havoc)
+    monkeypatch.setattr(smt_havoc.RecordingSteps, "_havoc", havoc)
 
 
 def collect(analyse):

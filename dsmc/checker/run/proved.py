@@ -16,7 +16,7 @@ class PendingClaims:
     """The claims that have not been audited yet, each with the switches of the analysis that made it."""
 
     def __init__(self) -> None:
-        self._entries: dict[int, tuple[Proved, tuple[str, ...]]] = {}
+        self._entries: dict[Claim, tuple[Proved, tuple[str, ...]]] = {}
         #: The prover's cache may repeat a refuted claim, and other random states might not refute it.
         self._refuted: list[Claim] = []
 
@@ -27,7 +27,7 @@ class PendingClaims:
         return collect_proved(self._enter)
 
     def _enter(self, proved: Proved) -> None:
-        self._entries.setdefault(id(proved.claim), (proved, get_suspects()))
+        self._entries.setdefault(proved.claim, (proved, get_suspects()))
 
     def audit(self, request: Auditing, seed: int) -> str:
         """Test the claims, if any, and describe that for the log. Raises `ReductionError` for a false one."""
