@@ -91,7 +91,7 @@ FALSE_PROOFS = {
         ),
     ),
     "false proof: an early read overtakes a server's write": (
-        Edit("reduce.monitors.dependencies", "early=self.is_sequential", "early=True"),
+        Edit("reduce.monitors.dependencies", "early=self.is_sequential and", "early="),
     ),
 }
 

@@ -13,6 +13,7 @@ from dsmc.checker.options import Options
 from dsmc.engine.search import explore
 from dsmc.ir.names import EARLY
 from dsmc.reduce.interface import Goal, list_names
+from dsmc.reduce.monitors.rewrite import add_monitors
 from dsmc.reduce.passes import reduce_system
 from dsmc.reduce.plan import NO_REDUCTIONS, Reductions, at_once
 from tests.support.common import ROOT, is_evening, system_of
@@ -73,6 +74,33 @@ guarantee {level}(h)
 )
 def test_one_session(transactions, outcome):
     assert compare(sessions(*transactions), 2) == outcome
+
+
+@pytest.mark.parametrize(
+    ("level", "reads", "outcome"),
+    [
+        ("read_atomic", "h.read(true, 1); h.read(false, 0)", "violated"),
+        ("read_atomic", "h.read(true, 0); h.read(false, 0); h.write(true, 2)", "proved"),
+        ("snapshot_isolation", "h.read(true, 0); h.read(false, 0); h.write(true, 2)", "violated"),
+        ("serializable", "h.read(true, 0); h.read(false, 0)", "proved"),
+        ("strict_serializable", "h.read(true, 0); h.read(false, 0)", "violated"),
+        ("strict_serializable", "h.read(true, 1); h.read(false, 1)", "proved"),
+    ],
+)
+def test_a_transaction_that_begins_after_another_has_committed(level, reads, outcome):
+    system = system_of(f"""spec two
+history h: transactions<bool, 0..2> = 0
+var done: bool = false
+role Writer {{ process {{ h.begin; h.write(true, 1); h.write(false, 1); h.commit; done := true }} }}
+role Reader {{ process {{ await done; h.begin; {reads}; h.commit }} }}
+guarantee {level}(h)
+""")
+    name = system.observers[0].properties[0]
+    number = [prop.name for prop in system.properties].index(name)
+    monitored = add_monitors(system, range(len(system.properties)), [number]).system
+    assert not monitored.observers
+    assert (name in find_decided(system)) == (outcome == "violated")
+    assert find_decided(monitored) == find_decided(system)
 
 
 def test_a_read_does_not_overtake_the_write_of_another_thread_in_its_session():

@@ -8,7 +8,7 @@ import pytest
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
 from dsmc.histories.isolation.anomalies import ANOMALIES
-from dsmc.histories.isolation.levels import LEVELS
+from dsmc.histories.isolation.levels import LEVELS, implied
 from dsmc.ir import types as t
 from dsmc.ir.expr import Lit
 from dsmc.ir.history import BROKEN, UNDECIDED
@@ -162,6 +162,8 @@ REFINED = {
     f"{name}, refined {times} times": (history + text, times)
     for name, history, text in (
         ("snapshot", TRANSACTIONS, guarantees(*(n for n in SNAPSHOT if "strong" not in n))),
+        ("atomic", EMPTY_AT_FIRST, guarantees("read_atomic", *implied("read_atomic"))),
+        ("timed", TRANSACTIONS, guarantees("strict_serializable", "strong_snapshot_isolation")),
         ("serial", EMPTY_AT_FIRST, guarantees("serializable", "pl_3", "repeatable_read")),
         ("anomaly", EMPTY_AT_FIRST, "".join(f"no {name}(h)\n" for name in ANOMALIES)),
     )

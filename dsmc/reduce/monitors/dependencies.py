@@ -36,7 +36,10 @@ from dsmc.reduce.monitors.monitor import (
 )
 from dsmc.reduce.monitors.transactions import TransactionMonitor
 
-_SNAPSHOT, _SERIAL = "snapshot_isolation", "serializable"
+#: The levels whose cycles are checked, from the weakest.
+_ATOMIC, _SNAPSHOT, _SERIAL = "read_atomic", "snapshot_isolation", "serializable"
+#: The check that adds real-time order to the dependencies.
+_REAL_TIME = "real time"
 #: How many transactions of each client are kept, in successive attempts, and how many in all.
 _CAPACITIES, _MAX_SLOTS = ("1", "3"), 12
 
@@ -51,15 +54,17 @@ class DependencyMonitor(Monitor):
 
     @staticmethod
     def supports(observer: Observer) -> bool:
-        """See `Monitor`. The graph has no real-time edges."""
-        is_timed = _name_of(observer).startswith(("strict", "strong"))
-        return TransactionMonitor.supports(observer) and not is_timed
+        """See `Monitor`."""
+        return TransactionMonitor.supports(observer)
 
     @staticmethod
     def list_checks(observer: Observer, group: list[Observer]) -> list[Checks]:
         """See `Monitor`. A serial history has no anomaly."""
-        level = _SNAPSHOT if _name_of(observer) in (_SNAPSHOT, *implied(_SNAPSHOT)) else _SERIAL
-        return [frozenset({level, capacity}) for capacity in _CAPACITIES]
+        name = SYNONYMS.get(observer.promise.guarantee, observer.promise.guarantee)
+        is_timed = name.startswith(("strict_", "strong_"))
+        name = name.removeprefix("strong_")
+        level = next((one for one in (_ATOMIC, _SNAPSHOT) if name in (one, *implied(one))), _SERIAL)
+        return [frozenset({level, capacity, *[_REAL_TIME] * is_timed}) for capacity in _CAPACITIES]
 
     @staticmethod
     def fits(checks: Checks, clients: tuple[t.Type, ...]) -> bool:
@@ -74,7 +79,8 @@ class DependencyMonitor(Monitor):
         parts = (*self.clients, *[t.Int(0, self._capacity - 1)] * (self._capacity > 1))
         self._slot = slot = t.Tuple(parts) if parts[1:] else parts[0]
         self._keys, self._slots = x.whole(key), x.whole(slot)
-        declare_early = partial(self.declare, early=self.is_sequential)
+        self._is_timed = _REAL_TIME in self.checks
+        declare_early = partial(self.declare, early=self.is_sequential and not self._is_timed)
 
         self._open = declare_early("open", t.BOOL, self.clients)
         self._used = declare_early("used", t.Int(0, self._capacity), self.clients)
@@ -87,6 +93,8 @@ class DependencyMonitor(Monitor):
         self._initial = declare_early("initial", t.Set(key), (slot,))
         self._sources = declare_early("sources", t.Set(slot), (slot, key))
         self._older = declare_early("older", t.Set(slot), (slot, key))
+        #: The transactions that had committed when it began. Empty without real-time order.
+        self._past = declare_early("past", t.Set(slot), (slot,))
 
     def translate(self, event: Event) -> s.Block:
         """See `Monitor`."""
@@ -97,7 +105,10 @@ class DependencyMonitor(Monitor):
         check = self.reject_if(is_open if event.method == "begin" else x.negation(is_open))
         if event.method == "begin":
             full = s.If(x.negation(self._has_slot(client)), (assign(self._is_full, x.TRUE),))
-            return check, full, assign(self._open, x.TRUE, *client)
+            start = self._in_slot(
+                client, lambda one: (assign(self._past, read(self._committed), one),)
+            )
+            return check, full, *[start] * self._is_timed, assign(self._open, x.TRUE, *client)
 
         def record(one: x.Expr) -> s.Block:
             match event.method:
@@ -186,6 +197,7 @@ class DependencyMonitor(Monitor):
             self.for_each(self._keys, lambda key: self._withdraw(one, key)),
             remove(self._doomed, only(one)),
             *(clear(variable, one) for variable in (self._initial, self._sources, self._older)),
+            *[clear(self._past, one)] * self._is_timed,
         )
 
     # ------------------------------------------------------------ the graph
@@ -213,14 +225,21 @@ class DependencyMonitor(Monitor):
         """Repeatedly drop the transactions that follow no other. A cycle is left, if there is one.
 
         Under snapshot isolation, an anti-dependency is an edge only after a dependency (Cerone and Gotsman).
+        Under read atomicity it is none, and matters only if the reader has seen the writer.
         """
+
+        def is_fractured(reader: x.Expr, writer: x.Expr) -> x.Expr:
+            is_seen = disj(self._is_read(writer, reader), self._is_in_session_order(writer, reader))
+            return conj(is_seen, self._misses(reader, writer))
 
         def keep_followers(left: x.Expr) -> x.Expr:
             def depends(one: x.Expr) -> x.Expr:
                 return self.exists(left, lambda other: self._precedes(other, one))
 
             def follows(one: x.Expr) -> x.Expr:
-                if _SNAPSHOT not in self.checks:
+                if _ATOMIC in self.checks:
+                    return disj(depends(one), self.exists(counted, partial(is_fractured, one)))
+                if _SERIAL in self.checks:
                     return disj(depends(one), self.exists(left, lambda by: self._misses(by, one)))
                 missed = self.exists(counted, lambda by: conj(self._misses(by, one), depends(by)))
                 return disj(depends(one), missed)
@@ -250,13 +269,18 @@ class DependencyMonitor(Monitor):
         return self.exists(self._keys, lambda key: has(read(self._sources, reader, key), writer))
 
     def _precedes(self, one: x.Expr, other: x.Expr) -> x.Expr:
-        """A dependency: `other` has read or overwritten a write of `one`, or follows it in a session."""
+        """A dependency: `other` has read or overwritten a write of `one`, or must be ordered after it."""
         is_older = self.exists(self._keys, lambda key: has(read(self._older, other, key), one))
-        found = disj(self._is_read(one, other), is_older)
+        is_past = has(read(self._past, other), one) if self._is_timed else x.FALSE
+        return disj(
+            self._is_read(one, other), is_older, self._is_in_session_order(one, other), is_past
+        )
+
+    def _is_in_session_order(self, one: x.Expr, other: x.Expr) -> x.Expr:
         if self._capacity == 1:
-            return found
+            return x.FALSE
         (*client, number), (*same, later) = fields_of(one), fields_of(other)
-        return disj(found, conj(*map(x.equal, client, same), apply(Op.LT, number, later)))
+        return conj(*map(x.equal, client, same), apply(Op.LT, number, later))
 
     def _misses(self, reader: x.Expr, writer: x.Expr) -> x.Expr:
         """An anti-dependency: `writer` has written a newer version than one that `reader` has read."""
@@ -271,10 +295,6 @@ class DependencyMonitor(Monitor):
             return disj(after_first, x.negation(is_empty(both)))
 
         return conj(apply(Op.NE, reader, writer), self.exists(self._keys, is_newer))
-
-
-def _name_of(observer: Observer) -> str:
-    return SYNONYMS.get(observer.promise.guarantee, observer.promise.guarantee)
 
 
 def _capacity_of(checks: Checks) -> int:

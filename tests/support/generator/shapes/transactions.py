@@ -36,7 +36,8 @@ def write_late_commits(rng):
 
     first = transaction(either(*["self.index + 1"] * 8, "1", "self.index"))
     second = either("", "", "", f"if self == Tx.1 {{ {transaction('3')} }}")
-    levels = either(["snapshot_isolation"], ["serializable"], [*LEVELS, "no lost_update"])
+    checked = ["read_atomic", "snapshot_isolation", "serializable", "strict_serializable"]
+    levels = either(checked, checked, [*LEVELS, "no lost_update"])
     level = rng.choice(levels)
     return f"""spec late_commits
 history h: transactions<bool, 0..5> = 0
