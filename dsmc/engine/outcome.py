@@ -60,6 +60,8 @@ class Provenance(Frozen):
     is_first: bool = True
     #: Whether its state limit is a budget of the plan, after which the check goes on.
     has_budget: bool = False
+    #: The numbers of the properties in the order of release 246d402c, if it may have saved this search.
+    former_order: tuple[int, ...] = ()
 
 
 class SearchConfig(Frozen):

@@ -43,7 +43,7 @@ from dsmc.engine.milestones import SliceProgress, list_milestones
 from dsmc.engine.outcome import Provenance
 from dsmc.engine.search import Progress, Watcher
 from dsmc.engine.stop import NO_TRACE, RESUMABLE, Abandoned, Cause, cause_of
-from dsmc.ir.system import System
+from dsmc.ir.system import Assertion, NoError, System
 from dsmc.reduce.interface import Reduced, describe
 
 _NO_REDUCTIONS = "the checkpoint was written without reductions; to use them, start a new search"
@@ -110,6 +110,27 @@ def _locate_beside(folder: Path, extension: str) -> Path:
     return folder.with_name(f".{folder.name}.{extension}")
 
 
+def _order_as_released(part: Reduced) -> tuple[int, ...]:
+    """Return the numbers of the properties in the order that slicing gave them in release 246d402c.
+
+    It grouped them by their own slices, the largest first, and put range errors and assertions last.
+    A wrong order is harmless, because it gives a key that matches no checkpoint.
+    """
+    from dsmc.reduce.slice import sliced
+
+    later = (one for one in part.applied if one.switches[0] not in ("monitors", "nonblocking"))
+    source = next((one.source for one in later), part.system)
+    errors = [prop for prop in source.properties if isinstance(prop, NoError | Assertion)]
+    groups: dict[tuple[str, ...], list[str]] = {}
+    for prop in source.properties:
+        if prop not in errors:
+            left_out = sliced(replace(source, properties=(prop, *errors))).left_out
+            groups.setdefault(left_out, []).append(prop.name)
+    names = [name for left_out in sorted(groups, key=len) for name in groups[left_out]]
+    ranks = [names.index(p.name) if p.name in names else len(names) for p in part.system.properties]
+    return tuple(sorted(range(len(ranks)), key=ranks.__getitem__))
+
+
 class CheckFolder:
     """Saves and resumes the searches and hunts of one check."""
 
@@ -123,8 +144,10 @@ class CheckFolder:
         )
         self._notes: list[str] = []
         self._has_recalled = False
-        #: The reductions of the saved searches that this check may be unable to continue.
-        self._outdated: dict[str, None] = {}
+        #: The saved searches that this check may be unable to continue: their transitions, by reductions.
+        self._outdated: dict[str, int] = {}
+        #: The reductions of this check's searches, once it has come to those.
+        self._applied: set[str] = set() if options.reductions.any else {""}
         #: Whether it continues the one unreduced search of a checkpoint in format 1 or 2.
         self.is_unreduced = False
         if self._list_searches() and not options.resume:
@@ -147,7 +170,9 @@ class CheckFolder:
 
     def _examine(self, folder: Path) -> None:
         saved = read_manifest(folder)
-        whose = saved.whose if saved else {}
+        if saved is None:
+            return
+        whose = saved.whose
         is_ours = whose.get("writer") == hash_package()
         if not whose.get("check"):
             if folder == self.path:
@@ -156,7 +181,7 @@ class CheckFolder:
             advice = "resume with the original spec, constants, faults, `--property` and `--all`"
             raise report_mismatch(self.path, "belongs to another model or other properties", advice)
         elif whose.get("reductions") and not (is_ours and whose["allowed"] == self._label.allowed):
-            self._outdated[whose["reductions"]] = None
+            self._outdated[whose["reductions"]] = saved.mark.transitions
 
     def search(
         self,
@@ -172,6 +197,8 @@ class CheckFolder:
         )
         entry = self._locate(machine, query, request, attempt.part)
         label = self._describe(machine, query, attempt)
+        if attempt.reason is not Reason.INITIAL:
+            self._applied.add(label.reductions)
         if recalled := self._recall(entry, machine):
             found, passed = recalled
             self._outdated.pop(label.reductions, None)
@@ -185,10 +212,14 @@ class CheckFolder:
             milestones.extend(list_milestones(now))
             watch(now)
 
+        if self._outdated and attempt.part:
+            label = replace(label, former_order=_order_as_released(attempt.part))
         found = run(replace(attempt, config=replace(attempt.config, provenance=label)), record)
         self._notes += [note for note in found.notes if note != NO_TRACE]
-        if found.statistics.earlier:  # perhaps from the folder of a renamed model
+        if earlier := found.statistics.earlier:  # perhaps from the folder of a renamed model
             self._is_new = False
+            # Its writer may have described the same reductions in other words.
+            self._outdated = {name: n for name, n in self._outdated.items() if n != earlier}
             self._outdated.pop(label.reductions, None)
             if found.graph_note and not attempt.budget.states:
                 self._notes.append(_LIVENESS)
@@ -212,18 +243,27 @@ class CheckFolder:
         """Say what was resumed, and how to continue."""
         notes = ["resumed with the results of the phases that had finished"] * self._has_recalled
         notes += self._notes
-        notes += [
-            f"migrated the checkpoint: it was reduced differently ({reductions}), so its states were"
-            " left intact and the search started again"
-            for reductions in self._outdated
-        ]
+        stops = (report.statistics.stopped, *(result.note for result in report.results))
+        is_resumable = any(cause_of(stop) in RESUMABLE for stop in stops)
+        if self._applied or not is_resumable:  # else it stopped before it could compare them
+            notes += map(self._explain_restart, self._outdated)
         if self._resume and self._is_new:
             notes.append("there was no checkpoint")
-        stops = (report.statistics.stopped, *(result.note for result in report.results))
-        if any(cause_of(stop) in RESUMABLE for stop in stops) and self._has_progress():
+        if is_resumable and self._has_progress():
             where = shlex.quote(str(self.path.parent))
             notes.append(f"to resume: dsmc check … --checkpoint {where} --resume")
         return replace(report, notes=tuple(dict.fromkeys((*report.notes, *notes))))
+
+    def _explain_restart(self, reductions: str) -> str:
+        reason = (
+            f"has the same reductions ({reductions}), but is from another version or other options"
+            if reductions in self._applied
+            else f"was reduced differently ({reductions})"
+        )
+        return (
+            f"migrated the checkpoint: it {reason}, so its states were left intact and the search"
+            " started again"
+        )
 
     def _describe(self, machine: PythonMachine, query: Query, attempt: Attempt) -> Provenance:
         system, budget, limit = machine.system, attempt.budget.states, query.limits.states

@@ -5,6 +5,8 @@
  *
  * A state is an array of words: `packed` words of bits, then a pointer to a box for each variable
  * that has no fixed width (a bag, a sequence without a bound, and what contains them).
+ *
+ * Checkpoints do not hash this file, so it must hold nothing that decides successors or stored states.
  */
 #ifndef DSMC_MODEL_H
 #define DSMC_MODEL_H
@@ -12,9 +14,6 @@
 typedef unsigned long long u64;
 typedef long long i64;
 typedef unsigned int u32;
-
-/* Changes when anything below does: code that was compiled with another is not used. */
-#define DSMC_ABI 8
 
 /* A value without a fixed width. `count` elements (of a variant: words), each of so many words as
  * its type says. Never changed once somebody else can see it. */
@@ -45,17 +44,6 @@ struct shape {
 typedef struct ctx ctx;
 typedef struct memory memory;
 
-/* Unused. Checkpoints hash this file, apart from comments and white space, so these declarations stay. */
-#define MOST_STEP_WORDS 4
-typedef struct forced_step { u32 step; const u64 *makers; } forced_step;
-typedef struct rest_goal { const u64 *steps, *move; u32 count; const u32 *const *alternatives; } rest_goal;
-typedef struct order {
-	u32 steps, words; const u64 *depends; const u64 *makers; const u32 *const *guards;
-	const u32 *const *goals; u32 goal_count, unused; const forced_step *forced;
-	u32 forced_count, rest_count; const rest_goal *rests; const u64 *work, *own;
-	void (*take)(ctx *, const u64 *state, const u64 *steps);
-} order;
-
 /* A worker: where successors go, and what the steps that are looked at decide. */
 struct ctx {
 	u64 *out, *end;          /* where the next successor is written; the end of the room */
@@ -79,7 +67,6 @@ struct ctx {
 	 * remembered before and what the event is about; ~0: the event cannot be. */
 	u32 (*observe)(ctx *, u32 which, u32 event, const u64 *words, u32 count);
 	memory *memory;          /* of what observers answered */
-	void (*take_enough)(ctx *, const order *, const u64 *state, const u64 *truths); /* unused, like `order` */
 	volatile u32 cancelled;  /* set by another thread when the call has to end */
 	void (*abandon)(ctx *);  /* leaves the generated code; does not return */
 	u32 self_loops;          /* does `owing` keep the steps that change nothing? */
@@ -93,7 +80,7 @@ typedef struct model {
 	u32 abi, words, packed, bits, boxes, properties, functions, error;
 	u32 ends;                /* bits: are there properties of states at rest, and stuck? */
 	u32 decides;             /* are there properties of states? */
-	u32 unused;              /* like `order` */
+	u32 unused;              /* generated code sets it, and checkpoints hash that code */
 	u32 expands_forms;       /* may a canonical form be expanded in place of the state that was found? */
 	const shape *const *shapes;
 	void (*initial)(ctx *);

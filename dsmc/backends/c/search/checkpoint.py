@@ -15,14 +15,14 @@ import json
 import os
 import re
 import sys
-from collections.abc import Mapping, Sequence
+from collections.abc import Container, Iterator, Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
 from dsmc.backends.c import RUNTIME
 from dsmc.base.diagnostics import Diagnostic, Mistakes
-from dsmc.base.frozen import Frozen
+from dsmc.base.frozen import Frozen, replace
 from dsmc.base.source import NOWHERE
 from dsmc.engine.outcome import Provenance
 from dsmc.engine.search import Progress
@@ -33,6 +33,7 @@ _FORMAT = 3
 _FILES = {"states", "levels", "nodes"}
 #: The next manifest. It is created before the first data, which shows that the data is dsmc's.
 _PENDING = f".{MANIFEST}.new"
+_ONES = (1 << 64) - 1
 
 
 class Mark(Frozen):
@@ -61,9 +62,23 @@ class Saved(Frozen):
     whose: Mapping[str, str] = {}
     milestones: tuple[Progress, ...] = ()
 
+    def renumber(self, numbers: Mapping[int, int]) -> Saved:
+        """Return the same progress with other numbers for some properties."""
+        decided = {numbers.get(n, n): how for n, how in self.decided.items()}
+        milestones = tuple(
+            replace(one, decided=frozenset(numbers.get(n, n) for n in one.decided))
+            for one in self.milestones
+        )
+        return replace(self, decided=decided, milestones=milestones)
+
 
 def identity(
-    model: str, wanted: frozenset[int], provenance: Provenance, *, to_the_end: bool
+    model: str,
+    wanted: frozenset[int],
+    provenance: Provenance,
+    *,
+    to_the_end: bool,
+    header: str = "",
 ) -> dict[str, str]:
     """Identify the search whose generated C code is `model`.
 
@@ -71,12 +86,16 @@ def identity(
     properties and the bit layout of a state; `store.c` fixes how those bits are compressed. So a
     change of layout is detected without a new format version. `writer` and the fields after it are not
     part of the identity: when the rest differs, they distinguish an edited model from an upgrade.
+
+    The declarations of `model.h` do not affect stored states, so they are left out. With a `header` in
+    their place, the result is the identity that an earlier version gave to the same search.
     """
+    code = model.removeprefix((RUNTIME / "model.h").read_text(encoding="utf-8"))
     store = (RUNTIME / "store.c").read_text(encoding="utf-8")
     return {
         "format": str(_FORMAT),
         "encoding": _hash_code(f"{sys.byteorder} {store}"),
-        "model": _hash_code(model + provenance.observers),
+        "model": _hash_code(header + code + provenance.observers),
         "question": hash_text(f"{sorted(wanted)} {to_the_end}"),
         "writer": hash_package(),
         "check": provenance.check,
@@ -118,11 +137,11 @@ def has_foreign_files(folder: Path) -> bool:
 
 
 class Folder:
-    """A folder with a checkpoint, or for one."""
+    """A folder with a checkpoint, or for one. Earlier versions knew its search by `former_keys`."""
 
-    def __init__(self, path: Path, whose: dict[str, str]) -> None:
+    def __init__(self, path: Path, whose: dict[str, str], former_keys: Container[str] = ()) -> None:
         self._path = path
-        self._whose = whose
+        self._whose, self._former_keys = whose, former_keys
         self._sums: dict[str, Any] = {}
         self._sizes: dict[str, int] = {}
 
@@ -171,7 +190,18 @@ class Folder:
 
     def can_load(self, saved: Saved) -> bool:
         """Is it a checkpoint of this search, in this encoding?"""
-        return search_key(saved.whose) == search_key(self._whose)
+        key = search_key(saved.whose)
+        if key in self._former_keys:
+            return not self._has_word_of_ones(saved)
+        return key == search_key(self._whose)
+
+    def _has_word_of_ones(self, saved: Saved) -> bool:
+        """Release 246d402c confused that word with zero once a table grew, and then lost states."""
+        return any(
+            b"\xff" * 8 in chunk and _ONES in memoryview(chunk)[: len(chunk) // 8 * 8].cast("Q")
+            for name in ("states", "nodes")
+            for chunk in self._read_chunks(name, saved.files[name][0])
+        )
 
     def reject_other_search(self, saved: Saved) -> None:
         """Raise `Mistakes` if the identity differs in a way that no upgrade explains."""
@@ -192,12 +222,17 @@ class Folder:
         """Verify every file without loading the states, and return the `levels` array."""
         for name, (size, expected) in saved.files.items():
             digest = hashlib.sha256()
-            with suppress(OSError), (self._path / name).open("rb") as file:
-                while chunk := file.read(min(size - file.tell(), 1 << 20)):
-                    digest.update(chunk)
+            for chunk in self._read_chunks(name, size):
+                digest.update(chunk)
             if digest.hexdigest() != expected:
                 raise self._damaged(name)
         return memoryview((self._path / "levels").read_bytes())[: 8 * saved.mark.levels]
+
+    def _read_chunks(self, name: str, size: int) -> Iterator[bytes]:
+        """Yield the first `size` bytes of a file, or as many as can be read."""
+        with suppress(OSError), (self._path / name).open("rb") as file:
+            while chunk := file.read(min(size - file.tell(), 1 << 20)):
+                yield chunk
 
     def fill(self, saved: Saved, arrays: dict[str, memoryview]) -> None:
         """Read the arrays. Raises `Mistakes` if they are not what was written."""

@@ -17,6 +17,7 @@ from dsmc.backends.c.search.driver import (
     TOO_MANY,
     Driver,
 )
+from dsmc.backends.c.search.former import find_former_keys
 from dsmc.backends.c.search.growth import Growth
 from dsmc.backends.c.search.keeping import Checkpoint, Keeper
 from dsmc.backends.c.search.numbering import Numbering
@@ -158,7 +159,15 @@ class _Search:
             provenance = checkpoint.provenance
             provenance = provenance if numbering else replace(provenance, observers="")
             whose = identity(self._text, wanted, provenance, to_the_end=to_the_end)
-            self._keeper = Keeper(checkpoint, whose, self._milestones, numbering)
+            former = find_former_keys(
+                machine.system,
+                self._text,
+                lambda system: generate(system, layout, symmetric),
+                wanted,
+                provenance,
+                to_the_end=to_the_end,
+            )
+            self._keeper = Keeper(checkpoint, whose, self._milestones, numbering, former)
         self._began = time.perf_counter()
 
     def close(self) -> None:

@@ -9,6 +9,7 @@ state or verdict, works across state layouts, and writes to a subfolder, leaving
 from __future__ import annotations
 
 import time
+from collections.abc import Mapping
 from contextlib import suppress
 from pathlib import Path
 
@@ -73,7 +74,11 @@ def _count_by_depth(levels: memoryview, mark: Mark) -> list[int]:
 
 
 class Keeper:
-    """Writes checkpoints of one search. It saves and restores the search's list of `milestones`."""
+    """Writes checkpoints of one search. It saves and restores the search's list of `milestones`.
+
+    `whose` identifies the search. It also continues checkpoints with one of its `former` keys, each
+    of which maps the saved numbers of properties to the present ones.
+    """
 
     def __init__(
         self,
@@ -81,14 +86,13 @@ class Keeper:
         whose: dict[str, str],
         milestones: list[Progress],
         numbering: Numbering | None,
+        former: Mapping[str, Mapping[int, int]] | None = None,
     ) -> None:
         self._where, self._whose = where, whose
         self._milestones, self._numbering = milestones, numbering
-        self._name = search_key(whose)[:16]
+        self._former = former or {}
         is_first = where.provenance.is_first
-        self._folder = Folder(
-            where.path if is_first else where.path / f"search-{self._name}", whose
-        )
+        self._folder = self._open(where.path if is_first else self._locate("search"))
         self._migration: _Migration | None = None
         self._written = (0, 0)  # states, levels
         self._due = time.perf_counter() + LEAST
@@ -105,6 +109,7 @@ class Keeper:
         if found is None:
             return None
         source, saved = found
+        saved = saved.renumber(self._former.get(search_key(saved.whose), {}))
         log = memoryview(bytearray(saved.files.get("observers", (0,))[0] // 8 * 8))
         source.fill(saved, driver.arrays(saved.mark) | ({"observers": log} if log else {}))
         if self._numbering and not self._numbering.replay(log.cast("Q")):
@@ -127,21 +132,32 @@ class Keeper:
             return self._folder, saved
         self._folder.reject_other_search(saved)
         original = self._folder
-        self._folder = Folder(self._where.path / f"migrated-{self._name}", self._whose)
+        self._folder = self._open(self._locate("migrated"))
         migrated = self._folder.saved()
         if migrated is None or migrated.mark.levels < saved.mark.levels:
             self._migration = _Migration(original, saved)
         return (self._folder, migrated) if migrated and self._folder.can_load(migrated) else None
 
+    def _open(self, path: Path) -> Folder:
+        return Folder(path, self._whose, self._former)
+
+    def _locate(self, kind: str) -> Path:
+        """Return the subfolder in which this search was saved, or else the one for its identity."""
+        own = self._where.path / f"{kind}-{search_key(self._whose)[:16]}"
+        paths = (own, *sorted(self._where.path.glob(f"{kind}-*")))
+        return next(filter(self._find_loadable, paths), own)
+
+    def _find_loadable(self, path: Path) -> tuple[Folder, Saved] | None:
+        folder = self._open(path)
+        with suppress(Mistakes, OSError):  # other models' files do not concern this search
+            if (saved := folder.saved()) and folder.can_load(saved):
+                return folder, saved
+        return None
+
     def _find_renamed(self) -> tuple[Folder, Saved] | None:
         """Return the largest checkpoint of this search under another file or model name."""
-        found = []
         parent = self._where.path.parent
-        for path in (*parent.glob("*"), *parent.glob(f"*/*-{self._name}")):
-            folder = Folder(path, self._whose)
-            with suppress(Mistakes, OSError):  # other models' files do not concern this search
-                if (saved := folder.saved()) and folder.can_load(saved):
-                    found.append((folder, saved))
+        found = filter(None, map(self._find_loadable, (*parent.glob("*"), *parent.glob("*/*-*"))))
         return max(found, key=lambda pair: pair[1].mark.levels, default=None)
 
     def _validate(self, driver: Driver) -> None:

@@ -1,0 +1,75 @@
+"""The keys under which earlier versions saved a search whose states are still valid.
+
+Those versions hashed `runtime/model.h` with the generated code, and release 246d402c numbered the
+properties of a reduced system in another order. Neither affects the states. Each key is the hash of
+the present system's code with just these differences, so it matches no other system.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+
+from dsmc.backends.c.search.checkpoint import identity, search_key
+from dsmc.base.frozen import replace
+from dsmc.engine.outcome import Provenance
+from dsmc.ir.system import System
+
+#: The text of `model.h` that was hashed. It is never compiled, and only its white space may change.
+_RELEASE_246D402C = """
+#ifndef DSMC_MODEL_H #define DSMC_MODEL_H typedef unsigned long long u64; typedef long long i64;
+typedef unsigned int u32; #define DSMC_ABI 8 typedef struct box { u32 count; u32 room; u64 item[];
+} box; typedef struct shape shape; typedef struct part { u32 at, bits; const shape *of; } part;
+struct shape { u32 cases; u32 bits; const shape *of; const u32 *counts; const part *const *parts;
+u32 keys; }; typedef struct ctx ctx; typedef struct memory memory; #define MOST_STEP_WORDS 4
+typedef struct forced_step { u32 step; const u64 *makers; } forced_step; typedef struct rest_goal {
+const u64 *steps, *move; u32 count; const u32 *const *alternatives; } rest_goal; typedef struct
+order { u32 steps, words; const u64 *depends; const u64 *makers; const u32 *const *guards; const
+u32 *const *goals; u32 goal_count, leading; const forced_step *forced; u32 forced_count,
+rest_count; const rest_goal *rests; const u64 *work, *own; void (*take)(ctx *, const u64 *state,
+const u64 *steps); } order; struct ctx { u64 *out, *end; void (*full)(ctx *); char *heap,
+*heap_end; void *(*more)(ctx *, u64 bytes); u64 count; u64 *flags; u64 *wanted; u32 moved; u32
+phase; u32 failed; u32 broken; u32 probing; u32 led; u64 *taken; u32 made, at, room; u32 *choice;
+void (*longer)(ctx *); u32 *depth; void (*beyond)(ctx *, const u64 *state); u32 (*observe)(ctx *,
+u32 which, u32 event, const u64 *words, u32 count); memory *memory; void (*take_enough)(ctx *,
+const order *, const u64 *state, const u64 *truths); volatile u32 cancelled; void (*abandon)(ctx
+*); u32 self_loops; }; #define CANCEL_POINT(c) ((c)->cancelled ? (c)->abandon(c) : (void)0) typedef
+struct model { u32 abi, words, packed, bits, boxes, properties, functions, error; u32 ends; u32
+decides; u32 sets; u32 expands_forms; const shape *const *shapes; void (*initial)(ctx *); void
+(*expand)(ctx *, const u64 *state); void (*look)(ctx *, const u64 *state); void (*rest)(ctx *,
+const u64 *state); void (*stuck)(ctx *, const u64 *state); u64 (*load)(const u64 *state); u64
+(*canonical)(ctx *, const u64 *state, u64 *form); void (*owing)(ctx *, const u64 *state); u64
+(*facts)(ctx *, const u64 *state); } model; #endif
+"""
+_COMMIT_CF3C3469 = (
+    " ".join(_RELEASE_246D402C.split())
+    .replace("leading;", "unused;")
+    .replace("sets;", "unused;")
+    .replace("u32 led; u64 *taken;", "")
+)
+
+
+def find_former_keys(
+    system: System,
+    code: str,
+    generate: Callable[[System], str],
+    wanted: frozenset[int],
+    provenance: Provenance,
+    *,
+    to_the_end: bool,
+) -> dict[str, dict[int, int]]:
+    """Map each former key of a search to the present numbers of the properties, where they differ.
+
+    `code` is what `generate` made of the system.
+    """
+
+    def compute_key(header: str, code: str, wanted: frozenset[int]) -> str:
+        return search_key(identity(code, wanted, provenance, to_the_end=to_the_end, header=header))
+
+    headers = (_RELEASE_246D402C, _COMMIT_CF3C3469)
+    keys: dict[str, dict[int, int]] = {compute_key(one, code, wanted): {} for one in headers}
+    order = provenance.former_order
+    if list(order) != sorted(order):
+        code = generate(replace(system, properties=tuple(system.properties[n] for n in order)))
+        wanted = frozenset(map(order.index, wanted))
+        keys.setdefault(compute_key(_RELEASE_246D402C, code, wanted), dict(enumerate(order)))
+    return keys
