@@ -7,7 +7,6 @@ from __future__ import annotations
 
 from dsmc.base.frozen import Frozen
 from dsmc.ir import system as y
-from dsmc.reduce.monitors.rewrite import is_sequential
 from dsmc.reduce.symmetry.observed import find_events
 
 
@@ -21,6 +20,10 @@ class Operations(Frozen):
 
 def find_operations(original: y.System, monitored: y.System) -> Operations:
     """Return nothing unless all histories consist of operations, each recorded by its client's process."""
+    if not original.observers:
+        return Operations()
+    from dsmc.reduce.monitors.rewrite import is_sequential  # it loads every history checker
+
     observers = {observer.variable: observer for observer in original.observers}
     if not all(one.refines is None and is_sequential(original, one) for one in observers.values()):
         return Operations()
