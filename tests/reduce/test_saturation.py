@@ -171,6 +171,14 @@ def test_witnesses_are_left_to_the_original():
     assert words(decide(text, at_once(SATURATED))) == words(decide(text, NO_REDUCTIONS))
 
 
+def test_the_report_describes_the_proof_and_not_the_later_search_for_a_witness():
+    text = log(rest=USUAL["rest"] + "\nreachable real { F.1.seen == 1 }")
+    report = decide(text, at_once(SATURATED))
+    assert words(report)["real"] == "reachable"
+    assert report.statistics.complete
+    assert "saturation" in report.statistics.applied
+
+
 def test_an_invented_state_does_not_satisfy_strict():
     text = log(rest="invariant p { F.1.has_fallen implies F.1.seen <= L.1.log.len }")
     options = Options(reductions=at_once(SATURATED), engine="python", strict=True)

@@ -34,11 +34,14 @@ def retry(
     """Add rounds to what was `found` until no doubt is left. Also return the query of the last round."""
     notes: list[str] = []
     growth: Doubt | None = None
+    proof: Outcome | None = None
     while True:
         query = _narrow(query, found)
         last = yield from search(query)
         doubts = last.found.doubts
         found = totals.join_attempts([found], last.found.retract_doubted(), notes)
+        if last.found.statistics.complete and last.found.retract_doubted().ledger.proved:
+            proof = last.found
         for doubt in doubts:
             if doubt.kind.is_defect:
                 yield Incident(doubt)
@@ -56,9 +59,9 @@ def retry(
         weaker = _narrow(replace(weaker, wanted=weaker.wanted | doubted & {query.error}), found)
         is_enough = not query.limits.enough.isdisjoint(found.ledger.runs)
         if not doubted or is_enough or found.statistics.cause in _FINAL:
-            return found, weaker
+            return totals.prefer_proof(found, proof), weaker
         if not _list_open(weaker):
-            return found.with_stop(""), weaker
+            return totals.prefer_proof(found.with_stop(""), proof), weaker
         if replace(weaker, config=query.config, reason=query.reason) == query:
             assert found.statistics.stopped, "only a limit keeps a round from making progress"
             return found, weaker

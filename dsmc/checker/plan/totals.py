@@ -28,6 +28,14 @@ def join_attempts(earlier: Sequence[Outcome], last: Outcome, notes: Sequence[str
     )
 
 
+def prefer_proof(found: Outcome, proof: Outcome | None) -> Outcome:
+    """Report the complete search that proved some properties, if later ones only found runs for the rest."""
+    s = found.statistics
+    if proof is None or s.complete or s.stopped:
+        return found
+    return replace(found, statistics=proof.statistics, pump=None)
+
+
 def join_liveness(safety: Outcome, last: Outcome) -> Outcome:
     """Report the counts of the liveness search, and the reductions of both."""
     before, after = safety.statistics, last.statistics
