@@ -102,7 +102,6 @@ class Told(Frozen):
     asked: tuple[x.Expr, ...]
     looks_at: frozenset[str]
     changes: frozenset[str]
-    jumps: bool
 
 
 def told(action: y.Action) -> Told:
@@ -115,7 +114,6 @@ def told(action: y.Action) -> Told:
         tuple(c for e in conditions for c in x.conjuncts(e)),
         frozenset(variables_in([*head_of(action), *s.all_exprs(action.body)])),
         s.assigned(action.body),
-        any(isinstance(st, s.Leave) for st in s.walk(action.body)),
     )
 
 

@@ -108,10 +108,12 @@ def _is_few(type: Type) -> bool:
 def _list_excluded(condition: x.Expr, place: x.Expr) -> tuple[Value, ...]:
     """The values of a place for which a condition is false."""
     values = t.values(place.type) if place in x.walk(condition) else ()
-    return tuple(v for v in values if _given(condition, place, x.Lit(v, place.type)) == x.FALSE)
+    return tuple(
+        v for v in values if substitute_value(condition, place, x.Lit(v, place.type)) == x.FALSE
+    )
 
 
-def _given(e: x.Expr, place: x.Expr, value: x.Lit) -> x.Expr:
+def substitute_value(e: x.Expr, place: x.Expr, value: x.Lit) -> x.Expr:
     """The expression where a place is known to have a value."""
 
     def known(part: x.Expr) -> x.Expr:

@@ -2,9 +2,8 @@
 
 A variable is dead in a state if no run from there looks at it before giving it another value. Which
 runs there are is told by another variable, the *control*: a program counter, who is up, whether it
-is decided. Liveness is found backwards over the values of the control: an action that looks at the
-variable makes it live wherever its guard and the enclosing `if`s let the control be, and what is live after
-a change of the control is live before it, unless the action gives the variable a new value.
+is decided. Liveness is found backwards over the values of the control: the variable is live where
+a path through an action starts that uses its old value, or that keeps it and ends where it is live.
 
 States that differ in dead values only can do the same and are told apart by no property, so the value
 is set to its default at the end of each action that leaves it dead. A variable of nodes is dead or not
@@ -20,12 +19,13 @@ from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
 from dsmc.ir import types as t
-from dsmc.ir.access import Keys, Told, inline_names, list_conditions, reads, told, variables_in
+from dsmc.ir.access import Told, inline_names, list_conditions, reads, told, variables_in
 from dsmc.ir.names import own, shown
 from dsmc.ir.ops import Op
-from dsmc.ir.total import Functions, split_head, total
+from dsmc.ir.total import Functions, split_head
 from dsmc.ir.types import Type
-from dsmc.reduce.control import ONE, WHOLE, Control, Points
+from dsmc.reduce.control import ONE, Control, Points, substitute_value
+from dsmc.reduce.paths import Flow, Path, Paths
 from dsmc.reduce.symmetry.permute import is_fixed, names_in
 
 Conditions = tuple[x.Expr, ...]
@@ -57,14 +57,19 @@ def forgetful(system: y.System, skipped: Collection[str] = ()) -> Forgotten:
     heads = [_protect_head(action, functions) for action in system.actions]
     controls = _controls(system, actions)
     for data in (v for v in _candidates(system) if v.name not in skipped):
-        for control in controls:
-            pair = _Pair(system, actions, heads, control, data) if control != data else None
-            changed = pair.forgetful() if pair else None
-            if changed is not None:
+        # Each control is judged on the actions without the resets of this variable.
+        before = system
+        for control in (c for c in controls if c != data):
+            pair = _Pair(system, actions, heads, control, data)
+            if (changed := pair.forgetful()) is not None:
                 pairs = zip(changed.actions, system.actions, strict=True)
                 resets += ((new.name, new.body[-1]) for new, old in pairs if new is not old)
-                system, actions = changed, [told(action) for action in changed.actions]
+                system = changed
                 found.append((data.name, control.name))
+                if pair.is_never_read:
+                    break
+        triples = zip(system.actions, before.actions, actions, strict=True)
+        actions = [known if new is old else told(new) for new, old, known in triples]
     return Forgotten(system, tuple(found), tuple(resets))
 
 
@@ -113,14 +118,23 @@ class _Pair:
         self._data = data
         self._control = Control(control, data)
         self._functions = {f.name: f for f in system.functions}
+        self._paths: dict[int, Paths] = {}
+        self.is_never_read = False
 
     def forgetful(self) -> y.System | None:
         """The system with the variable forgotten where it is dead; None if that changes nothing."""
-        if not self._control.fits:
+        dead = self._find_dead() if self._control.fits else frozenset()
+        if not dead:
             return None
-        dead = self._control.points - self._live()
-        changed = [bool(dead) and self._leaves_dead(action, dead) for action in self._actions]
-        if not any(changed) or not self._told_apart(dead):
+        self.is_never_read = dead == self._control.points
+        ends = [
+            [p for p in self._paths.get(n, ()) if p.end in dead] for n in range(len(self._actions))
+        ]
+        changed = [
+            any(not p.is_cleared and (p.is_written or p.start not in dead) for p in paths)
+            for paths in ends
+        ]
+        if not any(changed) or self._hides_step(ends):
             return None
         reset = self._reset(dead)
         actions = zip(self._system.actions, changed, strict=True)
@@ -132,164 +146,39 @@ class _Pair:
             ),
         )
 
-    def _before(self, action: Told, node: x.Expr) -> Points:
-        return self._control.before(list(action.asked), node)
+    def _find_dead(self) -> Points:
+        """The values of the control from which no run uses the variable before overwriting it."""
+        control, name = self._control, self._data.name
+        live: set[t.Value] = set()
+        heads = zip(self._actions, self._heads, strict=True)
+        for e, known in (
+            part for action, head in heads if name in action.looks_at for part in head
+        ):
+            for node in {control.node(r.keys) for r in reads(e) if r.variable == name}:
+                live |= control.before(list(known), node)
+        for n, action in enumerate(self._actions):
+            is_relevant = name in action.looks_at or action.changes & {name, control.variable.name}
+            if is_relevant and live != control.points:
+                flow = Flow(action, control, self._data, self._functions)
+                self._paths[n] = flow.paths
+                live |= flow.uses
+        edges = {(p.start, p.end) for paths in self._paths.values() for p in paths if p.is_old}
+        while more := {start for start, end in edges if end in live} - live:
+            live |= more
+        return control.points - live
 
-    # ------------------------------------------------------------ liveness
-
-    def _live(self) -> Points:
-        """The values of the control at which the variable may still be read."""
-        live: Points = frozenset()
-        edges: list[tuple[Points, Points]] = []
-        for action, head in zip(self._actions, self._heads, strict=True):
-            if self._data.name in action.looks_at:
-                for node, known in dict.fromkeys(self._uses(action, head)):
-                    live |= self._control.before(list(known), node)
-            if self._control.variable.name in action.changes:
-                edges += self._edges(action)
-        size = -1
-        while len(live) > size:
-            size = len(live)
-            live = live.union(*(before for before, after in edges if after & live))
-        return live
-
-    def _walk(
-        self, block: s.Block, known: Conditions, *, moved: bool = False
-    ) -> Iterator[tuple[s.Statement, s.Block, Conditions]]:
-        """Each statement with its block, and the conditions tested on the way before the control `moved`."""
-        for st in block:
-            yield st, block, known
-            moves = self._control.variable.name in s.assigned((st,))
-            match st:
-                case s.If(condition, yes, no) if not moved:
-                    yield from self._walk(yes, (*known, *x.conjuncts(condition)))
-                    yield from self._walk(no, (*known, x.negation(condition)))
-                    if yes and isinstance(yes[-1], s.Leave):
-                        known = (*known, x.negation(condition))
-                case _:
-                    repeats = moves and isinstance(st, s.For | s.While)
-                    for inner in s.blocks_of(st):
-                        yield from self._walk(inner, known, moved=moved or repeats)
-            moved |= moves
-
-    def _uses(self, action: Told, head: Head) -> Iterator[tuple[x.Expr, Conditions]]:
-        """The nodes whose value an action reads other than to update it, each with what is known there."""
-        for e, known in head:
-            yield from ((node, known) for node in self._read(e))
-        for statement, _, known in self._walk(action.body, action.asked):
-            kept = self._updated(statement)
-            for e in s.exprs_of(statement):
-                own = kept if isinstance(statement, s.Assign) and e is statement.value else None
-                yield from ((node, known) for node in self._read(e) if node != own)
-
-    def _updated(self, statement: s.Statement) -> x.Expr | None:
-        """The node whose value a statement changes by its old one, which is always possible."""
-        node = self._written(statement)
-        if node in (None, WHOLE) or not isinstance(statement, s.Assign):
-            return None
-        return node if total(statement.value, self._functions) else None
-
-    def _read(self, e: x.Expr) -> Iterator[x.Expr]:
-        return (self._control.node(r.keys) for r in reads(e) if r.variable == self._data.name)
-
-    def _written(self, statement: s.Statement) -> x.Expr | None:
-        """The node whose value a statement changes."""
-        if not isinstance(statement, s.Assign) or statement.place.base.name != self._data.name:
-            return None
-        return self._control.node(_keys(statement.place))
-
-    def _edges(self, action: Told) -> Iterator[tuple[Points, Points]]:
-        """Which values of the control an action may change into which, keeping the variable."""
-        for st, block, known in self._walk(action.body, action.asked):
-            if isinstance(st, s.Assign) and st.place.base.name == self._control.variable.name:
-                node = self._control.node(_keys(st.place))
-                if action.jumps or self._renewed(block, node) is None:
-                    yield self._control.before(list(known), node), self._control.after(st)
-
-    def _moves(self, action: Told) -> Iterator[tuple[s.Assign, s.Block]]:
-        """The statements that change the control, each with the block that it is in."""
-        for block in _blocks(action.body):
-            for st in block:
-                if isinstance(st, s.Assign) and st.place.base.name == self._control.variable.name:
-                    yield st, block
-
-    def _renewed(self, block: s.Block, node: x.Expr) -> x.Expr | None:
-        """The value that a block gives the variable of a node whatever the old one was."""
-        depth = 0 if self._control.nodes is None else 1
-        values = [
-            st.value
-            for st in block
-            if isinstance(st, s.Assign)
-            and self._written(st) == node != WHOLE
-            and len(st.place.path) == depth
-        ]
-        return values[0] if len(values) == 1 and not list(self._read(values[0])) else None
-
-    # ------------------------------------------------------------ forgetting
-
-    def _leaves_dead(self, action: Told, dead: Points) -> bool:
-        """May the action end with a dead value that is not forgotten yet?"""
-        if self._data.name in action.changes and self._changes_dead(action, dead):
-            return True
-        return any(
-            self._control.after(move) & dead
-            and self._before(action, self._control.node(_keys(move.place))) - dead
-            and not self._forgets(action, block, self._control.node(_keys(move.place)))
-            for move, block in self._moves(action)
-        )
-
-    def _forgets(self, action: Told, block: s.Block, node: x.Expr) -> bool:
-        """Does a block set the variable of a node to its default, and the action never otherwise?"""
-        written = (st for st in s.walk(action.body) if self._written(st) is not None)
-        values = (st.value for st in written if isinstance(st, s.Assign))
-        defaults = all(isinstance(v, x.Lit) and v.value == t.default(v.type) for v in values)
-        return defaults and not action.jumps and self._renewed(block, node) is not None
-
-    def _changes_dead(self, action: Told, dead: Points) -> bool:
-        """May the action write what nobody reads, and leave it so?"""
-        return any(
-            node is not None
-            and self._before(action, node) & dead
-            and not self._leaves(action, block, node, dead)
-            for block in _blocks(action.body)
-            for node in map(self._written, block)
-        )
-
-    def _leaves(self, action: Told, block: s.Block, node: x.Expr, dead: Points) -> bool:
-        """Does a block move the control of a node to where the variable is not dead?"""
-        moves = list(self._moves(action))
-        if len(moves) != 1 or action.jumps or moves[0][1] is not block:
-            return False
-        place = self._control.node(_keys(moves[0][0].place))
-        return place == node != WHOLE and not self._control.after(moves[0][0]) & dead
-
-    def _told_apart(self, dead: Points) -> bool:
-        """Is a step that changes a dead value no step that changes nothing, once it is forgotten?
-
-        It matters where it is asked whether a system rests.
-        """
+    def _hides_step(self, ends: list[list[Path]]) -> bool:
+        """May a step change nothing but a dead value? A state would then wrongly seem to be at rest."""
         if not any(isinstance(p, y.Quiescent | y.NoDeadlock) for p in self._system.properties):
-            return True
-        writing = (a for a in self._actions if self._data.name in a.changes)
-        return all(self._shows(a) for a in writing if self._changes_dead(a, dead))
-
-    def _shows(self, action: Told) -> bool:
-        """Does the action surely change another variable? It takes a message, or moves the control."""
-        assigned = [st for st in s.walk(action.body) if isinstance(st, s.Assign)]
-        names = [st.place.base.name for st in assigned]
-        once = [st for st in assigned if st in action.body and names.count(st.place.base.name) == 1]
-        others = (st for st in once if st.place.base.name != self._data.name)
-        return not action.jumps and any(self._moves_on(action, st) for st in others)
-
-    def _moves_on(self, action: Told, st: s.Assign) -> bool:
-        if st.place.base.name == self._control.variable.name:
-            before = self._before(action, self._control.node(_keys(st.place)))
-            return not self._control.after(st) & before
-        match st.value:
-            case x.Apply(Op.BAG_REMOVE, (bag, _)):
-                return bag == st.place.value
-            case _:
-                return False
+            return False
+        return any(
+            original.origin.kind.is_own
+            and any(p.is_written and p.start == p.end for p in paths)
+            and not _changes_other(action, self._data)
+            for original, action, paths in zip(
+                self._system.actions, self._actions, ends, strict=True
+            )
+        )
 
     def _reset(self, dead: Points) -> s.Statement:
         """Sets the variable to its default where it is dead."""
@@ -306,14 +195,32 @@ class _Pair:
         return s.For(node.name, role, x.whole(role), (body,))
 
 
-def _keys(place: s.Place) -> Keys:
-    return tuple(step.key if isinstance(step, s.Key) else None for step in place.path)
+def _changes_other(action: Told, data: y.Variable) -> bool:
+    """Does the action surely change another variable? It takes a message, or falsifies its guard."""
+    names = [st.place.base.name for st in s.walk(action.body) if isinstance(st, s.Assign)]
+
+    def changes(place: x.Expr, value: x.Expr) -> bool:
+        match value:
+            case x.Apply(Op.BAG_REMOVE, (bag, _)):
+                return bag == place
+            case x.Lit() if len(list(reads(place))) == 1:
+                return any(substitute_value(c, place, value) == x.FALSE for c in action.asked)
+        return False
+
+    return any(
+        changes(st.place.value, st.value)
+        for st in _list_unavoidable(action.body)
+        if isinstance(st, s.Assign) and names.count(st.place.base.name) == 1
+        if st.place.base.name != data.name
+    )
 
 
-def _blocks(block: s.Block) -> Iterator[s.Block]:
-    yield block
-    for statement in s.walk(block):
-        yield from s.blocks_of(statement)
+def _list_unavoidable(block: s.Block) -> Iterator[s.Statement]:
+    """The statements before the first jump."""
+    for st in block:
+        yield from _list_unavoidable(st.body) if isinstance(st, s.Scoped) else (st,)
+        if any(isinstance(inner, s.Leave) for inner in s.walk((st,))):
+            return
 
 
 _END = "end"
