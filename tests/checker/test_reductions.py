@@ -297,3 +297,10 @@ def test_an_analysis_before_the_search_has_a_limit(monkeypatch) -> None:
     report = check(job, Options(reductions=Reductions(after=0, sorting=0.0)))
     assert report.statistics.complete
     assert any("reached its budget" in attempt.prepared for attempt in report.attempts)
+
+
+def test_each_cause_of_asymmetry_is_explained_once(spec: Write) -> None:
+    text = "spec s\nsymbols S[2]\nvar x: S in S\naction a { x := S.1 }\naction b { x := S.1 }\n"
+    output = dsmc("check", str(spec(text)), "--explain-reductions")
+    (line,) = (line for line in output.splitlines() if "is not symmetric" in line)
+    assert line.endswith(":4, 5)")

@@ -58,6 +58,12 @@ KEPT = {
         fun idlest(): S = choose k in S: forall o in S: load[k] <= load[o]
         action add when exists k in S: load[k] < 2 { let k = idlest(); load[k] += 1 }
         invariant i { forall k, o in S: load[k] <= load[o] + 1 }""",
+    "queue": """symbols S[3]; message M(k: S); network fifo
+        role A { var due: set<S>; var sent: bool
+          action add(k in S) when not sent { due += k }
+          action flush when not sent { sent := true; for k in due { send M(k) to B } } }
+        role B { var got: set<S>; on M(k) { got += k } }
+        invariant i { forall k in B.1.got: k in A.1.due }""",
     "crash": SENDS.format("on start") + "quiescent q { forall p, r in S: p.got == r.got }",
     "process": SENDS.format("process") + "eventually e { forall p in S: p.got or not C.1.up }",
     "lasso": SENDS.format("process") + "eventually e { forall p, r in S: p.got and r.got }",
@@ -82,6 +88,13 @@ ORDERED = {
     "choose": """symbols S[3]; var seen: set<S>
         action a { seen += choose k in S: true }
         invariant i { seen.len <= 1 }""",
+    "atomic loop": """symbols S[2]; var last: option<S>; var seen: set<S>
+        action a { for k in S { last := some(k) }; seen += last? }
+        invariant i { seen.len <= 1 }""",
+    "long loop": """symbols S[2]; var all: set<(S, bool)>; var last: option<S>
+        action add(k in S, v in bool) { all += (k, v) }
+        action scan { for e in all { last := some(e.0) } }
+        invariant i { last == none or all != {} }""",
     "guard": FIRST + "action a when exists k in S: m[k]? { done := true }\nquiescent q { done }",
     "invariant": FIRST + "invariant i { exists k in S: m[k]? }",
     "goal": FIRST + "reachable r { exists k in S: m[k]? }",
@@ -101,6 +114,24 @@ def test_choose_keeps_its_order_where_more_steps_could_hide_a_violation(spec):
         action a { seen += choose k in S: true }
         quiescent q { seen == S }"""
     assert words(compare(spec(text))) == {"q": "violated"}
+
+
+def test_an_atomic_loop_keeps_its_order_where_another_could_hide_a_quiescent_state(spec):
+    text = """symbols S[2]; var last: option<S>
+        fair action a { for k in S { last := some(k) } }
+        quiescent q { last == none }"""
+    assert words(compare(spec(text))) == {"q": "violated"}
+
+
+def test_postponed_crashes_keep_symmetry_if_two_roles_receive_one_kind_of_message(spec):
+    text = """message M
+        role S[2] { var got: bool; on M { got := true } }
+        role C { on start { broadcast M to S; send M to self }; on M { skip } }
+        faults { crash S at most 1 }
+        quiescent q { forall p in S: p.got or not p.up }"""
+    applied = compare(spec(text)).statistics.reductions
+    assert "crashes of S postponed" in applied
+    assert "symmetry of S" in applied
 
 
 def test_a_run_is_renamed_until_it_respects_the_order(spec):
@@ -180,6 +211,6 @@ def test_random_specs(spec, seed):
     compare(spec(draw(seed)))
 
 
-@pytest.mark.parametrize("name", ["partial map", "crash", "process"])
+@pytest.mark.parametrize("name", ["partial map", "crash", "process", "queue"])
 def test_permutations_are_automorphisms(name):
-    assert assert_symmetric(relax_order(system_of(KEPT[name])), 1_000) == 1
+    assert assert_symmetric(relax_order(system_of(KEPT[name]), choices=True), 1_000) == 1

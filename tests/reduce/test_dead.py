@@ -133,6 +133,13 @@ DEAD = (
     # it is changed by what it was, and by nothing else
     "var x: set<0..2> = {}\naction more(n in 0..2) { x += n }\n"
     "action go when p == a and 1 in x { p := b }",
+    # read after it was overwritten in the same step
+    "var x: 0..2 = 0\nvar z: 0..2 = 0\ninvariant i { z < 3 }\n"
+    "action go(n in 0..2) when p == a { x := n; z := x; p := b }\n"
+    "action use when p == b and x == 1 { p := a }",
+    # a later conjunct protects a read that cannot fail
+    "var x: 0..2 = 0\naction go(n in 0..2) when p == a { x := n; p := b }\n"
+    "action use { if x == 1 and p == b { p := c } }",
 )
 
 
@@ -156,6 +163,14 @@ ALIVE = (
     "quiescent q { p == c }",
     # what is added to it may be too much
     "var x: 0..2 = 0\naction go when p == a and x == 1 { p := b }\naction more { x += 1 }",
+    # a return, or a loop without iterations, skips the assignment
+    "var x: 0..2 = 1\naction go(n in 0..2) when p == a { p := b; if n == 0 { return }; x := n }\n"
+    "action use when p == b and x == 1 { p := a }",
+    "var x: 0..2 = 1\naction go(n in 0..2) when p == a { p := b; for i in 1..n { x := i } }\n"
+    "action use when p == b and x == 1 { p := a }",
+    # the read may fail before the control is tested
+    "var x: 0..2 = 1\naction go(n in 1..2) when p == a { x := n; p := b }\n"
+    "action use { if 2 div x == 1 and p == b { p := a } }",
     # what is copied is read later
     "var x: 0..2 = 0\nvar z: 0..2 = 0\naction go(n in 0..2) when p == a { x := n; p := b }\n"
     "action copy when p == b { z := x }\ninvariant i { z < 3 }",
@@ -188,6 +203,40 @@ def test_of_each_node() -> None:
     """By the control of the node itself; not if others look at it."""
     assert ("N.x", "N.at") in found(NODES)
     assert found(TABLE) == ()
+
+
+def test_overwriting_the_entry_of_another_node_keeps_a_value_alive() -> None:
+    text = TABLE.replace("== b and x[m] == 1 { at[n] := c }", "!= a and x[n] == 1 { at[n] := a }")
+    text = text.replace("symbols N[2]", "role N[2] {}")
+    assert found(text) == (("x", "at"),)
+    assert found(text.replace("v in 0..1", "m in N, v in 0..1").replace("x[n] :=", "x[m] :=")) == ()
+
+
+INTERRUPTED = """
+role N[{}] {{
+  {} at: P = a
+  {} x: 0..2 = 0
+  stable saved: bool = false
+  action put(n in 1..2) when at == a {{ saved := true; at := b; saved := false; x := n }}
+  timeout use when at == b and x == 1 {{ at := a }}
+}}
+faults {{ restart N at most 1 }}
+{}
+"""
+
+
+@pytest.mark.parametrize(
+    ("size", "control", "data", "prop", "is_dead"),
+    [
+        (1, "var", "var", "", True),
+        (2, "var", "var", "quiescent q { forall n in N: n.at != c }", True),
+        (1, "stable", "var", "", True),
+        (1, "var", "stable", "", True),
+        (1, "stable", "stable", "", False),  # the node can restart in `b` with the old value
+    ],
+)
+def test_interrupted_steps(size: int, control: str, data: str, prop: str, is_dead: bool) -> None:
+    assert (("N.x", "N.at") in found(INTERRUPTED.format(size, control, data, prop))) == is_dead
 
 
 # ---------------------------------------------------------------- nobody notices

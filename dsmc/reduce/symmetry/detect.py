@@ -32,6 +32,7 @@ from dsmc.reduce.symmetry.any_order import allow_any_order
 from dsmc.reduce.symmetry.choices import PRESERVED, pick_choices
 from dsmc.reduce.symmetry.commute import clash
 from dsmc.reduce.symmetry.local_names import is_optional_local, make_locals_optional
+from dsmc.reduce.symmetry.loops import pick_orders
 from dsmc.reduce.symmetry.observed import find_events, find_observed
 from dsmc.reduce.symmetry.permute import Named, Pinned, Symmetric, is_fixed, names_in
 
@@ -84,7 +85,8 @@ def restore_symmetry(system: y.System) -> y.System:
 def relax_order(system: y.System, *, choices: bool = False) -> y.System | None:
     """The over-approximation that ignores the order of iterations, if it has more symmetry.
 
-    With `choices` it also ignores the order of `choose`, and preserves only `choices.PRESERVED`.
+    With `choices` it also ignores the order of `choose` and of atomic loops, and preserves only
+    `choices.PRESERVED`.
     """
     before = symmetry(system)
     if not before.reasons:
@@ -95,7 +97,9 @@ def relax_order(system: y.System, *, choices: bool = False) -> y.System | None:
 
 
 def _relax(system: y.System, types: set[Named], choices: bool) -> y.System:
-    return allow_any_order(pick_choices(system, types) if choices else system, types)
+    if not choices:
+        return allow_any_order(system, types)
+    return pick_orders(allow_any_order(pick_choices(system, types), types), types)
 
 
 def _relaxed_symmetry(system: y.System, choices: bool) -> Symmetry:
@@ -144,6 +148,7 @@ class _Asked:
         self.reasons: list[Reason] = []
         self.pinned = dict.fromkeys(self.candidates, 0)
         self._around = NOWHERE  # the nearest place for what the tool made
+        self._is_generated = False  # in `expanded`, whose quantifiers are no part of the spec
 
     def _list_candidates(self, types: Iterable[Named]) -> list[Named]:
         """Sorted, so that the order of the reasons is the same in every process."""
@@ -166,11 +171,12 @@ class _Asked:
         for action in self._system.actions:
             self._action(action)
         self._expr(self._system.within)
-        self._expr(self._system.expanded)
         for prop in self._system.properties:
             self._property(prop)
         for observer in self._system.observers:
             self._observer(observer)
+        self._around, self._is_generated = NOWHERE, True
+        self._expr(self._system.expanded)
 
     def _observer(self, observer: Observer) -> None:
         """An observer is symmetric unless its object singles a value out."""
@@ -352,7 +358,7 @@ class _Asked:
         inner = rest if others else e.body
         known = facts | facts_of(first.where, True)
         where = total(first.where, self._functions, facts)
-        return where and total(inner, self._functions, known)
+        return self._is_generated or (where and total(inner, self._functions, known))
 
 
 def _forbids_dirty_reads(observer: Observer) -> bool:

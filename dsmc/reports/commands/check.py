@@ -330,9 +330,11 @@ def reductions_text(report: Report) -> str:
     """Why reductions were declined, and every attempt with its cost."""
     deciding = (e for e in report.attempts if not e.variant.startswith(_OTHER_PROGRAMS))
     declined = dict.fromkeys(one for entry in deciding for one in entry.declined)
-    lines = [f"{r.sentence}{_at(r.span)}" for r in explain_asymmetry(report.system)]
-    lines += [_describe_declined(one) for one in declined if one.switch == "symmetry"]
-    lines = list(dict.fromkeys(lines)) or ["nothing in the spec breaks symmetry"]
+    causes = [
+        (r.sentence, r.span.source.name, r.span.line) for r in explain_asymmetry(report.system)
+    ]
+    causes += [(one.reason, one.file, one.line) for one in declined if one.switch == "symmetry"]
+    lines = _group_causes(causes) or ["nothing in the spec breaks symmetry"]
     lines += [
         f"declined {SWITCHES[one.switch].title}: {_describe_declined(one)}"
         for one in declined
@@ -342,6 +344,17 @@ def reductions_text(report: Report) -> str:
         head = ("attempt", "engine", "states", "seconds", "outcome")
         lines += ["", *table(list(map(_attempt, report.attempts)), head).splitlines()]
     return "".join(f"  {line}".rstrip() + "\n" for line in lines)
+
+
+def _group_causes(causes: list[tuple[str, str, int]]) -> list[str]:
+    """One line for each reason and file, with all its line numbers."""
+    places: dict[tuple[str, str], set[int]] = {}
+    for reason, file, line in causes:
+        places.setdefault((reason, file), set()).add(line)
+    return [
+        f"{reason} ({file}:{', '.join(map(str, sorted(lines)))})" if file else reason
+        for (reason, file), lines in places.items()
+    ]
 
 
 def _describe_declined(one: Declined) -> str:

@@ -23,6 +23,7 @@ from tests.support.generator.shapes import (
     quorums,
     records,
     replication,
+    steps,
     tallies,
     throws,
     timing,
@@ -110,6 +111,13 @@ SHAPES = {
     "gossip": Shape(calls.write_gossip, 1),
     "lock": Shape(memory.write_lock, 5, mixes=(("temporal",), ("temporal",), ("safety",))),
     "stages": Shape(memory.write_stages, 6),
+    "interruptions": Shape(
+        steps.write_interruptions, 5, ("restart", "restart", "restart", "crash", "outage")
+    ),
+    "ordered loops": Shape(
+        steps.write_ordered_loops, 3, ("crash",), (*_SAFETY * 3, ("rest",)), additions=0.4
+    ),
+    "shared replies": Shape(steps.write_shared_replies, 1, mixes=(("rest",),), additions=0.3),
     "threads": Shape(memory.write_threads, 7),
     "choosers": Shape(
         memory.write_choosers, 4, mixes=(*_SAFETY, ("rest",), ("control",)), grafts=(add_helper,)
