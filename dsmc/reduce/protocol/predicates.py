@@ -33,8 +33,8 @@ _COMPARISONS = (Op.EQ, Op.NE, Op.LT, Op.LE, Op.GT, Op.GE)
 
 
 def choose_features(network: Network, prover: Prover, route: Route, inert: x.Expr) -> list[Feature]:
-    """The tests that decide `inert`, the same tests on durable copies of their variables, and then the
-    guards of the steps that can change their outcome.
+    """The tests that decide `inert`, each followed by the same test on durable copies of its variables,
+    and then the guards of the steps that can change their outcome.
     """
     tests = _deciding_tests(prover, inert, x.TRUE)
     if isinstance(tests, bool):
@@ -47,10 +47,12 @@ def choose_features(network: Network, prover: Prover, route: Route, inert: x.Exp
             simple = not any(isinstance(part, x.Fold) for part in x.walk(test))
             if known and simple and len(features) < _FEW_FEATURES:
                 features[_feature(test)] = None
-    copied = (
-        rewrite(test, {lost: copy}) for test in tests for lost, copy in _list_copies(network, test)
+    with_copies = (
+        rewrite(test, copy)
+        for test in tests
+        for copy in ({}, *({lost: kept} for lost, kept in _list_copies(network, test)))
     )
-    ordered = dict.fromkeys((*map(_feature, tests), *map(_feature, copied), *features))
+    ordered = dict.fromkeys((*map(_feature, with_copies), *features))
     guarded = (tuple(conj(*_preconditions(p), p) for p in feature) for feature in ordered)
     return [feature for feature in guarded if all(map(prover.proves_defined, feature))]
 
