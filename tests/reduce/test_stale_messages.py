@@ -1,11 +1,12 @@
-"""Stale requests that are dead although they are refused, or although their receiver can restart."""
+"""Stale messages that are dead although they are refused, or their receiver can restart or ignores them."""
 
 from collections import Counter
 
 import pytest
 
+from dsmc.backends.python.machine import PythonMachine
 from tests.support.common import is_evening, system_of
-from tests.support.rewritten import compare, compare_shape
+from tests.support.rewritten import PROTOCOL, compare, compare_shape, reduce_whole
 
 
 def refusals(handler, rest=""):
@@ -106,9 +107,82 @@ def test_durable_copies(text, discards):
     assert not counts["inexact"]
 
 
+def numbered(late="skip", loop="for i in 1..2", arm="if id == i", rest=""):
+    return f"""spec numbered
+message Ask(id: 1..2)
+message Answer(id: 1..2)
+role Server[2] {{ on Ask(id) {{ reply Answer(id) }} }}
+role Client {{
+  stable shown: 0..2 = 0
+  process {{
+    var seen: 0..2 = 0
+    {loop} {{
+      var is_done = false
+      broadcast Ask(i) to Server
+      while not is_done {{ receive {{ Answer(id) {{ {arm} {{ is_done := true }} else {{ {late} }} }} }} }}
+    }}
+    shown := max(shown, seen)
+  }}
+}}
+invariant unseen {{ Client.1.shown != 1 }}
+quiescent never {{ false }}
+{rest}
+"""
+
+
+def is_first_answer_discarded(part):
+    """Is no answer to the first request ever in flight together with the second request?"""
+    machine = PythonMachine(part.system)
+    channels = {part.system.variable(name).subject: name for name in part.system.channels}
+    states = machine.initial()[0]
+    for state in states:
+        values = machine.decode(state)
+        answers, requests = ({m[-1] for m in values[channels[kind]]} for kind in ("Answer", "Ask"))
+        if 1 in answers and 2 in requests:
+            return False
+        states += {step.target for step in machine.steps_from(state)} - {None, *states}
+    return True
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("text", "is_discarded"),
+    [
+        pytest.param(numbered(), True, id="ignored"),
+        pytest.param(numbered(rest="faults { crash Client at most 1 }"), True, id="may crash"),
+        pytest.param(numbered("seen := id"), False, id="read later"),
+        pytest.param(numbered("shown := 1; shown := 0"), False, id="observed"),
+        pytest.param(numbered("assert id > i"), False, id="assertion"),
+        pytest.param(numbered("var n: 2..2 = id + i - 2"), False, id="range error"),
+        pytest.param(numbered("await shown == 2"), False, id="blocks"),
+        pytest.param(numbered("stop"), False, id="stops"),
+        pytest.param(numbered(arm="if id <= i"), False, id="accepted"),
+        pytest.param(numbered(loop="for i in [1, 2, 1]"), False, id="number reused"),
+        pytest.param(
+            numbered(rest="faults { restart Client at most 1 }"), False, id="starts again"
+        ),
+    ],
+)
+def test_stale_answers(text, is_discarded):
+    system = system_of(text)
+    part = reduce_whole(system, PROTOCOL)
+    counts = compare(system, part=part)
+    assert counts["unreplayed"] == counts["spurious"] == 0
+    assert is_first_answer_discarded(part) == is_discarded
+
+
+def test_replay_takes_a_stale_answer_from_its_queue():
+    counts = compare(system_of(numbered(rest="network fifo")))
+    assert all(counts[key] for key in ("detours", "smaller", "replayed"))
+    assert counts["unreplayed"] == counts["spurious"] == 0
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize("batch", range(500 if is_evening() else 1))
-@pytest.mark.parametrize(("shape", "applied"), [("nacks", "rejections"), ("saved rounds", "dead")])
+@pytest.mark.parametrize(
+    ("shape", "applied"),
+    [("nacks", "rejections"), ("saved rounds", "dead"), ("numbered", "detours")],
+)
 def test_random_protocols(shape, applied, batch):
     counts = sum((compare_shape(10 * batch + n, shape) for n in range(10)), Counter())
     assert batch or counts[applied]

@@ -75,6 +75,10 @@ def compare(system, reductions=PROTOCOL, limit=6_000, part=None):
     notified = (a for a in system.actions if a.name in dict(rewriting.notifications))
     ahead = {name for action in notified for name in assigned(action.body)}
     ahead |= {*rewriting.tallies}  # these lag behind instead
+    # The locals that hold an ignored message are dead.
+    ahead |= {
+        name for a in system.actions if a.name in rewriting.detours for name in assigned(a.body)
+    } - {*read}
     always, at_rest = ([name for name in some if name not in ahead] for some in (always, at_rest))
     names = {y.Invariant: always, y.Quiescent: at_rest, y.NoDeadlock: at_rest}
     expected, size = observations(full, names, limit)
@@ -83,6 +87,7 @@ def compare(system, reductions=PROTOCOL, limit=6_000, part=None):
     counts = Counter(
         compared=1,
         dead=bool(rewriting.dead),
+        detours=bool(rewriting.detours),
         quorums=bool(rewriting.quorums),
         rejections=bool(rewriting.rejections),
         tallies=bool(rewriting.tallies),

@@ -25,9 +25,11 @@ from dsmc.reduce.protocol.inert import inert_condition
 from dsmc.reduce.protocol.network import Envelope, Network, Route, Step, blocks
 from dsmc.reduce.protocol.predicates import choose_features, express
 from dsmc.reduce.protocol.quorums import Quorum, list_inert_conditions
+from dsmc.reduce.protocol.stale import guess_stale
 
 if TYPE_CHECKING:
     from dsmc.reduce.protocol.decisions import Decisions
+    from dsmc.reduce.protocol.detours import Detours
     from dsmc.reduce.protocol.tallies import Tally
     from dsmc.reduce.rounds.order import Order
     from dsmc.smt.abstraction import Prover
@@ -44,6 +46,7 @@ def find_dead(
     order: Order | None = None,
     *,
     decisions: Decisions | None = None,
+    detours: Sequence[Detours] = (),
 ) -> dict[Route, x.Expr]:
     """When a message is dead, for each route where it can be.
 
@@ -51,6 +54,7 @@ def find_dead(
     Nor is being recorded in one of the `tallies` that no step reads.
     Messages that are `unstored` count as dead. A delivery that the `order` of rounds disables is inert.
     With `decisions`, a condition needs to be stable only under the messages that can be in flight.
+    A message is also dead once its process would receive it only on `detours`.
     """
     conditions: dict[Route, x.Expr] = {}
     special = (
@@ -71,16 +75,30 @@ def find_dead(
         inert = any_of((unread[step], inert)) if step in unread else inert
         return any_of((order.blocks(step), inert)) if order and step not in special else inert
 
+    def find_stale(own_detours: Detours, route: Route, passes: x.Expr) -> x.Expr:
+        steps = network.deliveries(route)
+        ignored = {st: own_detours.ignored[st] for st in steps if st in own_detours.ignored}
+        if not ignored or ignored.keys() & special:
+            return x.FALSE
+        goal = conj(*(ignored.get(step) or is_inert(step) for step in steps), passes)
+        stale = guess_stale(own_detours.process, goal)
+        is_inert_now = stale != x.FALSE and prover.proves(implies(stale, goal))
+        is_dead = is_inert_now and prover.proves_stable(stale, blocks(network.writers(stale)))
+        return stale if is_dead and not network.reads(stale) & collections else x.FALSE
+
     def solve(route: Route) -> None:
         if route in conditions:
             return
         conditions[route] = x.FALSE  # a reply that leads back here counts as an effect
-        goal = conj(*map(is_inert, network.deliveries(route)))
-        if route.is_fifo and network.checks_rest:  # otherwise unblocking only adds runs
-            goal = conj(goal, _does_not_block(network, route))
+        may_block = route.is_fifo and network.checks_rest  # otherwise unblocking only adds runs
+        passes = _does_not_block(network, route) if may_block else x.TRUE
+        goal = conj(*map(is_inert, network.deliveries(route)), passes)
         found = strengthen_until_stable(stepping, prover, route, goal, collections)
         if decisions:
             found = _extend_by_decisions(decisions, prover, route, goal, collections, found)
+        stale = any_of(find_stale(one, route, passes) for one in detours)
+        if stale != x.FALSE and not prover.proves(implies(stale, found)):
+            found = stale if prover.proves(implies(found, stale)) else any_of((stale, found))
         found = any_of((unstored.get(route, x.FALSE), found))
         prefix = f"dead{network.routes.index(route)}"
         conditions[route] = x.renamed(found, {n: own(f"{prefix}.{n}") for n in x.bound_in(found)})

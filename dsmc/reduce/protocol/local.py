@@ -15,7 +15,7 @@ from dsmc.ir import stmt as s
 from dsmc.ir import system as y
 from dsmc.ir import types as t
 from dsmc.ir.access import Keys, of_property, reads
-from dsmc.ir.build import conj, me
+from dsmc.ir.build import conj, me, read
 from dsmc.ir.names import FROM
 from dsmc.ir.ops import Op
 from dsmc.ir.simplify import simplify
@@ -51,9 +51,11 @@ class Process:
     ) -> None:
         assert counter.owner is not None
         self.network, self.role, self._counter = network, counter.owner, counter
-        self._node, self._operations = simplify(me(self.role)), operations or Operations()
+        self.node, self._operations = simplify(me(self.role)), operations or Operations()
+        #: The control point of the acting node, if it has one thread.
+        self.position = read(counter, self.node)
         #: The node, and the thread if there are several.
-        self._keys: Keys = (self._node,)
+        self._keys: Keys = (self.node,)
         self.points: dict[int, list[Step]] = {}
         others: list[Step] = []
         for step in network.steps:
@@ -66,7 +68,7 @@ class Process:
         self.entries = {*self.list_targets(network.system.init)}
         self.entries.update(*(self.list_targets(step.body) for step in others))
 
-        calls = Calls(network, self.points, self._list_successors)
+        calls = Calls(network, self.points, self.list_successors)
         is_caller = not (self._crashes or self._keys[1:])
         left = {
             point: steps
@@ -74,11 +76,7 @@ class Process:
             if all(step.action.name not in taken and self._moves_left(step) for step in steps)
         }
         #: The control points at which the only possible step is a left mover.
-        self.local = {
-            point: steps
-            for point, steps in left.items()
-            if is_exclusive(steps) and all(step.action.origin.kind is y.Kind.STEP for step in steps)
-        }
+        self.local = {point: steps for point, steps in left.items() if is_forced(steps)}
         #: The left movers that may run as soon as their message is sent.
         self.receipts = [
             step
@@ -110,7 +108,7 @@ class Process:
         if me(self.role) in step.locals and self._counter.name in step.writes:
             threads = tuple(x.Local(param.name, param.type) for param in step.params)
             for keys, point in filter(None, map(self._match_point, x.conjuncts(step.guard))):
-                if keys == (self._node, *threads[: len(keys) - 1]):
+                if keys == (self.node, *threads[: len(keys) - 1]):
                     self._keys = keys
                     return point
         return None
@@ -132,7 +130,7 @@ class Process:
                     return found.keys, point
         return None
 
-    def _list_successors(self, point: int, step: Step) -> Iterator[int]:
+    def list_successors(self, point: int, step: Step) -> Iterator[int]:
         """The control points at which a step may leave the process."""
         moves = [st for st in s.walk(step.body) if self._counter.name in s.assigned((st,))]
         if any(isinstance(st, s.Assign) and not isinstance(st.value, x.Lit) for st in moves):
@@ -153,7 +151,7 @@ class Process:
             self._keys[1:]
             or any(st.action.origin.role == self.role.name for st in others)
             or any(self._list_queuing(step.body) for step in others)
-            or any(self._list_queuing(step.body) - {self._node} for step in own_steps)
+            or any(self._list_queuing(step.body) - {self.node} for step in own_steps)
         )
         visible = (p for p in system.properties if not isinstance(p, y.AT_REST))
         foreign = [system.within, *(e for prop in visible for e in of_property(prop))]
@@ -211,9 +209,18 @@ class Process:
         lasting = (v.storage not in LOST or v.owner != self.role for v in variables)
         return not (
             shared.difference(ignored)
-            or self._watched & {point, *self._list_successors(point, step)}
+            or self._watched & {point, *self.list_successors(point, step)}
             or (self._crashes and (any(lasting) or shared))
         )
+
+    def is_hidden(self, step: Step) -> bool:
+        """Is the step private, apart from receiving a message?"""
+        is_seen = step.writes & self.network.reads(self.network.system.expanded)
+        return not is_seen and self._is_private(step, step.body, ())
+
+    def is_whole(self, place: s.Place) -> bool:
+        """Is it the acting node's whole value of a variable?"""
+        return place.path == (s.Key(self.node),)
 
     def _has_params(self, step: Step) -> bool:
         return any(x.Local(param.name, param.type) not in self._keys for param in step.params)
@@ -248,7 +255,7 @@ class Process:
         result: s.Block = ()
         for st in map(without_drop, block):  # a later crash drops the message just the same
             sent = network.sent_by(st)
-            owns_queue = self._is_alone and self._list_queuing((st,)) == {self._node}
+            owns_queue = self._is_alone and self._list_queuing((st,)) == {self.node}
             is_unordered = sent and (sent.case is None or owns_queue or is_request)
             if sent and sent.channel.name in channels and is_unordered:
                 result += tuple(s.Let("", e) for e in (sent.sender, sent.receiver, *sent.fields))
@@ -290,7 +297,7 @@ class Process:
             route is not None
             and is_only
             and self._moves_right(step, self._without_sends(step.body, is_request=True))
-            and all(calls.waits_for(target, route) for target in self._list_successors(point, step))
+            and all(calls.waits_for(target, route) for target in self.list_successors(point, step))
         )
         return route if is_call else None
 
@@ -318,6 +325,11 @@ def _may_be_empty(statement: s.Statement) -> bool:
             is_filled = domain == x.whole(of) or (isinstance(domain, x.Lit) and domain.value)
             return where != x.TRUE or not is_filled
     return statement == s.Choose(())
+
+
+def is_forced(steps: Sequence[Step]) -> bool:
+    """Are these plain steps, of which at most one is enabled?"""
+    return is_exclusive(steps) and all(step.action.origin.kind is y.Kind.STEP for step in steps)
 
 
 def is_exclusive(steps: Sequence[Step]) -> bool:

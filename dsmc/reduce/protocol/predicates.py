@@ -29,7 +29,7 @@ Feature: TypeAlias = tuple[x.Expr, ...]
 _FEW_FEATURES = 5
 #: No step can restore a value from these after a crash.
 _NO_COPIES = (*y.LOST, y.Storage.GHOST)
-_COMPARISONS = (Op.EQ, Op.NE, Op.LT, Op.LE, Op.GT, Op.GE)
+COMPARISONS = (Op.EQ, Op.NE, Op.LT, Op.LE, Op.GT, Op.GE)
 
 
 def choose_features(network: Network, prover: Prover, route: Route, inert: x.Expr) -> list[Feature]:
@@ -41,19 +41,21 @@ def choose_features(network: Network, prover: Prover, route: Route, inert: x.Exp
         return []
     features = dict.fromkeys(map(_feature, tests))
     receiver = x.Local(SELF, route.receiver)
-    for step in sorted(network.writers(*tests), key=lambda step: step.action.origin.kind.is_own):
+    open_tests = (test for test in tests if not isinstance(test, x.Let))  # see `guess_stale`
+    for step in sorted(
+        network.writers(*open_tests), key=lambda step: step.action.origin.kind.is_own
+    ):
         for test in x.conjuncts(step.guard):
             known = unbound(test) <= ({SELF} if receiver in step.locals else set())
             simple = not any(isinstance(part, x.Fold) for part in x.walk(test))
             if known and simple and len(features) < _FEW_FEATURES:
                 features[_feature(test)] = None
-    with_copies = (
-        rewrite(test, copy)
-        for test in tests
-        for copy in ({}, *({lost: kept} for lost, kept in _list_copies(network, test)))
-    )
+    with_copies: list[x.Expr] = []
+    for test in tests:
+        copies = _list_copies(network, test)
+        with_copies += (test, *(rewrite(test, {lost: copy}) for lost, copy in copies))
     ordered = dict.fromkeys((*map(_feature, with_copies), *features))
-    guarded = (tuple(conj(*_preconditions(p), p) for p in feature) for feature in ordered)
+    guarded = (tuple(conj(*list_preconditions(p), p) for p in feature) for feature in ordered)
     return [feature for feature in guarded if all(map(prover.proves_defined, feature))]
 
 
@@ -143,7 +145,7 @@ def _feature(test: x.Expr) -> Feature:
     match test:
         case x.Apply(Op.NOT, (inner,)):
             return _feature(inner)
-        case x.Apply(op, operands) if op in _COMPARISONS:
+        case x.Apply(op, operands) if op in COMPARISONS:
             left, right = sorted(operands, key=lambda e: (isinstance(e, x.Lit), repr(e)))
             of = left.type
             if isinstance(of, t.Int):
@@ -160,10 +162,10 @@ def _feature(test: x.Expr) -> Feature:
     return (test,)
 
 
-def _preconditions(e: x.Expr) -> Iterator[x.Expr]:
+def list_preconditions(e: x.Expr) -> Iterator[x.Expr]:
     """The tests that make the options that an expression unwraps safe to unwrap."""
     if not isinstance(e, x.Fold | x.Let):
         for child in x.children(e)[: 1 if isinstance(e, x.Cond) else None]:
-            yield from _preconditions(child)
+            yield from list_preconditions(child)
     if isinstance(e, x.Field) and isinstance(e.of.type, t.Option):
         yield x.IsCase(e.of, e.case)

@@ -38,10 +38,12 @@ class Rewriting(Frozen):
     blanked: tuple[str, ...] = ()
     #: The kinds of message that are assumed to agree with a variable of their sender while in flight.
     decisions: tuple[str, ...] = ()
-    #: The variables that movers write, which may be ahead or behind.
+    #: The variables that movers and detours write, which may be ahead or behind.
     shifted: frozenset[str] = frozenset()
     #: The variables that follow histories in which operations start later or end earlier.
     reordered: frozenset[str] = frozenset()
+    #: The actions by which a process may receive and ignore a dead message.
+    detours: frozenset[str] = frozenset()
 
     def keeps_length(self, prop: y.Property) -> bool:
         """Is a shortest reduced run that decides the property a shortest run of the source?"""

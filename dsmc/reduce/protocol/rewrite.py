@@ -15,6 +15,7 @@ from dsmc.reduce.dead import Forgotten, followed_by, forgetful
 from dsmc.reduce.declined import decline
 from dsmc.reduce.protocol.dead import discard_dead, find_dead
 from dsmc.reduce.protocol.decisions import Decisions
+from dsmc.reduce.protocol.detours import find_detours
 from dsmc.reduce.protocol.fusion import Fusion
 from dsmc.reduce.protocol.local import Process, find_processes
 from dsmc.reduce.protocol.network import Network, Route
@@ -85,6 +86,7 @@ class Rewriter:
         self.decisions = Decisions(self._network, self._prover)
         steps = find_notifications(self._network, self._prover) if local_steps else ()
         self._notifications = [step for step in steps if step.route not in self._unstored]
+        self._detours = list(find_detours(self._network)) if dead_messages else []
         self._tallies: list[Tally] = []
         self._blanks: list[Blank] = []
         #: None unless steps are sorted by round.
@@ -151,6 +153,7 @@ class Rewriter:
                     self._unstored,
                     self._tallies,
                     decisions=self.decisions,
+                    detours=self._detours,
                 )
             sound = [
                 quorum
@@ -262,7 +265,9 @@ class Rewriter:
         self._unfused = replace(self.system, actions=tuple(unfused))
         self.emptied = [quorum.variable.name for quorum in whole]
         routes = (step.route for quorum in whole for step in quorum.steps)
-        shifted = s.assigned(tuple(st for a in source.actions if a.name in moved for st in a.body))
+        detours = frozenset(step.action.name for one in self._detours for step in one.steps)
+        passed = moved | detours
+        shifted = s.assigned(tuple(st for a in source.actions if a.name in passed for st in a.body))
         histories = self._operations.variables
         self.rewriting = Rewriting(
             source,
@@ -271,6 +276,7 @@ class Rewriter:
             rejections=tuple(sorted({r.route.kind for r in self._rejections})),
             merges_local_steps=bool(moved),
             shifted=shifted,
+            detours=detours,
             reordered=histories if shifted & histories else frozenset(),
             shortens_queues=bool(queued) or any(route.is_fifo for route in self.dead),
             collections=frozenset(

@@ -2,7 +2,7 @@
 
 Each reduced step names the messages that it sent and received. A depth-first search looks for steps of the
 source with the same events that lead to the same values. It may also deliver a dead message that blocks a
-queue, and collect a message for a later quorum early.
+queue, let a process ignore it, and collect a message for a later quorum early.
 """
 
 from __future__ import annotations
@@ -165,6 +165,9 @@ class Expansion:
             is_open = left and (not begun or left[0].action.name in self._combined)
             if is_open and (rest := self._account(step, left[0], missing[0])) is not None:
                 yield 2, _Position(step.target, (rest, *missing[1:]), True)
+            is_detour = step.action.name in self._rewriting.detours
+            if is_detour and not (left and _events(step) and not self._unblocks(step, missing[0])):
+                yield 3, _Position(step.target, missing, begun)
             if self._values(self._source, step.target) != self._values(self._source, state):
                 continue
             collects = any(event.text == "collected" for event in step.events)

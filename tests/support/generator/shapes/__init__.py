@@ -95,6 +95,7 @@ SHAPES = {
     "calls": Shape(calls.write_calls, 3),
     "crashing calls": Shape(calls.write_calls, 7, ("crash",), (("safety",), ("rest",), ("rest",))),
     "requests": Shape(calls.write_requests, 5, mixes=(*_SAFETY, ("rest",))),
+    "numbered": Shape(calls.write_numbered, 5, mixes=(*_SAFETY, ("rest",)), additions=0.6),
     "sessions": Shape(calls.write_sessions, 5, mixes=(*_SAFETY, ("rest",)), additions=0.5),
     "pipeline": Shape(calls.write_pipeline, 4),
     "lossy pipeline": Shape(calls.write_pipeline, 5, ("lose",), (*_SAFETY * 2, ("rest",))),

@@ -102,6 +102,57 @@ process {{ var got: 0..2 = 0; pick target in Server; {body}; shown := got }}
 """
 
 
+def write_numbered(rng):
+    """A client numbers its requests and ignores late answers. Rare variations let such an answer matter."""
+
+    def rarely(usual, *others):
+        return rng.choice(others) if rng.random() < 0.12 else usual
+
+    servers, clients = rng.choice(((1, 1), (2, 1), (2, 1), (1, 2)))
+    loop, number = rng.choice(
+        (
+            ("for i in 1..2 {", "i"),
+            ("while rid < 2 { rid += 1;", "rid"),
+            ("for i in 1..2 { let call = (self, i);", "call.1"),
+        )
+    )
+    loop = rarely(loop, loop.replace("for i in 1..2 {", "for j in 0..2 { let i = 1 + j mod 2;"))
+    test = rarely(
+        f"id == {number}", f"id <= {number}", f"id >= {number}", f"id == {number} or n == 2"
+    )
+    late = rarely(
+        "", "shown := n", "got := n", "assert n < 2", "tries := 0", "got += n", "seen := n"
+    )
+    use = "heard += 1; got := max(got, n)"
+    arms = f"Answer(id, n) {{ if {test} {{ {use} }} else {{ {late or 'skip'} }} }}"
+    arms = rng.choice((arms, arms, arms, f"Answer(id, n) when {test} {{ {use} }}"))
+    ask = f"broadcast Ask({number}) to Server"
+    retry = f" timeout when tries == 0 {{ tries := 1; {ask} }}"
+    arms += rng.choice(("", " timeout { heard := 2 }", retry if servers * clients == 1 else ""))
+    wait = f"while heard < {rng.randint(1, servers)}{rarely('', ' and shown < 2')}"
+    after = rng.choice(("", "; shown := got", "; assert got < 2")) + rarely("", "; shown := seen")
+    serve = rng.choice(("", "value := min(2, value + 1); ", "value := max(value, id); "))
+    return f"""spec numbered
+{"network fifo" * (rng.random() < 0.25)}
+message Ask(id: 0..2)
+message Answer(id: 0..2, n: 0..2)
+role Server[{servers}] {{
+{rng.choice(("var", "stable"))} value: 0..2 = 0
+on Ask(id) {{ {serve}reply Answer(id, value) }}
+}}
+role Client[{clients}] {{
+stable shown: 0..2 = 0
+{rng.choice(("var", "stable"))} rid: 0..2 = 0
+{rarely("", "action forget when shown == 0 { rid := 0; shown := 1 }", "action up { shown := 2 }")}
+process {{
+var got: 0..2 = 0; var seen: 0..2 = 0
+{loop} var heard: 0..2 = 0; var tries: 0..1 = 0; {ask}; {wait} {{ receive {{ {arms} }} }}{after} }}
+shown := got
+}}
+}}
+"""
+
+
 def write_sessions(rng):
     """Clients that choose operations, and record them around calls. Rare variations add a conflict."""
 
