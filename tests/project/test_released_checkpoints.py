@@ -43,7 +43,6 @@ def list_restarts(report):
         ("default", "symmetric", 93, {"reductions": Reductions(after=20)}),
         ("symmetry", "symmetric", 93, {}),
         ("dead_values", "dead", 43, {}),
-        ("monitors", "reads", 27, {"reductions": replace(WRITTEN, local_steps=False)}),
         ("ordered", "ordered", 90, {}),  # its decided properties had other numbers
         ("cf3c3469", "ordered", 90, {}),
     ],
@@ -85,7 +84,14 @@ def test_a_check_that_stops_before_the_reductions_reports_no_restart():
 @pytest.mark.parametrize(
     ("folder", "spec", "edit", "changes", "reason"),
     [
-        ("local_steps", "reads", ("", ""), {}, "has the same reductions"),  # more steps are merged
+        ("local_steps", "reads", ("", ""), {}, "was reduced differently"),  # more steps are merged
+        (  # the release reset values that were already cleared
+            "monitors",
+            "reads",
+            ("", ""),
+            {"reductions": replace(WRITTEN, local_steps=False)},
+            "was reduced differently",
+        ),
         ("ones", "ones", ("", ""), {}, "has the same reductions"),  # the release could lose states
         ("ordered", "ordered", ("a.n < 10", "a.n != 1"), {}, "has the same reductions"),
         (
