@@ -56,6 +56,7 @@ class Case:
     def write(self, folder: Path) -> Path:
         """Write the spec to check into a folder, and return its path."""
         text = self.spec.read_text(encoding="utf-8").replace(self.removed, "")
+        text = text.replace('\nimport "', f'\nimport "{self.spec.parent.resolve().as_posix()}/')
         if self.body:
             text += f"model {self.model} {{ {self.body} }}\n"
         path = folder / self.spec.name

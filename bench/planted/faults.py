@@ -103,8 +103,8 @@ SIDE_CONDITIONS = {
     "slices: removed code cannot fail": (
         Edit(
             "reduce.slice",
-            "not may_fail and all(total(e, self._functions) for e in s.exprs_of(st))",
-            "not may_fail",
+            "isinstance(st, s.While | s.Assert) or not is_total",
+            "isinstance(st, s.While | s.Assert)",
         ),
     ),
     "loss as delay: no property notices": (
@@ -175,7 +175,7 @@ CHOSEN_BLIND = {
         ),
     ),
     "slices: a removed action cannot fail": (
-        Edit("reduce.slice", " or not self._quiet(action)", ""),
+        Edit("reduce.slice", " or self._can_action_fail(action)", ""),
     ),
     "subsystems: a property concerns one at a time": (
         Edit("reduce.subsystems.focus", "if (op is Op.OR) == sought or (", "if True or ("),

@@ -22,7 +22,7 @@ from tempfile import TemporaryDirectory
 from typing import Any
 from unittest.mock import patch
 
-from bench.ladder.cases import Case, list_verdict_cases
+from bench.ladder.cases import SHIPPED, Case, list_verdict_cases
 from bench.peers.asked import page_parser
 from bench.peers.machine import heading
 from bench.peers.page import put, render_section, table
@@ -32,6 +32,15 @@ from dsmc.reduce.plan import SWITCHES, Reductions
 FACTOR = 1.5
 #: The CPU seconds after which a row counts as undecided with all reductions.
 _LIMIT = 120
+#: Rows in addition to the ladder's, whose liveness rows need no search for fair cycles.
+_CYCLIC = (
+    Case(
+        "fair cycles partition_handler",
+        SHIPPED / "partition_handler_ends.dsm",
+        body="const N = 5; faults { partition at most 2 heals }; expect all hold",
+        selected="all_write somebody_writes",
+    ),
+)
 #: The reductions that have no switch: the function that finds each, and one that finds nothing.
 FINDERS: dict[str, tuple[str, Callable[..., Any]]] = {
     "decisions": ("dsmc.reduce.protocol.dead._extend_by_decisions", lambda *given: given[-1]),
@@ -62,7 +71,7 @@ def main() -> None:
     parser = page_parser("bench.reductions.ablation", "Disable one reduction at a time.")
     parser.add_argument("--reductions", default="", metavar="REGEX", help="disable only these")
     wanted = parser.parse_args()
-    cases = [c for c in list_verdict_cases(quick=False) if wanted.only.search(c.name)]
+    cases = [c for c in (*list_verdict_cases(quick=False), *_CYCLIC) if wanted.only.search(c.name)]
     names = [name for name in (*SWITCHES, *FINDERS) if re.search(wanted.reductions, name)]
     if not (cases and names):
         sys.exit("no row matches the selection")
@@ -119,7 +128,9 @@ def _check(case: Case, disabled: str, limit: float) -> Run | None:
     report = check(job, options)
     if any(not surprise.unknown for surprise in report.surprises):
         sys.exit(f"{case.name}: wrong verdict without {disabled or 'nothing'}")
-    applied.update(*(entry.statistics.applied for entry in report.attempts if entry.statistics))
+    # Liveness as quiescence runs a nested check, whose attempts do not list it. The report does.
+    searches = (report.statistics, *(entry.statistics for entry in report.attempts))
+    applied.update(*(statistics.applied for statistics in searches if statistics))
     run = Run(case, _measure_cpu(), report.statistics.states, frozenset(applied))
     return None if report.surprises or run.seconds > limit else run
 

@@ -43,7 +43,7 @@ from dsmc.reduce.protocol.passes import (
     reset_dead_values,
     rewrite_protocol,
 )
-from dsmc.reduce.slice import slice_with_fairness, sliced
+from dsmc.reduce.slice import slice_with_fairness
 from dsmc.reduce.symmetry.choices import PRESERVED
 from dsmc.reduce.symmetry.detect import find_group, relax_order, restore_symmetry
 from dsmc.reduce.symmetry.permute import Symmetric
@@ -115,13 +115,10 @@ def _prove_no_deadlock(part: Reduced, goal: Goal) -> Reduced:
 
 def _slice(part: Reduced, goal: Goal) -> Reduced:
     source, every = part.system, part.names
-    if not goal.temporal:
-        found = sliced(source)
-    elif tolerates_stuttering(source):
-        may_fail = any(isinstance(prop, y.NoError) for prop in goal.select(source))
-        found = slice_with_fairness(source, may_fail=may_fail)
-    else:
+    if not tolerates_stuttering(source):
         return part
+    may_fail = any(isinstance(prop, y.NoError) for prop in goal.select(source))
+    found = slice_with_fairness(source, may_fail=may_fail)
     left_out = dict.fromkeys(label_variable(source.variable(name)) for name in found.left_out)
     if not left_out:
         return part
@@ -349,7 +346,7 @@ _SATURATION = Pass(_saturate, ("saturation",))
 PASSES = (
     Pass(_add_monitors, ("monitors",)),
     Pass(_prove_no_deadlock, ("nonblocking",)),
-    Pass(_slice, ("slices",), liveness=True),
+    Pass(_slice, ("slices",), safety=False, liveness=True),
     Pass(_focus_on_one_subsystem, ("subsystems",)),
     Pass(_treat_loss_as_delay, ("late",)),
     Pass(_omit_unobserved_faults, ("unobserved_faults",)),

@@ -205,7 +205,9 @@ SWITCHES = {
         Check.RUNS,
         "Search for deadlocks even where no process can block.",
     ),
-    "slices": Switch("slices", Check.RUNS, "Disable slicing (cone-of-influence reduction)."),
+    "slices": Switch(
+        "slices", Check.RUNS, "Check liveness with all variables, even those that cannot affect it."
+    ),
 }
 #: The switches that have a flag, by that flag.
 FLAGS = {f"--no-{name.replace('_', '-')}": name for name, row in SWITCHES.items() if row.help}

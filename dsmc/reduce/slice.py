@@ -1,12 +1,8 @@
-"""Slices: a property is decided by the variables that it depends on, and by the steps that change them.
+"""Slicing (cone-of-influence reduction) for temporal properties.
 
-A variable matters if a property that is asked for looks at it, or the bound does; or if it decides
-whether a step that matters is possible, what it writes where, or whether it has a value. All else is
-left out: assignments to variables that do not matter, then actions that do nothing more.
-
-That no step leaves a range is asked of every system. So what might have no value stays, with all
-that it looks at, and the steps without a value are the same. Where it is asked whether a system rests,
-every step matters, and nothing is left out.
+A variable is relevant if a property or the `explore while` bound reads it, or if a statement or action
+that stays does. The slice drops the assignments to all other variables, their history observers, and the
+actions that then change nothing. Actions that share a fairness constraint stay or go together.
 """
 
 from __future__ import annotations
@@ -18,11 +14,10 @@ from dsmc.ir import system as y
 from dsmc.ir.access import head_of, list_conditions, variables_in
 from dsmc.ir.ops import Op
 from dsmc.ir.total import total
-from dsmc.reduce.declined import decline
 
 
 class Slice(Frozen):
-    """What is left of a system for some of its properties."""
+    """A system without the variables that are irrelevant to its properties."""
 
     system: y.System
     left_out: tuple[str, ...]
@@ -30,151 +25,113 @@ class Slice(Frozen):
     unchecked: frozenset[str] = frozenset()
 
 
-def sliced(system: y.System) -> Slice:
-    """The slice for all properties that the system has."""
-    for prop in system.properties:
-        if isinstance(prop, y.Quiescent | y.NoDeadlock | y.Scenario | y.Temporal):
-            decline("slices", f"`{prop.name}` depends on every step", prop.span)
-            return Slice(system, ())
-    return _Slicer(system).slice()
-
-
 def slice_with_fairness(system: y.System, *, may_fail: bool) -> Slice:
-    """The slice for temporal properties. Actions that share a fairness constraint stay or go together.
+    """Return the slice for the system's properties. It does not preserve quiescence or deadlocks.
 
-    Unless the system `may_fail` with a range error, code does not stay merely because it could fail,
-    or because it asserts something.
+    If the system `may_fail`, assertions and code that could cause a range error stay, with all they read.
     """
+    slicer = _Slicer(system, may_fail=may_fail)
+    left_out = tuple(v.name for v in system.variables if v.name not in slicer.relevant)
     failures = (p.name for p in system.properties if isinstance(p, y.NoError | y.Assertion))
-    found = _FairSlicer(system, may_fail=may_fail).slice()
-    return found if may_fail else replace(found, unchecked=frozenset(failures))
+    unchecked = frozenset(() if may_fail else failures)
+    return Slice(slicer.build() if left_out else system, left_out, unchecked)
 
 
 class _Slicer:
-    def __init__(self, system: y.System) -> None:
-        self._system = system
+    """Finds the relevant variables, and removes the others."""
+
+    def __init__(self, system: y.System, *, may_fail: bool) -> None:
+        self._system, self._may_fail = system, may_fail
         self._functions = {f.name: f for f in system.functions}
-        self._taking = taking(system)
-        self._matter = variables_in(list_conditions(system))
-
-    def slice(self) -> Slice:
-        """Everything that matters, however far away."""
+        self._safe_removals = taking(system)
+        self.relevant = variables_in(list_conditions(system))
         size = -1
-        while len(self._matter) > size:
-            size = len(self._matter)
-            self._matter |= self._needed(self._system.init)
-            for action in filter(self._acts, self._system.actions):
-                self._matter |= variables_in(head_of(action)) | self._needed(action.body)
-        names = [v.name for v in self._system.variables if v.name not in self._matter]
-        return Slice(self._without() if names else self._system, tuple(names))
+        while len(self.relevant) > size:
+            size = len(self.relevant)
+            self.relevant |= self._find_accessed(system.init)
+            for action in self._list_kept_actions():
+                self.relevant |= variables_in(head_of(action)) | self._find_accessed(action.body)
 
-    def _without(self) -> y.System:
-        kept = tuple(v for v in self._system.variables if v.name in self._matter)
-        actions = filter(self._acts, self._system.actions)
+    def build(self) -> y.System:
+        """Return the system with only the relevant variables."""
+        system = self._system
         return replace(
-            self._system,
-            variables=kept,
-            init=self._rest(self._system.init),
-            actions=tuple(replace(a, body=self._rest(a.body)) for a in actions),
-            channels=tuple(name for name in self._system.channels if name in self._matter),
+            system,
+            variables=tuple(v for v in system.variables if v.name in self.relevant),
+            init=self._prune(system.init),
+            actions=tuple(replace(a, body=self._prune(a.body)) for a in self._list_kept_actions()),
+            channels=tuple(name for name in system.channels if name in self.relevant),
+            observers=tuple(o for o in system.observers if o.variable in self.relevant),
         )
 
-    # ------------------------------------------------------------ actions
+    def _list_kept_actions(self) -> list[y.Action]:
+        """Return the needed actions, and those that share a fairness constraint with one."""
+        actions = self._system.actions
+        constraints = {a.owed or a.name for a in actions if self._is_needed(a)}
+        return [a for a in actions if (a.owed or a.name) in constraints]
 
-    def _acts(self, action: y.Action) -> bool:
-        """Does the action change what matters, or is it asked for, or might it have no value?
+    def _is_needed(self, action: y.Action) -> bool:
+        """Does a property observe the action, does it change a relevant variable, or can it fail?"""
+        is_observed = any(
+            isinstance(p, y.Transition) or (isinstance(p, y.Fires) and action.name in p.actions)
+            for p in self._system.properties
+        )
+        is_writer = not self.relevant.isdisjoint(s.assigned(action.body))
+        return is_observed or is_writer or self._can_action_fail(action)
 
-        A property of steps looks at those that change nothing, too.
-        """
-        properties = self._system.properties
-        fires = {name for p in properties if isinstance(p, y.Fires) for name in p.actions}
-        steps = any(isinstance(p, y.Transition) for p in properties)
-        return (
-            steps or action.name in fires or self._changes(action.body) or not self._quiet(action)
+    def _can_action_fail(self, action: y.Action) -> bool:
+        return self._may_fail and (
+            not all(total(e, self._functions) for e in head_of(action))
+            or any(map(self._can_fail, s.walk(action.body)))
         )
 
-    def _changes(self, body: s.Block) -> bool:
-        assigned = (st.place.base.name for st in s.walk(body) if isinstance(st, s.Assign))
-        return any(name in self._matter for name in assigned)
+    def _can_fail(self, st: s.Statement) -> bool:
+        """Can the statement cause a range error, violate an assertion or loop forever?"""
+        if not self._may_fail or isinstance(st, s.Mark) or st in self._safe_removals:
+            return False
+        is_total = all(total(e, self._functions) for e in s.exprs_of(st))
+        return isinstance(st, s.While | s.Assert) or not is_total
 
-    def _quiet(self, action: y.Action) -> bool:
-        """Has everything in the action a value, and does it end, whatever the state?"""
-        return all(total(e, self._functions) for e in head_of(action)) and all(
-            self._ends(st) for st in s.walk(action.body)
-        )
-
-    def _ends(self, st: s.Statement) -> bool:
-        if isinstance(st, s.Mark) or st in self._taking:
-            return True
-        may_fail = isinstance(st, s.While | s.Assert)
-        return not may_fail and all(total(e, self._functions) for e in s.exprs_of(st))
-
-    # ------------------------------------------------------------ statements
-
-    def _needed(self, body: s.Block) -> set[str]:
-        """What the statements that stay look at."""
-        kept = [st for st in s.walk(body) if not isinstance(st, s.Mark) and not self._goes(st)]
+    def _find_accessed(self, body: s.Block) -> set[str]:
+        """Return the variables that the remaining statements read or write."""
+        kept = [st for st in s.walk(body) if not (isinstance(st, s.Mark) or self._is_dropped(st))]
         assigned = {st.place.base.name for st in kept if isinstance(st, s.Assign)}
         return assigned | variables_in(e for st in kept for e in s.exprs_of(st))
 
-    def _goes(self, st: s.Statement) -> bool:
-        """May the statement be left out? What it writes does not matter, and it always has a value."""
-        return (
-            isinstance(st, s.Assign) and st.place.base.name not in self._matter and self._ends(st)
-        )
+    def _is_dropped(self, st: s.Statement) -> bool:
+        """Is it a mark that reads an irrelevant variable, or a safe assignment to one?"""
+        if isinstance(st, s.Assign):
+            return st.place.base.name not in self.relevant and not self._can_fail(st)
+        return isinstance(st, s.Mark) and not variables_in(s.exprs_of(st)) <= self.relevant
 
-    def _rest(self, body: s.Block) -> s.Block:
-        kept = (st for st in body if not self._goes(st) and not self._tells_of_others(st))
-        return tuple(s.map_parts(st, lambda e: e, self._rest) for st in kept)
-
-    def _tells_of_others(self, st: s.Statement) -> bool:
-        return isinstance(st, s.Mark) and not variables_in(s.exprs_of(st)) <= self._matter
-
-
-class _FairSlicer(_Slicer):
-    def __init__(self, system: y.System, *, may_fail: bool) -> None:
-        super().__init__(system)
-        self._may_fail = may_fail
-
-    def _without(self) -> y.System:
-        observers = tuple(o for o in self._system.observers if o.variable in self._matter)
-        return replace(super()._without(), observers=observers)
-
-    def _acts(self, action: y.Action) -> bool:
-        name = action.owed or action.name
-        sharing = (a for a in self._system.actions if (a.owed or a.name) == name)
-        return any(map(super()._acts, sharing))
-
-    def _quiet(self, action: y.Action) -> bool:
-        return not self._may_fail or super()._quiet(action)
-
-    def _ends(self, st: s.Statement) -> bool:
-        return not self._may_fail or super()._ends(st)
+    def _prune(self, body: s.Block) -> s.Block:
+        kept = (st for st in body if not self._is_dropped(st))
+        return tuple(s.map_parts(st, lambda e: e, self._prune) for st in kept)
 
 
 def taking(system: y.System) -> set[s.Statement]:
-    """The statements that take a message out of a bag that it was just found in."""
+    """Return the statements that remove a message from the bag in which their action found it."""
     found: set[s.Statement] = set()
     others: set[s.Statement] = set()
     for action in system.actions:
         for st in s.walk(action.body):
-            (found if _takes(st, action) else others).add(st)
+            (found if _removes_chosen_message(st, action) else others).add(st)
     return found - others
 
 
-def _takes(st: s.Statement, action: y.Action) -> bool:
+def _removes_chosen_message(st: s.Statement, action: y.Action) -> bool:
     match st:
         case s.Assign(s.Place(bag, ()), x.Apply(Op.BAG_REMOVE, (x.Global() as old, x.Local(name)))):
             changes = (a for a in s.walk(action.body) if isinstance(a, s.Assign))
             first = next(a for a in changes if a.place.base == bag)
             chosen = any(p.name == name and p.domain == bag for p in action.params)
-            return old == bag and chosen and first == st and _once(st, action)
+            return old == bag and chosen and first == st and _runs_once(st, action)
         case _:
             return False
 
 
-def _once(st: s.Statement, action: y.Action) -> bool:
-    """Does it stand once in the action, and in no loop?"""
+def _runs_once(st: s.Statement, action: y.Action) -> bool:
+    """Does the statement occur once in the action, and outside all loops?"""
     loops = (b for b in s.walk(action.body) if isinstance(b, s.For | s.While))
     looped = (inner for loop in loops for inner in s.walk(loop.body))
     return list(s.walk(action.body)).count(st) == 1 and st not in looped

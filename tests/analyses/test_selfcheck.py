@@ -59,7 +59,8 @@ def compared(text: str, spec: Write, limits: Limits | None = None) -> Comparison
 @pytest.mark.slow
 def test_every_way(spec: Write) -> None:
     """Each engine, each manner and each reduction is there, and finds the same."""
-    (job,) = load(spec(TEXT.replace("settles: true leads to Server.1.last == 0\n", "")))
+    control = "var idle: bool = true\naction wake when idle { idle := false }\n"  # for dead values
+    (job,) = load(spec(TEXT.replace("settles: true leads to Server.1.last == 0\n", control)))
     found = selfcheck(job, Limits())
     assert not found.differs
     assert not found.is_open
@@ -67,7 +68,7 @@ def test_every_way(spec: Write) -> None:
     engines = {(r.statistics.engine.name, r.statistics.engine.compiler) for r in reports}
     assert engines >= {("python", ""), ("c", "tcc"), ("c", "cc")}
     by_name = {one.way.name: one for one in found.found}
-    for name in ("symmetry", "slices", "all reductions", "all reductions, Python"):
+    for name in ("symmetry", "dead values", "all reductions", "all reductions, Python"):
         assert not by_name[name].is_idle, name
     several = [r.statistics.engine.threads for r in reports if r.statistics.engine.threads > 1]
     assert several

@@ -32,9 +32,9 @@ def make_goal(system, allowed):
     return Goal(names, names, allowed)
 
 
-def reduce(text, allowed):
+def reduce(text, allowed, *, temporal=False):
     system = system_of(text)
-    return passes.reduce_system(system, make_goal(system, allowed))
+    return passes.reduce_system(system, replace(make_goal(system, allowed), temporal=temporal))
 
 
 def restate(text):
@@ -47,6 +47,9 @@ def apply_alone(switch):
     """Return a system to which a reduction has been applied."""
     if switch == "quiescence":
         return restate(ENDING)
+    if switch == "slices":
+        text = f"{ENDING}var noise: bool\naction flip {{ noise := not noise }}"
+        return reduce(text, allow(switch), temporal=True)[0]
     text = next(text for text, switches in SPECS.values() if switch in switches.split())
     parts = reduce(text, allow(switch))
     return next(part for part in parts if switch in list_switches(part.applied))
@@ -123,8 +126,9 @@ def test_a_fault_is_found_where_no_real_run_goes():
         var unread: bool
         action up when n < 90000 { n += 1; unread := true }
         action jump when n == 90000 { m := 1 }
-        invariant small { m <= n }""",
+        always eventually small { m <= n }""",
         allow("slices"),
+        temporal=True,
     )
     corrupted = replace(part, system=replace(part.system, actions=part.system.actions[:1]))
     assert audit_reductions([corrupted], STEPS).suspects == ("slices",)

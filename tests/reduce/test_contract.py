@@ -23,7 +23,9 @@ from dsmc.reduce.plan import NO_REDUCTIONS, SWITCHES, Reductions, at_once
 from tests.support.common import system_of, words
 
 #: `test_quiescence.py` covers the switch that applies only to temporal properties.
-FOR_SAFETY = {switch: row for switch, row in SWITCHES.items() if switch != "quiescence"}
+FOR_SAFETY = {
+    switch: row for switch, row in SWITCHES.items() if switch not in ("quiescence", "slices")
+}
 #: Small specs, each with the switches that must take effect in it.
 SPECS = {
     "voting": (
@@ -142,7 +144,7 @@ invariant marked { forall w in Worker: w.at(critical) implies held }""",
   action flip { noise := not noise }
 }
 invariant rare { forall h in Holder: h.lease > 0 implies h.uses < 2 }""",
-        "safe_states slices",
+        "safe_states",
     ),
     "broadcast": (
         """message News
@@ -240,7 +242,7 @@ def check_claims(name, switches):
 
 
 def test_every_switch_has_a_pass_and_a_spec():
-    in_passes = {switch for one in PASSES for switch in one.switches}
+    in_passes = {switch for one in PASSES if one.safety for switch in one.switches}
     assert in_passes | {"rejections", "rounds", "tallies"} == FOR_SAFETY.keys()
     assert {switch for _, some in SPECS.values() for switch in some.split()} == FOR_SAFETY.keys()
 

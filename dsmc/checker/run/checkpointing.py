@@ -43,7 +43,7 @@ from dsmc.engine.milestones import SliceProgress, list_milestones
 from dsmc.engine.outcome import Provenance
 from dsmc.engine.search import Progress, Watcher
 from dsmc.engine.stop import NO_TRACE, RESUMABLE, Abandoned, Cause, cause_of
-from dsmc.ir.system import Assertion, NoError, System
+from dsmc.ir.system import AT_REST, Assertion, NoError, System
 from dsmc.reduce.interface import Reduced, describe
 
 _NO_REDUCTIONS = "the checkpoint was written without reductions; to use them, start a new search"
@@ -116,15 +116,18 @@ def _order_as_released(part: Reduced) -> tuple[int, ...]:
     It grouped them by their own slices, the largest first, and put range errors and assertions last.
     A wrong order is harmless, because it gives a key that matches no checkpoint.
     """
-    from dsmc.reduce.slice import sliced
+    from dsmc.reduce.slice import slice_with_fairness
 
     later = (one for one in part.applied if one.switches[0] not in ("monitors", "nonblocking"))
     source = next((one.source for one in later), part.system)
     errors = [prop for prop in source.properties if isinstance(prop, NoError | Assertion)]
+    actions = tuple(replace(action, owed="") for action in source.actions)  # it ignored fairness
     groups: dict[tuple[str, ...], list[str]] = {}
     for prop in source.properties:
         if prop not in errors:
-            left_out = sliced(replace(source, properties=(prop, *errors))).left_out
+            alone = replace(source, actions=actions, properties=(prop, *errors))
+            found = slice_with_fairness(alone, may_fail=True)
+            left_out = () if isinstance(prop, AT_REST) else found.left_out
             groups.setdefault(left_out, []).append(prop.name)
     names = [name for left_out in sorted(groups, key=len) for name in groups[left_out]]
     ranks = [names.index(p.name) if p.name in names else len(names) for p in part.system.properties]

@@ -24,7 +24,7 @@ from dsmc.reduce.plan import NO_REDUCTIONS, Reductions
 #: The state limit of a search, and the lower one for liveness and for the Python engine.
 FAST_STATES, SLOW_STATES = 200_000, 10_000
 #: These need no solver, and leave out no fault.
-_REDUCTIONS = replace(NO_REDUCTIONS, symmetry=True, slices=True, dead_values=True)
+_REDUCTIONS = replace(NO_REDUCTIONS, symmetry=True, dead_values=True)
 
 
 class Searches:
