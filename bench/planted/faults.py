@@ -50,7 +50,7 @@ HISTORICAL = {
         Edit("traces.lifting.expand", "[v for v in shown if v.name in forgotten]", "[]"),
     ),
     "a quorum that updates its guard fires once": (
-        Edit("reduce.protocol.transitions", "not _has_large_updates(network)", "True"),
+        Edit("reduce.protocol.postponement", "not _has_large_updates(network)", "True"),
     ),
     "a synchronous receipt is explained as one in flight": (
         Edit(

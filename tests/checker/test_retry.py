@@ -160,7 +160,7 @@ invariant told { B.1.last implies A.1.sent }
 
 
 def test_a_reduction_fills_a_sequence(run, monkeypatch):
-    monkeypatch.setattr("dsmc.reduce.protocol.transitions._fires_once", lambda *_: True)
+    monkeypatch.setattr("dsmc.reduce.protocol.postponement._fires_once", lambda *_: True)
     report = run(FIRING, at_once(only("quorums")))
     assert (words(report), list_codes(report)) == ({"logged": "holds"}, ["D823"])
 

@@ -21,17 +21,12 @@ from dsmc.reduce.protocol.local import Process, find_processes
 from dsmc.reduce.protocol.network import Network, Route
 from dsmc.reduce.protocol.notifications import deliver_at_once, find_notifications
 from dsmc.reduce.protocol.operations import Operations
+from dsmc.reduce.protocol.postponement import can_postpone, list_queued, preserves_rest
 from dsmc.reduce.protocol.quorums import Quorum, find_quorums, keep_whole_groups
 from dsmc.reduce.protocol.rejections import add_unsent, find_rejections
 from dsmc.reduce.protocol.result import NEED_IDLE_STEPS, Rewriting
 from dsmc.reduce.protocol.tallies import Tally, find_tallies, wait_for_locks
-from dsmc.reduce.protocol.transitions import (
-    Transitions,
-    can_postpone,
-    list_queued,
-    overtake_queued,
-    preserves_rest,
-)
+from dsmc.reduce.protocol.transitions import Transitions, overtake_queued
 from dsmc.reduce.protocol.unread import drop_unread_collections
 from dsmc.reduce.rounds.closure import prove_closure
 from dsmc.reduce.rounds.forget import Blank, blank_fields, find_blanks
