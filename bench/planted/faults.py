@@ -168,11 +168,7 @@ CHOSEN_BLIND = {
         Edit("reduce.symmetry.commute", "if jump is not None:", "if False:"),
     ),
     "dead values: a test precedes the change of control": (
-        Edit(
-            "reduce.dead",
-            "case s.If(condition, yes, no) if not moved:",
-            "case s.If(condition, yes, no):",
-        ),
+        Edit("reduce.paths", "if path.end in allowed", "if path.start in allowed"),
     ),
     "slices: a removed action cannot fail": (
         Edit("reduce.slice", " or self._can_action_fail(action)", ""),
