@@ -224,14 +224,64 @@ def test_a_message_that_is_counted_stays_exact():
 @pytest.mark.parametrize(
     ("changes", "reason"),
     [
-        ({"rest": "invariant p { L.1.busy.len <= F.1.seen + 1 }\nnetwork fifo"}, "no step only"),
-        ({"rest": "invariant p { network.len < 2 }"}, "no step only"),
+        ({"rest": "invariant p { L.1.busy.len <= F.1.seen + 1 }\nnetwork fifo"}, "uses FIFO links"),
+        ({"rest": "invariant p { network.len < 2 }"}, "`p` depends on the copies of"),
     ],
 )
 def test_it_is_declined_with_a_reason(changes, reason):
     with collect_declined() as declined:
         assert compare(system_of(log(**changes))) is None
     assert any(reason in one.reason for one in declined if one.switch == "saturation")
+
+
+def list_facts(text):
+    """Return what saturation reports, and the lines and reasons of its declines."""
+    with collect_declined() as declined:
+        part = reduce_whole(system_of(text), SATURATED)
+    reasons = [(one.line, one.reason) for one in declined if one.switch == "saturation"]
+    return " ".join(phrase for one in part.applied for phrase in one.phrases), reasons
+
+
+def retries(n="0", rest="invariant p { S.1.is_asked or not C.1.is_done }"):
+    return f"""spec retries
+message Ask(n: 0..2)
+message Answer
+role C {{
+  var tries: 0..2
+  var is_done: bool
+  timeout again when not is_done and tries < 2 {{ tries += 1; send Ask({n}) to S.1 }}
+  on Answer {{ is_done := true }}
+}}
+role S {{
+  var is_asked: bool
+  on Ask(_) {{ is_asked := true; reply Answer }}
+}}
+{rest}
+"""
+
+
+def test_a_retry_counter_is_a_record():
+    assert "C.tries" in list_facts(retries())[0]
+    assert compare(system_of(retries()), limit=3) == set()
+
+
+@pytest.mark.parametrize(
+    ("changes", "reason"),
+    [
+        ({"n": "tries"}, ""),
+        ({"rest": "invariant p { C.1.tries < 2 }"}, ", which `p` reads"),
+        ({"rest": "quiescent p { C.1.is_done }"}, ", and `p` may depend on the number of retries"),
+    ],
+)
+def test_a_counter_that_matters_is_named(changes, reason):
+    assert list_facts(retries(**changes))[1] == [(7, f"`again` changes `C.tries`{reason}")]
+
+
+def test_a_retransmission_to_an_exact_channel_is_declined():
+    text = cancel().replace("reply Done", "count += 1; reply Done")
+    text = text.replace("var branch: Branch", "var branch: Branch\n  var count: 0..9")
+    text = text.replace("start {", "timeout poke { broadcast Try to S }\n  start {")
+    assert list_facts(text)[1][-1] == (10, "`drive` repeats `Cancel`, which stays exact")
 
 
 def test_a_decision_is_not_a_record():
@@ -255,10 +305,12 @@ invariant p { forall s in S: s.seen.len < 2 }
     assert compare(system, limit=300) == set()
 
 
-def compare_generated(seed):
+def compare_generated(
+    seed, shapes=("records",) * 4 + ("replication", "tallies", "voting", "retries")
+):
     """Every condition, and each pair of neighbours, is a goal. In half of the specs it is one at rest."""
     rng = Random(seed)
-    shape = rng.choice(("records",) * 4 + ("replication", "tallies", "voting", "retries"))
+    shape = rng.choice(shapes)
     draft = draw_draft(rng, shape, shrink=seed % 3)
     tests = list(list_conditions(draft))
     tests += [
@@ -271,8 +323,9 @@ def compare_generated(seed):
     text = draft.text + "".join(goals)
     try:
         system = compile_job(load_text(text))
+        ignored = (*y.APART, *[y.NoDeadlock] * (shape == "resends"))  # it keeps the counters exact
         system = replace(
-            system, properties=tuple(p for p in system.properties if not isinstance(p, y.APART))
+            system, properties=tuple(p for p in system.properties if not isinstance(p, ignored))
         )
         decided = compare(system, allowed)
     except (TooLarge, Mistakes):
@@ -288,3 +341,12 @@ def compare_generated(seed):
 def test_six_generated_specs_that_it_could_prove(batch):
     agreeing = filter(compare_generated, range(1_000 * batch, 1_000 * (batch + 1)))
     assert len(list(itertools.islice(agreeing, 6))) == 6
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("shape", ["resends"])
+@pytest.mark.parametrize("batch", range(25 if is_evening() else 1))
+def test_three_generated_specs_of_a_shape(shape, batch):
+    seeds = range(1_000 * batch, 1_000 * (batch + 1))
+    agreeing = (seed for seed in seeds if compare_generated(seed, (shape,)))
+    assert len(list(itertools.islice(agreeing, 3))) == 3

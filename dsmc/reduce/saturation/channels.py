@@ -10,9 +10,10 @@ from dsmc.ir import stmt as s
 from dsmc.ir import system as y
 from dsmc.ir import types as t
 from dsmc.ir.access import list_conditions, variables_in
-from dsmc.ir.build import conj, picks
+from dsmc.ir.build import conj, implies, picks
 from dsmc.ir.names import own
 from dsmc.ir.ops import Op
+from dsmc.ir.total import total
 
 #: These grow with all their operands.
 _INCREASING = (Op.AND, Op.OR, Op.ADD, Op.UNION, Op.COUNT, Op.SUBSETS)
@@ -72,6 +73,9 @@ def classify(statement: s.Statement, channels: Collection[str]) -> Send | Take |
         case s.If(x.Fold(x.Quantifier.EXISTS, (each,)), (inner,), ()):
             if isinstance(sweep := classify(inner, channels), Sweep):
                 return sweep if each.domain == sweep.channel else None
+        case s.If(test, (inner,), ()) if isinstance(sweep := classify(inner, channels), Sweep):
+            if sweep.image == sweep.element and total(test, {}):
+                return replace(sweep, kept=implies(test, sweep.kept))
         case s.Assign(s.Place(bag, ()), value) if bag.name in channels:
             assert isinstance(bag.type, t.Bag)
             match value:
@@ -119,14 +123,19 @@ def get_inbox(action: y.Action) -> str:
     return domain.name if isinstance(domain, x.Global) else ""
 
 
+def list_unbounded(system: y.System) -> frozenset[str]:
+    """Return the channels that are bags without a capacity."""
+    types = {name: system.variable(name).type for name in system.channels}
+    return frozenset(n for n, of in types.items() if isinstance(of, t.Bag) and of.bound is None)
+
+
 def list_monotone(system: y.System) -> frozenset[str]:
     """Return the unbounded bags in which more messages only allow more steps."""
-    types = {name: system.variable(name).type for name in system.channels}
-    bags = {name for name, of in types.items() if isinstance(of, t.Bag) and of.bound is None}
+    bags = list_unbounded(system)
     read = variables_in([*list_conditions(system), *(f.body for f in system.functions)])
     for block in (system.init, *map(flatten, system.actions)):
-        read.update(_list_inspected(block, bags, {}))
-    return frozenset(bags.difference(read, system.watched))
+        read.update(_list_inspected(block, set(bags), {}))
+    return bags.difference(read, system.watched)
 
 
 def _list_inspected(block: s.Block, bags: set[str], named: dict[str, set[str]]) -> Iterator[str]:

@@ -20,7 +20,7 @@ from dsmc.ir.build import any_of, apply, conj, default, get, narrowed, quantify,
 from dsmc.ir.names import own
 from dsmc.ir.ops import Op
 from dsmc.ir.total import total
-from dsmc.reduce.saturation.channels import Send, Sweep, Take, classify, flatten
+from dsmc.reduce.saturation.channels import Send, Sweep, Take, classify, flatten, get_inbox
 
 #: Marks the points of a block that `express` asks about.
 REACHED: s.Block = (s.Mark(own("reached"), ()),)
@@ -31,6 +31,8 @@ class Facts(Frozen):
 
     channels: frozenset[str]
     variables: frozenset[str] = frozenset()
+    #: Pairs of a channel and a variable that its silent receipts write.
+    filled: frozenset[tuple[str, str]] = frozenset()
 
 
 def name_values(variable: str) -> str:
@@ -89,11 +91,14 @@ class Relaxer:
 
     def __init__(self, facts: Facts, *, only_adds: bool = False) -> None:
         self._facts, self._only_adds = facts, only_adds
-        self._numbers = itertools.count()
+        self._numbers, self._inbox = itertools.count(), ""
+        #: The local names whose values depend on a record.
+        self._derived = set[str]()
 
     def rewrite_action(self, action: y.Action) -> y.Action:
         """Move the part of the head that depends on picked values into the body."""
-        self._numbers = itertools.count()
+        self._numbers, self._inbox = itertools.count(), get_inbox(action)
+        self._derived = set()
         if self._reads(*head_of(replace(action, guard=x.TRUE))):
             params = tuple(
                 itertools.takewhile(lambda p: not self._reads(p.domain, p.where), action.params)
@@ -132,18 +137,21 @@ class Relaxer:
                     code.append(replace(sweep, kept=kept, image=image).statement)
                 case s.Mark(_, args):
                     code += [st] * (not self._reads(*args))
-                case s.Assign(place, value) as store if place.base.name in self._facts.variables:
+                case s.Assign(place) as store if place.base.name in self._facts.variables:
                     keys, whole = split_store(store)
                     keys = tuple(map(choose, keys))
                     target = look_up(place.base, keys)
                     new = self._make_name(whole.type)
                     code.append(s.Let(new.name, choose(whole)))
-                    is_reset = isinstance(place.type, t.Map | t.Set) or value == default(place.type)
-                    adds = self._only_adds or self._reads(whole) or not is_reset
+                    is_entry = len(keys) > 1 and not isinstance(place.type, t.Map | t.Set)
+                    notes = is_entry and (self._inbox, place.base.name) in self._facts.filled
+                    adds = self._only_adds or self._depends(whole) or notes
                     code.append(self._store(target, new, adds=adds))
                     known = forget() | {target: new}
                     continue
                 case _:
+                    if isinstance(st, s.Let) and self._depends(st.value):
+                        self._derived.add(st.name)
                     st = s.map_parts(st, choose, lambda inner: inner)
                     inside = forget() if isinstance(st, s.For | s.While) else known
                     rewrite = functools.partial(self.rewrite, chosen=inside)
@@ -158,6 +166,9 @@ class Relaxer:
 
     def _reads(self, *expressions: x.Expr) -> bool:
         return not self._facts.variables.isdisjoint(variables_in(expressions))
+
+    def _depends(self, e: x.Expr) -> bool:
+        return self._reads(e) or not self._derived.isdisjoint(x.free_names(e))
 
     def _make_name(self, of: t.Type) -> x.Local:
         return x.Local(own(f"possible{next(self._numbers)}"), of)

@@ -17,7 +17,6 @@ from dsmc.ir.names import own
 from dsmc.ir.simplify import simplify, simplify_block
 from dsmc.ir.total import can_head_fail
 from dsmc.reduce.dead import followed_by
-from dsmc.reduce.declined import decline
 from dsmc.reduce.postponed import always_completes
 from dsmc.reduce.protocol.formulas import evaluated
 from dsmc.reduce.saturation.channels import (
@@ -57,7 +56,6 @@ def saturate(
     system = _inline_calls(_unrestrict(source, locks))
     facts, silent = choose_facts(system, at_rest=at_rest)
     if not silent:
-        decline("saturation", "no step only sends or records messages that may be repeated")
         return None
     saturator = _Saturator(system, facts, silent)
     busy = _express_busy(system, facts) if at_rest else x.FALSE

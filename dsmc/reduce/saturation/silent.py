@@ -94,6 +94,8 @@ class _Extractor:
                 end = s.Mark(_END, (), name)
                 return self.follow(rest[rest.index(end) :] if name else (), path)
             case s.Assign(place) as store if place.base.name in self._tracked:
+                if place.base.name not in self._facts.variables and _departs(store, rest, path):
+                    return ()
                 keys, value = split_store(store)
                 values = [now(e) for e in (*keys, value)]
                 *keys_, new = named = [self._name(e) for e in values]
@@ -156,6 +158,15 @@ class _Extractor:
                     found.append(s.map_parts(st, path.evaluate, inner))
         has_effect = any(isinstance(st, s.Mark) for st in s.walk(tuple(found)))
         return tuple(found) * has_effect
+
+
+def _departs(store: s.Assign, rest: s.Block, path: _Path) -> bool:
+    """Does it leave a control point to which the rest of the step does not return?"""
+    if (start := dict(path.known).get(store.place.value)) is None:
+        return False
+    later = (st for st in s.walk((store, *rest)) if isinstance(st, s.Assign))
+    values = (st.value for st in later if st.place.base == store.place.base)
+    return all(isinstance(value, x.Lit) and value != start for value in values)
 
 
 def _has_control(statement: s.Statement) -> bool:

@@ -108,3 +108,50 @@ on Stop {{ state := 2 }}
 }}
 {f"faults {{ {faults} }}" * bool(sender or rng.random() < 0.3)}
 """
+
+
+def write_resends(rng):
+    """A client that repeats a request a few times, in a timer, an action or a process."""
+    workers, most = rng.choice((1, 1, 2)), rng.choice((1, 1, 2))
+    ask = rng.choice(("broadcast Ask to W", "broadcast Ask to W minus got"))
+    again, timer = f"tries += 1; {ask}", "timeout again when phase == 1"
+    give_up = rng.choice(("phase := 2", "tries := 0", "skip"))
+    sender = rng.choice(
+        (
+            f"{timer} and tries < {most} {{ {again} }}",
+            f"action again when phase == 1 and tries != {most} {{ {ask}; tries += 1 }}",
+            f"{timer} {{ if tries < {most} {{ {again} }} else {{ {give_up} }} }}",
+            f"{timer} {{ tries := min(tries + 1, {most}); {ask} }}",
+        )
+    )
+    handlers = f"""action open when phase == 0 {{ phase := 1; tries := 0; {ask} }}
+{sender}
+on Answer(v) from w {{ got += w; if got == W {{ phase := v; {rng.choice(("skip", "tries := 0"))} }} }}"""
+    wait = "receive {\nAnswer(v) from w { if v == 1 { got += w } }\ntimeout"
+    once = "receive {\nAnswer(v) { phase := v; stop }\ntimeout { skip }\n}"
+    loop = rng.choice(
+        (
+            f"{ask}\nwhile got != W {{ {wait} when tries < {most} {{ {again} }}\n}} }}",
+            f"while got != W and tries < {most} {{ {again}\n{wait} {{ skip }}\n}} }}",
+            f"for attempt in 0..{most} {{ {ask}\n{once} }}",
+        )
+    )
+    process = f"process {{\n{loop}\nphase := if got == W then 1 else 2\n}}"
+    faults = rng.choice(("", "lose at most 1", "lose", "restart W at most 1"))
+    return f"""spec resends
+type Record = set<W>
+type Tries = 0..{most}
+message Ask
+message Answer(v: 1..2)
+role C {{
+var phase: 0..2 = 0
+var got: Record = {{}}
+var tries: Tries = 0
+{rng.choice((handlers, process))}
+}}
+role W[{workers}] {{
+stable state: 0..2 = 0
+on Ask {{ {rng.choice(_WORK).replace("state, r)", "state, 2)")}; reply Answer(max(1, state)) }}
+}}
+{f"faults {{ {faults} }}" * bool(faults)}
+"""
