@@ -14,6 +14,7 @@ from dsmc.base.diagnostics import Diagnostic
 from dsmc.base.frozen import replace
 from dsmc.base.limits import no_overtime, overtime
 from dsmc.base.phases import phase
+from dsmc.base.work import measure_work
 from dsmc.checker.findings import Outcome, skip_search, summarise
 from dsmc.checker.ledger import Bounded, Ledger, is_witness, record_runs, record_search
 from dsmc.checker.plan.placement import find_obstacle, note_obstacle
@@ -408,11 +409,13 @@ class _Execution:
     # ------------------------------------------------------------ hunts
 
     def _hunt(self, hunt: Hunt) -> Outcome:
+        """Run a hunt. The analysis of a system with fewer faults counts towards the share of hunts."""
+        before = measure_work()
         if self._folder is None:
             found = self._run_hunt(hunt)
         else:
             found = self._folder.hunt(self._machine, self._query, hunt, self._run_hunt)
-        self._hunted += hunt.work
+        self._hunted += hunt.work + measure_work() - before
         return found
 
     def _run_hunt(self, hunt: Hunt) -> Outcome:
