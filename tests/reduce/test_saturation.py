@@ -242,6 +242,38 @@ def list_facts(text):
     return " ".join(phrase for one in part.applied for phrase in one.phrases), reasons
 
 
+@pytest.mark.parametrize(
+    ("relay", "decided"),
+    [
+        ("timeout relay(j in box) { send Do(j) to W.1 }", set()),
+        ("timeout relay { for j in box { send Do(j) to W.1 } }", set()),
+        ("timeout relay { pick j in box; send Do(j) to W.1 }", set()),
+        ("timeout relay(j in box) when j.1 { send Do(j) to W.1 }", {"p"}),
+    ],
+)
+def test_each_member_of_an_outbox_is_repeated_until_it_is_acknowledged(relay, decided):
+    text = f"""spec outbox
+type Job = (0..3, bool)
+message Do(j: Job)
+message Done(j: Job)
+role C {{
+  var placed: set<Job>
+  var box: set<Job>
+  action place(b in bool) when (1, b) not in placed {{ placed += (1, b); box += (1, b) }}
+  {relay}
+  on Done(j) {{ box -= j }}
+}}
+role W {{
+  var inbox: set<Job>
+  on Do(j) {{ inbox += j; reply Done(j) }}
+}}
+faults {{ duplicate; lose }}
+quiescent p {{ W.1.inbox == C.1.placed }}
+"""
+    assert "C.box" in list_facts(text)[0]
+    assert compare(system_of(text), limit=20) == decided
+
+
 def retries(n="0", rest="invariant p { S.1.is_asked or not C.1.is_done }"):
     return f"""spec retries
 message Ask(n: 0..2)
@@ -344,9 +376,9 @@ def test_six_generated_specs_that_it_could_prove(batch):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("shape", ["resends"])
+@pytest.mark.parametrize("shape", ["outbox", "resends"])
 @pytest.mark.parametrize("batch", range(25 if is_evening() else 1))
-def test_three_generated_specs_of_a_shape(shape, batch):
+def test_three_generated_specs_with_outboxes_or_bounded_retries(shape, batch):
     seeds = range(1_000 * batch, 1_000 * (batch + 1))
     agreeing = (seed for seed in seeds if compare_generated(seed, (shape,)))
     assert len(list(itertools.islice(agreeing, 3))) == 3

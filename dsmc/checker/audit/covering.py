@@ -68,11 +68,13 @@ class Coverer:
             if name in self._kept:
                 values[name] = tuple(dict.fromkeys(value)) if name in self._facts else value
             elif name_values(name) in self._kept:
-                values[name_values(name)] = _wrap(self._source.system.variable(name).type, value)
+                values[name_values(name)] = self._wrap(name, value)
         return self._target.machine.encode(values)
 
     def _find_cover(self, state: State, candidates: list[State]) -> State | None:
-        real, system = self._source.machine.decode(state), self._source.system
+        real = self._source.machine.decode(state)
+        records = (name for name in real if name_values(name) in self._kept)
+        least = {name_values(name): self._wrap(name, real[name]) for name in records}
 
         def covers(candidate: State) -> bool:
             self._source.effort.spend(1)
@@ -81,22 +83,22 @@ class Coverer:
                 {*value} <= {*values[name]} if name in self._facts else value == values[name]
                 for name, value in real.items()
                 if name in values
-            ) and all(
-                _is_among(system.variable(name).type, value, values[name_values(name)])
-                for name, value in real.items()
-                if name_values(name) in values
-            )
+            ) and all(_is_within(value, values[name]) for name, value in least.items())
 
         return next(filter(covers, candidates), None)
 
+    def _wrap(self, name: str, value: Any) -> Any:
+        """Return the possible values of a record that is known to have one value."""
 
-def _wrap(of: t.Type, value: Any) -> Any:
-    if isinstance(of, t.Map):
-        return tuple(_wrap(of.value, entry) for entry in value)
-    return frozenset({value})
+        def wrap(of: t.Type, value: Any) -> Any:
+            if not isinstance(of, t.Map):
+                return frozenset({value})
+            if isinstance(value, frozenset):  # a set that is split into its members
+                value = [member in value for member in t.values(of.key)]
+            return tuple(wrap(of.value, entry) for entry in value)
+
+        return wrap(self._target.system.variable(name_values(name)).type, value)
 
 
-def _is_among(of: t.Type, value: Any, possible: Any) -> bool:
-    if isinstance(of, t.Map):
-        return all(map(_is_among, itertools.repeat(of.value), value, possible))
-    return value in possible
+def _is_within(some: Any, possible: Any) -> bool:
+    return some <= possible if isinstance(some, frozenset) else all(map(_is_within, some, possible))

@@ -24,6 +24,7 @@ from dsmc.ir.names import own
 from dsmc.ir.ops import Op
 from dsmc.reduce.dead import followed_by
 from dsmc.reduce.declined import decline
+from dsmc.reduce.protocol.formulas import evaluated
 from dsmc.reduce.saturation.channels import (
     flatten,
     get_inbox,
@@ -33,6 +34,7 @@ from dsmc.reduce.saturation.channels import (
     map_uses,
 )
 from dsmc.reduce.saturation.facts import REACHED, Facts, express
+from dsmc.reduce.saturation.members import split_sets
 from dsmc.reduce.saturation.silent import find_silent
 from dsmc.smt.abstraction import Prover
 
@@ -41,12 +43,17 @@ _MAX_VALUES = 64
 _ADVANCING = {Op.ADD, Op.SUB, Op.UNION, Op.MINUS}
 
 
-def choose_facts(system: y.System, *, at_rest: bool) -> tuple[Facts, list[s.Block]]:
-    """Return the facts of a system, and the code of its silent steps."""
+def choose_facts(system: y.System, *, at_rest: bool) -> tuple[y.System, Facts, list[s.Block]]:
+    """Return the system with its large records split, its facts, and the code of its silent steps."""
     chooser = _Chooser(system, at_rest=at_rest)
     if chooser.is_flooded(facts := chooser.choose()):
-        return facts, []
-    return facts, chooser.list_silent(facts)
+        return system, facts, []
+    records = (system.variable(name) for name in {name for _, name in facts.filled})
+    sets = (v for v in records if isinstance(_split_type(v.type)[1], t.Set))
+    if names := [v.name for v in sets if not _is_table(v)]:
+        system = split_sets(system, names)
+        chooser = _Chooser(system, at_rest=at_rest)
+    return system, facts, chooser.list_silent(facts)
 
 
 class _Chooser:
@@ -198,7 +205,7 @@ class _Chooser:
         return found
 
     def _list_noted(self, receipt: y.Action) -> frozenset[str]:
-        """Return the variables in which a receipt may just note a node."""
+        """Return the variables in which a receipt may just note a node, or mark an entry as answered."""
         message, channels = receipt.params[0], frozenset({get_inbox(receipt)})
         sender, _, *contents = fields_of(x.Local(message.name, message.type))
         noted, names = set[str](), self._free & s.assigned(receipt.body)
@@ -206,9 +213,13 @@ class _Chooser:
         for store in (st for st in s.walk(_unfold(code)) if isinstance(st, s.Assign)):
             name, parts = store.place.base.name, [p for e in s.exprs_of(store) for p in x.walk(e)]
             fields = {sender, *contents}.intersection(parts)
-            names_node = t.size(sender.type) == 1 or any(_is_node(field.type) for field in fields)
-            if names_node and _is_table(self._system.variable(name)):
-                noted |= {name} - self._decisions
+            is_flag = isinstance(store.value, x.Lit) or isinstance(store.place.type, t.Set)
+            if _is_table(self._system.variable(name)):
+                if t.size(sender.type) == 1 or any(_is_node(field.type) for field in fields):
+                    noted |= {name} - self._decisions
+            elif fields and is_flag:
+                resent = (e for _, paths in self._retransmissions for e in evaluated(paths))
+                noted |= {name} & variables_in(resent)
         facts = Facts(channels, frozenset(noted))
         return facts.variables and facts.variables & s.assigned(self._find_silent(receipt, facts))
 

@@ -53,8 +53,7 @@ def saturate(
 
     The `locks` are ignored. Quiescent states and deadlocks are preserved only `at_rest`.
     """
-    system = _inline_calls(_unrestrict(source, locks))
-    facts, silent = choose_facts(system, at_rest=at_rest)
+    system, facts, silent = choose_facts(_inline_calls(_unrestrict(source, locks)), at_rest=at_rest)
     if not silent:
         return None
     saturator = _Saturator(system, facts, silent)

@@ -82,6 +82,7 @@ SHAPES = {
         mixes=(*_SAFETY, ("rest",), ("rest",), ("transition",)),
         additions=0.6,
     ),
+    "outbox": Shape(records.write_outbox, 3, mixes=(*_SAFETY, ("rest",)), additions=0.4),
     "resends": Shape(records.write_resends, 3, mixes=_SAFETY, additions=0.4),
     "tallies": Shape(
         tallies.write_tallies,

@@ -110,6 +110,74 @@ on Stop {{ state := 2 }}
 """
 
 
+#: The type of an outbox, the jobs in it, and how one is added and removed.
+_OUTBOXES = (
+    ("set<Job>", "j in box", "box += j", "box -= j", "{}"),
+    ("set<Job>", "j in box", "box := box union {j}", "box := {k for k in box if k != j}", "{}"),
+    ("set<Job>", "j in Job minus box", "box -= j", "box += j", "Job"),
+    (
+        "map<Job, bool>",
+        "j in {k for k in Job if box[k]}",
+        "box[j] := true",
+        "box[j] := false",
+        "[k: false for k in Job]",
+    ),
+    (
+        "map<bool, set<Job>>",
+        "j in box[true]",
+        "box[true] += j",
+        "box[true] -= j",
+        "[b: {} for b in bool]",
+    ),
+)
+
+
+def write_outbox(rng):
+    """A sender that repeats each job in its outbox until that job is acknowledged."""
+    of, each, add, remove, empty = rng.choice(_OUTBOXES)
+    relay = rng.choice(
+        (
+            *[f"timeout relay({each}) {{ send Do(j) to W.1 }}"] * 2,
+            f"fair action relay {{ for {each} {{ send Do(j) to W.1 }} }}",
+            f"timeout relay when phase < 2 {{ pick {each}; send Do(j) to W.1 }}",
+        )
+    )
+    extra = rng.choice(
+        (
+            *[""] * 2,
+            f"timeout forget when phase == 1 {{ box := {empty} }}",
+            f"fair action finish when phase == 1 and box == {empty} {{ phase := 2 }}",
+            f"action flush when phase == 1 {{ for {each} {{ {remove}; phase := 2 }} }}",
+            f"fair action check when phase == 1 {{ assert count(j for {each}) < 2 }}",
+        )
+    )
+    faults = ("", "; lose", "; lose at most 1", "; restart C at most 1")
+    return f"""spec outbox
+{rng.choice(("symbols Job[2]", "type Job = 1..2", "enum Job { pay, ship }", "type Job = (bool, 1..1)"))}
+type Box = {of}
+message Do(j: Job)
+message Done(j: Job)
+role C {{
+stable phase: 0..2 = 0
+stable placed: set<Job> = {{}}
+{rng.choice(("stable", "volatile"))} box: Box = {empty}
+action place(j in Job) when phase < 2 and j not in placed {{ phase := 1; placed += j; {add} }}
+{relay}
+on Done(j){rng.choice(("", "", " when phase == 1"))} {{ {remove} }}
+{extra}
+}}
+role W {{
+stable state: 0..2 = 0
+stable inbox: set<Job> = {{}}
+on Do(j){rng.choice(("", "", " when state < 2"))} {{
+if j not in inbox {{ inbox += j; {rng.choice(("state := 1", "state := min(2, state + 1)"))} }}
+reply Done(j)
+}}
+}}
+faults {{ duplicate{rng.choice(faults)} }}
+"""
+
+
 def write_resends(rng):
     """A client that repeats a request a few times, in a timer, an action or a process."""
     workers, most = rng.choice((1, 1, 2)), rng.choice((1, 1, 2))
