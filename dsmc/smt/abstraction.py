@@ -63,6 +63,7 @@ class Prover:
         typed = [(variable.name, variable.type) for variable in system.variables]
         self._state = make_arbitrary_values(typed, "state.")
         self._other = make_arbitrary_values(typed, "other.")
+        self._unencoded = {name for name, _ in typed} - self._state.keys()
         self._ways: dict[s.Block, list[Way]] = {}
         self._restricted: dict[tuple[s.Block, frozenset[str]], s.Block] = {}
         self._recorder = RecordingSteps(system, self._encoder)
@@ -269,9 +270,14 @@ class Prover:
         return tuple(dict.fromkeys(self._restricted[step, variables] for step in steps))
 
     def _list_inputs(self, e: x.Expr) -> frozenset[str]:
-        """What an expression reads. A variable without an encoding has any value, whatever was assigned."""
+        """What an expression reads. A variable without an encoding has any value, whatever was assigned.
+
+        An undeclared variable counts: a prover that shares its answers with this one may encode it.
+        """
         inputs = self._encoder.inputs(e)
-        return frozenset(p.name for p in inputs if isinstance(p, x.Local) or p.name in self._state)
+        return frozenset(
+            p.name for p in inputs if isinstance(p, x.Local) or p.name not in self._unencoded
+        )
 
     def _ways_of(self, steps: Iterable[s.Block]) -> Iterator[Way]:
         for step in steps:

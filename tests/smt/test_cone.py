@@ -8,6 +8,7 @@ from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
+from dsmc.smt.abstraction import Prover
 from dsmc.smt.cone import restrict_step
 from tests.support.common import system_of
 from tests.support.generator import generate
@@ -56,3 +57,10 @@ def test_only_the_assignments_that_the_result_depends_on_stay(body, assigned):
     variables = "".join(f"var {name}: 0..2 = 0\n" for name in "abc")
     (action,) = restrict(system_of(f"spec s\n{variables}action go {{ {body} }}"), {"a"}).actions
     assert s.assigned(action.body) == set(assigned)
+
+
+def test_an_answer_is_not_reused_for_a_step_that_assigns_an_undeclared_variable():
+    system = system_of("spec s\nvar a: bool\naction go { a := false }\ninvariant i { a }")
+    condition, step = system.properties[0].expr, system.actions[0].body
+    assert Prover(system).proves_after(condition, [()], condition)
+    assert not Prover(replace(system, variables=())).proves_after(condition, [step], condition)
