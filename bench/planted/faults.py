@@ -110,9 +110,6 @@ SIDE_CONDITIONS = {
     "loss as delay: no property notices": (
         Edit("reduce.late", "if isinstance(prop, NOTICE):", "if False:"),
     ),
-    "safe states: the condition is stable": (
-        Edit("reduce.safe_states", "blocks(self._network.writers(*predicates))", "blocks([])"),
-    ),
     "dead messages: the condition survives crashes": (
         Edit(
             "reduce.protocol.dead",
@@ -189,9 +186,6 @@ CHOSEN_BLIND = {
             "return has_spare and all(map(self._survives_a_turn, conditions))",
             "return has_spare",
         ),
-    ),
-    "safe states: no range error follows": (
-        Edit("reduce.safe_states", "and errors.are_impossible()", ""),
     ),
     "monitors: a refused write was not read": (
         Edit(

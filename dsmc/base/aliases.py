@@ -218,6 +218,7 @@ MOVED = {
     "reduce.protocol.pacing": "reduce.saturation.choice",
     "reduce.protocol.saturation": "reduce.saturation.rewrite",
     "reduce.questions": "reduce.plan",
+    "reduce.safe_states": "reduce.plan",
     "reduce.schedules": "reduce.budgets",
     "reduce.signature": "reduce.symmetry.signature",
     "reduce.slots": "reduce.budgets",

@@ -12,7 +12,6 @@ from collections.abc import Callable
 from dsmc.base.frozen import Frozen, replace
 from dsmc.engine.doubts import DoubtKind, blame
 from dsmc.engine.liveness.asked import tolerates_stuttering
-from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
 from dsmc.ir import types as t
@@ -249,28 +248,6 @@ def _ignore_iteration_order(part: Reduced, goal: Goal) -> Reduced:
     return part.add(record, system)
 
 
-def _skip_safe_states(part: Reduced, goal: Goal) -> Reduced:
-    if not part.system.roles:
-        return part
-    from dsmc.reduce.safe_states import find_safe_states
-
-    safe = find_safe_states(part.system, goal.select(part.system))
-    if safe == x.FALSE:
-        return part
-    required = goal.list_required(part.system)
-    record = Applied(
-        ("safe_states",),
-        part.system,
-        Identity(),
-        proves=required,
-        exact=part.names,
-        shortest=required,
-        within=x.negation(safe),
-        phrases=("safe states not expanded",),
-    )
-    return part.add(record)
-
-
 def _find_symmetry(part: Reduced, _: Goal) -> Reduced:
     # The protocol reductions treat all nodes alike, in loops that the detection would reject.
     sources = (record.source for record in part.applied if isinstance(record.lift, Expand))
@@ -354,7 +331,6 @@ PASSES = (
     Pass(_restore_symmetry, ("symmetry",), liveness=True),
     Pass(_ignore_iteration_order, ("any_order",), liveness=True),
     Pass(_find_temporal_symmetry, ("symmetry",), safety=False, liveness=True),
-    Pass(_skip_safe_states, ("safe_states",)),
     Pass(rewrite_protocol, PROTOCOL),
     Pass(reset_dead_values, ("dead_values",), liveness=True),
     Pass(discard_dead_messages_fairly, ("dead_messages",), safety=False, liveness=True),

@@ -25,15 +25,15 @@ _THIRD = _SECOND | {"quiescence", "subsystems"}
 #: For each release, the switches that together turned off all of its reductions.
 _RELEASED = (_FIRST | {"schedules"}, _SECOND, _THIRD)
 #: The switches of reductions that no longer exist. Their flags are still accepted.
-RETIRED = ("schedules", "dead_steps", "partial_order")
+RETIRED = ("schedules", "dead_steps", "partial_order", "safe_states")
 
 
 class Reductions(Frozen):
     """Which reductions may be used (see `SWITCHES`), and when.
 
     They start `after` this many states of the unreduced system. `sorting` and `saturating` are the
-    thresholds of those names. `partial_order`, `schedules`, `led`, `patience`, `pays` and `chosen` are
-    accepted for compatibility. So is `dead_steps`, which only sets the default of `nonblocking`.
+    thresholds of those names. The `RETIRED` switches, `led`, `patience`, `pays` and `chosen` are
+    accepted for compatibility. Of these, `dead_steps` sets the default of `nonblocking`.
     Turning off all the reductions of a release also turns off the newer ones that are not named.
     """
 
@@ -197,9 +197,6 @@ SWITCHES = {
     ),
     "unobserved_faults": Switch("unobserved faults", Check.RUNS, needs="late"),
     "early_byzantine": Switch("Byzantine from the start", Check.RUNS, needs="late"),
-    "safe_states": Switch(
-        "safe states", Check.RUNS, "Expand states from which no violation is possible."
-    ),
     "nonblocking": Switch(
         "non-blocking processes",
         Check.RUNS,

@@ -135,17 +135,6 @@ invariant exclusive { count(w for w in Worker if w.at(critical)) <= 1 }
 invariant marked { forall w in Worker: w.at(critical) implies held }""",
         "nonblocking",
     ),
-    "leases": (
-        """role Holder[2] {
-  timer lease: 0..2 = 2
-  var uses: 0..2
-  var noise: bool
-  action use when uses < 2 { uses += 1 }
-  action flip { noise := not noise }
-}
-invariant rare { forall h in Holder: h.lease > 0 implies h.uses < 2 }""",
-        "safe_states",
-    ),
     "broadcast": (
         """message News
 role Peer[3] { var got: bool; on News { got := true } }
