@@ -274,6 +274,31 @@ quiescent p {{ W.1.inbox == C.1.placed }}
     assert compare(system_of(text), limit=20) == decided
 
 
+@pytest.mark.slow
+@pytest.mark.parametrize(("jobs", "is_record"), [(4, True), (24, False)])
+def test_a_large_outbox_that_a_step_reads_whole_stays_exact(jobs, is_record):
+    text = f"""spec outbox
+type Job = 1..{jobs}
+message Do(j: Job)
+message Done(j: Job)
+role C {{
+  var placed: 0..2
+  var box: set<Job>
+  action place when placed < 2 and box == {{}} {{ placed += 1; box += placed }}
+  timeout relay(j in box) {{ send Do(j) to W.1 }}
+  on Done(j) {{ box -= j }}
+}}
+role W {{
+  var inbox: set<Job>
+  on Do(j) {{ inbox += j; reply Done(j) }}
+}}
+faults {{ duplicate; lose }}
+invariant p {{ W.1.inbox.len <= C.1.placed }}
+"""
+    assert ("C.box" in list_facts(text)[0]) == is_record
+    assert compare(system_of(text)) == set()
+
+
 def retries(n="0", rest="invariant p { S.1.is_asked or not C.1.is_done }"):
     return f"""spec retries
 message Ask(n: 0..2)

@@ -7,6 +7,7 @@ those variables. The other conditions avoid false alarms.
 from __future__ import annotations
 
 import functools
+import math
 from collections.abc import Callable, Collection, Iterable
 from typing import TypeGuard
 
@@ -43,23 +44,29 @@ _MAX_VALUES = 64
 _ADVANCING = {Op.ADD, Op.SUB, Op.UNION, Op.MINUS}
 
 
-def choose_facts(system: y.System, *, at_rest: bool) -> tuple[y.System, Facts, list[s.Block]]:
-    """Return the system with its large records split, its facts, and the code of its silent steps."""
-    chooser = _Chooser(system, at_rest=at_rest)
+def choose_facts(
+    system: y.System, exact: Collection[str], *, at_rest: bool
+) -> tuple[y.System, Facts, list[s.Block]]:
+    """Return the system with its large records split, its facts, and the code of its silent steps.
+
+    The `exact` variables are no records.
+    """
+    chooser = _Chooser(system, exact, at_rest=at_rest)
     if chooser.is_flooded(facts := chooser.choose()):
         return system, facts, []
     records = (system.variable(name) for name in {name for _, name in facts.filled})
     sets = (v for v in records if isinstance(_split_type(v.type)[1], t.Set))
     if names := [v.name for v in sets if not _is_table(v)]:
         system = split_sets(system, names)
-        chooser = _Chooser(system, at_rest=at_rest)
+        chooser = _Chooser(system, exact, at_rest=at_rest)
     return system, facts, chooser.list_silent(facts)
 
 
 class _Chooser:
-    def __init__(self, system: y.System, *, at_rest: bool) -> None:
+    def __init__(self, system: y.System, exact: Collection[str], *, at_rest: bool) -> None:
         self._system, self._prover, self._at_rest = system, Prover(system), at_rest
         self._bags, self._unbounded = list_monotone(system), list_unbounded(system)
+        self._exact = exact
         budgets = y.Purpose.BUDGET.select(system.variables)
         self._steps = [a for a in system.actions if s.assigned(a.body).isdisjoint(budgets)]
         sends = [(a, send) for a in self._steps for send in list_sends(a.body, self._unbounded)]
@@ -178,7 +185,7 @@ class _Chooser:
         code = (st for b in (system.init, *(a.body for a in system.actions)) for st in s.walk(b))
         loops = [st.condition for st in code if isinstance(st, s.While)]
         needed = self._list_read([*list_conditions(system), *loops])
-        return {v.name for v in system.variables if _is_small(v)}.difference(needed)
+        return {v.name for v in system.variables if _is_small(v)}.difference(needed, self._exact)
 
     @functools.cached_property
     def _filled(self) -> set[tuple[str, str]]:
@@ -287,6 +294,12 @@ def _split_type(of: t.Type) -> tuple[list[t.Type], t.Type]:
         keys.append(of.key)
         of = of.value
     return keys, of
+
+
+def count_entries(variable: y.Variable) -> int:
+    """Return how many values a step picks to read all that one node keeps in a record."""
+    keys, _ = _split_type(variable.type)
+    return math.prod(t.size(key) or 1 for key in keys[1:])
 
 
 def _is_small(variable: y.Variable) -> bool:

@@ -13,10 +13,12 @@ from dsmc.ir import types as t
 from dsmc.ir.access import looked_at, variables_in
 from dsmc.ir.build import any_of, assign, conj, internal, read
 from dsmc.ir.fresh import rename_locals
+from dsmc.ir.labels import label_variable
 from dsmc.ir.names import own
 from dsmc.ir.simplify import simplify, simplify_block
 from dsmc.ir.total import can_head_fail
 from dsmc.reduce.dead import followed_by
+from dsmc.reduce.declined import decline
 from dsmc.reduce.postponed import always_completes
 from dsmc.reduce.protocol.formulas import evaluated
 from dsmc.reduce.saturation.channels import (
@@ -29,7 +31,7 @@ from dsmc.reduce.saturation.channels import (
     list_sends,
     map_uses,
 )
-from dsmc.reduce.saturation.choice import choose_facts
+from dsmc.reduce.saturation.choice import choose_facts, count_entries
 from dsmc.reduce.saturation.facts import (
     REACHED,
     Facts,
@@ -43,6 +45,8 @@ from dsmc.smt.interrupts import heeded
 
 #: True only within a step, until the facts are saturated.
 _GROWING = internal(own("growing"), t.BOOL)
+#: Each pick nests the rest of its step in a loop, and Python compiles at most 20 nested blocks.
+_MAX_NESTING = 18
 
 
 @heeded()
@@ -53,9 +57,37 @@ def saturate(
 
     The `locks` are ignored. Quiescent states and deadlocks are preserved only `at_rest`.
     """
-    system, facts, silent = choose_facts(_inline_calls(_unrestrict(source, locks)), at_rest=at_rest)
-    if not silent:
-        return None
+    source, exact = _inline_calls(_unrestrict(source, locks)), set[str]()
+    while True:
+        system, facts, silent = choose_facts(source, exact, at_rest=at_rest)
+        if not silent:
+            return None
+        saturated = _build(system, facts, silent, at_rest=at_rest)
+        code = (saturated.init, *map(flatten, saturated.actions))
+        if max(map(_measure_nesting, code)) <= _MAX_NESTING:
+            return saturated, facts
+        if not facts.variables:
+            decline("saturation", "its steps would nest too many loops")
+            return None
+        largest = max(map(system.variable, sorted(facts.variables)), key=count_entries)
+        reason = f"`{label_variable(largest)}` stays exact: a step would pick too many values"
+        decline("saturation", reason)
+        exact.add(largest.name)
+
+
+def _measure_nesting(block: s.Block) -> int:
+    """Return an upper bound on the number of loops and picks around a statement of the block."""
+    deepest = around = 0
+    for st in block:
+        own_loops = isinstance(st, s.Pick | s.For | s.While)
+        depth = around + own_loops + max(map(_measure_nesting, s.blocks_of(st)), default=0)
+        deepest = max(deepest, depth)
+        if any(isinstance(part, s.Pick) for part in s.walk((st,))):
+            around = depth
+    return deepest
+
+
+def _build(system: y.System, facts: Facts, silent: Sequence[s.Block], *, at_rest: bool) -> y.System:
     saturator = _Saturator(system, facts, silent)
     busy = _express_busy(system, facts) if at_rest else x.FALSE
     functions = {f.name: f for f in system.functions}
@@ -74,7 +106,7 @@ def saturate(
             for p in system.properties
         ),
         enough=max(system.enough, 1),
-    ), facts
+    )
 
 
 class _Saturator:
