@@ -91,6 +91,13 @@ def test_decided_properties_stay_decided_and_are_not_searched_again():
     assert (found.statistics.complete_depth, found.statistics.cause) == (9, Cause.TIME_LIMIT)
 
 
+def test_a_limit_is_reported_with_the_largest_search():
+    reduced = searched(Cause.TIME_LIMIT, depth=2)
+    reduced = replace(reduced, statistics=replace(reduced.statistics, states=500))
+    found = follow_log(QUERY, searched(Cause.STATE_BUDGET, depth=9), STATIC, reduced)
+    assert (found.statistics.states, found.statistics.complete_depth) == (500, 2)
+
+
 @pytest.mark.parametrize("switch", ["rounds", "quorums"])
 def test_a_long_search_restarts_only_if_its_steps_can_be_sorted(switch):
     part = replace(PART, system=SimpleNamespace(channels=("network",), properties=()))

@@ -5,21 +5,26 @@ counts and notes to report. No verdict depends on that choice.
 from __future__ import annotations
 
 from collections.abc import Sequence
+from operator import attrgetter
 
 from dsmc.base.frozen import replace
 from dsmc.checker.findings import Outcome
 from dsmc.checker.ledger import Ledger
+from dsmc.engine.stop import RESUMABLE
 from dsmc.reduce.interface import Reduced, describe, list_switches
 
 _BREADTH_FIRST = "depth-first search does not end on an unbounded channel: searched breadth-first"
 
 
 def join_attempts(earlier: Sequence[Outcome], last: Outcome, notes: Sequence[str] = ()) -> Outcome:
-    """Report the counts of the last search if it is complete, and otherwise those of the deepest."""
+    """Report the counts of the last search if it is complete, of the largest if a limit stopped it, and
+    otherwise of the deepest.
+    """
     statistics = last.statistics
     if not statistics.complete:
-        deepest = max((last, *reversed(earlier)), key=lambda one: one.statistics.complete_depth)
-        statistics = replace(deepest.statistics, stopped=statistics.stopped)
+        size = attrgetter("states" if statistics.cause in RESUMABLE else "complete_depth")
+        chosen = max((one.statistics for one in (last, *reversed(earlier))), key=size)
+        statistics = replace(chosen, stopped=statistics.stopped)
     return replace(
         last,
         ledger=sum((one.ledger for one in (*earlier, last)), Ledger()),
