@@ -31,8 +31,16 @@ role C[{clients}] {{ var done: bool; start {{ send Do to S.1 }}; on Did {{ done 
         (write(), "", 0),
         (write(rest=EACH + "\nfaults { lose at most 1; duplicate; crash C at most 1 }"), "", 0),
         (write("used := not used"), "`on Do` changes `S.used`, which they share", 5),
-        (write("if work[C.1] { reply Did }"), "`on Do` may use `S.work` in several of them", 5),
-        (write("broadcast Did to C"), "`on Do` may use Did messages in several of them", 5),
+        (
+            write("if work[C.1] { reply Did }"),
+            "`on Do` may use `S.work` of several subsystems in one step",
+            5,
+        ),
+        (
+            write("broadcast Did to C"),
+            "`on Do` may use Did messages of several subsystems in one step",
+            5,
+        ),
         (write(rest="invariant p { exists c in C: not c.done }"), "`p` may depend on several", 7),
         (write(rest="invariant p { forall c, d in C: c.done == d.done }"), "`p` may depend", 7),
         (write(rest="reachable p { C.1.done and C.2.done }"), "`p` may depend", 7),

@@ -125,7 +125,7 @@ class _Focus:
         owner = divided[0].owner
         for access in divided:
             if access.owner is Extent.SEVERAL or access.owner != owner:
-                return f"may use {self._label(access)} in several of them"
+                return f"may use {self._label(access)} of several subsystems in one step"
         assert not isinstance(owner, Extent)
         is_given = x.free_names(owner) <= {param.name for param in action.params}
         if not is_given or reads_state(owner) or not total(owner, self._functions):
