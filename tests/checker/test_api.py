@@ -79,13 +79,13 @@ def test_quorum_and_synchronous_handlers(spec, old, new, lines):
     assert unused_lines(check(job)) == (lines, True)
 
 
-def test_a_partial_search_for_handlers_is_not_certain(spec):
+def test_a_partial_search_for_handlers_is_not_certain(spec, monkeypatch):
     text = SHADOWED.replace("on Hello {", "on Hello when n == 999 {")
     text += "var n: 0..999 = 0\naction count { n := (n + 1) mod 1000 }\n"
     (job,) = load(spec(text))
-    options = Options(limits=Limits(50), reductions=Reductions(after=0))
-    assert unused_lines(check(job, options)) == ([9, 10], False)
     assert unused_lines(check(job)) == ([9], True)
+    monkeypatch.setattr("dsmc.checker.review.covering.HANDLER_STATES", 50)
+    assert unused_lines(check(job)) == ([9, 10], False)
 
 
 def test_the_handler_of_an_unsent_message_needs_no_search(spec):
