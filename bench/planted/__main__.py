@@ -12,7 +12,7 @@ from bench.planted.faults import FAULTS, Edit
 from bench.planted.planting import plant
 from tests.support.fuzz.trial import Failure, find_failure, prepare_process, run_trial
 
-_NOTES = """The faults are in `bench/planted/faults.py`: eighteen that earlier releases had, and 24 side
+_NOTES = """The faults are in `bench/planted/faults.py`: those that earlier releases had, and side
 conditions removed from the reductions. No hand-written test takes part. To save time, each spec is first
 checked with all faults that are still uncaught. A fault is caught only if the spec then fails with that fault
 alone, and passes without it. *Specs* counts those up to the first catch."""
