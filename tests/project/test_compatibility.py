@@ -51,7 +51,7 @@ def key_paths(value, path=""):
             yield from key_paths(item, path)
 
 
-@pytest.mark.parametrize("release", ["release", "release_08d4483a", "release_246d402c"])
+@pytest.mark.parametrize("release", sorted(path.name for path in ROOT.glob("tests/data/release*")))
 def test_every_module_path_imports_and_shadows_nothing(release):
     for name in (ROOT / "tests/data" / release / "modules.txt").read_text().split():
         package, _, child = name.rpartition(".")

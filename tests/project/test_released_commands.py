@@ -15,7 +15,9 @@ import pytest
 from tests.support.common import ROOT
 
 #: These start many processes or compile C.
-SLOW = re.compile(r"client|pytest_plugin|flags|.*_keys|checkpoint_.*")
+SLOW = re.compile(
+    r"client|driver|pytest_plugin|flags|examples|queue|remote_calls|.*_keys|(checkpoint|database|itf)_.*"
+)
 
 
 def list_cases():
