@@ -1,0 +1,185 @@
+"""The behaviour of a spec according to dsmc: that of its unreduced, lowered system."""
+
+from __future__ import annotations
+
+import functools
+from dataclasses import dataclass
+
+from dsmc.backends.python.machine import PythonMachine
+from dsmc.base.frozen import replace
+from dsmc.checker.api import Options
+from dsmc.checker.plan.variants import Variant
+from dsmc.checker.run.runner import Runner
+from dsmc.checker.strategies.explicit import Check, decide
+from dsmc.engine import judge
+from dsmc.engine.outcome import Limits
+from dsmc.frontend.compile import program_of
+from dsmc.frontend.lower import PASSES, lower
+from dsmc.frontend.lower.processes import processes
+from dsmc.frontend.typecheck.variables import at_label
+from dsmc.ir import expr as x
+from dsmc.ir import stmt as s
+from dsmc.ir import system as y
+from dsmc.ir import types as t
+from dsmc.ir.build import up_of
+from dsmc.ir.evaluate import World, evaluate
+from dsmc.ir.names import FINISHED
+from dsmc.ir.ops import Op
+from dsmc.reduce.plan import NO_REDUCTIONS
+from tests.support.common import TooLarge
+from tests.support.meaning.values import convert, make_bag
+
+_OPTIONS = Options(
+    reductions=NO_REDUCTIONS,
+    to_the_end=True,
+    engine="python",
+    threads=1,
+    minimise=False,
+    handler_coverage=False,
+    hunt=False,
+)
+#: The reference interpreter has one pair of words for witnesses and scenarios.
+_WORDS = {"possible": "reachable", "impossible": "unreachable"}
+#: The flags by which a hook that waits starts its thread. No property can name them.
+_DUE = (".on.start.is_due", ".on.restart.is_due")
+
+
+@dataclass(frozen=True)
+class Graph:
+    """The valuations of a spec, and the pairs of different ones that a step connects."""
+
+    initial: frozenset
+    reachable: frozenset
+    quiescent: frozenset
+    steps: frozenset
+    state_count: int
+
+
+class Lowered:
+    """Raises `Mistakes` if dsmc rejects the job."""
+
+    def __init__(self, job, max_states):
+        self.job, self.max_states = job, max_states
+        self.program = program_of(job)
+        self._places = {}
+        passes = tuple(self._lower_processes if one is processes else one for one in PASSES)
+        self.system = lower(self.program, passes)
+
+    def _lower_processes(self, program):
+        """Note what `at` and `finished` would mean in a property.
+
+        The questions go to a copy of the program, because later passes depend on what properties read.
+        """
+        probes = {}
+        for code in (code for code in program.codes if code.processes):
+            statements = (st for process in code.processes for st in s.walk(process.body))
+            labels = {st.label for st in statements if isinstance(st, s.Labelled)}
+            for label in (FINISHED, *sorted(labels)):
+                node = x.Local("node", code.role)
+                asked = x.Apply(Op.GET, (at_label(code.role, label), node), t.BOOL)
+                probes[code.role, label] = y.Invariant(f"probe{len(probes)}", asked)
+        if probes:
+            answers = processes(replace(program, properties=tuple(probes.values()))).properties
+            for (role, label), answer in zip(probes, answers, strict=True):
+                self._places.setdefault(role, {})[label] = answer.expr
+        return processes(program)
+
+    @functools.cached_property
+    def graph(self):
+        """Raises `TooLarge`."""
+        machine = PythonMachine(self.system)
+        observe = _Observer(self.system, self._places).observe
+        initial = machine.initial()[0]
+        seen = {state: observe(machine.decode(state)) for state in initial}
+        states, quiescent, steps = list(seen), set(), set()
+        for state in states:
+            if not judge.is_within(machine, state):
+                continue
+            expansion, here = judge.expand(machine, state), seen[state]
+            for target in expansion.successors:
+                if target not in seen:
+                    seen[target] = observe(machine.decode(target))
+                    states.append(target)
+                if seen[target] != here:
+                    steps.add((here, seen[target]))
+            if expansion.is_quiescent:
+                quiescent.add(here)
+            if len(states) > self.max_states:
+                raise TooLarge
+        starts = frozenset(seen[state] for state in initial)
+        reachable = frozenset(seen.values())
+        return Graph(starts, reachable, frozenset(quiescent), frozenset(steps), len(states))
+
+    @functools.cached_property
+    def verdicts(self):
+        """The verdicts of an exhaustive check without reductions. Raises `Mistakes`."""
+        options = replace(_OPTIONS, limits=Limits(states=20 * self.max_states))
+        check = Check(self.job, options, Runner(options.limits, None))
+        report = decide(check, Variant(self.program, system=self.system))
+        found = {r.name: _WORDS.get(r.word, r.word) for r in report.results}
+        return {"no_range_error": "holds" if report.statistics.complete else "unknown", **found}
+
+
+class _Observer:
+    """Finds what a property can read in a state."""
+
+    def __init__(self, system, places):
+        self._places = places
+        self._declared = [
+            variable
+            for variable in system.variables
+            if variable.purpose is y.Purpose.DECLARED
+            and variable.storage not in (y.Storage.LOCAL, y.Storage.CONTROL)
+            and not variable.name.endswith(_DUE)
+        ]
+        self._channels = list(y.Purpose.CHANNEL.select(system.variables).values())
+        self._detectors = [
+            v for v in y.Purpose.DETECTOR.select(system.variables).values() if v.owner
+        ]
+        self._roles = system.roles
+        # Lowering removes the status of a role that never fails.
+        self._up = {up_of(role).name: (True,) * role.size for role in system.roles}
+        self._convert = functools.cache(convert)
+        self._valuations = {}
+
+    def observe(self, values):
+        values = self._up | values
+        valuation = frozenset(self._list_entries(values))
+        return self._valuations.setdefault(valuation, valuation)
+
+    def _list_entries(self, values):
+        for variable in self._declared:
+            value, role = values[variable.name], variable.owner
+            if role is None:
+                yield variable.name, self._convert(variable.type, value)
+            for number, own in enumerate(value if role else ()):
+                name = f"{convert(role, number)}.{variable.short_name}"
+                yield name, self._convert(variable.type.value, own)
+        for role in self._roles:
+            for number in range(role.size):
+                for name, value in self._list_status(values, role, number):
+                    yield f"{convert(role, number)}.{name}", value
+        messages = (m for v in self._channels for m in self._list_messages(v, values[v.name]))
+        yield "network", make_bag(messages)
+
+    def _list_status(self, values, role, number):
+        yield "up", bool(values[up_of(role).name][number])
+        if places := self._places.get(role):
+            world = World(state=values)
+            true = {label for label, e in places.items() if evaluate(e, world, {"node": number})}
+            yield "finished", FINISHED in true
+            yield "at", frozenset(true - {FINISHED})
+        tables = [v for v in self._detectors if v.owner == role]
+        if tables:
+            pairs = (p for v in tables for p in self._convert(v.type.value, values[v.name][number]))
+            yield "suspects", frozenset(node for node, is_suspected in pairs if is_suspected)
+
+    def _list_messages(self, channel, value):
+        if isinstance(channel.type, t.Bag):
+            for record in value:
+                sender, receiver, *fields = self._convert(channel.type.of, record)
+                yield sender, receiver, (channel.subject, *fields)
+        else:
+            for sender, queues in self._convert(channel.type, value):
+                for receiver, queue in queues:
+                    yield from ((sender, receiver, message) for message in queue)
