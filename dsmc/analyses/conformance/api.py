@@ -30,6 +30,8 @@ from dsmc.frontend.project import Job
 
 #: How many orders of the lines that nodes have in several files are checked.
 _MOST_ORDERS = 32
+#: The stops after which no other order of rotated files is checked.
+_FINAL_CAUSES = frozenset(Cause) - {Cause.STATE_LIMIT}
 
 
 @raised_limits()
@@ -96,6 +98,19 @@ class LogChecker:
             logs = read_logs(paths, system, loaded, job=self._job, uses_clocks=skew is not None)
         except Mistakes as error:
             raise Mistakes(tuple(map(self._add_sharing, error.diagnostics))) from None
+        reports: list[tuple[Logs, LogReport]] = []
+        for joined in (logs, *logs.alternatives):
+            report = self._check_joined(joined, skew, max_states)
+            reports.append((joined, report))
+            if report.conforms or cause_of(report.reason) in _FINAL_CAUSES:
+                break
+        else:
+            _, report = min(reports, key=lambda pair: _rate_fit(*pair))
+        sharing = next((one.text for one in self._sharing if one.is_notable), "")
+        return replace(report, sharing=report.sharing or sharing, seconds=time.monotonic() - began)
+
+    def _check_joined(self, logs: Logs, skew: float | None, max_states: int | None) -> LogReport:
+        """Return the report for one order of the rotated files."""
         report = self._check_orders(logs, skew, max_states)
         if report.unexplained and not isinstance(report.reason, Stop):
             try:
@@ -103,8 +118,7 @@ class LogChecker:
                 report = restored or self._try_other_mappings(report, logs, max_states)
             except (KeyboardInterrupt, MemoryError) as error:
                 report = report.retract(stop_of(error))
-        sharing = next((one.text for one in self._sharing if one.is_notable), "")
-        return replace(report, sharing=report.sharing or sharing, seconds=time.monotonic() - began)
+        return report
 
     def _add_sharing(self, error: Diagnostic) -> Diagnostic:
         """Say why a spec with too few ids needs their number."""

@@ -76,6 +76,43 @@ def test_rotated_files_are_read_oldest_first(check, files):
     assert count_events(check(dict(sorted(logs.items())), TIMED)) == 3
 
 
+@pytest.mark.parametrize("stamp", [{}, {"time": 5}])
+@pytest.mark.parametrize(
+    ("given", "order"),
+    [
+        ("a.log.1 a.log.2 a.log.3", "a.log.1 a.log.2 a.log.3"),
+        ("a.log a.log.1", "a.log a.log.1"),
+        ("a.log.2 a.log.3 a.log.1", "a.log.2 a.log.3 a.log.1"),
+        ("a.log a.log.1 a.log.2", "a.log.2 a.log.1 a.log"),
+        ("a.log a.log.1 a.log.2", "a.log.1 a.log.2 a.log"),
+    ],
+)
+def test_an_ambiguous_order_gives_a_note_and_no_divergence(check, given, order, stamp):
+    logs = {name: counted(order.split().index(name) + 1, **stamp) for name in given.split()}
+    report = check(logs)
+    assert report.conforms
+    assert f"read as {', '.join(order.split())}" in str(report)
+
+
+def test_logs_diverge_in_a_certain_order_or_in_every_order(check):
+    certain = check({"a.log.2": counted(2), "a.log.1": counted(1)})
+    assert (certain.verdict, "read as" in str(certain)) == ("diverges", False)
+    timed = {"a.log.1": counted(1, time=9e4), "a.log.2": counted(2, time=5e4)}
+    assert check(timed).verdict == "diverges"
+    (line,) = check({"a.log": counted(2) + counted(4), "a.log.1": counted(1)}).unexplained
+    assert line.place == "a.log:2"
+
+
+@pytest.mark.parametrize(
+    ("log", "rules"),
+    [(counted(1).replace("1", "9" * 5000), None), (counted(1), f"zones.X = {'9' * 5000}")],
+    ids=["log", "rules"],
+)
+def test_a_very_long_number_is_rejected(check, log, rules):
+    with pytest.raises(SpecError, match=r"too (large|long)"):
+        check(log, rules)
+
+
 def test_replicas_may_interleave_within_the_skew(check):
     logs = {"a.log": counted(1, node="w", time=10.02), "b.log": counted(2, node="w", time=10)}
     assert check(logs, skew=1).conforms

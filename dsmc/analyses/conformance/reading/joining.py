@@ -1,11 +1,13 @@
 """Orders the entries that one node has in several files.
 
-A *series* is a file and its rotated predecessors, whose order their names give. Different series, such
-as the logs of two replicas, are merged by time, which is only as exact as the clocks.
+A *series* is a file and its rotated predecessors, whose order their times, their names or the arguments
+give. Different series, such as the logs of two replicas, are merged by time, which is only as exact as
+the clocks.
 """
 
 from __future__ import annotations
 
+import enum
 import heapq
 import math
 import re
@@ -23,14 +25,31 @@ _NUMBER = re.compile(r"\.(\d{1,3})$")
 _HOUR, _DAY = 3600, 86400
 
 
-def join(parts: Sequence[Sequence[Entry]]) -> tuple[Entry, ...]:
-    """Return the likeliest order of a node's entries, given those of each file."""
+class Rotation(enum.Enum):
+    """An order of a series. The value is the direction of the numbers in the names."""
+
+    GIVEN = 0
+    LOGROTATE = -1
+    LOG4J = 1
+
+
+def list_joins(parts: Sequence[Sequence[Entry]]) -> list[tuple[Entry, ...]]:
+    """Return a node's entries under each `Rotation`, the likeliest first, given those of each file."""
+    if any(entry.time is None for part in parts for entry in part):
+        by_name = (_chain_series(parts, one) for one in (Rotation.LOGROTATE, Rotation.LOG4J))
+        return [tuple(chain(*chains)) for chains in (parts, *by_name)]
+    rotations = Rotation.LOGROTATE, Rotation.LOG4J, Rotation.GIVEN
+    return [_merge(_chain_series(parts, one)) for one in rotations]
+
+
+def _chain_series(parts: Sequence[Sequence[Entry]], rotation: Rotation) -> list[list[Entry]]:
     series: dict[str, list[Sequence[Entry]]] = defaultdict(list)
     for part in parts:
         series[_parse_name(part[0].file)[0]].append(part)
-    chains = [list(chain(*_order_rotated(files))) for files in series.values()]
-    if any(entry.time is None for part in parts for entry in part):
-        return tuple(chain(*chains))
+    return [list(chain(*_order_rotated(files, rotation))) for files in series.values()]
+
+
+def _merge(chains: list[list[Entry]]) -> tuple[Entry, ...]:
     chains.sort(key=lambda entries: (entries[0].time, entries[-1].time))
     return tuple(heapq.merge(*chains, key=lambda entry: entry.time or 0))
 
@@ -75,19 +94,20 @@ def _parse_name(file: str) -> tuple[str, list[int], int]:
     return str(path.parent / _NUMBER.sub("", path.name)), [], int(number[1]) if number else -1
 
 
-def _order_rotated(parts: Sequence[Sequence[Entry]]) -> list[Sequence[Entry]]:
-    """The highest number is the oldest, unless the times show that it is the newest, as in Log4j."""
+def _order_rotated(parts: list[Sequence[Entry]], preferred: Rotation) -> list[Sequence[Entry]]:
+    """Use the preferred order unless the times contradict it, or the arguments confirm logrotate's."""
 
-    def sort(direction: int) -> list[Sequence[Entry]]:
+    def sort(rotation: Rotation) -> list[Sequence[Entry]]:
         def rank(part: Sequence[Entry]) -> tuple[bool, list[int], int]:
             _, date, number = _parse_name(part[0].file)
-            return not date and number < 0, date, direction * number
+            return not date and number < 0, date, rotation.value * number
 
-        return sorted(parts, key=rank)
+        return parts if rotation is Rotation.GIVEN else sorted(parts, key=rank)
 
-    orders = sort(-1), sort(1)
+    usual = sort(Rotation.LOGROTATE)
+    orders = usual if usual == parts else sort(preferred), usual, sort(Rotation.LOG4J)
     fitting = (o for o in orders if all(_may_follow(a[-1].time, b[0].time) for a, b in pairwise(o)))
-    return next(fitting, orders[0])
+    return next(fitting, usual)
 
 
 def _may_follow(before: float | None, after: float | None) -> bool:

@@ -9,7 +9,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
 
 from dsmc.analyses.conformance.reading.errors import BAD_NODE, LineError, as_text
-from dsmc.analyses.conformance.reading.joining import DATE, join
+from dsmc.analyses.conformance.reading.joining import DATE, list_joins
 from dsmc.analyses.conformance.reading.matching import ANY, Match, MatchedFile, match_file
 from dsmc.analyses.conformance.reading.model import Entry, LogFile, Logs
 from dsmc.analyses.conformance.reading.names import Names
@@ -19,6 +19,7 @@ from dsmc.analyses.conformance.reading.rules import Rules, make_default_rules
 from dsmc.analyses.conformance.reading.values import convert
 from dsmc.base.diagnostics import Diagnostic, Mistakes
 from dsmc.base.escaping import show_controls
+from dsmc.base.frozen import replace
 from dsmc.base.limits import poll
 from dsmc.base.source import NOWHERE, Source
 from dsmc.frontend.project import Job
@@ -68,15 +69,23 @@ def read_logs(
         if file.matches and file.matches[0].id in converter.names.aliased:
             file.gaps.append(0)  # the line that names its node
     ids = {node: show_controls(id) for node, id in sorted(converter.names.ids.items())}
-    joined = {
-        node: join([by_node[node] for by_node in converted if node in by_node])
+    joins = {
+        node: list_joins([by_node[node] for by_node in converted if node in by_node])
         for node in sorted(set().union(*converted))
     }
-    summaries = (
-        _summarise(file, {node: joined[node] for node in by_node}, restarts)
-        for file, by_node in zip(files, converted, strict=True)
-    )
-    return Logs(joined, ids, tuple(summaries), converter.names.guesses)
+    ambiguous = {node for node, each in joins.items() if each.count(each[0]) < len(each)}
+
+    def assemble(order: Sequence[tuple[Entry, ...]]) -> Logs:
+        joined = dict(zip(joins, order, strict=True))
+        summaries = (
+            _summarise(file, {node: joined[node] for node in by_node}, restarts, ambiguous)
+            for file, by_node in zip(files, converted, strict=True)
+        )
+        return Logs(joined, ids, tuple(summaries), converter.names.guesses)
+
+    orders = list(zip(*joins.values(), strict=True)) or [()]
+    first, *others = (assemble(one) for n, one in enumerate(orders) if one not in orders[:n])
+    return replace(first, alternatives=tuple(others))
 
 
 def _name_files(files: Sequence[MatchedFile]) -> list[str]:
@@ -122,10 +131,20 @@ def _find_restarts(file: MatchedFile, events: frozenset[str]) -> Iterator[int]:
 
 
 def _summarise(
-    file: MatchedFile, entries: Mapping[int, Sequence[Entry]], restarts: frozenset[str]
+    file: MatchedFile,
+    entries: Mapping[int, Sequence[Entry]],
+    restarts: frozenset[str],
+    ambiguous: set[int],
 ) -> LogFile:
-    """`entries` has all entries of the nodes that occur in the file."""
-    source, notes = file.source, []
+    """`entries` has all entries of the nodes that occur in the file. The files of the `ambiguous`
+    nodes have several possible orders.
+    """
+    source = file.source
+    begun = (
+        own for node, own in entries.items() if node in ambiguous and own[0].file == source.name
+    )
+    orders = dict.fromkeys(", ".join(dict.fromkeys(one.file for one in own)) for own in begun)
+    notes = [f"no times settle the order of the files; read as {order}" for order in orders]
     if file.cuts:
         others = f", and so are {len(file.cuts) - 1:,} more" * (len(file.cuts) > 1)
         notes.append(f"line {source.position(file.cuts[0])[0]} is cut short and skipped{others}")

@@ -61,3 +61,5 @@ class Logs(Frozen):
     ids: dict[int, str]
     files: tuple[LogFile, ...]
     guesses: dict[Role | Symbols, Guess]
+    #: The same logs with rotated files in the other orders that their names and times allow.
+    alternatives: tuple[Logs, ...] = ()
