@@ -59,7 +59,7 @@ def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> None:
     lines += dict.fromkeys(text for _, name, text in recorded if name == _WARNING)
     if lines:
         terminalreporter.section("dsmc")
-        terminalreporter.line("\n".join(lines))
+        terminalreporter.line(_escape("\n".join(lines)))
 
 
 def pytest_collect_file(file_path: Path, parent: pytest.Collector) -> pytest.Collector | None:
@@ -74,6 +74,13 @@ def pytest_collect_file(file_path: Path, parent: pytest.Collector) -> pytest.Col
             return None
     collector: pytest.Collector = ModelFile.from_parent(parent, path=file_path)
     return collector
+
+
+def _escape(text: str) -> str:
+    """Defuse CI runner commands: pytest's output does not pass through the streams of `dsmc`."""
+    from dsmc.base.escaping import escape_workflow_commands
+
+    return escape_workflow_commands(text)
 
 
 def _enforce_limits(config: pytest.Config) -> AbstractContextManager[None]:
@@ -103,7 +110,7 @@ class ModelFile(pytest.File):
         except (LimitReached, MemoryError) as error:
             raise self.CollectError(f"unknown: not loaded ({stop_of(error)})") from None
         except Mistakes as mistakes:
-            raise self.CollectError(render_all(mistakes.diagnostics)) from None
+            raise self.CollectError(_escape(render_all(mistakes.diagnostics))) from None
         for job in jobs:
             yield ModelItem.from_parent(self, name=job.name, job=job)
 
@@ -161,7 +168,7 @@ class ModelItem(pytest.Item):
     def repr_failure(self, excinfo: pytest.ExceptionInfo[BaseException], style: Any = None) -> Any:
         """The report, without a traceback."""
         if isinstance(excinfo.value, NotAsExpected):
-            return str(excinfo.value)
+            return _escape(str(excinfo.value))
         return super().repr_failure(excinfo, style)
 
     def reportinfo(self) -> tuple[Path, int, str]:

@@ -5,11 +5,15 @@ A character that the target cannot represent is shown as its Python backslash es
 
 from __future__ import annotations
 
+import json
 import re
 
 #: Control characters other than tab and newline; bidirectional embeddings, overrides and isolates, which
 #: reorder the text that follows; lone surrogates; and XML's two noncharacters.
 CONTROLS = r"[\x00-\x08\x0b-\x1f\x7f-\x9f\u202a-\u202e\u2066-\u2069\ud800-\udfff\ufffe\uffff]"
+#: `::` at the start of a line and `##[` (GitHub Actions), `##vso[` (Azure), `##teamcity[` and
+#: `section_start:` (GitLab). The second group is the character that completes the marker.
+_RUNNER_COMMAND = r"((?<![^\r\n])[^\S\r\n]*:(?=:)|##\w*(?=\[)|section_(?:start|end)(?=:\d))([:\[])"
 _ENTITIES = str.maketrans({"&": "&amp;", "<": "&lt;", ">": "&gt;", '"': "&quot;", "'": "&#x27;"})
 _DOT_ESCAPES = str.maketrans({"&": "&amp;", "\\": "\\\\", '"': '\\"', "\n": "\\l"})
 
@@ -54,10 +58,19 @@ def fence_markdown(text: str, language: str = "text") -> str:
 
 
 def escape_workflow_commands(text: str) -> str:
-    """Keep the GitHub Actions runner from reading a command in a log: `::` that begins a line, or
-    `##[` anywhere.
-    """
-    return re.sub(r"(?m)^(\s*:)(?=:)", r"\1 ", text).replace("##[", "## [")
+    """Keep a CI runner from reading a command in a log. A JSON document keeps its value."""
+    escaped, count = re.subn(_RUNNER_COMMAND, r"\1 \2", text)
+    if count and _is_json(text):
+        return re.sub(_RUNNER_COMMAND, lambda match: f"{match[1]}\\u{ord(match[2]):04x}", text)
+    return escaped
+
+
+def _is_json(text: str) -> bool:
+    try:
+        json.loads(text, parse_int=str)
+    except (ValueError, RecursionError):
+        return False
+    return True
 
 
 def escape_mermaid(text: str) -> str:

@@ -3,11 +3,14 @@
 import json
 import re
 import shutil
+import subprocess
+import sys
 from pathlib import Path
 
 import pytest
 from click.testing import CliRunner
 
+from dsmc.base.escaping import escape_workflow_commands
 from dsmc.cli import main
 from dsmc.reports import github
 
@@ -36,6 +39,13 @@ def _in_tmp_path(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("GITHUB_STEP_SUMMARY", "summary.md")
     Path("s.dsm").write_text(SPEC + MODEL)
+
+
+def run_process(command, text=""):
+    """Return the output that passes through the real standard streams."""
+    args = [sys.executable, "-m", "dsmc", *command.split()]
+    done = subprocess.run(args, input=text, capture_output=True, text=True, check=False)
+    return done.stdout + done.stderr
 
 
 def run(command, *args):
@@ -163,12 +173,13 @@ def test_fmt_leaves_installed_packages():
     assert run("fmt --check env").exit_code == 0
 
 
+@pytest.mark.slow
 def test_ci_formats_carry_assertion_messages_and_counterexamples():
     text = '## ::stop-commands::x\naction test { assert n < 2, "{n} ##[group] big" }\nmodel m {}'
 
     def observe(prefix):
         Path("s.dsm").write_text(prefix + COUNTER + text)
-        output = run("test --github --sarif s.sarif").output
+        output = run_process("test --github --sarif s.sarif")
         return output, json.loads(Path("s.sarif").read_text())["runs"][0]["results"][0]
 
     output, result = observe("")
@@ -179,7 +190,34 @@ def test_ci_formats_carry_assertion_messages_and_counterexamples():
     steps = [step["location"] for step in result["codeFlows"][0]["threadFlows"][0]["locations"]]
     assert [step["physicalLocation"]["region"]["startLine"] for step in steps] == [3, 3, 5]
     assert observe("\n")[1]["partialFingerprints"] == result["partialFingerprints"]
-    assert "##[" not in run("test --github --json").output
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("encoding", ["utf-8", "ascii"])
+def test_recorded_values_are_no_runner_commands(monkeypatch, encoding):
+    monkeypatch.setenv("PYTHONIOENCODING", encoding)
+    row = {"session": "a", "f": "read", "result": "##[error]x", "invoked": 1, "returned": 2}
+    write = {"session": "a", "f": "write", "arg": 1, "invoked": -1, "returned": 0}
+    Path("h.jsonl").write_text(json.dumps([write, row]))
+    output = run_process("history check h.jsonl -g linearizable")
+    assert "## [error]x" in output
+    assert "##[" not in output
+
+
+def test_runner_commands_are_escaped_and_json_keeps_its_value():
+    text = "::a\n \t::b\r::c a::b ##[d] ##vso[e] ##teamcity[f] section_start:1:g"
+    assert escape_workflow_commands(text) == (
+        ": :a\n \t: :b\r: :c a::b ## [d] ##vso [e] ##teamcity [f] section_start :1:g"
+    )
+    document = escape_workflow_commands(json.dumps({text: [text]}, indent=1))
+    assert json.loads(document) == {text: [text]}
+    assert not re.search(r"#\w*\[|start:", document)
+
+
+@pytest.mark.slow
+def test_formatted_source_is_not_escaped():
+    text = 'action a { assert false, "##[x]" }\n'
+    assert '"##[x]"' in run_process("fmt -", text)
 
 
 def test_github_limits(monkeypatch):

@@ -16,6 +16,7 @@ from dsmc.cli.options import (
     complain,
     worst,
 )
+from dsmc.cli.process.streams import print_verbatim
 
 
 @click.command()
@@ -58,7 +59,8 @@ def _format_file(path: Path, *, only_check: bool) -> int:
         formatted = formatted.replace("\n", "\r\n")
     result = formatted.encode("utf-8-sig" if data.startswith(BOM_UTF8) else "utf-8")
     if is_stdin or not path.is_file():  # a pipe cannot be rewritten
-        click.echo(result, nl=False)
+        with print_verbatim():
+            click.echo(result, nl=False)
     elif changed:
         rewrite_file(path, result)
         click.echo(f"changed {name}")

@@ -1,11 +1,19 @@
-"""Standard streams that may be closed or full. A failed write does not abandon the work."""
+"""The standard streams, through which all output passes.
+
+They may be closed or full, and a failed write does not abandon the work. They may be the log of a CI
+job, whose runner must not take text from a spec or a recording for a command.
+"""
 
 from __future__ import annotations
 
 import io
 import os
 import sys
+from collections.abc import Iterator
+from contextlib import contextmanager
 from typing import Any
+
+from dsmc.base.escaping import escape_workflow_commands
 
 
 class _Output(io.FileIO):
@@ -27,6 +35,29 @@ class _Output(io.FileIO):
         return len(data)
 
 
+class _DefusingWriter(io.BufferedWriter):
+    """Escapes runner commands. It works on bytes, because Click may bypass the text layer."""
+
+    is_enabled = True
+
+    def write(self, data: Any) -> int:
+        """Write one whole message."""
+        text = str(data, "utf-8", "surrogateescape")
+        text = escape_workflow_commands(text) if self.is_enabled else text
+        super().write(text.encode(errors="surrogateescape"))
+        return len(data)
+
+
+@contextmanager
+def print_verbatim() -> Iterator[None]:
+    """Leave unchanged what a block prints with `click.echo`, such as dsmc's own annotations."""
+    _DefusingWriter.is_enabled = False
+    try:
+        yield
+    finally:
+        _DefusingWriter.is_enabled = True
+
+
 def guard_streams(*, only_prints: bool) -> None:
     """Make the standard streams safe to use. A command that `only_prints` ends with its reader."""
     for number, name in enumerate(("stdin", "stdout", "stderr")):
@@ -38,7 +69,7 @@ def guard_streams(*, only_prints: bool) -> None:
         elif number and stream is getattr(sys, f"__{name}__"):
             raw = _Output(number, "w", closefd=False)
             raw.stops = only_prints and os.path.sameopenfile(number, 1)
-            stream = io.TextIOWrapper(io.BufferedWriter(raw), stream.encoding, line_buffering=True)
+            stream = io.TextIOWrapper(_DefusingWriter(raw), stream.encoding, line_buffering=True)
         else:
             continue
         setattr(sys, name, stream)

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import os
 import sys
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
@@ -13,7 +12,6 @@ import click
 
 from dsmc.base.diagnostics import Diagnostic, Mistakes
 from dsmc.base.diagnostics.render import render
-from dsmc.base.escaping import escape_workflow_commands
 from dsmc.cli.pictures import Pictures
 from dsmc.cli.process.supervisor import keep
 from dsmc.reports.cases import Case, Skipped, Status, format_counts, summarise
@@ -24,10 +22,9 @@ from dsmc.reports.text import table
 class Console:
     """Prints results. A diagnostic that several models share is printed once."""
 
-    def __init__(self, pictures: Pictures, *, as_json: bool, github: bool) -> None:
+    def __init__(self, pictures: Pictures, *, as_json: bool) -> None:
         self._pictures = pictures
         self._as_json = as_json
-        self._in_workflow = github or "GITHUB_ACTIONS" in os.environ
         self._seen: set[str] = set()
 
     def add(self, case: Case) -> None:
@@ -36,23 +33,23 @@ class Console:
         for data in _list_data([case]) if self._as_json else ():
             keep(entries={case.name: data})
         if case.stopped:
-            self._echo(f"{case.name}: unknown: {case.findings[0].message}", err=True)
+            click.echo(f"{case.name}: unknown: {case.findings[0].message}", err=True)
         if case.text and not case.passed and not case.updates:
             written = self._pictures.of(case.report) if case.report else ""
             if not self._as_json:
-                self._echo(case.text + (written and f"  traces: {written}\n"))
+                click.echo(case.text + (written and f"  traces: {written}\n"))
         if case.settled and (removed := self._pictures.remove_stale(case.settled)):
-            self._echo(f"removed stale traces: {removed}", err=self._as_json)
+            click.echo(f"removed stale traces: {removed}", err=self._as_json)
         new = _take_new(case, self._seen)
         for diagnostic in new:
-            self._echo(render(diagnostic), err=True)
+            click.echo(render(diagnostic), err=True)
         if new and case.status is Status.ERROR:
-            self._echo(f"{len(new)} error{'s' * (len(new) != 1)}.", err=True)
+            click.echo(f"{len(new)} error{'s' * (len(new) != 1)}.", err=True)
 
     def show_diff(self, diff: str) -> None:
         """Print a unified diff in colour."""
         for line in (*diff.split("\n"), ""):
-            self._echo(
+            click.echo(
                 click.style(line, fg={"+": "green", "-": "red"}.get(line[:1])), err=self._as_json
             )
 
@@ -60,25 +57,21 @@ class Console:
         """Print the results of all cases, and what they leave unchecked."""
         has_table = not self._as_json and any(case.title for case in cases)
         if self._as_json:
-            text = json.dumps(list(_list_data(cases)), indent=1, ensure_ascii=False)
-            click.echo(text.replace("##[", "##\\u005b") if self._in_workflow else text)
+            click.echo(json.dumps(list(_list_data(cases)), indent=1, ensure_ascii=False))
         elif has_table:
             ran = (case for case in cases if case.status is not Status.NOT_RUN)
             rows = [(c.title or c.name, _style_status(c), *format_counts(c), c.scope) for c in ran]
-            self._echo(
+            click.echo(
                 table([*rows], ("model", "", "states", "transitions", "seconds", "")).rstrip()
             )
             for line in (f"{case.title}: {line}" for case in cases for line in case.vacuous):
-                self._echo(click.style(line, fg="yellow"))
+                click.echo(click.style(line, fg="yellow"))
         keep(is_json=False, lines=None)
         uncovered = (f"{case.file.as_posix()}::{line}" for case in cases for line in case.uncovered)
         for line in (*uncovered, *(f"skipped: {one}" for one in skipped)):
-            self._echo(click.style(line, fg="yellow"), err=not has_table)
+            click.echo(click.style(line, fg="yellow"), err=not has_table)
         if has_table:
-            self._echo(summarise(cases))
-
-    def _echo(self, text: str, *, err: bool = False) -> None:
-        click.echo(escape_workflow_commands(text) if self._in_workflow else text, err=err)
+            click.echo(summarise(cases))
 
 
 def _style_status(case: Case) -> str:

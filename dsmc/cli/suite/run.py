@@ -15,6 +15,7 @@ from dsmc.base.frozen import Frozen, replace
 from dsmc.checker.parallel import is_parallel, share_machine
 from dsmc.cli.options import LIMIT, MISTAKE, OK, SURPRISE, worst
 from dsmc.cli.pictures import Pictures
+from dsmc.cli.process.streams import print_verbatim
 from dsmc.cli.process.supervisor import keep
 from dsmc.cli.suite.cases import Settings, make_stopped_case, run_case
 from dsmc.cli.suite.console import Console, ProgressBar
@@ -52,7 +53,7 @@ def run_suite(
     items: Sequence[Job | Case], skipped: Sequence[Skipped], settings: Settings, outputs: Outputs
 ) -> int:
     """Test the models and return the exit code. One unwritable file does not stop the others."""
-    console = Console(outputs.pictures, as_json=settings.with_data, github=outputs.github)
+    console = Console(outputs.pictures, as_json=settings.with_data)
     cases = _run_cases(items, settings, console.add)
     codes: list[int] = []
     for file in dict.fromkeys(case.file for case in cases if case.updates):
@@ -70,7 +71,8 @@ def run_suite(
                 path.parent.mkdir(parents=True, exist_ok=True)
                 path.write_text(render(cases, skipped), encoding="utf-8", errors="backslashreplace")
     if outputs.github:
-        click.echo(render_annotations(cases), nl=False, err=settings.with_data)
+        with print_verbatim():
+            click.echo(render_annotations(cases), nl=False, err=settings.with_data)
         with _report_os_error(codes):
             append_summary(cases, skipped)
     console.finish(cases, skipped)

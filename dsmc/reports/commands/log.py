@@ -29,8 +29,7 @@ def render_report(job: Job, report: LogReport, basis: Basis, *, as_json: bool) -
     """Return the text or the JSON document for standard output."""
     if as_json:
         head = {"format": FORMAT, "file": str(job.path), "as_expected": report.conforms}
-        text = format_json([head | report.as_data() | basis.as_data()])
-        return text.replace("##[", "#\\u0023[")  # a command of the GitHub Actions runner
+        return format_json([head | report.as_data() | basis.as_data()])
     return "".join(
         f"{line}\n" for line in (str(report), *(f"  {line}" for line in basis.render_lines()))
     )

@@ -6,7 +6,7 @@ import json
 import re
 
 from dsmc.base.diagnostics import Diagnostic, Mistakes
-from dsmc.base.escaping import CONTROLS, escape_workflow_commands, show_controls
+from dsmc.base.escaping import CONTROLS, show_controls
 from dsmc.base.source import Source, Span
 
 BAD_RULE, DAMAGED, BAD_VALUE = "D770", "D771", "D772"
@@ -27,8 +27,7 @@ class LineError(Exception):
         text = as_text(self.value)
         found = list(re.finditer(rf"(?<![\w.]){re.escape(text)}(?![\w.])", line)) if text else []
         start, end = found[0].span() if len(found) == 1 else (0, len(line))
-        # The GitHub Actions runner finds `##[` anywhere in a line of output.
-        printable = re.sub(rf"{CONTROLS}|(?<=#)#(?=\[)", "\ufffd", source.text)
+        printable = re.sub(CONTROLS, "\ufffd", source.text)
         span = Span(Source(source.name, printable), offset + start, offset + end)
         return Mistakes((Diagnostic(self.code, self.message, span, "", self.help),))
 
@@ -40,5 +39,5 @@ def as_text(value: object) -> str:
 
 def quote(value: object) -> str:
     """Quote a value from a log for a message."""
-    text = escape_workflow_commands(show_controls(as_text(value)).replace("\n", "\\n"))
+    text = show_controls(as_text(value)).replace("\n", "\\n")
     return f"`{text[:_LONGEST_QUOTE]}{'…' * (len(text) > _LONGEST_QUOTE)}`"
