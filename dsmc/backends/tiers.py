@@ -5,6 +5,7 @@ from __future__ import annotations
 import time
 from pathlib import Path
 
+from dsmc.backends.choices import check_actions
 from dsmc.backends.python.forms import forms
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
@@ -37,6 +38,7 @@ def search(
         from dsmc.backends.c.search.keeping import Checkpoint
         from dsmc.backends.c.toolchain.tinycc import CompileError
 
+        check_actions(machine.system)
         where = Checkpoint(Path(config.checkpoint), config.resume, config.provenance)
         kept = where if config.checkpoint else None
         try:

@@ -10,6 +10,8 @@ from contextlib import contextmanager
 from dsmc.base.diagnostics import Diagnostic, Mistakes
 from dsmc.base.source import NOWHERE
 
+#: Python's own default for converting text to an integer, which is quadratic and cannot be interrupted.
+MAX_DIGITS = 4300
 #: Expressions, and calls of functions, may be nested deeper than Python's limit for accidents.
 _NESTING = 20_000
 _TOO_DEEP = Diagnostic(
@@ -26,6 +28,18 @@ def raise_interpreter_limits() -> None:
     """Let Python handle deeply nested specs and very large numbers from now on."""
     sys.setrecursionlimit(max(sys.getrecursionlimit(), _NESTING))
     sys.set_int_max_str_digits(0)  # generated code has bit masks as wide as a state
+
+
+def limit_digits(number: str) -> str:
+    """Return a number from a user's file unchanged. Raises `ValueError` if it is too long to convert."""
+    if len(number) > MAX_DIGITS:
+        raise ValueError(f"a number has more than {MAX_DIGITS:,} digits")
+    return number
+
+
+def parse_integer(text: str) -> int:
+    """Convert like `int`, with the limit on digits that `raise_interpreter_limits` lifts."""
+    return int(limit_digits(text))
 
 
 @contextmanager

@@ -9,6 +9,7 @@ from collections.abc import Callable
 
 import pytest
 
+from dsmc import Options, SpecError, check, load
 from dsmc.checker.api import Report
 from tests.support.common import words
 
@@ -88,3 +89,22 @@ invariant small { x < 3 }
 """)
     assert words(report) == {"small": "holds"}
     assert report.statistics.states == 3
+
+
+@pytest.mark.parametrize("engine", ["python", "c"])
+@pytest.mark.parametrize(
+    "text",
+    [
+        "role R { timeout t(n in 0..1000000000) { x := n mod 7 == 1 } }",
+        "action a { pick n in 0..1000000000; x := n mod 7 == 1 }",
+        "action a(n in subsets(0..40)) { x := 3 in n }",
+    ],
+)
+def test_a_choice_with_too_many_values_is_rejected(spec, text, engine):
+    with pytest.raises(SpecError, match="D306"):
+        check(load(spec(f"var x: bool\n{text}"))[0], Options(engine=engine))
+
+
+def test_a_wide_range_that_its_guard_narrows_is_searched(checked):
+    text = "var x: 0..3\naction a(n in 0..1000000000) when n == x + 1 and n < 4 { x := n }"
+    assert checked(text).statistics.states == 4

@@ -140,3 +140,31 @@ def test_an_unreadable_file_is_a_coded_error(line, name, load, tmp_path, monkeyp
     (tmp_path / "loop.dsm").symlink_to("loop.dsm")
     with pytest.raises(dsmc.SpecError, match="D701"):
         load(COUNTER + line.replace("@", name))
+
+
+@pytest.mark.parametrize(
+    ("form", "start"),
+    [
+        ("@[0..]", "s"),
+        ("(if @ in 1..2 then 1 else 0)", "n"),
+        ("(if (@, 0) >= t then 1 else 0)", "n"),
+        ("(if @ <= t then t else (0, 1))", "t"),
+        ("max(@, (0, 1))", "t"),
+        ("m.get(@)?", "n"),
+        ("(if @ subset w then w else {})", "w"),
+        ("@.p", "A.1"),
+    ],
+)
+def test_expansions_that_repeat_an_operand_stay_linear(checked, form, start):
+    nested = start
+    for _ in range(18):
+        nested = form.replace("@", nested)
+    report = checked(f"""var s: seq<0..1, 3> = [1]
+var n: 0..1 = 1
+var t: (0..1, 0..1) = (1, 0)
+var m: partial_map<0..1, 0..1> = [1: 1]
+var w: set<0..100000> = {{7}}
+role A {{ var p: Node = self }}
+role B {{ var p: Node = self }}
+invariant same {{ {nested} == {start} }}""")
+    assert report.result("same").verdict.value == "holds"

@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+from functools import partial
 from typing import TYPE_CHECKING
 
+from dsmc.backends.choices import check_count, may_be_wide
 from dsmc.backends.codec import (
     length_shift,
     low,
@@ -27,6 +29,22 @@ def items(emit: Expressions, domain: x.Expr, *, distinct: bool = False) -> str:
         text = f"(due and poll() or {_items(emit, domain)})"
     repeats = distinct and not isinstance(domain.type, t.Set)
     return f"dict.fromkeys({text})" if repeats else text
+
+
+def choices(emit: Expressions, domain: x.Expr) -> str:
+    """Return the distinct values of a parameter or `pick`, as `items` does, or fail if they are many."""
+    if not may_be_wide(domain):
+        return items(emit, domain, distinct=True)
+    check = emit.pool.name("check", partial(check_count, span=domain.span), domain.span)
+    with emit.unnamed():
+        match domain:
+            case x.Apply(Op.SUBSETS, (whole,)):
+                count = f"1 << ({emit.value(whole)}).bit_count()"
+            case x.Apply(Op.RANGE, (first, last)):
+                count = f"{emit.value(last)} - ({emit.value(first)}) + 1"
+            case _:
+                count = str(t.size(t.parts(domain.type)[0]))
+    return f"({check}({count}) or {items(emit, domain)})"
 
 
 def _items(emit: Expressions, domain: x.Expr) -> str:

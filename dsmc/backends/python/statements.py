@@ -12,6 +12,7 @@ from collections.abc import Callable, Iterator
 from dsmc.backends.limits import MAX_ROUNDS
 from dsmc.backends.python.assignments import Assignments
 from dsmc.backends.python.expressions import Expressions
+from dsmc.backends.python.folds import choices
 from dsmc.backends.python.writer import Then
 from dsmc.base.escaping import escape_python
 from dsmc.ir import expr as x
@@ -240,7 +241,7 @@ class Statements(Assignments):
                     self.inside(f"if {test}:", lambda: self._way(then))
 
         self._remember()
-        self.inside(f"for {local} in {self.e.items(domain, distinct=True)}:", chosen)
+        self.inside(f"for {local} in {choices(self.e, domain)}:", chosen)
         self._forget()
 
     def _choose(self, branches: tuple[s.Block, ...], then: Then) -> None:

@@ -7,6 +7,7 @@ from dsmc.backends.assertions import instrument_init, list_assertions
 from dsmc.backends.narrow import narrow, staged
 from dsmc.backends.python.access import Pool
 from dsmc.backends.python.expressions import Expressions
+from dsmc.backends.python.folds import choices
 from dsmc.backends.python.layout import Layout
 from dsmc.backends.python.statements import Statements
 from dsmc.backends.python.writer import Then
@@ -183,7 +184,7 @@ class Steps:
             then()
             return
         param, rest = params[0], params[1:]
-        items = w.e.items(param.domain, distinct=True)
+        items = choices(w.e, param.domain)
 
         def chosen() -> None:
             if param.where == x.TRUE:

@@ -5,11 +5,10 @@ from __future__ import annotations
 from lark import Token, Tree
 
 from dsmc.base.diagnostics import Diagnostic
+from dsmc.base.interpreter import MAX_DIGITS
 from dsmc.base.source import NOWHERE, Source, Span
 from dsmc.frontend.sizes import TOO_LARGE
 
-#: Python's own default for converting text to an integer, which cannot be interrupted.
-MAX_DIGITS = 4300
 #: Nested blocks and `if` statements; each `else if` is one level.
 MAX_NESTING = 1000
 #: The tokens of one file, including comments, spaces and line ends.

@@ -25,6 +25,7 @@ from dsmc.frontend.typecheck import (
 )
 from dsmc.frontend.typecheck.conversion import POISON, convert
 from dsmc.frontend.typecheck.scope import CONSTANT, Env, Scope
+from dsmc.frontend.typecheck.sharing import share
 from dsmc.ir import expr as x
 from dsmc.ir import types as t
 from dsmc.ir.ops import Form, Op
@@ -160,10 +161,14 @@ def _open_slice(scope: Scope, e: ast.OpenSlice, env: Env) -> x.Expr:
     if not isinstance(of.type, t.Seq):
         scope.problems.add("D307", e.span, f"a slice needs a sequence, found `{t.show(of.type)}`")
         return POISON
-    if high is None:
-        length = operators.apply(scope, (Form.MEMBER, "len"), [of], e.span)
-        high = operators.apply(scope, (Form.INFIX, "-"), [length, x.number(1)], e.span)
-    return x.Apply(Op.SLICE, (of, low or x.number(0), high), of.type)
+    first = low or x.number(0)
+
+    def take_rest(whole: x.Expr) -> x.Expr:
+        length = operators.apply(scope, (Form.MEMBER, "len"), [whole], e.span)
+        last = operators.apply(scope, (Form.INFIX, "-"), [length, x.number(1)], e.span)
+        return x.Apply(Op.SLICE, (whole, first, last), of.type)
+
+    return x.Apply(Op.SLICE, (of, first, high), of.type) if high else share(scope, take_rest, of)
 
 
 def check_int(scope: Scope, e: x.Expr) -> x.Expr:

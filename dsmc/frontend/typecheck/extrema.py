@@ -7,6 +7,7 @@ from dsmc.base.source import Span
 from dsmc.frontend.typecheck import operators
 from dsmc.frontend.typecheck.conversion import convert
 from dsmc.frontend.typecheck.scope import Scope
+from dsmc.frontend.typecheck.sharing import share
 from dsmc.ir import expr as x
 from dsmc.ir import types as t
 from dsmc.ir.ops import Form
@@ -23,8 +24,12 @@ def select(scope: Scope, word: str, args: list[x.Expr], span: Span) -> x.Expr | 
     of = join_all([arg.type for arg in args])
     if of is None or not is_ordered(of):
         return None
-    first = operators.apply(scope, (Form.INFIX, ">=" if word == "max" else "<="), args, span)
-    return x.Cond(first, convert(scope, args[0], of, span), convert(scope, args[1], of, span), of)
+
+    def choose(a: x.Expr, b: x.Expr) -> x.Expr:
+        first = operators.apply(scope, (Form.INFIX, ">=" if word == "max" else "<="), [a, b], span)
+        return x.Cond(first, convert(scope, a, of, span), convert(scope, b, of, span), of)
+
+    return share(scope, choose, *args)
 
 
 def fold(scope: Scope, word: str, binders: tuple[x.Binder, ...], body: x.Expr) -> x.Expr:

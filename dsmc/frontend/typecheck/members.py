@@ -16,6 +16,7 @@ from dsmc.frontend.typecheck.conversion import POISON, as_only_node, convert
 from dsmc.frontend.typecheck.elsewhere import written
 from dsmc.frontend.typecheck.expansion.renaming import FieldOrVariable
 from dsmc.frontend.typecheck.scope import Env, Mode, Scope
+from dsmc.frontend.typecheck.sharing import share
 from dsmc.ir import expr as x
 from dsmc.ir import types as t
 from dsmc.ir.names import FINISHED, THREAD, THREAD_TYPE
@@ -133,16 +134,22 @@ def of_node(scope: Scope, node: x.Expr, name: ast.Ident, env: Env) -> x.Expr | N
     owners = [(r, v) for r in roles if (v := _variable(scope, r, name.text)) is not None]
     if not owners or not may_read(scope, node, name, env):
         return POISON if owners else None
-    role, variable = owners[-1]
-    result = names.read_own(scope, variable, convert(scope, node, role, name.span), env, name.span)
-    for role, variable in reversed(owners[:-1]):
-        value = names.read_own(
+
+    def read(node: x.Expr) -> x.Expr:
+        role, variable = owners[-1]
+        result = names.read_own(
             scope, variable, convert(scope, node, role, name.span), env, name.span
         )
-        result = x.Cond(
-            _is_of(node, role), value, convert(scope, result, value.type, name.span), value.type
-        )
-    return result
+        for role, variable in reversed(owners[:-1]):
+            value = names.read_own(
+                scope, variable, convert(scope, node, role, name.span), env, name.span
+            )
+            result = x.Cond(
+                _is_of(node, role), value, convert(scope, result, value.type, name.span), value.type
+            )
+        return result
+
+    return share(scope, read, node) if owners[1:] else read(node)
 
 
 def _variable(scope: Scope, role: t.Role, name: str) -> Variable | None:

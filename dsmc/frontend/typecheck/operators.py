@@ -23,6 +23,7 @@ from dsmc.frontend.typecheck.conversion import (
     suggest_option,
 )
 from dsmc.frontend.typecheck.scope import Env, Scope
+from dsmc.frontend.typecheck.sharing import share
 from dsmc.ir import expr as x
 from dsmc.ir import types as t
 from dsmc.ir.ops import OPS, WRITTEN, Form, Op
@@ -55,7 +56,7 @@ def apply(scope: Scope, spelling: tuple[Form, str], args: list[x.Expr], span: Sp
             return apply(scope, spelling, nodes, span)
     first, *others = map(_parts, args)
     if spelling[1] in _ORDERING and first and list(map(len, others)) == [len(first)]:
-        return _by_first_difference(scope, spelling[1], first, others[0], span)
+        return _compare_tuples(scope, spelling[1], args, span)
     _refuse(scope, spelling, given, span)
     return POISON
 
@@ -69,21 +70,28 @@ def _parts(e: x.Expr) -> Sequence[x.Expr]:
     return [x.Field(e, 0, n, of).at(e.span) for n, of in enumerate(e.type.items)]
 
 
-def _by_first_difference(
-    scope: Scope, symbol: str, left: Sequence[x.Expr], right: Sequence[x.Expr], span: Span
-) -> x.Expr:
-    """Tuples are ordered by the first parts that differ."""
+def _compare_tuples(scope: Scope, symbol: str, args: Sequence[x.Expr], span: Span) -> x.Expr:
+    """Tuples are ordered by the first parts that differ. Later parts of a literal are not evaluated."""
 
-    def compared(sign: str, *parts: x.Expr) -> x.Expr:
+    def compare(sign: str, *parts: x.Expr) -> x.Expr:
         return apply(scope, (Form.INFIX, sign), list(parts), span)
 
-    if len(left) == 1:
-        return compared(symbol, left[0], right[0])
-    less = compared(symbol.removesuffix("="), left[0], right[0])
-    if poisoned(less):
-        return POISON
-    rest = _by_first_difference(scope, symbol, left[1:], right[1:], span)
-    return compared("or", less, compared("and", compared("==", left[0], right[0]), rest))
+    def compare_from(pairs: Sequence[tuple[x.Expr, x.Expr]]) -> x.Expr:
+        def decide(*pair: x.Expr) -> x.Expr:
+            less = compare(symbol.removesuffix("="), *pair)
+            if poisoned(less):
+                return POISON
+            rest = compare_from(pairs[1:])
+            return compare("or", less, compare("and", compare("==", *pair), rest))
+
+        return share(scope, decide, *pairs[0]) if pairs[1:] else compare(symbol, *pairs[0])
+
+    def expand(*shared: x.Expr) -> x.Expr:
+        remaining = iter(shared)
+        left, right = (_parts(e if isinstance(e, x.Make) else next(remaining)) for e in args)
+        return compare_from(list(zip(left, right, strict=True)))
+
+    return share(scope, expand, *(e for e in args if not isinstance(e, x.Make)))
 
 
 def _bounded(scope: Scope, e: x.Expr) -> x.Expr:
@@ -171,14 +179,8 @@ def _membership(scope: Scope, e: ast.Binary, env: Env) -> x.Expr:
     match e.right:
         case ast.SetValue(items) if items and not isinstance(left.type, t.Unknown):
             return _one_of(scope, left, items, env, e.span)
-        case ast.Interval(low, high) if isinstance(left.type, t.Int):
-            above = apply(
-                scope, (Form.INFIX, "<="), [expressions.infer(scope, low, env), left], low.span
-            )
-            below = apply(
-                scope, (Form.INFIX, "<="), [left, expressions.infer(scope, high, env)], high.span
-            )
-            return apply(scope, (Form.INFIX, "and"), [above, below], e.span)
+        case ast.Interval() as interval if isinstance(left.type, t.Int):
+            return share(scope, lambda one: _is_between(scope, one, interval, env, e.span), left)
         case _:
             few = (t.size(left.type) or t.MAX_DENSE + 1) <= t.MAX_DENSE
             right = binding.domain(scope, e.right, env, t.Set(left.type) if few else None)
@@ -187,6 +189,13 @@ def _membership(scope: Scope, e: ast.Binary, env: Env) -> x.Expr:
             if not few and isinstance(right.type, t.Set):
                 return _narrowed(scope, left, right, e.span)
             return apply(scope, (Form.INFIX, "in"), [left, right], e.span)
+
+
+def _is_between(scope: Scope, value: x.Expr, ends: ast.Interval, env: Env, span: Span) -> x.Expr:
+    low, high = (expressions.infer(scope, end, env) for end in (ends.low, ends.high))
+    above = apply(scope, (Form.INFIX, "<="), [low, value], ends.low.span)
+    below = apply(scope, (Form.INFIX, "<="), [value, high], ends.high.span)
+    return apply(scope, (Form.INFIX, "and"), [above, below], span)
 
 
 def _narrowed(scope: Scope, left: x.Expr, right: x.Expr, span: Span) -> x.Expr:

@@ -6,6 +6,7 @@ from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck import expressions
 from dsmc.frontend.typecheck.conversion import POISON, convert, poisoned
 from dsmc.frontend.typecheck.scope import Env, Scope
+from dsmc.frontend.typecheck.sharing import share
 from dsmc.ir import expr as x
 from dsmc.ir import types as t
 from dsmc.ir.ops import Op
@@ -58,7 +59,11 @@ def call(scope: Scope, method: str, of: x.Expr, written: ast.Expr, env: Env) -> 
         return POISON
     if method == "remove":
         return x.Apply(Op.PUT, (of, key, x.Lit((0,), slot)), of.type)
-    entry, option = _entry(of, key), t.Option(t.parts(slot)[0])
+    return share(scope, _as_option, _entry(of, key))
+
+
+def _as_option(entry: x.Expr) -> x.Expr:
+    option = t.Option(t.parts(entry.type)[0])
     found = x.Make(option, (unwrap(entry),), 1)
     return x.Cond(x.IsCase(entry, 1), found, x.Lit((0,), option), option)
 

@@ -7,6 +7,7 @@ from collections.abc import Sequence
 from dsmc.base.source import Span
 from dsmc.frontend.typecheck import conversion
 from dsmc.frontend.typecheck.scope import Scope
+from dsmc.frontend.typecheck.sharing import share
 from dsmc.ir import expr as x
 from dsmc.ir import types as t
 from dsmc.ir.ops import Op
@@ -68,8 +69,8 @@ def apply(scope: Scope, symbol: str, args: Sequence[x.Expr]) -> x.Expr | None:
     element = x.Local(scope.fresh("element"), t.parts(of)[0])
     shared = x.Apply(Op.BAG_HAS, (element, bags[-1]), t.BOOL)
 
-    def keep(where: x.Expr) -> x.Expr:
-        binder = x.Binder(element.name, element.type, bags[0], where)
+    def keep(where: x.Expr, among: x.Expr = sets[0]) -> x.Expr:
+        binder = x.Binder(element.name, element.type, unwrap(among), where)
         return _wrap(x.Fold(x.Quantifier.BAG, (binder,), element, of))
 
     match symbol:
@@ -78,7 +79,7 @@ def apply(scope: Scope, symbol: str, args: Sequence[x.Expr]) -> x.Expr | None:
         case "==" | "!=":
             return x.Apply(Op.EQ if symbol == "==" else Op.NE, sets, t.BOOL)
         case "subset":
-            return x.equal(sets[0], keep(shared))
+            return share(scope, lambda left: x.equal(left, keep(shared, left)), sets[0])
         case "intersect":
             return keep(shared)
         case "minus":

@@ -14,6 +14,7 @@ from collections.abc import Callable, Hashable
 from fractions import Fraction
 from typing import Any, Final
 
+from dsmc.base.interpreter import limit_digits
 from dsmc.base.limits import poll
 from dsmc.base.source import Source
 from dsmc.histories import words
@@ -199,7 +200,7 @@ def _number(word: str) -> Any:
     """A number, or else a symbol. Decimals (`0.1M`) and ratios are exact."""
     for pattern, convert in _NUMBERS:
         if found := pattern.fullmatch(word):
-            return convert(found[1])
+            return convert(limit_digits(found[1]))
     return Symbol(word)
 
 

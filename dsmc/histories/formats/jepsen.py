@@ -11,6 +11,7 @@ from math import inf
 from typing import Any, NoReturn
 
 from dsmc.base.frozen import Frozen
+from dsmc.base.interpreter import parse_integer
 from dsmc.base.source import Source
 from dsmc.histories import words
 from dsmc.histories.formats.mistakes import refuse
@@ -216,7 +217,7 @@ def _parse_stamp(value: Any) -> Any:
         return value if NUMBER.has(value) else None
     try:
         if value.isdecimal():
-            return int(value)
+            return parse_integer(value)
         time = datetime.fromisoformat(value)
     except ValueError:
         return None

@@ -144,7 +144,7 @@ class Names:
                 return role
         roles = list(candidates or self._roles)
         free = [role for role in roles if len(self._roles[role].ordinals) < role.size]
-        stem = re.sub(r"[\W\d_]+$", "", id).lower()
+        stem = re.sub(r"(?<![\W\d_])[\W\d_]+$", "", id).lower()
         similar = [role for role in roles if stem and role.name.lower().startswith(stem)]
         for choices in (roles, similar, free if candidates else []):
             if len(choices) == 1:

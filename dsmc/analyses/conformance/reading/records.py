@@ -11,6 +11,7 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 from dsmc.analyses.conformance.reading.errors import DAMAGED, LineError
+from dsmc.base.interpreter import parse_integer
 from dsmc.base.limits import poll
 from dsmc.base.source import Source
 from dsmc.histories.formats import files
@@ -20,7 +21,7 @@ MISSING: Any = object()
 #: A colour code, raw or as JSON escapes it.
 _COLOUR = re.compile(r"(?:\x1b|\\(?<!\\\\)u001[bB])\[[0-9;]*[mK]")
 _LINE, _VISIBLE = re.compile(r"(?m)^.*\S"), re.compile(r"\S")
-_DECODER = json.JSONDecoder()
+DECODER = json.JSONDecoder(parse_int=parse_integer)
 _ARRAY = re.compile(r"\[\s*[]{]")
 _JSON = re.compile(r'\s*(\[\s*)?\{\s*"')
 
@@ -139,7 +140,7 @@ def parse_object(text: str) -> dict[str, Any] | None:
     """Return the JSON object that a text is, if it is one."""
     with suppress(ValueError, RecursionError):
         if text.startswith("{"):
-            return dict(json.loads(text))
+            return dict(DECODER.decode(text))
     return None
 
 
@@ -148,7 +149,7 @@ def _decode(text: str, start: int) -> tuple[dict[str, Any], int]:
         help = "a text log needs `--rules`; there, `skip` can also match stray lines of a JSON log"
         raise LineError(DAMAGED, "this line is not a JSON object", help)
     try:
-        return _DECODER.raw_decode(text, start)
+        return DECODER.raw_decode(text, start)
     except json.JSONDecodeError as error:
         reason = f"{error.msg.removesuffix(' at')} at line {error.lineno}, column {error.colno}"
     except (ValueError, RecursionError):
@@ -160,7 +161,7 @@ def look_up(data: Any, key: str) -> Any:
     """Return the value of a key. A dot leads into an object, an array or a string that holds JSON."""
     if isinstance(data, str):
         with suppress(ValueError, RecursionError):
-            data = json.loads(data)
+            data = DECODER.decode(data)
     if isinstance(data, list):
         data = {str(index): value for index, value in enumerate(data)}
     if not isinstance(data, dict):

@@ -13,6 +13,7 @@ from dsmc.analyses.conformance.reading.records import load_source
 from dsmc.analyses.conformance.reading.times import UNITS, ZONES
 from dsmc.base.diagnostics import Diagnostic, Mistakes, did_you_mean
 from dsmc.base.frozen import Frozen, replace
+from dsmc.base.interpreter import MAX_DIGITS
 from dsmc.base.source import Source, Span
 from dsmc.ir.system import EventDecl, System
 
@@ -104,6 +105,10 @@ class _Loader:
 
     def _parse(self) -> dict[str, Any]:
         text = self._source.text
+        for number in re.finditer(r"\d[\da-fA-F_]*", text):  # tomllib has no hook for numbers
+            if len(number[0]) > MAX_DIGITS:
+                span = Span(self._source, number.start(), number.start() + 1)
+                raise Mistakes((Diagnostic(BAD_RULE, "this number is too long", span),))
         try:
             return tomllib.loads(text)
         except (ValueError, RecursionError) as error:

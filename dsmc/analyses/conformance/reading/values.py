@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import re
 from collections.abc import Sequence
 from contextlib import suppress
@@ -11,6 +10,7 @@ from typing import Any, NoReturn
 from dsmc.analyses.conformance.reading.errors import BAD_VALUE, LineError, as_text, quote
 from dsmc.analyses.conformance.reading.names import Names
 from dsmc.analyses.conformance.reading.ranges import OutOfRange
+from dsmc.analyses.conformance.reading.records import DECODER
 from dsmc.ir import types as t
 from dsmc.ir.evaluate import sort_key
 from dsmc.ir.show import show
@@ -35,7 +35,7 @@ def convert(of: Type, value: Any, names: Names) -> Value:
         return (1, convert(of.of, wrapped[1] if wrapped else value, names))
     if isinstance(value, str) and value.lstrip()[:1] in ("[", "{"):
         with suppress(ValueError, RecursionError):
-            value = json.loads(value)
+            value = DECODER.decode(value)
     if element := t.element_of(of):
         members = frozenset(convert(element, one, names) for one in _list_items(of, value))
         return (0, _sort(element, members)) if t.is_sparse(of) else members
