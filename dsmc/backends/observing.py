@@ -223,12 +223,12 @@ def _remembers(observer: Observer) -> Remembers:
             return Broadcast(other, map(Name, observer.members))
         case "commit", _:
             return AtomicCommit(map(Name, observer.members), observer.promise.words)
-        case "saga", _ if observer.history.delegated:
+        case "saga", _:
             (of,) = observer.history.methods[0].asks
             steps = [plain(of, step) for step in t.values(of)] if isinstance(of, t.Enum) else []
+            if not observer.history.delegated:
+                return AllOrCompensated(steps)
             return SagaEffects(steps, is_ordered=ANY_ORDER not in observer.promise.words)
-        case "saga", _:
-            return AllOrCompensated()
         case "replicas", "convergent":
             (of,) = next(m.asks for m in observer.history.methods if m.name == "show")
             return Converged(

@@ -1,10 +1,11 @@
-"""Sagas whose services record the effects in the orchestrator's saga."""
+"""Sagas, above all those whose services record the effects in the orchestrator's saga."""
 
 from itertools import product
 
 import pytest
 
 from dsmc.base.diagnostics import Mistakes
+from dsmc.histories.observing.commitment import AllOrCompensated
 from dsmc.histories.observing.observers import BROKEN, Happening
 from dsmc.histories.observing.sagas import SagaEffects
 from tests.support.agreement import assert_agree, assert_c_agrees
@@ -16,40 +17,57 @@ TRIP = (ROOT / "specs/guide/trip_saga.dsm").read_text()
 
 
 def in_effect(history):
-    return [n for f, n in history if f == "step" and ("compensate", n) not in history]
+    """The steps that no later compensation has undone, oldest first."""
+    live = []
+    for f, n in history:
+        if f == "step":
+            live.append(n)
+        elif n in live:
+            del live[max(place for place, step in enumerate(live) if step == n)]
+    return live
 
 
-def has_compensation(history):
-    return any(f == "compensate" for f, _ in history)
+def list_outcomes(history, required):
+    """What each prefix amounts to, from the end of the saga on."""
+    for length in range(history.index(END) + 1, len(history) + 1) if END in history else ():
+        live = in_effect(history[:length])
+        is_intact = all(f != "compensate" for f, _ in history[:length])
+        yield "nothing" if not live else "all" if is_intact and set(required) <= {*live} else "part"
 
 
-def is_safe(history, required, is_ordered):
-    """The guarantee, stated on whole histories."""
+def is_safe(history, required, placement):
+    """The guarantee on a whole history: one outcome, all or nothing, reached by well-placed events."""
+    if {*list_outcomes(history, required)} not in (set(), {"all"}, {"nothing"}):
+        return False
     for place, (f, n) in enumerate(history):
         before = history[:place]
-        live = in_effect(before)
-        if f == "step" and {("step", n), ("compensate", n), END} & set(before):
-            return False
-        if f == "compensate" and is_ordered and n in live and n != live[-1]:
-            return False
-        if f == "end" and live and (has_compensation(before) or set(required) - set(live)):
+        live, is_failing = in_effect(before), any(f == "compensate" for f, _ in before)
+        if placement == "local":
+            is_misplaced = END in before or is_failing if f == "step" else live[-1:] != [n]
+        elif f == "step":
+            is_misplaced = {("step", n), ("compensate", n), END} & {*before}
+        else:
+            is_misplaced = placement == "ordered" and n in live[:-1]
+        if f != "end" and is_misplaced:
             return False
     return True
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("required", "is_ordered"), list(product([(), (1, 2, 3)], [True, False])))
-def test_the_observer_agrees_with_the_definition(required, is_ordered):
-    observer = SagaEffects(required, is_ordered=is_ordered)
+@pytest.mark.parametrize("required", [(), (1, 2, 3)])
+@pytest.mark.parametrize("placement", ["local", "ordered", "any order"])
+def test_the_observer_agrees_with_the_definition(required, placement):
+    observer = SagaEffects(required, is_ordered=placement == "ordered")
+    observer = AllOrCompensated(required) if placement == "local" else observer
     pending = [((), observer.initial)]
     while pending:
         history, memory = pending.pop()
-        is_settled = not in_effect(history) or (END in history and not has_compensation(history))
+        is_settled = not in_effect(history) or END in history
         assert (observer.after(memory, Happening("rest", (None, 0))) is not BROKEN) == is_settled
-        for f, n in EVENTS if len(history) < 5 else ():
+        for f, n in EVENTS if len(history) < (7 if placement == "local" else 5) else ():
             longer = (*history, (f, n))
             after = observer.after(memory, Happening("does", ("A", 0), None, f, n))
-            assert (after is not BROKEN) == is_safe(longer, required, is_ordered), longer
+            assert (after is not BROKEN) == is_safe(longer, required, placement), longer
             if after is not BROKEN:
                 pending.append((longer, after))
 
@@ -76,7 +94,9 @@ def write_run(events, words=""):
         (".step(a); .step(b); .compensate(a)", "out-of-order compensation"),
         (".step(a); .end", "missing compensation"),
         (".step(a); .step(b)", "missing compensation"),
-        (".step(a); .step(b); .end; .compensate(b)", "missing compensation"),
+        (".step(a); .step(b); .end; .compensate(b)", "compensation after success"),
+        ("h.step(a); h.step(b); h.end; h.compensate(b)", "compensation after success"),
+        ("h.step(a); h.end", "missing compensation"),
     ],
 )
 def test_anomalies_are_named(checked, events, anomaly):

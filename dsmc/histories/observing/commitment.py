@@ -169,10 +169,17 @@ class Course(Frozen):
     ended: bool = False
 
 
-class AllOrCompensated:
-    """Each saga (one of a client) ends with all its steps, or with each compensated, the last one first."""
+AFTER_SUCCESS = "compensation after success"
 
-    def __init__(self) -> None:
+
+class AllOrCompensated:
+    """Each saga (one of a client) ends with all its steps, or with each compensated, the last one first.
+
+    A complete saga has all the `required` steps. Its success is final.
+    """
+
+    def __init__(self, required: Iterable[Value] = ()) -> None:
+        self._required = tuple(required)
         self.initial: Memory = frozenset[Course]()
         self.why = ""
 
@@ -216,14 +223,26 @@ class AllOrCompensated:
             case "compensate" if what.value not in was.done:
                 clause = f"{node} compensated {step}, which was not in effect"
                 return Breach("spurious compensation", clause, (_cite(what),))
+            case "compensate" if was.ended:
+                clause = f"{node} compensated {step} after its saga had ended in success"
+                return Breach(AFTER_SUCCESS, clause, ((was.of, "end", None), _cite(what)))
             case "compensate" if was.done[-1] != what.value:
                 clause = f"{node} compensated {step} before the later {name_steps(was.done[-1:])}"
                 return Breach("out-of-order compensation", clause, (pending[-1], _cite(what)))
             case "end" if was.going_back and was.done:
                 clause = f"{node} ended a failed saga without compensating {name_steps(was.done)}"
                 return Breach("missing compensation", clause, (*pending, _cite(what)))
+            case "end" if was.done and (missing := self._list_missing(was.done)):
+                clause = (
+                    f"{node} ended its saga without {name_steps(missing)}, but with"
+                    f" {name_steps(was.done)} still in effect"
+                )
+                return Breach("missing compensation", clause, (*pending, _cite(what)))
             case _:
                 return None
+
+    def _list_missing(self, done: tuple[Value, ...]) -> tuple[Value, ...]:
+        return tuple(step for step in self._required if step not in done)
 
     def unfinished(self, memory: Memory) -> tuple[str, ...]:
         """See `Observer`."""

@@ -12,7 +12,7 @@ from dsmc.base.frozen import Frozen, replace
 from dsmc.histories import words
 from dsmc.histories.model import Value
 from dsmc.histories.naming import Breach
-from dsmc.histories.observing.commitment import AllOrCompensated, name_steps
+from dsmc.histories.observing.commitment import AFTER_SUCCESS, AllOrCompensated, name_steps
 from dsmc.histories.observing.observers import Happening, Memory
 
 
@@ -46,12 +46,12 @@ class Saga(Frozen):
 class SagaEffects(AllOrCompensated):
     """Each step takes effect at most once, and a saga ends with all of them in effect or with none.
 
-    A complete saga has all the `required` steps. If `is_ordered`, steps are undone newest first.
+    If `is_ordered`, steps are undone newest first.
     """
 
     def __init__(self, required: Iterable[Value], *, is_ordered: bool) -> None:
-        super().__init__()
-        self._required, self._is_ordered = tuple(required), is_ordered
+        super().__init__(required)
+        self._is_ordered = is_ordered
 
     def _record(self, memory: frozenset[Memory], what: Happening) -> Memory:
         was, step = _find_saga(memory, what), what.value
@@ -74,6 +74,12 @@ class SagaEffects(AllOrCompensated):
             return _check_step(saga, step)
         if what.f == "end":
             return self._check_end(saga)
+        if saga.ended and saga.done:
+            return Breach(
+                AFTER_SUCCESS,
+                f"{name_steps((step,))} was compensated after {saga.name} had ended in success",
+                (*saga.cite("end", None), *saga.cite("compensate", step)),
+            )
         if not self._is_ordered or step not in saga.done[:-1]:
             return None
         return Breach(
@@ -84,7 +90,7 @@ class SagaEffects(AllOrCompensated):
         )
 
     def _check_end(self, saga: Saga) -> Breach | None:
-        missing = tuple(step for step in self._required if step not in saga.done)
+        missing = self._list_missing(saga.done)
         if not saga.done or not (saga.has_failed or missing):
             return None
         how = "after a compensation" if saga.has_failed else f"without {name_steps(missing)}"

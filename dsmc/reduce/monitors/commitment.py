@@ -99,6 +99,14 @@ def _number_step(step: x.Expr) -> x.Expr:
     return number
 
 
+def _has_all_steps(observer: Observer, done: x.Expr) -> x.Expr:
+    """Return the condition that every member of the saga's enum is in effect."""
+    (of,) = observer.history.methods[0].asks
+    required = range(len(of.members) if isinstance(of, t.Enum) else 0)
+    members = (has(done, x.Lit(n, _STEPS)) if n <= _STEPS.high else x.FALSE for n in required)
+    return conj(x.TRUE, *members)
+
+
 class SagaMonitor(Monitor):
     """Keeps the steps in effect as a set, and so rings the alarm unless they are small and ascending."""
 
@@ -125,7 +133,8 @@ class SagaMonitor(Monitor):
         node = event.client[0]
         done, compensating = read(self._done, node), read(self._compensating, node)
         if event.method == "end":
-            is_early = conj(compensating, x.negation(is_empty(done)))
+            is_partial = disj(compensating, x.negation(_has_all_steps(self.observer, done)))
+            is_early = conj(is_partial, x.negation(is_empty(done)))
             return self.alarm_if(is_early), assign(self._ended, x.TRUE, node)
         number, step, top = _number_step(*event.args), self.fresh(done.type), self.fresh(done.type)
         code = (
@@ -138,7 +147,7 @@ class SagaMonitor(Monitor):
             return (*code, self.alarm_if(is_late), add(self._done, step, node))
         return (
             *code,
-            self.alarm_if(apply(Op.NE, top, step)),
+            self.alarm_if(disj(apply(Op.NE, top, step), read(self._ended, node))),
             assign(self._done, combine(Op.MINUS, done, step), node),
             assign(self._compensating, x.TRUE, node),
         )
@@ -199,21 +208,18 @@ class SagaEffectMonitor(Monitor):
             is_late = disj(apply(Op.SUBSET, step, compensated), read(self._ended, *saga))
             alarm = self.alarm_if(disj(is_done, is_late, is_misplaced))
             return (*code, alarm, add(self._done, step, *saga))
+        has_succeeded = conj(read(self._ended, *saga), x.negation(is_empty(done)))
         return (
             *code,
-            self.alarm_if(conj(is_done, is_misplaced)),
+            self.alarm_if(disj(has_succeeded, conj(is_done, is_misplaced))),
             remove(self._done, step, *saga),
             add(self._compensated, step, *saga),
         )
 
     def _is_partial(self, saga: Client) -> x.Expr:
         """Is a step in effect although another is compensated or missing?"""
-        (of,), done = self.observer.history.methods[0].asks, read(self._done, *saga)
-        required = range(len(of.members) if isinstance(of, t.Enum) else 0)
-        has_all = conj(
-            x.TRUE,
-            *(has(done, x.Lit(n, _STEPS)) if n <= _STEPS.high else x.FALSE for n in required),
-        )
+        done = read(self._done, *saga)
+        has_all = _has_all_steps(self.observer, done)
         is_complete = conj(has_all, is_empty(read(self._compensated, *saga)))
         return x.negation(disj(is_empty(done), is_complete))
 

@@ -104,7 +104,7 @@ role Runner {{
   stable open: bool = true
   on start {{ send Do(false) to Service.1 }}
   on Did(last) {{
-    if open and last {{ open := false; {own}.end }}
+    if {either("open and last", "open and last", "last")} {{ open := false; {own}.end }}
     if open {{ send Do(true) to Service.1 }}
   }}
   timeout give_up when open {{
@@ -134,7 +134,7 @@ role Runner[2] {{
   {either("var", "stable")} place: 0..2 = 0
   {either("var", "stable")} failed: bool = false
   fair action go when place < 2 and not failed {{ place += 1; h.step({number}) }}
-  action give_up when place == 1 {{ failed := true }}
+  action give_up when {either("place == 1", "place == 1", "place > 0")} {{ failed := true }}
   fair action undo when place > 0 and failed {{ h.compensate({number}); place -= 1 }}
   fair action close when {either("place == 2", "place == 2 or failed", "failed and place == 0")} {{ h.end }}
 }}"""
