@@ -1,0 +1,374 @@
+"""Sending and receiving, quorums and networks (language.md, "Roles and messages")."""
+
+from collections import defaultdict
+
+from dsmc.frontend.syntax import ast
+from dsmc.ir.ops import RangeError
+from tests.reference import expressions, faults, processes, roles, scopes
+from tests.reference.dispatch import STATEMENTS, Unsupported, walk
+from tests.reference.expressions import evaluate
+from tests.reference.processes import SENDER, Run
+from tests.reference.state import FAULT, Event, Fairness, Letter
+from tests.reference.values import are_equal, as_node, as_nodes, make_bag, sort
+
+MOST_NESTED_SENDS = 12
+
+# ---------------------------------------------------------------- sending
+
+
+@STATEMENTS(ast.Send)
+def run_send(run, node, context):
+    return send(run, evaluate(node.message, context), as_node(evaluate(node.to, context)))
+
+
+@STATEMENTS(ast.Reply)
+def run_reply(run, node, context):
+    if SENDER not in context.locals:
+        raise Unsupported("`reply` without a message")
+    return send(run, evaluate(node.message, context), context.locals[SENDER])
+
+
+@STATEMENTS(ast.Broadcast)
+def run_broadcast(run, node, context):
+    message, receivers = evaluate(node.message, context), as_nodes(evaluate(node.to, context))
+
+    def send_to_all(nodes):
+        runs = [run.fork()]
+        for receiver in sort(nodes):
+            runs = [after for before in runs for after in send(before, message, receiver)]
+        return runs
+
+    if run.can_be_cut:
+        partial = [s for s in expressions.list_subsets(receivers) if s != receivers]
+        for cut in [cut for subset in partial for cut in send_to_all(subset)]:
+            run.add_cut(cut)
+    return send_to_all(receivers)
+
+
+def send(run, message, receiver):
+    if run.node is None:
+        raise Unsupported("a message is sent outside a role")
+    form, state = message.form, run.state
+    if "signed" in form.options and run.spec.keeps_signatures:
+        state = run.state = state._replace(signatures=state.signatures | {(run.node, message)})
+    letter = Letter(run.node, receiver, message, None if form.bound is None else 0)
+    if form.network == "synchronous":
+        return meet(run, letter)
+    if not state.of(receiver).is_gone:
+        run.state = state.set_network((*state.network, letter))
+    return [run]
+
+
+def meet(run, letter):
+    """Run the receiver's code within the step that sends a synchronous message."""
+    receiver = run.state.of(letter.receiver)
+    if receiver.status != "up" or letter[:2] in run.state.cut:
+        return [run]
+    if receiver.is_paused:
+        return []
+    if len(run.callers) > MOST_NESTED_SENDS:
+        raise Unsupported("synchronous handlers call each other without end")
+    inner = Run(run.spec, run.state, letter.receiver)
+    inner.callers, inner.is_initial = (*run.callers, run.node), run.is_initial
+    handled = list(handle(inner.fork(), letter))
+    for thread, continuation in enumerate(receiver.threads):
+        if continuation not in (None, processes.RUNNING) and receiver.has_started:
+            listening = inner.fork(offer=letter, satisfies={Fairness(inner.node, thread)})
+            handled += processes.resume(listening, thread)
+    runs = []
+    for step in roles.list_outcomes(handled):
+        if step.state is None:
+            raise RangeError("in the handler of a synchronous message")
+        after = run.fork(state=step.state, later=run.later + step.parts)
+        after.satisfies |= step.satisfies
+        after.failures |= step.failures
+        after.throws |= step.throws
+        after.kind = FAULT if step.kind == FAULT else run.kind
+        after.is_unfair |= receiver.is_slow or step.is_unfair
+        runs.append(after)
+    return runs
+
+
+# ---------------------------------------------------------------- arrivals
+
+
+def list_arrivals(run, forms):
+    """Yield (run, letter) for each message of the given types that the node can take now."""
+    if run.offer:
+        yield run.fork(offer=None), run.offer
+        return
+    network = run.state.network
+    for position, letter in enumerate(network):
+        if letter.receiver is not run.node or letter.message.form not in forms:
+            continue
+        is_behind = any(letter.shares_queue(other) for other in network[:position])
+        if is_behind or letter in network[:position] or letter[:2] in run.state.cut:
+            continue
+        yield take(run.fork(state=run.state.splice(position), letter=letter), letter), letter
+        if faults.is_duplicated_freely(run.spec, letter):
+            yield run.fork(kind=FAULT, satisfies=frozenset()), letter
+    for letter in faults.list_forgeries(run.spec, run.state, run.node, forms):
+        yield run.fork(kind=FAULT), letter
+
+
+def take(run, letter):
+    delivery = Fairness(run.node, letter.sender)
+    run.satisfies |= {delivery}
+    if run.thread is None:
+        run.oblige(delivery)
+    if "fair" in letter.message.form.options:
+        run.oblige(Fairness(run.node, (letter.sender, letter.message), is_strong=True))
+    return run
+
+
+def find_form(arm, scope):
+    return scope.find(arm.pattern.message)
+
+
+# ---------------------------------------------------------------- patterns
+
+
+def is_new_name(name, context):
+    if name in context.locals or not (name[0].islower() or name[0] == "_"):
+        return False
+    found = context.scope.find(name, context.role)
+    return found is None or isinstance(found, scopes.Functions | scopes.Procedure)
+
+
+def find_sender_name(arm, context):
+    """Return the name that `from` binds, or None."""
+    name = arm.sender and arm.sender.name and arm.sender.name.text
+    return name if name and is_new_name(name, context) else None
+
+
+def list_allowed(arm, context):
+    """Return the nodes that `from` allows, or None if it allows all."""
+    sender, allowed = arm.sender, None
+    if sender and sender.name and not find_sender_name(arm, context):
+        allowed = as_nodes(evaluate(ast.Name(sender.name), context))
+    if sender and sender.domain:
+        domain = as_nodes(evaluate(sender.domain, context))
+        allowed = domain if allowed is None else allowed & domain
+    return allowed
+
+
+def match(arm, sender, message, context):
+    """Return the names that a pattern and its `from` bind, or None if the message does not match."""
+    form = find_form(arm, context.scope)
+    if message.form is not form:
+        return None
+    name = find_sender_name(arm, context)
+    fields, compared = {}, []
+    for field, argument in form.fields.name_arguments(arm.pattern.arguments).items():
+        value = message[1 + form.fields.names.index(field)]
+        text = argument.ident.text if isinstance(argument, ast.Name) else None
+        if text and text != name and text not in fields and is_new_name(text, context):
+            fields |= {} if text == "_" else {text: value}
+        else:
+            compared.append((argument, value))
+    allowed = list_allowed(arm, context.bind(fields))
+    if allowed is not None and sender not in allowed:
+        return None
+    bound = ({name: sender} if name else {}) | fields
+    inner = context.bind(bound)
+    is_equal = all(are_equal(evaluate(argument, inner), value) for argument, value in compared)
+    return bound | {SENDER: sender} if is_equal else None
+
+
+def passes(guard, context, bound):
+    return guard is None or evaluate(guard, context.bind(bound))
+
+
+def note_receipt(run, letter):
+    return run.note(Event("on", run.node, letter.message, letter.sender))
+
+
+# ---------------------------------------------------------------- handlers
+
+
+def handle(run, letter):
+    """Yield the runs in which a handler or a quorum handler takes a message that has arrived."""
+    note_receipt(run, letter)
+    role, form = run.node.group, letter.message.form
+    quorums = [one for one in role.list_routines(ast.QuorumHandler) if listens(one, form)]
+    is_counted = "counted" in form.options
+    try:
+        if is_counted:
+            counting = [after for quorum in quorums if (after := collect(run, quorum, letter))]
+        else:
+            yield from filter(None, (collect(run.fork(), quorum, letter) for quorum in quorums))
+        accepted, is_busy = [], False
+        for handler in role.list_routines(ast.Handler):
+            context = run.make_context(handler.scope)
+            bound = match(handler.node, letter.sender, letter.message, context)
+            if bound is None:
+                continue
+            if passes(handler.node.when, context, bound):
+                accepted += roles.start_routine(run.fork(), handler, bound)
+                is_busy |= bool(handler.threads) and not roles.list_idle(run, handler)
+            else:
+                for mutant in faults.list_mutants(run, form.name):
+                    yield from roles.start_routine(mutant, handler, bound)
+    except RangeError:
+        yield run.fork(has_failed=True)
+        return
+    yield from accepted
+    if is_counted and counting and not is_busy and all(one.kind != run.kind for one in accepted):
+        yield run
+
+
+def listens(routine, form):
+    return find_form(routine.node, routine.scope) is form
+
+
+def collect(run, quorum, letter):
+    """Add a message to those of a quorum handler. Return the run, or None if it is not taken."""
+    held = run.state.of(run.node).collected
+    held = add_to_quorum(held, quorum, quorum.node, letter, run.make_context(quorum.scope))
+    if held is None:
+        return None
+    run.state = run.state.change(run.node, collected=held)
+    return run
+
+
+# ---------------------------------------------------------------- quorums
+
+
+def add_to_quorum(held, key, arm, letter, context):
+    """Return the collected messages after an arrival, or None if the message stays in flight."""
+    if match(arm, letter.sender, letter.message, context) is None:
+        return None
+    earlier = {one for one in held if one[:2] == (key, letter.sender)}
+    if any(match(arm, sender, message, context) is not None for _, sender, message in earlier):
+        form = letter.message.form
+        return held if form.network != "unordered" or "counted" in form.options else None
+    return held - earlier | {(key, letter.sender, letter.message)}
+
+
+def count_needed(arm, context):
+    """Return the number of senders that complete a quorum."""
+    word = "all" if arm.count.is_all else scopes.spell(arm.count.number) or "quorum"
+    if arm.count.number and (word != "majority" or context.scope.find(word)):
+        return evaluate(arm.count.number, context)
+    nodes = list_allowed(arm, context)
+    senders = context.scope.spec.senders[find_form(arm, context.scope)]
+    if nodes is None or word == "quorum":
+        groups = {node.group for node in nodes} if nodes else senders
+        if arm.sender and isinstance(arm.sender.domain, ast.OtherNodes):
+            groups = {context.role}
+        nodes = [node for group in groups for node in group.values]
+    return len(nodes) if word == "all" else len(nodes) // 2 + 1
+
+
+def list_quorums(held, key, arm, context):
+    """Yield the names that the body sees, for each complete quorum whose guard is true."""
+    used = scopes.list_names((arm.when, arm.body))
+    groups = defaultdict(list)
+    sender_name = find_sender_name(arm, context)
+    for owner, sender, message in held:
+        bound = match(arm, sender, message, context) if owner == key else None
+        if bound is not None:
+            fields = {n: value for n, value in bound.items() if n not in (sender_name, SENDER)}
+            agreed = tuple((name, value) for name, value in fields.items() if name in used)
+            rest = tuple(value for name, value in fields.items() if name not in used)
+            groups[agreed].append(sender if not rest else rest[0] if len(rest) == 1 else rest)
+    needed = count_needed(arm, context)
+    if needed <= 0:
+        for agreed in list_agreements(arm, used, context):
+            groups.setdefault(agreed, [])
+    for agreed, acks in groups.items():
+        bound = dict(agreed) | ({arm.bound.text: make_bag(acks)} if arm.bound else {})
+        if len(acks) >= needed and passes(arm.when, context, bound):
+            yield bound
+
+
+def list_agreements(arm, used, context):
+    """Return the values in which the messages of an empty quorum agree: any at all."""
+    fields, choices = find_form(arm, context.scope).fields, [()]
+    for field, argument in fields.name_arguments(arm.pattern.arguments).items():
+        name = scopes.spell(argument)
+        if name in used and name != "_" and is_new_name(name, context):
+            values = fields.types[fields.names.index(field)].values
+            choices = [(*choice, (name, value)) for choice in choices for value in values]
+    return choices
+
+
+def fire_quorum(run, quorum):
+    """Yield the runs of a quorum handler whose quorum is complete."""
+    held = run.state.of(run.node).collected
+    rest = frozenset(one for one in held if one[0] is not quorum)
+    form = find_form(quorum.node, quorum.scope)
+    for bound in list_quorums(held, quorum, quorum.node, run.make_context(quorum.scope)):
+        after = run.fork(state=run.state.change(run.node, collected=rest))
+        after.is_urgent = rest != held and (form.bound is not None or form.network == "synchronous")
+        after.note(Event("quorum", run.node, form)).oblige(Fairness(run.node, quorum))
+        yield from roles.start_routine(after, quorum, bound)
+
+
+# ---------------------------------------------------------------- receive
+
+
+@STATEMENTS(ast.Receive)
+def run_receive(run, node, context, collected):
+    """`collected` is empty, or holds the messages that the quorum arms have collected."""
+    held, scope, runs = collected[0] if collected else frozenset(), context.scope, []
+
+    def choose(run, arm, bound):
+        runs.append(run.act().push("arm").enter(arm.body, scope, bound))
+
+    for number, arm in enumerate(node.arms):
+        if isinstance(arm, ast.TimeoutArm):
+            if not run.offer and passes(arm.when, context, {}):
+                choose(run.fork(), arm, {})
+            continue
+        for after, letter in list_arrivals(run, {find_form(arm, scope)}):
+            note_receipt(after, letter)
+            if isinstance(arm, ast.MessageArm):
+                bound = match(arm, letter.sender, letter.message, context)
+                if bound is not None and passes(arm.when, context, bound):
+                    choose(after, arm, bound)
+            elif (more := add_to_quorum(held, number, arm, letter, context)) is not None:
+                runs.append(wait_for_more(after, scope.locate(node), more))
+        if isinstance(arm, ast.Collect) and not run.offer:
+            for bound in list_quorums(held, number, arm, context):
+                choose(run.fork(), arm, bound)
+    return runs
+
+
+def wait_for_more(run, code, held):
+    """Stay at a `receive`, and at its labels, unless it begins a branch of `either`."""
+    if not run.can_pause:
+        raise Unsupported("a quorum inside `atomic`")
+    if None in processes.list_labels(run.stack):
+        run.act()
+    run.has_acted = True
+    for label in processes.list_labels(run.stack):
+        run.note(Event("label", run.node, label))
+    return run.push("statement", code, (held,))
+
+
+# ---------------------------------------------------------------- who sends what
+
+
+def list_sent_forms(statement, body, role):
+    """Return the message types that a `send`, `broadcast` or `reply` in a body may send."""
+    scope = body.scope
+
+    def list_forms(node, depth=0):
+        found = scope.resolve(node.function if isinstance(node, ast.Call) else node, role)
+        if isinstance(found, scopes.Message):
+            return {found}
+        if isinstance(node, ast.Conditional):
+            return list_forms(node.yes) | list_forms(node.no)
+        if isinstance(node, ast.MatchValue):
+            return {form for arm in node.arms for form in list_forms(arm.value)}
+        lets = [
+            part.value
+            for part in walk(body.node)
+            if isinstance(part, ast.Let) and [n.text for n in part.names] == [scopes.spell(node)]
+        ]
+        if lets and depth < 8:
+            return {form for value in lets for form in list_forms(value, depth + 1)}
+        return set(scope.spec.messages)
+
+    return list_forms(statement.message)

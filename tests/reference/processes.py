@@ -1,0 +1,452 @@
+"""Runs code, and decides where one step ends (language.md, "Processes"; semantics.md, "Processes").
+
+A continuation is a stack of frames and the local variables. `advance` works on the top frame until the
+stack is empty or, in a thread outside `atomic`, until a second step would begin.
+"""
+
+from typing import Any, NamedTuple
+
+from dsmc.frontend.syntax import ast
+from dsmc.ir.ops import RangeError
+from tests.reference import datatypes, faults, scopes
+from tests.reference.dispatch import STATEMENTS, Table, Unsupported, list_children, walk
+from tests.reference.expressions import Context, evaluate
+from tests.reference.state import FAULT, WORK, Event, Step, put
+
+#: The local that holds the sender of the message being handled.
+SENDER = "<sender>"
+#: The continuation of a thread while it takes a step.
+RUNNING = ((), ())
+MOST_ITERATIONS = 100_000
+
+
+class Frame(NamedTuple):
+    kind: str
+    code: Any = None
+    data: Any = None
+
+
+class Local(NamedTuple):
+    name: str
+    value: Any
+    #: None if the local is immutable.
+    type: Any = None
+
+
+class Mark(NamedTuple):
+    """The data of a "label" frame, which encloses a labelled statement or a branch of `either`."""
+
+    name: str | None
+    #: No step has been taken since control reached the mark.
+    is_fresh: bool = True
+    #: None until the faults have had their choice; then "runs", or "loses reply".
+    fate: str | None = "runs"
+
+
+class Run:
+    """A step in the making."""
+
+    def __init__(self, spec, state, node=None, thread=None):
+        self.spec, self.state, self.node, self.thread = spec, state, node, thread
+        self.stack = self.locals = ()
+        self.kind = WORK
+        self.enables = self.satisfies = self.failures = frozenset()
+        #: The events of the node's own code, and the later parts of the step.
+        self.events = self.later = ()
+        #: Copies of this run at the points where a crash may interrupt it.
+        self.cuts = ()
+        #: The nodes whose synchronous sends this run serves, and the message that it must take.
+        self.callers, self.offer = (), None
+        #: The message in flight that the run has taken.
+        self.letter = None
+        self.has_acted = self.has_begun = self.has_failed = False
+        self.is_initial = self.throws = False
+        #: Whether time waits for this step, and whether it involves a slow receiver.
+        self.is_urgent = self.is_unfair = False
+
+    def fork(self, **changes):
+        copy = object.__new__(Run)
+        copy.__dict__ = self.__dict__ | changes
+        return copy
+
+    def make_context(self, scope, results=None):
+        locals = {local.name: local.value for local in self.locals} | (results or {})
+        return Context(scope, self.state, self.node, locals, self.thread, None, True)
+
+    def push(self, kind, code=None, data=None):
+        self.stack = (*self.stack, Frame(kind, code, data))
+        return self
+
+    def pop(self):
+        frame, self.stack = self.stack[-1], self.stack[:-1]
+        return frame
+
+    def enter(self, block, scope, bound=None):
+        """Start a block, in which the given names are bound."""
+        self.push("block", scope.locate(block), (0, len(self.locals)))
+        self.locals += tuple(Local(*pair) for pair in (bound or {}).items())
+        return self
+
+    def jump(self, kind, value=None):
+        return self.push("jump", None, (kind, value))
+
+    def note(self, event):
+        self.events += (event,)
+        return self
+
+    def oblige(self, *constraints):
+        """Count this step for fairness constraints."""
+        self.enables |= set(constraints)
+        self.satisfies |= set(constraints)
+        return self
+
+    @property
+    def is_atomic(self):
+        return any(frame.kind == "atomic" for frame in self.stack)
+
+    @property
+    def can_pause(self):
+        return self.thread is not None and not self.is_atomic
+
+    @property
+    def can_be_cut(self):
+        is_exposed = self.node in self.spec.interruptible and self.node not in self.callers
+        return is_exposed and not self.is_initial and not self.is_atomic
+
+    def add_cut(self, run):
+        self.cuts += (run.fork(cuts=(), stack=(), locals=()),)
+
+    def act(self):
+        """Begin the step: control leaves the labels at which it was."""
+        self.has_acted = True
+        for position, frame in enumerate(self.stack):
+            if frame.kind == "label" and frame.data.is_fresh:
+                self.note(Event("label", self.node, frame.data.name))
+                self.set_mark(position, is_fresh=False)
+        return self
+
+    def set_mark(self, position, **changes):
+        frame = self.stack[position]
+        self.stack = put(self.stack, position, frame._replace(data=frame.data._replace(**changes)))
+        return self
+
+    def make_step(self):
+        is_slow = self.is_unfair or (self.node and self.state.of(self.node).is_slow)
+        return Step(
+            None if self.has_failed else self.state,
+            self.kind,
+            (self.events, *self.later),
+            frozenset() if is_slow or self.kind == FAULT else self.enables,
+            frozenset(self.satisfies),
+            frozenset() if self.has_failed else self.failures,
+            self.throws,
+            self.is_unfair,
+        )
+
+
+def list_labels(stack):
+    """Return the labels at which a continuation is."""
+    return {frame.data.name for frame in stack if frame.kind == "label" and frame.data.is_fresh}
+
+
+def advance(start):
+    """Return every way to complete the step. A way that blocks is left out."""
+    pending, complete, seen = [start], [], set()
+    while pending:
+        run = pending.pop()
+        if not run.stack:
+            complete.append(run)
+            continue
+        frame = run.stack[-1]
+        if frame.kind == "loop":
+            key = (run.state, run.stack, run.locals, run.has_acted, run.kind, run.failures)
+            if key in seen:
+                if run.can_pause:  # a loop without a step
+                    complete.append(run)
+                continue
+            seen.add(key)
+            if len(seen) > MOST_ITERATIONS:
+                raise Unsupported("a loop within one step does not end")
+        is_over = run.has_acted and run.can_pause
+        try:
+            if not is_over and (choices := faults.decide_labels(run)):
+                pending += choices
+            elif (run.can_pause or run.offer) and takes_step(run, frame):
+                statement = frame.code.node if frame.kind == "statement" else None
+                if is_over:
+                    complete.append(run)
+                elif isinstance(statement, ast.Either | ast.Receive):  # these act by themselves
+                    pending += FRAMES[frame.kind](run, run.pop())
+                elif not run.offer or isinstance(statement, ast.Atomic):
+                    pending += FRAMES[frame.kind](run, run.act().pop())
+            else:
+                pending += FRAMES[frame.kind](run, run.pop())
+        except RangeError:
+            complete.append(run.fork(has_failed=True, offer=None))
+    return [suspend(run) for run in complete if not run.offer]
+
+
+def suspend(run):
+    """Store the continuation of a thread in the state."""
+    if run.thread is not None and not run.has_failed:
+        continuation = drop_dead_locals(run.stack, run.locals) if run.stack else None
+        run.state = run.state.set_thread(run.node, run.thread, continuation)
+    return run
+
+
+def resume(run, thread):
+    """Take the next step of a thread."""
+    stack, locals = run.state.of(run.node).threads[thread]
+    state = run.state.set_thread(run.node, thread, RUNNING)
+    return advance(run.fork(state=state, thread=thread, stack=stack, locals=locals))
+
+
+def drop_dead_locals(stack, locals):
+    """Forget the value of each local that the rest of the code does not mention."""
+    frames, live = [], set()
+
+    def keep_live(locals):
+        return tuple(one if one.name in live else one._replace(value=None) for one in locals)
+
+    has_reply = False
+    for frame in stack:
+        if frame.kind == "call":
+            frame, live = frame._replace(data=keep_live(frame.data)), set()
+        elif frame.kind == "block":
+            live |= frame.code.later_names[frame.data[0]]
+        elif frame.kind in ("statement", "loop", "for", "try"):
+            live |= frame.code.names
+        elif frame.kind == "routine":
+            has_reply = frame.code in frame.code.scope.spec.replying
+        live |= {SENDER} if has_reply else set()
+        frames.append(frame)
+    return tuple(frames), keep_live(locals)
+
+
+# ---------------------------------------------------------------- what takes a step
+
+_FREE = ast.Skip | ast.Emit | ast.Describe | ast.Loop | ast.TryStatement | ast.Labelled
+_JUMPS = ast.BreakStatement | ast.StopStatement | ast.ThrowStatement
+#: The statements that bind or test the result of a call.
+_BINDING = ast.Let | ast.LocalVariable | ast.Assign | ast.ReturnStatement
+_TESTING = ast.IfStatement | ast.WhileStatement | ast.MatchStatement | ast.Require
+
+
+def takes_step(run, frame):
+    """Does working on the top frame begin a step of a thread?"""
+    if frame.kind == "jump":
+        frame = run.stack[-2]
+    elif frame.kind == "statement":
+        return is_step(run, frame.code, frame.data)
+    return frame.kind == "lock" or (frame.kind == "label" and frame.data.is_fresh)
+
+
+def is_step(run, code, results):
+    node, calls = code.node, list_calls(code, run.node)
+    if isinstance(node, ast.Receive):
+        return True
+    if len(results) < len(calls):
+        call, procedure = calls[len(results)]
+        return procedure.is_atomic or not is_fixed(run, code, results, *call.arguments)
+    if calls and (
+        (isinstance(node, ast.CallStatement)
+        and node.call is calls[-1][0])
+        or (calls[-1][1].is_atomic and isinstance(node, _BINDING | _TESTING | ast.AssertStatement))
+    ):
+        return False
+    match node:
+        case ast.Let(_, value) | ast.MatchStatement(value):
+            return not is_fixed(run, code, results, value)
+        case ast.ForStatement(_, domain, where):
+            return where is not None or not is_fixed(run, code, results, domain)
+        case ast.IfStatement(condition):
+            return bool(calls) or not is_constant(run, code, condition)
+        case ast.WhileStatement(condition):
+            return condition != ast.Truth(True)
+        case ast.ReturnStatement(None):
+            return False
+        case ast.ReturnStatement(value) if scopes.has_hide_line(code.scope):
+            return not is_fixed(run, code, results, value)  # an operation is one step
+        case ast.ReturnStatement(value):
+            return not (begins_arm(run) and is_fixed(run, code, results, value, is_local=True))
+        case ast.Assign(target, _, value) if find_root(target) in (one.name for one in run.locals):
+            return not (begins_arm(run) and is_fixed(run, code, results, value, is_local=True))
+        case ast.Event(kind):
+            return kind == "begin" or bool(list_labels(run.stack) - {None})
+    return not isinstance(node, _FREE | _JUMPS)
+
+
+def find_root(target):
+    while not isinstance(target, ast.Name):
+        target = next(list_children(target))
+    return target.ident.text
+
+
+def begins_arm(run):
+    *_, outer, block, _ = (Frame(""), *run.stack)
+    return (
+        outer.kind == "arm" and block.data[0] == 1 and not list_calls(run.stack[-1].code, run.node)
+    )
+
+
+def is_fixed(run, code, results, *nodes, is_local=False):
+    """Can the values not change? With `is_local`, mutable locals may be read."""
+    values = [node.value if isinstance(node, ast.NamedArgument) else node for node in nodes]
+    mutable = {local.name for local in run.locals if local.type and not is_local}
+    if mutable & scopes.list_names(tuple(values)):
+        return False
+    context = make_statement_context(run, code, results)._replace(state=None)
+    try:
+        for value in values:
+            evaluate(value, context)
+    except (Unsupported, RangeError):
+        return False
+    return True
+
+
+def is_constant(run, code, condition):
+    has_locals = scopes.list_names(condition) & {local.name for local in run.locals}
+    has_self = any(isinstance(part, ast.OwnNode | ast.OtherNodes) for part in walk(condition))
+    return not has_locals and not has_self and is_fixed(run, code, (), condition)
+
+
+# ---------------------------------------------------------------- procedure calls
+
+
+def list_calls(code, node):
+    """Return the (call, procedure) pairs of a statement, in the order in which they run."""
+    role = node and node.group
+    if role not in code.calls:
+        is_compound = isinstance(code.node, ast.Labelled | ast.Receive)
+        code.calls[role] = [] if is_compound else list(find_calls(code.node, code.scope, role))
+    return code.calls[role]
+
+
+def find_calls(node, scope, role):
+    for child in list_children(node):
+        if not isinstance(child, ast.Block | ast.IfStatement):
+            yield from find_calls(child, scope, role)
+    if isinstance(node, ast.Call):
+        callee = scope.resolve(node.function, role)
+        if isinstance(callee, scopes.Procedure):
+            yield node, callee
+
+
+def make_statement_context(run, code, results):
+    calls = list_calls(code, run.node)
+    known = {id(call): result for (call, _), result in zip(calls, results, strict=False)}
+    return run.make_context(code.scope, known)
+
+
+def start_call(run, frame, call, procedure):
+    context = make_statement_context(run, frame.code, frame.data)
+    values = procedure.fields.evaluate(call.arguments, context)
+    if procedure.body is None:
+        raise Unsupported("a callback is not defined")
+    if len(run.stack) > 200:
+        raise Unsupported("procedures call each other without end")
+    run.push(*frame).push("call", procedure, run.locals)
+    run.locals = tuple(local for local in run.locals if local.name == SENDER)[-1:]
+    if procedure.is_atomic:
+        run.push("atomic")
+    bound = dict(zip(procedure.names, values, strict=True))
+    return [run.enter(procedure.body.node, procedure.body.scope, bound)]
+
+
+def end_call(run, frame, value=None):
+    procedure, run.locals = frame.code, frame.data
+    caller = run.pop()
+    has_result = procedure.result is not datatypes.ANY
+    run.push(*caller._replace(data=(*caller.data, procedure.result.fit(value))))
+    return faults.lose_result(run) if has_result else [run]
+
+
+# ---------------------------------------------------------------- frames
+
+#: What happens when a frame is on top of the stack. The frame has been removed.
+FRAMES = Table(call=end_call)
+
+
+@FRAMES("statement")
+def run_statement(run, frame):
+    code, results = frame.code, frame.data
+    if run.has_begun and not results and run.thread is None and run.can_be_cut:
+        run.add_cut(run)
+    calls = list_calls(code, run.node)
+    if len(results) < len(calls):
+        return start_call(run, frame, *calls[len(results)])
+    if isinstance(code.node, ast.Receive):
+        return STATEMENTS[ast.Receive](run, code.node, run.make_context(code.scope), results)
+    runs = STATEMENTS[type(code.node)](run, code.node, make_statement_context(run, code, results))
+    for one in runs:
+        one.has_begun |= len(one.stack) <= len(run.stack) and not has_block(code.node)
+    return runs
+
+
+def has_block(statement):
+    parts = list_children(statement)
+    is_compound = isinstance(statement, ast.Labelled | ast.MatchStatement)
+    return is_compound or any(isinstance(part, ast.Block) for part in parts)
+
+
+@FRAMES("block")
+def run_block(run, frame):
+    (index, depth), items = frame.data, frame.code.node.items
+    if index == len(items):
+        run.locals = run.locals[:depth]
+        return [run]
+    run.push("block", frame.code, (index + 1, depth))
+    return [run.push("statement", frame.code.scope.locate(items[index]), ())]
+
+
+@FRAMES("routine", "try", "atomic", "arm")
+def leave(run, frame):
+    return [run]
+
+
+@FRAMES("label")
+def leave_label(run, frame):
+    return [run.jump("throw") if frame.data.fate == "loses reply" else run]
+
+
+@FRAMES("loop")
+def repeat(run, frame):
+    """Start the next iteration. Control is again at the labels of the loop."""
+    position = len(run.stack) - 1
+    while run.stack[position].kind == "label" and run.stack[position].data.name:
+        run.set_mark(position, is_fresh=True)
+        position -= 1
+    return [run.push("statement", frame.code, ())]
+
+
+@FRAMES("for")
+def iterate(run, frame):
+    if frame.data:
+        loop = frame.code.node
+        run.push("for", frame.code, frame.data[1:])
+        run.enter(loop.body, frame.code.scope, {loop.name.text: frame.data[0]})
+    return [run]
+
+
+@FRAMES("jump")
+def unwind(run, jump):
+    """Leave one frame because of `break`, `return`, `throw` or `stop`."""
+    (kind, value), frame = jump.data, run.pop()
+    match frame.kind:
+        case "routine":
+            return [run]
+        case "loop" | "for" if kind == "break":
+            return [run]
+        case "call" if kind == "return":
+            return end_call(run, frame, value)
+        case "try" if kind == "throw":
+            return [run.enter(frame.code.node, frame.code.scope)]
+        case "label" if kind != "throw" and frame.data.fate == "loses reply":
+            return [run.jump("throw")]
+        case "call":
+            run.locals = frame.data
+        case "block":
+            run.locals = run.locals[: frame.data[1]]
+        case "lock":
+            FRAMES["lock"](run, frame)
+    return [run.push(*jump)]

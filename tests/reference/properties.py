@@ -1,0 +1,245 @@
+"""Safety and reachability, and what only properties can read (properties.md)."""
+
+from collections import defaultdict
+
+from dsmc.frontend.syntax import ast
+from dsmc.ir.ops import RangeError
+from tests.reference import expressions, liveness, processes, roles, scopes
+from tests.reference.dispatch import PROPERTIES, Table, Unsupported, walk
+from tests.reference.expressions import Context, evaluate
+from tests.reference.state import FAULT
+from tests.reference.values import as_nodes
+
+HOLDS, VIOLATED, UNKNOWN = "holds", "violated", "unknown"
+REACHABLE, UNREACHABLE = "reachable", "unreachable"
+
+
+def decide(graph):
+    """Return the verdict of every property, by its name."""
+    spec, verdicts = graph.spec, {}
+    owners = defaultdict(set)
+    for code in spec.properties:
+        owners[name_property(code)].add(code.scope.role)
+    for code in spec.properties:
+        name = name_property(code)
+        if len(owners[name]) > 1 and code.scope.role:
+            name = f"{code.scope.role.name}.{name.removeprefix(code.scope.role.scope.prefix)}"
+        found = PROPERTIES[type(code.node)](graph, code)
+        verdicts |= found if isinstance(found, dict) else {name: found}
+    if any(role.threads for role in spec.roles) or spec.finals:
+        verdicts.setdefault("no_deadlock", check_deadlock(graph, None))
+    for name in spec.assertions | list_written_assertions(spec):
+        verdicts[name] = VIOLATED if name in graph.failures else HOLDS
+    if graph.has_range_error:  # part of the state space may be missing
+        laws = {name_property(code) for code in spec.properties if isinstance(code.node, ast.Law)}
+        for name, verdict in verdicts.items():
+            if verdict in (HOLDS, UNREACHABLE) and name not in laws:
+                verdicts[name] = UNKNOWN
+    return verdicts | {"no_range_error": VIOLATED if graph.has_range_error else HOLDS}
+
+
+def name_property(code):
+    name = getattr(code.node, "name", "no_deadlock")
+    return name if isinstance(name, str) else code.scope.prefix + name.text
+
+
+def list_written_assertions(spec):
+    parts = [part for role in spec.roles for routine in role.routines for part in routine.parts]
+    for routine in (*spec.actions, *spec.inits):
+        parts += [part for body in roles.list_reached(routine, None)[0] for part in walk(body.node)]
+    return {
+        f"assert_line_{part.span.line}"
+        for part in parts
+        if isinstance(part, ast.AssertStatement) and not roles.declarations.is_standard(part)
+    }
+
+
+def list_contexts(code):
+    """A property in a role is one for each of its nodes."""
+    role = code.scope.role
+    return [Context(code.scope, node=node) for node in (role.values if role else [None])]
+
+
+def list_values(graph, code, formula, situations):
+    """Evaluate a formula in each (state, state before). None stands for a range error."""
+    values = set()
+    for state, before in situations:
+        for context in list_contexts(code):
+            try:
+                values.add(bool(evaluate(formula, context._replace(state=state, before=before))))
+            except RangeError:
+                graph.has_range_error = True
+                values.add(None)
+    return values
+
+
+def check_all(graph, code, situations):
+    values = list_values(graph, code, code.node.value, situations)
+    return VIOLATED if False in values else HOLDS
+
+
+FORMULAS = Table()
+
+
+@PROPERTIES(ast.Formula)
+def check_formula(graph, code):
+    return FORMULAS[code.node.kind](graph, code)
+
+
+@FORMULAS("invariant")
+def check_invariant(graph, code):
+    return check_all(graph, code, [(state, None) for state in graph.states])
+
+
+@FORMULAS("quiescent")
+def check_quiescent(graph, code):
+    return check_all(graph, code, [(graph.states[n], None) for n in graph.list_quiescent()])
+
+
+@FORMULAS("transition")
+def check_transition(graph, code):
+    pairs = {(n, target) for n, steps in enumerate(graph.steps) for _, target in steps}
+    situations = [(graph.states[b], graph.states[a]) for a, b in pairs if b is not None]
+    return check_all(graph, code, situations)
+
+
+@FORMULAS("ltl", "eventually", "always eventually", "eventually always")
+def check_temporal(graph, code):
+    formula = code.node.value
+    for op in () if code.node.kind == "ltl" else reversed(code.node.kind.split()):
+        formula = ast.Temporal(op, formula)
+    return liveness.check_each(graph, [liveness.negate(formula, c) for c in list_contexts(code)])
+
+
+@PROPERTIES(ast.LeadsTo)
+def check_leads_to(graph, code):
+    return liveness.check_each(
+        graph, liveness.negate_leads_to(graph, code.node, Context(code.scope))
+    )
+
+
+@PROPERTIES(ast.Witness)
+def check_reachable(graph, code):
+    values = list_values(graph, code, code.node.value, [(state, None) for state in graph.states])
+    return REACHABLE if True in values else UNREACHABLE
+
+
+@PROPERTIES(ast.WitnessAction)
+def check_reachable_action(graph, code):
+    names = code.scope.qualify(".".join(part.text for part in code.node.action.items))
+    for steps in graph.steps:
+        for step in (step for step, target in steps if target is not None):
+            for event in step.parts[0] if step.parts else ():
+                if event.kind == "action" and names & list_action_names(event.name):
+                    return REACHABLE
+    return UNREACHABLE
+
+
+def list_action_names(action):
+    role = action.scope.role
+    if role is None:
+        return {action.name}
+    return {action.name, f"{role.name}.{action.name.removeprefix(role.scope.prefix)}"}
+
+
+@PROPERTIES(ast.Law)
+def check_law(graph, code):
+    try:
+        choices = expressions.bind_all(code.node.binders, Context(code.scope))
+        return HOLDS if all(evaluate(code.node.value, inner) for inner in choices) else VIOLATED
+    except RangeError:
+        graph.has_range_error = True
+        return UNKNOWN
+
+
+@PROPERTIES(ast.NoDeadlock)
+def check_deadlock(graph, code):
+    spec = graph.spec
+    has_threads = any(role.threads for role in spec.roles)
+    for state in (graph.states[number] for number in graph.list_stuck()):
+        is_blocked = any(
+            any(own.threads)
+            or (own.status == "up" and not own.has_started and list_processes(node))
+            for node, own in zip(spec.nodes, state.nodes, strict=True)
+        )
+        is_final = any(
+            True in list_values(graph, f, f.node.value, [(state, None)]) for f in spec.finals
+        )
+        if not is_final and (is_blocked or not has_threads):
+            return VIOLATED
+    return HOLDS
+
+
+# ---------------------------------------------------------------- processes and enabled actions
+
+
+def list_processes(node, names=None):
+    """Return the thread numbers of the node's processes, or of those with one of the names."""
+    routines = node.group.list_routines(ast.Process)
+    return [t for one in routines if names is None or one.name in names for t in one.threads]
+
+
+def list_labels(state, node):
+    threads = filter(None, (state.of(node).threads[t] for t in range(len(node.group.threads))))
+    return {label for stack, _ in threads for label in processes.list_labels(stack)} - {None}
+
+
+def qualify_on(node, argument, context):
+    name = scopes.spell(argument)
+    return context.scope.qualify(name) | node.group.scope.qualify(name)
+
+
+@expressions.NODE_METHODS("at")
+def is_at(node, arguments, context):
+    return bool(list_labels(context.get_state(), node) & qualify_on(node, arguments[0], context))
+
+
+@expressions.NODE_METHODS("finished")
+def has_finished(node, arguments, context):
+    own = context.get_state().of(node)
+    names = qualify_on(node, arguments[0], context) if arguments else None
+    return own.status == "up" and not any(own.threads[t] for t in list_processes(node, names))
+
+
+def find_actions(target, context):
+    """Return the (node, action) pairs that the argument of `enabled` names."""
+    spec, path = context.scope.spec, []
+    while True:
+        if name := scopes.spell(target):
+            names = context.scope.qualify(".".join([name, *path]))
+            nodes = [context.node] if context.scope.role else spec.nodes
+            owners = [(None, spec.actions), *((node, node.group.routines) for node in nodes)]
+            found = [(n, a) for n, actions in owners for a in actions if a.name in names]
+            if found and (
+                path or context.resolve(target) is None or not isinstance(target, ast.Member)
+            ):
+                return found
+        if path and not isinstance(context.resolve(target), scopes.Namespace):
+            owner = evaluate(target, context)
+            if not isinstance(owner, expressions.View):
+                return [
+                    (node, action)
+                    for node in as_nodes(owner)
+                    for action in node.group.routines
+                    if action.name in node.group.scope.qualify(".".join(path))
+                ]
+        if not isinstance(target, ast.Member):
+            raise Unsupported("`enabled` of something that is not an action")
+        target, path = target.of, [target.name.text, *path]
+
+
+@expressions.FUNCTIONS("enabled")
+def is_enabled(arguments, context):
+    (target,), state = arguments, context.get_state()
+    target, wanted = (
+        (target.function, target.arguments) if isinstance(target, ast.Call) else (target, ())
+    )
+    for node, action in find_actions(target, context):
+        if node and not (state.of(node).is_running and state.of(node).has_started):
+            continue
+        names = [name.text for binder in action.node.binders for name in binder.names]
+        for run in roles.list_action_runs(processes.Run(context.scope.spec, state, node), action):
+            if run.kind != FAULT and run.events:
+                if expressions.fits(names, run.events[0].detail, wanted, context):
+                    return True
+    return False

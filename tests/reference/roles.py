@@ -1,0 +1,275 @@
+"""Initial states, and the steps of actions and nodes (language.md, "Roles and messages").
+
+Handlers that wait are described in components.md.
+"""
+
+from collections import defaultdict
+from itertools import count
+
+from dsmc.frontend.syntax import ast
+from dsmc.ir.ops import RangeError
+from tests.reference import declarations, expressions, faults, guarantees, messages, scopes, timing
+from tests.reference.dispatch import Unsupported, walk
+from tests.reference.expressions import UNSET, Context, ReadsState, evaluate
+from tests.reference.processes import RUNNING, Mark, Run, advance, resume
+from tests.reference.state import REQUEST, WORK, Event, Fairness, NodeState, State
+from tests.reference.values import list_elements
+
+# ---------------------------------------------------------------- what the text says
+
+
+def prepare(spec):
+    """Work out everything about a spec that does not depend on the state."""
+    spec.senders, spec.replying, spec.assertions = defaultdict(set), set(), set()
+    spec.misconfigured = set()
+    slots = count()
+    for variable in spec.variables:
+        variable.slots[None] = next(slots)
+    for role in spec.roles:
+        for variable in role.variables:
+            variable.slots = {node: next(slots) for node in role.values}
+            if variable.storage == "buffered":
+                variable.durable_slots = {node: next(slots) for node in role.values}
+        for routine in role.routines:
+            prepare_routine(spec, role, routine)
+    spec.slot_count = next(slots)
+    guarantees.prepare(spec)
+    faults.prepare(spec)
+    timing.prepare(spec)
+    return spec
+
+
+def list_reached(routine, role):
+    """Return the bodies that a routine may run, and the procedures that it may call."""
+    bodies, procedures = [routine.scope.locate(routine.node.body)], []
+    for body in bodies:
+        for part in walk(body.node):
+            callee = isinstance(part, ast.Call) and body.scope.resolve(part.function, role)
+            if isinstance(callee, scopes.Procedure) and callee not in procedures:
+                procedures.append(callee)
+                bodies += [callee.body] if callee.body else []
+    return bodies, procedures
+
+
+def prepare_routine(spec, role, routine):
+    bodies, procedures = list_reached(routine, role)
+    routine.parts = [part for body in bodies for part in walk(body.node)]
+    for body in bodies:
+        for part in walk(body.node):
+            if isinstance(part, ast.Send | ast.Broadcast | ast.Reply):
+                for form in messages.list_sent_forms(part, body, role):
+                    spec.senders[form].add(role)
+    if any(isinstance(part, ast.Reply) for part in routine.parts):
+        spec.replying.add(routine.scope.locate(routine.node))
+    for number in range(count_threads(routine, procedures)):
+        routine.threads.append(len(role.threads))
+        role.threads.append((routine, number))
+
+
+def count_threads(routine, procedures):
+    """Return the number of threads that run a routine, or 0 if it is one step."""
+    node, scope = routine.node, routine.scope
+    if isinstance(node, ast.Process):
+        return scope.compute(node.count) if node.count else 1
+    for procedure in procedures:
+        if procedure.threads:
+            return procedure.threads.scope.compute(procedure.threads.node)
+    blocks = any(isinstance(p, ast.AwaitStatement | ast.Lock | ast.Receive) for p in routine.parts)
+    waits = blocks or any(procedure.takes_steps for procedure in procedures)
+    written = getattr(node, "threads", None)
+    if written is None:
+        return int(waits)
+    is_default = declarations.is_standard(node) and not scope.resolve(written).is_set
+    return scope.compute(written) if waits or not is_default else 0
+
+
+# ---------------------------------------------------------------- initial states
+
+
+def initialise(state, places):
+    """Yield the states in which the (variable, node) pairs have their initial values."""
+    if not places:
+        yield state
+        return
+    for place in places:  # an initialiser may read other variables, in any order
+        variable, node = place
+        try:
+            values = list_initial_values(variable, Context(variable.scope, state, node))
+        except ReadsState:
+            continue
+        for value in values:
+            after = faults.sync(state.store(variable.find_slot(node), value), variable, node)
+            yield from initialise(after, [other for other in places if other != place])
+        return
+    raise Unsupported("cyclic initialisers")
+
+
+def list_initial_values(variable, context):
+    match getattr(variable.node, "start", None):
+        case ast.StartsAs(value):
+            return [variable.type.fit(evaluate(value, context))]
+        case ast.StartsIn(domain):
+            return [variable.type.fit(one) for one in list_elements(evaluate(domain, context))]
+    return [variable.type.make_default(context)]
+
+
+def list_initial_runs(spec):
+    """Return a complete run for each initial state."""
+    nodes = tuple(
+        NodeState("up", not node.group.list_hooks("start"), (None,) * len(node.group.threads))
+        for node in spec.nodes
+    )
+    histories = tuple(history.start for history in spec.recorders.values())
+    blank = State((UNSET,) * spec.slot_count, nodes, (0,) * len(spec.clauses), histories)
+    places = [(variable, None) for variable in spec.variables]
+    places += [(variable, node) for node in spec.nodes for variable in node.group.variables]
+    runs = [Run(spec, state).fork(is_initial=True) for state in initialise(blank, places)]
+    for init in spec.inits:
+        runs = extend(runs, lambda run, init=init: begin(run, init, None, {}))
+    runs = extend(runs, faults.choose_traitors)
+    for node in spec.nodes:
+        runs = extend(runs, lambda run, node=node: start_node(run.fork(node=node)))
+    return runs
+
+
+def extend(runs, function):
+    """Continue each run that has no range error."""
+    return [after for run in runs for after in ([run] if run.has_failed else function(run))]
+
+
+def start_node(run):
+    if run.state.of(run.node).status != "up":
+        return [run]
+    runs = run_hooks(run, run.node.group.list_routines(ast.StartCode))
+    return extend(runs, start_processes)
+
+
+def start_processes(run):
+    """Bring each process of the node to its first step."""
+    runs = [run]
+    for thread, (routine, number) in enumerate(run.node.group.threads):
+        if isinstance(process := routine.node, ast.Process):
+            bound = {process.name.text: number} if process.count else {}
+            runs = extend(runs, lambda one, a=(routine, thread, bound): begin(one.fork(), *a))
+    return runs
+
+
+def begin(run, routine, thread, bound, has_acted=True):
+    """Run the body of a routine, on the given thread or as one step."""
+    run.thread, run.has_acted, run.stack, run.locals = thread, has_acted, (), ()
+    run.push("routine", routine.scope.locate(routine.node))
+    if thread is not None:
+        run.state = run.state.set_thread(run.node, thread, RUNNING)
+        run.push("label", None, Mark(None, not has_acted))
+    runs = advance(run.enter(routine.node.body, routine.scope, bound))
+    return [one.fork(thread=None, stack=(), locals=()) for one in runs]
+
+
+# ---------------------------------------------------------------- steps
+
+
+def list_idle(run, routine):
+    return [one for one in routine.threads if run.state.of(run.node).threads[one] is None]
+
+
+def start_routine(run, routine, bound):
+    """Return the runs of a routine whose message has been taken and whose guard is true."""
+    if not routine.threads:
+        return begin(run, routine, None, bound)
+    node = routine.node
+    has_trigger = isinstance(node, ast.Handler | ast.QuorumHandler) or node.when is not None
+    return [
+        after
+        for thread in list_idle(run, routine)
+        for after in begin(run.fork(), routine, thread, bound, has_trigger)
+    ]
+
+
+def run_hooks(run, hooks):
+    """Run the hooks of one event in one step. One that waits starts its thread."""
+
+    def run_hook(run, hook):
+        guard = getattr(hook.node, "when", None)
+        try:
+            if not messages.passes(guard, run.make_context(hook.scope), {}):
+                return [run]
+        except RangeError:
+            return [run.fork(has_failed=True)]
+        return begin(run.fork(), hook, hook.threads[0] if hook.threads else None, {})
+
+    runs = [run]
+    for hook in hooks:
+        runs = extend(runs, lambda one, hook=hook: run_hook(one, hook))
+    return runs
+
+
+def list_action_runs(run, action):
+    """Yield the runs of an action, timeout or deadline, for every choice of its parameters."""
+    node = action.node
+    try:
+        choices = list(expressions.bind_all(node.binders, run.make_context(action.scope)))
+    except RangeError:
+        yield run.fork(has_failed=True)
+        return
+    for context in choices:
+        arguments = expressions.list_bound(node.binders, context)
+        one = run.fork().note(Event("action", run.node, action, arguments))
+        if isinstance(node, ast.Timeout):
+            one.oblige(Fairness(run.node, action))
+        elif node.fairness in ("fair", "strong fair"):
+            one.oblige(Fairness(run.node, (action, arguments), node.fairness == "strong fair"))
+        elif run.node:
+            one.kind = REQUEST
+        try:
+            is_enabled = messages.passes(node.when, context, {})
+            for start in [one] if is_enabled else faults.list_mutants(one, action.name):
+                for after in start_routine(start, action, context.locals):
+                    yield timing.check_deadline(after, action, context)
+        except RangeError:
+            yield one.fork(has_failed=True)
+
+
+def list_node_runs(spec, state, node):
+    """Yield the complete runs of every step that a node can take."""
+    run, role, own = Run(spec, state, node), node.group, state.of(node)
+    if not own.is_running:
+        return
+    if not own.has_started:
+        run.state = state.change(node, has_started=True)
+        run.note(Event("start", node)).oblige(Fairness(node, "start"))
+        yield from run_hooks(run, role.list_hooks("start"))
+        return
+    for action in role.list_routines(ast.Action, ast.Timeout):
+        yield from list_action_runs(run, action)
+    handlers = role.list_routines(ast.Handler, ast.QuorumHandler)
+    forms = {messages.find_form(handler.node, handler.scope) for handler in handlers}
+    for arrival, letter in messages.list_arrivals(run, forms):
+        yield from messages.handle(arrival, letter)
+    for quorum in role.list_routines(ast.QuorumHandler):
+        try:
+            yield from messages.fire_quorum(run, quorum)
+        except RangeError:
+            yield run.fork(has_failed=True)
+    for thread, continuation in enumerate(own.threads):
+        if continuation:
+            yield from resume(
+                run.fork().note(Event("step", node)).oblige(Fairness(node, thread)), thread
+            )
+
+
+def list_outcomes(runs):
+    """Yield the step of each complete run, and the steps in which a crash interrupts it."""
+    for run in runs:
+        yield run.make_step()
+        for cut in run.cuts:
+            yield from faults.interrupt(cut)
+
+
+def list_steps(spec, state):
+    """Return every step from a state."""
+    runs = [run for node in spec.nodes for run in list_node_runs(spec, state, node)]
+    for action in spec.actions:
+        runs += list_action_runs(Run(spec, state), action)
+    steps = [*list_outcomes(runs), *faults.list_steps(spec, state)]
+    steps += timing.list_steps(spec, state, [run for run in runs if run.kind == WORK])
+    return list(dict.fromkeys(steps))

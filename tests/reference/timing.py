@@ -1,0 +1,245 @@
+"""Timers, deadlines, bounded delay, clocks and failure detectors (faults.md, "Time")."""
+
+from math import inf
+
+from dsmc.frontend.syntax import ast
+from dsmc.ir.ops import RangeError
+from tests.reference import expressions, faults, messages, processes, roles, scopes
+from tests.reference.dispatch import Unsupported, walk
+from tests.reference.expressions import evaluate
+from tests.reference.state import FAULT, WORK, Event, Fairness, make_fair_step, make_fault_step
+from tests.reference.values import Map, Some, as_node
+
+DETECTORS = ("perfect", "eventually perfect", "unreliable")
+
+
+def prepare(spec):
+    places = [(variable, node) for node in spec.nodes for variable in node.group.variables]
+    spec.timers = [place for place in places if isinstance(place[0].node, ast.Timer)]
+    spec.clocks = [place for place in places if place[0].is_clock]
+    drifts = [v.scope.compute(v.node.drift) for v, _ in spec.clocks if v.node.drift]
+    drifts += [inf if c.limit is None else c.limit for c in faults.list_clauses(spec, "drift")]
+    spec.drift = max(drifts, default=0) if spec.clocks else 0
+    spec.has_time = bool(
+        spec.timers or spec.clocks or any(m.bound is not None for m in spec.messages)
+    )
+    spec.monitors = [node for node in spec.nodes if has_detector(spec, node.group)]
+    if spec.detector not in DETECTORS:
+        raise Unsupported(f"the detector {spec.detector}")
+    for role in spec.roles:
+        spec.assertions |= {name_deadline(one) for one in role.list_routines(ast.Deadline)}
+
+
+def list_steps(spec, state, runs):
+    """Yield the steps of time and of the detectors. `runs` are the steps that the nodes can take."""
+    if spec.has_time:
+        waiting = {node for node in spec.nodes if holds_time(spec, state, node, runs)}
+        yield from (list_drifting_ticks if spec.drift else list_ticks)(spec, state, waiting)
+    for node in spec.monitors:
+        if state.of(node).status == "up":
+            yield from list_detector_steps(spec, state, node)
+
+
+# ---------------------------------------------------------------- what time waits for
+
+
+def name_deadline(deadline):
+    return f"deadline_{deadline.name}"
+
+
+def check_deadline(run, action, context):
+    """A deadline must make its own guard false."""
+    if isinstance(action.node, ast.Deadline) and not run.has_failed and run.kind != FAULT:
+        if evaluate(action.node.when, context._replace(state=run.state)):
+            run.failures |= {name_deadline(action)}
+    return run
+
+
+def is_due(letter):
+    return letter is not None and letter.age is not None and letter.age >= letter.message.form.bound
+
+
+def is_overdue(spec, state, node):
+    """Is the guard of one of the node's deadlines true, or undefined?"""
+    for deadline in node.group.list_routines(ast.Deadline):
+        context = processes.Run(spec, state, node).make_context(deadline.scope)
+        try:
+            choices = expressions.bind_all(deadline.node.binders, context)
+            if any(evaluate(deadline.node.when, inner) for inner in choices):
+                return True
+        except RangeError:
+            return True
+    return False
+
+
+def holds_time(spec, state, node, runs):
+    """Must the node take a step before the next tick?"""
+    own = state.of(node)
+    if not own.is_running or own.is_slow:
+        return False
+    if not own.has_started:
+        parts = [part for hook in node.group.list_hooks("start") for part in hook.parts]
+        if any(can_block(hook) for hook in node.group.list_hooks("start")):
+            return False
+        if awaits_start(spec, state, node, parts):
+            return True
+        runs = roles.list_node_runs(spec, state.change(node, has_started=True), node)
+    is_pressed = any(
+        run.node is node and run.kind == WORK and (run.is_urgent or is_due(run.letter))
+        for run in runs
+    )
+    return is_pressed or is_overdue(spec, state, node)
+
+
+def can_block(routine):
+    return routine.threads or any(isinstance(p, ast.Require | ast.Pick) for p in routine.parts)
+
+
+def awaits_start(spec, state, node, parts):
+    """Is a message due for a handler whose guard reads a variable that `on start` assigns?"""
+    assigned = {processes.find_root(part.target) for part in parts if isinstance(part, ast.Assign)}
+    for handler in node.group.list_routines(ast.Handler):
+        form = messages.find_form(handler.node, handler.scope)
+        tested = (handler.node.when, handler.node.pattern, handler.node.sender)
+        if scopes.list_names(tested) & assigned:
+            arrivals = messages.list_arrivals(processes.Run(spec, state, node), {form})
+            if any(is_due(run.letter) for run, _ in arrivals):
+                return True
+    return False
+
+
+# ---------------------------------------------------------------- ticks
+
+
+def count_down(value):
+    if isinstance(value, Map):
+        return Map((key, count_down(one)) for key, one in value)
+    if isinstance(value, Some):
+        return Some([count_down(value[0])])
+    return value and value - 1
+
+
+def run_timers(spec, state, nodes, has_real_time):
+    """Subtract a tick from the timers of some nodes, and from all ghost timers if real time passes."""
+    for timer, node in spec.timers:
+        is_frozen = faults.is_volatile(timer) and state.of(node).status != "up"
+        if has_real_time if timer.storage == "ghost" else node in nodes and not is_frozen:
+            state = state.store(timer.slots[node], count_down(state.values[timer.slots[node]]))
+    return state
+
+
+def advance_clock(state, clock, node):
+    return state.store(clock.slots[node], min(state.values[clock.slots[node]] + 1, clock.type.high))
+
+
+def list_ticks(spec, state, waiting):
+    """Yield the tick of all timers and clocks, and the faults in which timers gain or miss a tick."""
+    owners = {node for timer, node in spec.timers if timer.storage != "ghost"}
+    drifts = faults.list_clauses(spec, "drift")
+    for clause in drifts:
+        for node in owners - waiting if clause.spend(state) else ():
+            gained = run_timers(spec, clause.spend(state), {node}, False)
+            if gained.values != state.values:
+                yield faults.make_node_fault(gained, "drift", node)
+    if waiting:
+        return
+    later = state.set_network(
+        letter if letter.age is None or is_due(letter) else letter._replace(age=letter.age + 1)
+        for letter in state.network
+    )
+    for clock, node in spec.clocks:
+        later = advance_clock(later, clock, node)
+    ticked = run_timers(spec, later, owners, True)
+    yield make_fair_step(ticked, Event("tick"), Fairness(None, "time"))
+    running = {n for n in owners if run_timers(spec, state, {n}, False) != state}
+    for clause in drifts:
+        for late in filter(None, expressions.list_subsets(running)):
+            after = later
+            for _ in late:
+                after = after and clause.spend(after)
+            if after:
+                events = [Event(kind, node) for node in late for kind in ("drift", "fault")]
+                yield make_fault_step(run_timers(spec, after, owners - late, True), *events)
+
+
+def list_drifting_ticks(spec, state, waiting):
+    """Yield the tick of each clock that stays close enough to the others."""
+    times = {(clock, node): state.values[clock.slots[node]] for clock, node in spec.clocks}
+    moving = {place: time for place, time in times.items() if time < place[0].type.high}
+    for (clock, node), time in moving.items():
+        if node not in waiting and time + 1 - min(moving.values()) <= spec.drift:
+            after = advance_clock(state, clock, node)
+            step = make_fair_step(after, Event("tick", node), Fairness(None, (clock, node)))
+            yield step._replace(parts=((Event("tick", node), Event("drift", node)),))
+
+
+# ---------------------------------------------------------------- failure detectors
+
+
+def has_detector(spec, role):
+    """Does the role's code ask for its suspicions, or may a property do so?"""
+    own = [role.node, *(routine.node for routine in role.routines)]
+    own += [
+        part for routine in role.routines for part in routine.parts if isinstance(part, ast.Call)
+    ]
+    own += [one.node for routine in role.routines for one in list_functions(routine.scope)]
+    is_asked = "suspects" in scopes.list_names(tuple(own))
+    return is_asked or any(may_ask(file, role) for file in spec.files)
+
+
+def list_functions(scope):
+    return [
+        code for one in scope.names.values() if isinstance(one, scopes.Functions) for code in one
+    ]
+
+
+def may_ask(file, role):
+    """Is there a `q.suspects(…)` in which `q` may be a node of the role?"""
+    others = {other.node.name.text for other in role.scope.spec.roles if other is not role}
+    for item in file.items:
+        for part in walk(item):
+            if isinstance(part, ast.Member) and part.name.text == "suspects":
+                names = scopes.list_names(part.of)
+                for binder in walk(item):
+                    if isinstance(binder, ast.Binder) and {n.text for n in binder.names} & names:
+                        names |= scopes.list_names(binder.domain)
+                if isinstance(part.of, ast.OwnNode) and isinstance(item, ast.Role):
+                    names = {item.name.text}
+                if not names & others or role.node.name.text in names:
+                    return True
+    return False
+
+
+@expressions.NODE_METHODS("suspects")
+def read_suspicion(node, arguments, context):
+    if node not in context.scope.spec.monitors:
+        raise Unsupported(
+            "`suspects` in a function or procedure that the role's text does not show"
+        )
+    return as_node(evaluate(arguments[0], context)) in context.get_state().of(node).suspects
+
+
+expressions.FUNCTIONS["suspects"] = lambda args, context: read_suspicion(
+    context.node, args, context
+)
+
+
+def list_detector_steps(spec, state, node):
+    own = state.of(node)
+    may_err = spec.detector == "unreliable" or (
+        spec.detector == "eventually perfect" and not own.is_stabilised
+    )
+    if spec.detector == "eventually perfect" and not own.is_stabilised:
+        after = state.change(node, is_stabilised=True)
+        yield make_fair_step(after, Event("stabilise", node), Fairness(None, ("stabilise", node)))
+    for other in spec.nodes:
+        status, is_suspected = state.of(other).status, other in own.suspects
+        after = state.change(node, suspects=own.suspects ^ {other})
+        event = Event("trust" if is_suspected else "suspect", node, other)
+        is_right = is_suspected == (status == "up")
+        if other is node:
+            continue
+        if status == "byzantine" or (may_err and status == "up"):
+            yield make_fault_step(after, event)
+        elif is_right:
+            yield make_fair_step(after, event, Fairness(None, (node, other)))
