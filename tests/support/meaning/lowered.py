@@ -13,7 +13,7 @@ from dsmc.checker.run.runner import Runner
 from dsmc.checker.strategies.explicit import Check, decide
 from dsmc.engine import judge
 from dsmc.engine.outcome import Limits
-from dsmc.frontend.compile import program_of
+from dsmc.frontend.compile import compile_program, executable, program_of
 from dsmc.frontend.lower import PASSES, lower
 from dsmc.frontend.lower.processes import processes
 from dsmc.frontend.typecheck.variables import at_label
@@ -25,13 +25,12 @@ from dsmc.ir.build import up_of
 from dsmc.ir.evaluate import World, evaluate
 from dsmc.ir.names import FINISHED
 from dsmc.ir.ops import Op
-from dsmc.reduce.plan import NO_REDUCTIONS
+from dsmc.reduce.plan import NO_REDUCTIONS, Reductions, at_once
+from dsmc.smt.workspace import new_workspace
 from tests.support.common import TooLarge
 from tests.support.meaning.values import convert, make_bag
 
 _OPTIONS = Options(
-    reductions=NO_REDUCTIONS,
-    to_the_end=True,
     engine="python",
     threads=1,
     minimise=False,
@@ -62,6 +61,8 @@ class Lowered:
         self.job, self.max_states = job, max_states
         self.program = program_of(job)
         self._places = {}
+        #: Whether `graph` lacks a step because of a range error.
+        self.has_range_error = False
         passes = tuple(self._lower_processes if one is processes else one for one in PASSES)
         self.system = lower(self.program, passes)
 
@@ -89,7 +90,8 @@ class Lowered:
         """Raises `TooLarge`."""
         machine = PythonMachine(self.system)
         observe = _Observer(self.system, self._places).observe
-        initial = machine.initial()[0]
+        initial, violated = machine.initial()
+        self.has_range_error = machine.error in violated
         seen = {state: observe(machine.decode(state)) for state in initial}
         states, quiescent, steps = list(seen), set(), set()
         for state in states:
@@ -102,6 +104,7 @@ class Lowered:
                     states.append(target)
                 if seen[target] != here:
                     steps.add((here, seen[target]))
+            self.has_range_error |= machine.error in expansion.violated
             if expansion.is_quiescent:
                 quiescent.add(here)
             if len(states) > self.max_states:
@@ -113,11 +116,26 @@ class Lowered:
     @functools.cached_property
     def verdicts(self):
         """The verdicts of an exhaustive check without reductions. Raises `Mistakes`."""
-        options = replace(_OPTIONS, limits=Limits(states=20 * self.max_states))
-        check = Check(self.job, options, Runner(options.limits, None))
-        report = decide(check, Variant(self.program, system=self.system))
-        found = {r.name: _WORDS.get(r.word, r.word) for r in report.results}
+        options = replace(_OPTIONS, reductions=NO_REDUCTIONS, to_the_end=True)
+        report = self._decide(options, self.program, self.system)
+        found = dict(_list_verdicts(report))
         return {"no_range_error": "holds" if report.statistics.complete else "unknown", **found}
+
+    def check_reduced(self, properties=()):
+        """Return the names and verdicts of an ordinary check that applies every reduction at once."""
+        options = replace(_OPTIONS, properties=properties, reductions=at_once(Reductions()))
+        system = compile_program(self.program, properties) if properties else self.system
+        return _list_verdicts(self._decide(options, executable(self.program, properties), system))
+
+    @new_workspace()
+    def _decide(self, options, program, system):
+        options = replace(options, limits=Limits(states=20 * self.max_states))
+        check = Check(self.job, options, Runner(options.limits, None))
+        return decide(check, Variant(program, system=system))
+
+
+def _list_verdicts(report):
+    return [(result.name, _WORDS.get(result.word, result.word)) for result in report.results]
 
 
 class _Observer:
