@@ -110,6 +110,9 @@ SIDE_CONDITIONS = {
     "loss as delay: no property notices": (
         Edit("reduce.late", "if isinstance(prop, NOTICE):", "if False:"),
     ),
+    "safe states: the condition is stable": (
+        Edit("reduce.safe_states", "blocks(self._network.writers(*predicates))", "blocks([])"),
+    ),
     "dead messages: the condition survives crashes": (
         Edit(
             "reduce.protocol.dead",
@@ -126,6 +129,12 @@ SIDE_CONDITIONS = {
             "if not step.writes & network.reads(*of_property(prop)):",
             "if True:",
         ),
+    ),
+    "partial order: no step disables an independent one": (
+        Edit("smt.independence", "sc.negated(theirs.after(guard)), *", "*"),
+    ),
+    "partial order: a key is finite": (
+        Edit("reduce.partial_order.analysis", "relations.list_finite(live)", "live"),
     ),
     "monitors: a node delivers a message once": (
         Edit("reduce.monitors.broadcast", '"once": has(delivered, message),', '"once": x.FALSE,'),
@@ -168,7 +177,7 @@ CHOSEN_BLIND = {
         Edit("reduce.paths", "if path.end in allowed", "if path.start in allowed"),
     ),
     "slices: a removed action cannot fail": (
-        Edit("reduce.slice", " or self._can_action_fail(action)", ""),
+        Edit("reduce.slice", " or any(map(self._can_fail, statements))", ""),
     ),
     "subsystems: a property concerns one at a time": (
         Edit("reduce.subsystems.focus", "if (op is Op.OR) == sought or (", "if True or ("),
@@ -186,6 +195,9 @@ CHOSEN_BLIND = {
             "return has_spare and all(map(self._survives_a_turn, conditions))",
             "return has_spare",
         ),
+    ),
+    "safe states: no range error follows": (
+        Edit("reduce.safe_states", "and errors.are_impossible()", ""),
     ),
     "monitors: a refused write was not read": (
         Edit(

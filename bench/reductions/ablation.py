@@ -53,7 +53,8 @@ _NOTES = f"""\
   disabled alone on the rows where it took effect, cheapest first, with {FACTOR} times their
   CPU time as the limit.
 * *needed by* is the first row that exceeds that limit or is left undecided. Its figures are those with all
-  reductions. A reduction that no row needs should be removed."""
+  reductions. If no row needs a reduction, the ladder may lack a kind of spec: see the
+  [rule for removing one](../docs/design/reductions.md#removing-a-reduction)."""
 
 
 @dataclass(frozen=True)

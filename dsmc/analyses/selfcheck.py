@@ -61,8 +61,8 @@ def _engine(name: str, **options: str | int) -> Way:
 def _reduced(
     name: str, reductions: Reductions, engine: str = "c", audit_length: int = _AUDIT_LENGTH
 ) -> Way:
-    """Reductions begin with the first state."""
-    used = at_once(reductions)
+    """Reductions begin with the first state, however little they save."""
+    used = replace(at_once(reductions), pays=1.0)
     options = Options(reductions=used, threads=1, engine=engine, minimise=False)
     return Way(name, replace(options, audit_length=audit_length))
 
@@ -78,6 +78,7 @@ WAYS = (
     _engine("depth first", engine="c", order="depth"),
     _engine("depth first, fingerprints", engine="c", order="depth", store="fingerprint"),
     *(_reduced(SWITCHES[switch].title, only(switch)) for switch in FLAGS.values()),
+    _reduced("partial order, Python", only("partial_order"), engine="python"),
     _reduced("all reductions", Reductions(), audit_length=_LONGEST_AUDIT),
     _reduced("all reductions, Python", Reductions(), engine="python"),
     Way("bounded model checking", Options(engine="z3"), "runs"),

@@ -8,13 +8,13 @@ something that may have none: the range errors are those of the guard as it stan
 
 from __future__ import annotations
 
-from dsmc.backends.connectives import conjuncts
 from dsmc.backends.gathered import one_by_one
 from dsmc.backends.ranges import Range
 from dsmc.base.frozen import Node, cache_on_node, replace
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
+from dsmc.ir.connectives import conjuncts
 from dsmc.ir.ops import Op
 from dsmc.ir.simplify import simplify
 from dsmc.ir.system import Action, System

@@ -6,11 +6,11 @@ import functools
 import itertools
 from collections.abc import Iterator
 
-from dsmc.backends.connectives import alternatives, conjuncts
 from dsmc.backends.gathered import gathered
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
+from dsmc.ir.connectives import alternatives, conjuncts
 from dsmc.ir.joining import ends_of
 from dsmc.ir.ops import OPS, Op
 from dsmc.ir.signatures import WIDEST

@@ -12,7 +12,7 @@ from dsmc.ir import types as t
 from dsmc.ir.names import SELF, own
 from dsmc.ir.ops import Op
 from dsmc.ir.simplify import simplify
-from dsmc.ir.system import Param, Purpose, Start, Storage, Variable
+from dsmc.ir.system import Action, Param, Purpose, Start, Storage, Variable
 from dsmc.ir.types import Type
 
 
@@ -141,6 +141,12 @@ def ranging(local: x.Local) -> Param:
 def picks(params: Iterable[Param]) -> s.Block:
     """The statements that choose the parameters."""
     return tuple(s.Pick(p.name, p.type, p.domain, p.where) for p in params)
+
+
+def build_head(action: Action) -> s.Block:
+    """Return the statements that choose an action's parameters, bind its names and test its guard."""
+    names = (s.Let(name, value) for name, value in action.names)
+    return (*picks(action.params), *names, s.Require(action.guard))
 
 
 def replace_part(whole: x.Expr, path: Sequence[s.Step], part: x.Expr) -> x.Expr:

@@ -18,6 +18,7 @@ from dsmc.engine.doubts import DoubtKind
 from dsmc.engine.outcome import ReductionList
 from dsmc.ir import expr as x
 from dsmc.ir import system as y
+from dsmc.reduce.partial_order.sets import StubbornSets
 from dsmc.reduce.plan import SWITCHES, Reductions
 from dsmc.reduce.protocol.result import Rewriting
 from dsmc.reduce.symmetry.permute import Symmetric
@@ -169,6 +170,8 @@ class Hints(Frozen):
     relaxed: frozenset[str] = frozenset()
     #: The channels that hold every message that may be in flight.
     facts: frozenset[str] = frozenset()
+    #: The tables of partial-order reduction, with the system's actions split into transitions.
+    stubborn: StubbornSets | None = None
 
 
 class Reduced(Frozen):
@@ -209,6 +212,11 @@ class Reduced(Frozen):
         return frozenset(name for record in self.applied for name in record.stop_at)
 
     @property
+    def is_rewritten(self) -> bool:
+        """Whether protocol reductions apply. They leave too little for partial order to prune."""
+        return any(isinstance(record.lift, Expand) for record in self.applied)
+
+    @property
     def within(self) -> x.Expr:
         """The states to expand."""
         return x.conjunction([self.system.within, self.system.expanded])
@@ -219,6 +227,11 @@ class Reduced(Frozen):
         if record.within != x.TRUE:
             system = replace(system, expanded=x.conjunction([system.expanded, record.within]))
         return Reduced(system, (*self.applied, record), replace(self.hints, **hints))
+
+    def without_partial_order(self) -> Reduced:
+        """Undo partial-order reduction."""
+        kept = tuple(record for record in self.applied if "partial_order" not in record.switches)
+        return Reduced(self.system, kept, replace(self.hints, stubborn=None))
 
     def without_saturation(self) -> Reduced:
         """Undo saturation, which is the last reduction."""

@@ -12,6 +12,7 @@ from collections.abc import Callable
 from dsmc.base.frozen import Frozen, replace
 from dsmc.engine.doubts import DoubtKind, blame
 from dsmc.engine.liveness.asked import tolerates_stuttering
+from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
 from dsmc.ir import types as t
@@ -42,7 +43,7 @@ from dsmc.reduce.protocol.passes import (
     reset_dead_values,
     rewrite_protocol,
 )
-from dsmc.reduce.slice import slice_with_fairness
+from dsmc.reduce.slice import slice_with_fairness, sliced
 from dsmc.reduce.symmetry.choices import PRESERVED
 from dsmc.reduce.symmetry.detect import find_group, relax_order, restore_symmetry
 from dsmc.reduce.symmetry.permute import Symmetric
@@ -114,10 +115,13 @@ def _prove_no_deadlock(part: Reduced, goal: Goal) -> Reduced:
 
 def _slice(part: Reduced, goal: Goal) -> Reduced:
     source, every = part.system, part.names
-    if not tolerates_stuttering(source):
+    if not goal.temporal:
+        found = sliced(source, solve=goal.allowed.solves)
+    elif tolerates_stuttering(source):
+        may_fail = any(isinstance(prop, y.NoError) for prop in goal.select(source))
+        found = slice_with_fairness(source, may_fail=may_fail)
+    else:
         return part
-    may_fail = any(isinstance(prop, y.NoError) for prop in goal.select(source))
-    found = slice_with_fairness(source, may_fail=may_fail)
     left_out = dict.fromkeys(label_variable(source.variable(name)) for name in found.left_out)
     if not left_out:
         return part
@@ -248,6 +252,28 @@ def _ignore_iteration_order(part: Reduced, goal: Goal) -> Reduced:
     return part.add(record, system)
 
 
+def _skip_safe_states(part: Reduced, goal: Goal) -> Reduced:
+    if not part.system.roles:
+        return part
+    from dsmc.reduce.safe_states import find_safe_states
+
+    safe = find_safe_states(part.system, goal.select(part.system))
+    if safe == x.FALSE:
+        return part
+    required = goal.list_required(part.system)
+    record = Applied(
+        ("safe_states",),
+        part.system,
+        Identity(),
+        proves=required,
+        exact=part.names,
+        shortest=required,
+        within=x.negation(safe),
+        phrases=("safe states not expanded",),
+    )
+    return part.add(record)
+
+
 def _find_symmetry(part: Reduced, _: Goal) -> Reduced:
     # The protocol reductions treat all nodes alike, in loops that the detection would reject.
     sources = (record.source for record in part.applied if isinstance(record.lift, Expand))
@@ -323,7 +349,7 @@ _SATURATION = Pass(_saturate, ("saturation",))
 PASSES = (
     Pass(_add_monitors, ("monitors",)),
     Pass(_prove_no_deadlock, ("nonblocking",)),
-    Pass(_slice, ("slices",), safety=False, liveness=True),
+    Pass(_slice, ("slices",), liveness=True),
     Pass(_focus_on_one_subsystem, ("subsystems",)),
     Pass(_treat_loss_as_delay, ("late",)),
     Pass(_omit_unobserved_faults, ("unobserved_faults",)),
@@ -331,6 +357,7 @@ PASSES = (
     Pass(_restore_symmetry, ("symmetry",), liveness=True),
     Pass(_ignore_iteration_order, ("any_order",), liveness=True),
     Pass(_find_temporal_symmetry, ("symmetry",), safety=False, liveness=True),
+    Pass(_skip_safe_states, ("safe_states",)),
     Pass(rewrite_protocol, PROTOCOL),
     Pass(reset_dead_values, ("dead_values",), liveness=True),
     Pass(discard_dead_messages_fairly, ("dead_messages",), safety=False, liveness=True),

@@ -14,6 +14,11 @@ from dsmc.base.frozen import Frozen, replace
 
 #: Smaller spaces are searched as they are: in C that takes less time than to look for reductions.
 AFTER = 50_000
+#: In C, this many states take less time than the solver needs to find stubborn sets.
+PATIENCE = 1_000_000
+#: Selecting a stubborn set takes time. It pays if it retains at most this share of the steps.
+#: With 1, it is used in any case.
+PAYS = 0.6
 #: Proving that steps can be sorted by round takes seconds. It pays for a search of this much work.
 SORTING = 4.0
 #: Saturation takes as long and may prove nothing. It also waits for a search of this many states.
@@ -25,14 +30,14 @@ _THIRD = _SECOND | {"quiescence", "subsystems"}
 #: For each release, the switches that together turned off all of its reductions.
 _RELEASED = (_FIRST | {"schedules"}, _SECOND, _THIRD)
 #: The switches of reductions that no longer exist. Their flags are still accepted.
-RETIRED = ("schedules", "dead_steps", "partial_order", "safe_states")
+RETIRED = ("schedules", "dead_steps")
 
 
 class Reductions(Frozen):
     """Which reductions may be used (see `SWITCHES`), and when.
 
-    They start `after` this many states of the unreduced system. `sorting` and `saturating` are the
-    thresholds of those names. The `RETIRED` switches, `led`, `patience`, `pays` and `chosen` are
+    They start `after` this many states of the unreduced system. `patience`, `pays`, `sorting` and
+    `saturating` are the thresholds of those names. The `RETIRED` switches, `led` and `chosen` are
     accepted for compatibility. Of these, `dead_steps` sets the default of `nonblocking`.
     Turning off all the reductions of a release also turns off the newer ones that are not named.
     """
@@ -46,8 +51,8 @@ class Reductions(Frozen):
     dead_steps: bool = True
     led: bool = False
     after: int = AFTER
-    patience: int = 1_000_000
-    pays: float = 0.6
+    patience: int = PATIENCE
+    pays: float = PAYS
     chosen: float = 0.8
     dead_messages: bool = True
     quorums: bool = True
@@ -96,6 +101,11 @@ class Reductions(Frozen):
         """Whether some protocol reduction may be used."""
         return self.dead_messages or self.quorums or self.local_steps
 
+    @property
+    def solves(self) -> bool:
+        """Whether partial-order reduction is due. Slicing then uses the solver too."""
+        return self.partial_order and not self.patience
+
     def allows(self, switch: str) -> bool:
         """Whether a switch is on, along with the one that it needs."""
         return bool(getattr(self, switch) and getattr(self, SWITCHES[switch].needs or switch))
@@ -120,6 +130,8 @@ class Check(enum.Enum):
     SIMULATION = enum.auto()
     #: Permutations must commute with the steps and preserve the properties.
     PERMUTATIONS = enum.auto()
+    #: The steps of a stubborn set must commute with the runs outside it, which must decide nothing.
+    STUBBORN_SETS = enum.auto()
 
 
 class Switch(Frozen):
@@ -190,6 +202,9 @@ SWITCHES = {
         Check.BUSY_RUNS,
         "Do not merge invisible local steps or deliver notifications at once.",
     ),
+    "partial_order": Switch(
+        "partial order", Check.STUBBORN_SETS, "Disable partial-order reduction."
+    ),
     "late": Switch(
         "loss as delay",
         Check.RUNS,
@@ -197,18 +212,19 @@ SWITCHES = {
     ),
     "unobserved_faults": Switch("unobserved faults", Check.RUNS, needs="late"),
     "early_byzantine": Switch("Byzantine from the start", Check.RUNS, needs="late"),
+    "safe_states": Switch(
+        "safe states", Check.RUNS, "Expand states from which no violation is possible."
+    ),
     "nonblocking": Switch(
         "non-blocking processes",
         Check.RUNS,
         "Search for deadlocks even where no process can block.",
     ),
-    "slices": Switch(
-        "slices", Check.RUNS, "Check liveness with all variables, even those that cannot affect it."
-    ),
+    "slices": Switch("slices", Check.RUNS, "Disable slicing (cone-of-influence reduction)."),
 }
 #: The switches that have a flag, by that flag.
 FLAGS = {f"--no-{name.replace('_', '-')}": name for name, row in SWITCHES.items() if row.help}
-NO_REDUCTIONS = Reductions().without((*FLAGS.values(), "partial_order"))
+NO_REDUCTIONS = Reductions().without(FLAGS.values())
 
 
 def only(*switches: str) -> Reductions:
@@ -219,4 +235,4 @@ def only(*switches: str) -> Reductions:
 
 def at_once(reductions: Reductions) -> Reductions:
     """Apply the reductions from the first state on, whatever they cost."""
-    return replace(reductions, after=0, sorting=0.0, saturating=0)
+    return replace(reductions, after=0, patience=0, sorting=0.0, saturating=0)

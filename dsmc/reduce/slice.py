@@ -1,19 +1,25 @@
-"""Slicing (cone-of-influence reduction) for temporal properties.
+"""Slicing (cone-of-influence reduction).
 
 A variable is relevant if a property or the `explore while` bound reads it, or if a statement or action
 that stays does. The slice drops the assignments to all other variables, their history observers, and the
-actions that then change nothing. Actions that share a fairness constraint stay or go together.
+actions that then change nothing. Assertions and code that could cause a range error stay.
 """
 
 from __future__ import annotations
+
+from collections.abc import Callable, Sequence
 
 from dsmc.base.frozen import Frozen, replace
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
 from dsmc.ir.access import head_of, list_conditions, variables_in
+from dsmc.ir.build import build_head, defined
 from dsmc.ir.ops import Op
 from dsmc.ir.total import total
+from dsmc.reduce.declined import decline
+
+_FAILURES = (y.NoError, y.Assertion)
 
 
 class Slice(Frozen):
@@ -25,25 +31,77 @@ class Slice(Frozen):
     unchecked: frozenset[str] = frozenset()
 
 
-def slice_with_fairness(system: y.System, *, may_fail: bool) -> Slice:
-    """Return the slice for the system's properties. It does not preserve quiescence or deadlocks.
+def sliced(system: y.System, *, solve: bool = False) -> Slice:
+    """Return the slice for the system's safety properties.
 
-    If the system `may_fail`, assertions and code that could cause a range error stay, with all they read.
+    With `solve`, the solver is asked whether the guards around a statement exclude its range errors.
     """
-    slicer = _Slicer(system, may_fail=may_fail)
-    left_out = tuple(v.name for v in system.variables if v.name not in slicer.relevant)
-    failures = (p.name for p in system.properties if isinstance(p, y.NoError | y.Assertion))
-    unchecked = frozenset(() if may_fail else failures)
-    return Slice(slicer.build() if left_out else system, left_out, unchecked)
+    for prop in system.properties:
+        if isinstance(prop, (*y.AT_REST, y.Scenario, y.Temporal)):
+            decline("slices", f"`{prop.name}` depends on every step", prop.span)
+            return Slice(system, ())
+    found = _Slicer(system).build()
+    if solve:
+        smallest = _Slicer(system, may_fail=False, drops_tests=True)
+        if len(smallest.build().left_out) > len(found.left_out):
+            safe = _prove_safe(system, smallest.relevant)
+            better = _Slicer(system, safe=safe, drops_tests=True).build()
+            return max(found, better, key=lambda one: len(one.left_out))
+    return found
+
+
+def slice_with_fairness(system: y.System, *, may_fail: bool) -> Slice:
+    """Return the slice for temporal properties. Actions that share a fairness constraint stay together.
+
+    Unless the system `may_fail`, assertions and code that could cause a range error are dropped too.
+    """
+    found = _Slicer(system, may_fail=may_fail, is_fair=True).build()
+    failures = (p.name for p in system.properties if isinstance(p, _FAILURES))
+    return replace(found, unchecked=frozenset(() if may_fail else failures))
+
+
+def group_properties(
+    system: y.System, count_states: Callable[[Sequence[str]], int]
+) -> list[frozenset[str]]:
+    """Return groups of properties whose slices are smaller in total than the common one, or none.
+
+    A slice that is part of another joins it. Every group has the assertions and `no_range_error`.
+    `count_states` estimates the size of the slice that leaves out some variables.
+    """
+    failures = [p for p in system.properties if isinstance(p, _FAILURES)]
+    others = [p for p in system.properties if not isinstance(p, (*_FAILURES, *y.APART))]
+    if len(others) < 2 or any(isinstance(p, y.AT_REST) for p in others):
+        return []
+    left_out = {p.name: sliced(replace(system, properties=(p, *failures))).left_out for p in others}
+    groups: dict[tuple[str, ...], set[str]] = {}
+    for name, own in sorted(left_out.items(), key=lambda item: len(item[1])):
+        larger = next((other for other in groups if set(other) <= set(own)), own)
+        groups.setdefault(larger, {p.name for p in failures}).add(name)
+    common = [name for name in next(iter(groups)) if all(name in other for other in groups)]
+    if len(groups) == 1 or sum(map(count_states, groups)) >= count_states(common):
+        return []
+    return [frozenset(names) for names in reversed(groups.values())]
 
 
 class _Slicer:
-    """Finds the relevant variables, and removes the others."""
+    """Finds the relevant variables, and removes the others.
 
-    def __init__(self, system: y.System, *, may_fail: bool) -> None:
+    The `safe` statements are known not to fail. If it `drops_tests`, an `if` or `for` goes with its body.
+    """
+
+    def __init__(
+        self,
+        system: y.System,
+        *,
+        may_fail: bool = True,
+        is_fair: bool = False,
+        drops_tests: bool = False,
+        safe: frozenset[s.Statement] = frozenset(),
+    ) -> None:
         self._system, self._may_fail = system, may_fail
+        self._is_fair, self._drops_tests = is_fair, drops_tests
         self._functions = {f.name: f for f in system.functions}
-        self._safe_removals = taking(system)
+        self._safe = safe | taking(system)
         self.relevant = variables_in(list_conditions(system))
         size = -1
         while len(self.relevant) > size:
@@ -52,10 +110,13 @@ class _Slicer:
             for action in self._list_kept_actions():
                 self.relevant |= variables_in(head_of(action)) | self._find_accessed(action.body)
 
-    def build(self) -> y.System:
+    def build(self) -> Slice:
         """Return the system with only the relevant variables."""
         system = self._system
-        return replace(
+        left_out = tuple(v.name for v in system.variables if v.name not in self.relevant)
+        if not left_out:
+            return Slice(system, ())
+        rest = replace(
             system,
             variables=tuple(v for v in system.variables if v.name in self.relevant),
             init=self._prune(system.init),
@@ -63,10 +124,13 @@ class _Slicer:
             channels=tuple(name for name in system.channels if name in self.relevant),
             observers=tuple(o for o in system.observers if o.variable in self.relevant),
         )
+        return Slice(rest, left_out)
 
     def _list_kept_actions(self) -> list[y.Action]:
         """Return the needed actions, and those that share a fairness constraint with one."""
         actions = self._system.actions
+        if not self._is_fair:
+            return list(filter(self._is_needed, actions))
         constraints = {a.owed or a.name for a in actions if self._is_needed(a)}
         return [a for a in actions if (a.owed or a.name) in constraints]
 
@@ -77,36 +141,57 @@ class _Slicer:
             for p in self._system.properties
         )
         is_writer = not self.relevant.isdisjoint(s.assigned(action.body))
-        return is_observed or is_writer or self._can_action_fail(action)
-
-    def _can_action_fail(self, action: y.Action) -> bool:
-        return self._may_fail and (
-            not all(total(e, self._functions) for e in head_of(action))
-            or any(map(self._can_fail, s.walk(action.body)))
-        )
+        statements = s.walk((*build_head(action), *action.body))
+        return is_observed or is_writer or any(map(self._can_fail, statements))
 
     def _can_fail(self, st: s.Statement) -> bool:
         """Can the statement cause a range error, violate an assertion or loop forever?"""
-        if not self._may_fail or isinstance(st, s.Mark) or st in self._safe_removals:
+        if not self._may_fail or isinstance(st, s.Mark) or st in self._safe:
             return False
-        is_total = all(total(e, self._functions) for e in s.exprs_of(st))
+        is_total = all(total(e, self._functions) for e in _list_evaluated(st))
         return isinstance(st, s.While | s.Assert) or not is_total
 
     def _find_accessed(self, body: s.Block) -> set[str]:
         """Return the variables that the remaining statements read or write."""
         kept = [st for st in s.walk(body) if not (isinstance(st, s.Mark) or self._is_dropped(st))]
-        assigned = {st.place.base.name for st in kept if isinstance(st, s.Assign)}
-        return assigned | variables_in(e for st in kept for e in s.exprs_of(st))
+        return variables_in(e for st in kept for e in _list_evaluated(st))
 
     def _is_dropped(self, st: s.Statement) -> bool:
-        """Is it a mark that reads an irrelevant variable, or a safe assignment to one?"""
+        """Is it a mark that reads an irrelevant variable, or safe code that assigns only such?"""
         if isinstance(st, s.Assign):
             return st.place.base.name not in self.relevant and not self._can_fail(st)
+        if isinstance(st, s.If | s.For) and self._drops_tests:
+            inner = (one for block in s.blocks_of(st) for one in block)
+            return all(map(self._is_dropped, inner)) and not self._can_fail(st)
         return isinstance(st, s.Mark) and not variables_in(s.exprs_of(st)) <= self.relevant
 
     def _prune(self, body: s.Block) -> s.Block:
         kept = (st for st in body if not self._is_dropped(st))
         return tuple(s.map_parts(st, lambda e: e, self._prune) for st in kept)
+
+
+def _list_evaluated(st: s.Statement) -> list[x.Expr]:
+    """Return the expressions of a statement, including the place that it assigns."""
+    return [*s.exprs_of(st), *([st.place.value] if isinstance(st, s.Assign) else [])]
+
+
+def _prove_safe(system: y.System, relevant: set[str]) -> frozenset[s.Statement]:
+    """Return statements that never fail where they occur. Writers of `relevant` variables stay anyway."""
+    from dsmc.smt.abstraction import Prover
+    from dsmc.smt.interrupts import heeded
+
+    functions = {f.name: f for f in system.functions}
+    prover, safe, unsafe = Prover(system), set[s.Statement](), set(s.walk(system.init))
+    with heeded():
+        for action in system.actions:
+            step = (*build_head(action), *action.body)
+            for st in s.walk(step):
+                partial = [e for e in _list_evaluated(st) if not total(e, functions)]
+                is_candidate = isinstance(st, s.Assign | s.If | s.For | s.Let | s.Require)
+                if partial and is_candidate and relevant.isdisjoint(s.assigned((st,))):
+                    is_safe = prover.proves_within(step, [(st, defined(*partial))])
+                    (safe if is_safe else unsafe).add(st)
+    return frozenset(safe - unsafe)
 
 
 def taking(system: y.System) -> set[s.Statement]:

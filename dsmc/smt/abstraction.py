@@ -8,13 +8,11 @@ from __future__ import annotations
 
 import itertools
 from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
-from contextlib import contextmanager, suppress
+from contextlib import suppress
 from typing import Any, TypeVar
 
-import z3
-
 from dsmc.base.frozen import replace
-from dsmc.base.work import RESOURCE_UNITS, add_work, is_out_of_work
+from dsmc.base.work import is_out_of_work
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
@@ -22,16 +20,13 @@ from dsmc.ir import types as t
 from dsmc.ir.build import disj
 from dsmc.smt import claims as c
 from dsmc.smt import scalar as sc
-from dsmc.smt import terms
 from dsmc.smt.cone import restrict_step
 from dsmc.smt.expressions import World
 from dsmc.smt.havoc import HavocEncoder, HavocSteps, RecordingSteps, make_arbitrary_values
+from dsmc.smt.queries import Queries
 from dsmc.smt.regions import Cube, Region, UndecidedError
-from dsmc.smt.sampling import Samples
 from dsmc.smt.scalar import Truth
-from dsmc.smt.solving import count_resources
 from dsmc.smt.steps import State, Steps, Way
-from dsmc.smt.translation import check, make_solver, term
 from dsmc.smt.values import Fresh, Unsupported, equal
 from dsmc.smt.workspace import cache_in_workspace
 
@@ -69,9 +64,7 @@ class Prover:
         self._recorder = RecordingSteps(system, self._encoder)
         self._reached: dict[s.Block, list[tuple[s.Statement, Way]]] = {}
         self._locals: dict[x.Expr, State] = {}
-        self._samples = Samples()
-        self._solver = make_solver(z3.SimpleSolver)
-        self._solver.set("rlimit", EFFORT)
+        self._queries = Queries(EFFORT)
 
     def proves(self, e: x.Expr) -> bool:
         """Is it defined and true in every state? `old` variables are those of any other state."""
@@ -152,11 +145,11 @@ class Prover:
     def _prove(self, claim: c.Claim) -> bool:
         match claim:
             case c.Always(c.Evaluates(e, c.Outcome.TRUE)):
-                return not self._possible(sc.negated(self._holds(e, self._other)))
+                return not self._queries.is_possible(sc.negated(self._holds(e, self._other)))
             case c.Always(c.Evaluates(e, c.Outcome.NOT_TRUE)):
-                return not self._possible(self._holds(e, self._other))
+                return not self._queries.is_possible(self._holds(e, self._other))
             case c.Always(c.Evaluates(e, c.Outcome.DEFINED)):
-                return not self._possible(self._encode(e, self._other)[1])
+                return not self._queries.is_possible(self._encode(e, self._other)[1])
             case c.After(
                 c.Evaluates(pre, c.Outcome.TRUE), steps, c.Evaluates(post, c.Outcome.TRUE)
             ):
@@ -172,9 +165,9 @@ class Prover:
         before, broken = self._holds(pre, self._state), []
         for way in self._ways_of(steps):
             broken.append(sc.both((before, way.taken, sc.negated(self._holds(post, way.state)))))
-            if self._samples.satisfying(broken[-1]):
+            if self._queries.samples.satisfying(broken[-1]):
                 return False
-        return not self._possible(sc.both((before, sc.either(broken))))
+        return not self._queries.is_possible(sc.both((before, sc.either(broken))))
 
     def _prove_within(self, step: s.Block, wanted: dict[s.Statement, x.Expr]) -> bool:
         if not wanted.keys() <= set(s.walk(step)):
@@ -189,9 +182,9 @@ class Prover:
             if claim := wanted.get(statement):
                 fails = sc.negated(self._holds(claim, way.state, way.names))
                 broken.append(sc.both((way.taken, fails)))
-                if self._samples.satisfying(broken[-1]):
+                if self._queries.samples.satisfying(broken[-1]):
                     return False
-        return not self._possible(sc.either(broken))
+        return not self._queries.is_possible(sc.either(broken))
 
     def _prove_equivalent(self, first: s.Block, second: s.Block) -> bool:
         system, code = self._steps.system, (*first, *second)
@@ -213,13 +206,13 @@ class Prover:
         for a, b in itertools.product(ours, theirs):
             same = (equal(system.variable(v).type, a.state[v], b.state[v]) for v in written)
             wrong.append(sc.both((a.path, b.path, sc.negated(sc.both(same)))))
-        return not self._possible(sc.either(wrong))
+        return not self._queries.is_possible(sc.either(wrong))
 
     def _find_region(
         self, goal: x.Expr, predicates: Sequence[x.Expr], steps: Iterable[s.Block]
     ) -> list[Cube] | None:
         wanted, *now = (self._holds(e, self._state) for e in (goal, *predicates))
-        region, moves = Region(self._samples, wanted, now), []
+        region, moves = Region(self._queries.samples, wanted, now), []
         for way in self._ways_of(steps):
             if not region.inside:
                 return []
@@ -231,7 +224,9 @@ class Prover:
             leaves = (
                 sc.both((before, taken, sc.negated(_formula(cubes, then)))) for taken, then in moves
             )
-            is_wrong = self._possible(sc.both((before, sc.either((sc.negated(wanted), *leaves)))))
+            is_wrong = self._queries.is_possible(
+                sc.both((before, sc.either((sc.negated(wanted), *leaves))))
+            )
             return self._refine(region, wanted, now, moves) if is_wrong else cubes
         return None
 
@@ -243,14 +238,14 @@ class Prover:
         fails = sc.flag("fails")
         step = sc.either(sc.both((taken, *map(sc.same, new, then))) for taken, then in moves)
         facts = sc.both((*map(sc.same, old, now), sc.chosen(fails, sc.negated(goal), step)))
-        with self._assuming(facts):
+        with self._queries.assuming(facts):
             for _ in range(_MAX_REFINEMENTS):
                 cubes = region.guess()
                 leaves = sc.either((fails, sc.negated(_formula(cubes, new))))
-                with self._assuming(sc.both((_formula(cubes, old), leaves))):
-                    if not self._check():
+                with self._queries.assuming(sc.both((_formula(cubes, old), leaves))):
+                    if not self._queries.check():
                         return cubes
-                    source, target, failed = self._valuations(old, new, [fails])
+                    source, target, failed = self._queries.read_flags(old, new, [fails])
                 if failed or target in region.outside:
                     region.exclude(source)
                 else:
@@ -299,48 +294,6 @@ class Prover:
     def _holds(self, e: x.Expr, state: State, names: State | None = None) -> Truth:
         parts = (self._encode(part, state, names) for part in x.conjuncts(e))
         return sc.both([sc.both((value, sc.negated(error))) for value, error in parts])
-
-    # ------------------------------------------------------------ solving
-
-    @contextmanager
-    def _assuming(self, formula: Truth) -> Iterator[None]:
-        """Assert a formula, with the ranges of its integers, for the length of a block."""
-        parts = terms.inside((formula,), lambda _: False)
-        ranges = [_range(p) for p in parts if isinstance(p, terms.Name) and p.ends is not None]
-        whole = term(terms.made(terms.And, (formula, *ranges)))
-        self._solver.push()
-        try:
-            z3.Z3_solver_assert(self._solver.ctx.ref(), self._solver.solver, whole.ast)
-            yield
-        finally:
-            self._solver.pop()
-
-    def _check(self) -> bool:
-        before = count_resources(self._solver)
-        answer = check(self._solver, ())
-        add_work((count_resources(self._solver) - before) / RESOURCE_UNITS)
-        if answer == z3.unknown:
-            raise UndecidedError
-        return bool(answer == z3.sat)
-
-    def _possible(self, formula: Truth) -> bool:
-        """Is it satisfiable, or undecided?"""
-        if sc.known(formula):
-            return bool(formula)
-        if self._samples.satisfying(formula):
-            return True
-        with suppress(UndecidedError), self._assuming(formula):
-            return self._check()
-        return True
-
-    def _valuations(self, *rows: Sequence[Truth]) -> Iterator[int]:
-        model: Any = self._solver.model()
-        for flags in rows:
-            values = (model.eval(term(flag), model_completion=True) for flag in flags)
-            yield sum(z3.is_true(value) << n for n, value in enumerate(values))
-
-
-_range = cache_in_workspace(4096)(sc.inside)
 
 
 def _formula(cubes: Sequence[Cube], predicates: Sequence[Truth]) -> Truth:

@@ -7,6 +7,7 @@ this way.
 from __future__ import annotations
 
 import functools
+import math
 import operator
 import random
 from collections.abc import Callable, Iterable, Sequence
@@ -23,13 +24,15 @@ _MOSTLY_LOW = (1 << _COUNT // 4) - 1
 _MOSTLY_HIGH = _MOSTLY_LOW << _COUNT // 4
 #: A wider integer takes only its lowest values and its highest.
 _MAX_VALUES = 32
+#: An integer without an upper bound, such as a count in a bag, exceeds its lowest value by at most this.
+_MAX_UNBOUNDED = 2
 
 #: For each value of an integer, the samples in which it has that value.
 _Spread: TypeAlias = dict[int, int]
 
 
 class Samples:
-    """A fixed set of assignments, for terms without uninterpreted functions or unbounded names."""
+    """A fixed set of assignments, for terms without uninterpreted functions."""
 
     def __init__(self) -> None:
         self._random = functools.partial(random.Random(0).getrandbits, _COUNT)  # noqa: S311
@@ -89,7 +92,10 @@ class Samples:
             case t.Quotient(parts):
                 return _combine(lambda a, b: a // b if b > 0 else 0, *map(self._spread, parts))
         assert isinstance(term, t.Name)
-        return self._draw(*map(int, term.ends)) if term.ends else self._draw(0, 1)[1]
+        if term.ends is None:
+            return self._draw(0, 1)[1]
+        low, high = term.ends
+        return self._draw(int(low), int(high if math.isfinite(high) else low + _MAX_UNBOUNDED))
 
     def _draw(self, low: int, high: int) -> _Spread:
         values = [*range(low, min(high, low + _MAX_VALUES - 1)), high]

@@ -59,8 +59,7 @@ def compared(text: str, spec: Write, limits: Limits | None = None) -> Comparison
 @pytest.mark.slow
 def test_every_way(spec: Write) -> None:
     """Each engine, each manner and each reduction is there, and finds the same."""
-    control = "var idle: bool = true\naction wake when idle { idle := false }\n"  # for dead values
-    (job,) = load(spec(TEXT.replace("settles: true leads to Server.1.last == 0\n", control)))
+    (job,) = load(spec(TEXT.replace("settles: true leads to Server.1.last == 0\n", "")))
     found = selfcheck(job, Limits())
     assert not found.differs
     assert not found.is_open
@@ -68,7 +67,7 @@ def test_every_way(spec: Write) -> None:
     engines = {(r.statistics.engine.name, r.statistics.engine.compiler) for r in reports}
     assert engines >= {("python", ""), ("c", "tcc"), ("c", "cc")}
     by_name = {one.way.name: one for one in found.found}
-    for name in ("symmetry", "dead values", "all reductions", "all reductions, Python"):
+    for name in ("symmetry", "slices", "all reductions", "all reductions, Python"):
         assert not by_name[name].is_idle, name
     several = [r.statistics.engine.threads for r in reports if r.statistics.engine.threads > 1]
     assert several
@@ -79,7 +78,7 @@ def test_each_reduction_has_a_row() -> None:
     kinds = [name for name in Reductions._fields if getattr(Reductions(), name) is True]
     assert set(kinds) == {*SWITCHES, *RETIRED}
     for kind in SWITCHES:
-        alone = at_once(only(kind))
+        alone = replace(at_once(only(kind)), pays=1.0)
         assert any(way.options.reductions == alone for way in WAYS), kind
 
 
@@ -258,6 +257,7 @@ def test_json_keeps_the_released_names(spec):
     assert {way["name"] for way in json.loads(result.stdout)[0]["ways"]} >= {
         "parameters tried out",
         "late for lost",
+        "partial order, led",
         "all, in the reference",
         "formulas of runs",
     }

@@ -57,7 +57,7 @@ def test_attempts_are_listed(spec):
 @pytest.mark.parametrize("engine", ["python", "c"])
 @pytest.mark.parametrize("reductions", [Reductions(), at_once(Reductions())])
 def test_a_handler_that_never_runs_is_named(spec, engine, reductions):
-    """`on Hello` runs, although reductions may hide it from the main search."""
+    """`on Hello` runs, although slicing removes it from the main search."""
     (job,) = load(spec(SHADOWED))
     assert unused_lines(check(job, Options(engine=engine, reductions=reductions))) == ([9], True)
 

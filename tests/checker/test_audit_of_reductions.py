@@ -14,6 +14,7 @@ from dsmc.reduce.interface import Goal, list_names, list_switches
 from dsmc.reduce.plan import SWITCHES, Check, Reductions, at_once
 from tests.reduce.test_contract import SPECS, allow
 from tests.support.common import system_of
+from tests.support.reduced import apply_reductions
 
 STEPS = 10_000
 ENDING = """var n: 0..3 = 0
@@ -32,9 +33,9 @@ def make_goal(system, allowed):
     return Goal(names, names, allowed)
 
 
-def reduce(text, allowed, *, temporal=False):
+def reduce(text, allowed):
     system = system_of(text)
-    return passes.reduce_system(system, replace(make_goal(system, allowed), temporal=temporal))
+    return apply_reductions(system, make_goal(system, allowed))
 
 
 def restate(text):
@@ -47,9 +48,6 @@ def apply_alone(switch):
     """Return a system to which a reduction has been applied."""
     if switch == "quiescence":
         return restate(ENDING)
-    if switch == "slices":
-        text = f"{ENDING}var noise: bool\naction flip {{ noise := not noise }}"
-        return reduce(text, allow(switch), temporal=True)[0]
     text = next(text for text, switches in SPECS.values() if switch in switches.split())
     parts = reduce(text, allow(switch))
     return next(part for part in parts if switch in list_switches(part.applied))
@@ -58,7 +56,10 @@ def apply_alone(switch):
 def list_corruptions(switch, part):
     """Yield versions of a reduced system that lose some runs."""
     system, check = part.system, SWITCHES[switch].check
-    if check is Check.PERMUTATIONS:
+    if check is Check.STUBBORN_SETS:
+        sets = replace(part.hints.stubborn, targets=())
+        yield replace(part, hints=replace(part.hints, stubborn=sets))
+    elif check is Check.PERMUTATIONS:
         yield from reduce(FAVOURITE, allow(switch))
     elif part.settled:
         records = tuple(replace(record, settled=part.names) for record in part.applied)
@@ -126,9 +127,8 @@ def test_a_fault_is_found_where_no_real_run_goes():
         var unread: bool
         action up when n < 90000 { n += 1; unread := true }
         action jump when n == 90000 { m := 1 }
-        always eventually small { m <= n }""",
+        invariant small { m <= n }""",
         allow("slices"),
-        temporal=True,
     )
     corrupted = replace(part, system=replace(part.system, actions=part.system.actions[:1]))
     assert audit_reductions([corrupted], STEPS).suspects == ("slices",)

@@ -23,13 +23,9 @@ OPTIONS = Options(
     engine="c", compiler="tcc", threads=1, handler_coverage=False, hunt=False, minimise=False
 )
 LATE = Reductions(after=20, subsystems=False)
-SATURATING = replace(
-    test_saturation.SATURATED, dead_values=True, after=5, sorting=0.0, saturating=10
-)
+SATURATING = replace(test_saturation.SATURATED, slices=True, after=5, sorting=0.0, saturating=10)
 #: Only a search that is reduced already is saturated later.
-UNREAD = (
-    "var noise: bool\nvar idle: bool = true\naction flip when idle { noise := true; idle := false }"
-)
+UNREAD = "var noise: bool\naction flip { noise := true }"
 COUNTER = """var total: 0..18 = 0
 action add when total < 18 { total += 1 }
 """

@@ -20,7 +20,7 @@ from tests.support.generator.shapes.histories import write_history
 
 MONITORS = replace(NO_REDUCTIONS, monitors=True)
 WAYS = (
-    replace(MONITORS, symmetry=True, dead_values=True, late=True),
+    replace(MONITORS, symmetry=True, slices=True, dead_values=True, late=True),
     replace(NO_REDUCTIONS, symmetry=True, late=True),
     Reductions(nonblocking=False),
 )

@@ -9,7 +9,7 @@ from dsmc.checker.findings import Outcome
 from dsmc.checker.ledger import Ledger, Proved, RunFound
 from dsmc.checker.plan.requests import Prepared, Query, Reason, Snapshot, follow
 from dsmc.checker.plan.searches import PYTHON_STATES, plan_searches
-from dsmc.checker.plan.supervisors import Deadline, Reanalyser, SaturationFinder
+from dsmc.checker.plan.supervisors import Deadline, OrderFinder, Reanalyser, SaturationFinder
 from dsmc.engine.doubts import Doubt, DoubtKind
 from dsmc.engine.outcome import Engine, Run, SearchConfig, Statistics
 from dsmc.engine.pumps import ENOUGH
@@ -18,8 +18,10 @@ from dsmc.reduce.interface import Applied, Disable, Fallback, Identity, Reduced
 from dsmc.reduce.plan import NO_REDUCTIONS, Reductions, at_once
 
 ERROR = 2
-QUERY = Query(frozenset({0, 1}), ERROR, SearchConfig(engine="c"), names=("a", "b", "error"))
-AT_ONCE = replace(QUERY, reductions=at_once(Reductions()))
+#: With slices, the plan first asks whether to search for the properties separately.
+WHOLE = Reductions(slices=False)
+QUERY = Query(frozenset({0, 1}), ERROR, SearchConfig(engine="c"), WHOLE, names=("a", "b", "error"))
+AT_ONCE = replace(QUERY, reductions=at_once(WHOLE))
 RUN = Run((1, 2))
 
 
@@ -89,6 +91,36 @@ def test_decided_properties_stay_decided_and_are_not_searched_again():
     found = follow_log(QUERY, *log, searched(Cause.TIME_LIMIT, depth=2))
     assert found.ledger.runs == {0: RUN}
     assert (found.statistics.complete_depth, found.statistics.cause) == (9, Cause.TIME_LIMIT)
+
+
+GROUPS = Prepared((), groups=(frozenset({0, ERROR}), frozenset({1, ERROR})))
+SLICED = replace(QUERY, reductions=Reductions())
+
+
+def test_each_slice_is_searched_for_its_own_properties():
+    log = (TOO_LARGE, GROUPS, STATIC, searched(Cause.STATE_LIMIT))
+    assert follow_log(SLICED, *log).group == {1, ERROR}
+    found = follow_log(SLICED, *log, STATIC, searched(proven=(1, ERROR), depth=2))
+    assert (found.ledger.proved, found.statistics.cause) == ({1, ERROR}, Cause.STATE_LIMIT)
+    assert found.statistics.states == 70
+
+
+def test_a_slice_is_skipped_if_its_properties_are_decided_or_no_time_is_left():
+    assert follow_log(SLICED, searched(Cause.STATE_BUDGET, {0: RUN}), GROUPS).group == {1, ERROR}
+    found = follow_log(SLICED, TOO_LARGE, GROUPS, STATIC, searched(Cause.TIME_LIMIT))
+    assert found.statistics.cause is Cause.TIME_LIMIT
+
+
+@pytest.mark.parametrize(("switch", "left"), [("partial_order", 2), ("slices", 1), ("slices", 2)])
+def test_a_large_search_restarts_only_if_the_solver_has_made_it_smaller(switch, left):
+    part = replace(PART, system=SimpleNamespace(variables="ab"))
+    hints = {"stubborn": True} if switch == "partial_order" else {}
+    answer = Prepared((part.add(record(switch), SimpleNamespace(variables="ab"[:left]), **hints),))
+    attempt = follow_log(QUERY, TOO_LARGE, Prepared((part,)))
+    (finder,) = (s for s in attempt.supervisors if isinstance(s, OrderFinder))
+    assert not follow(finder.advise(attempt, Snapshot(400_000, 2.0, 1.0)), None)
+    abandons = follow(finder.advise(attempt, Snapshot(500_000, 2.0, 1.0)), lambda _: answer)
+    assert abandons == (bool(hints) or left == 1)
 
 
 def test_a_limit_is_reported_with_the_largest_search():

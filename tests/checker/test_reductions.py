@@ -29,9 +29,9 @@ Write = Callable[[str], Path]
 
 #: From the first state on: all of them, and each alone.
 ALL = Reductions(after=0)
-SYMMETRY = Reductions(dead_values=False, after=0)
-DEAD_VALUES = Reductions(symmetry=False, after=0)
-OTHERS = Reductions(symmetry=False, dead_values=False, after=0)
+SYMMETRY = Reductions(dead_values=False, slices=False, after=0)
+DEAD_VALUES = Reductions(symmetry=False, slices=False, after=0)
+SLICES = Reductions(symmetry=False, dead_values=False, after=0)
 
 
 # ---------------------------------------------------------------- the same answers
@@ -46,7 +46,7 @@ def test_models(job: Job) -> None:
 @pytest.mark.sampled
 @pytest.mark.parametrize("job", one_of_some_specs("each reduction", 80))
 def test_each_alone(job: Job) -> None:
-    assert_same_answers(compile_job(job), SYMMETRY, DEAD_VALUES, OTHERS)
+    assert_same_answers(compile_job(job), SYMMETRY, DEAD_VALUES, SLICES)
 
 
 PROPERTIES = (
@@ -57,7 +57,7 @@ PROPERTIES = (
 
 
 test_random = random_systems.test_of(
-    lambda system: assert_same_answers(system, ALL, SYMMETRY, DEAD_VALUES, OTHERS),
+    lambda system: assert_same_answers(system, ALL, SYMMETRY, DEAD_VALUES, SLICES),
     random_systems.all_kinds(PROPERTIES),
 )
 
@@ -98,7 +98,7 @@ def test_the_search_that_got_farthest_is_told(spec: Write, monkeypatch: pytest.M
         return search_plainly(*args, limits=replace(limits, seconds=next(left, 1e-9)), **rest)
 
     monkeypatch.setattr("dsmc.backends.tiers.search", in_time)
-    reductions = Reductions(after=500)
+    reductions = Reductions(after=500, slices=False)
     report = check(job, Options(reductions=reductions, engine="python"))
     assert set(words(report).values()) == {"unknown"}
     assert report.statistics.states >= 500
@@ -151,13 +151,13 @@ def test_values_of_the_trace(spec: Write) -> None:
     (job,) = load(spec(WHOLE))
     report = check(job, Options(reductions=ALL))
     assert report.statistics.reductions == (
-        "symmetry of S (2.2 times fewer states); dead values of x, unused reset"
+        "symmetry of S (2.2 times fewer states); dead values of x reset; unused sliced away"
     )
     trace = report.result("never").trace
     assert trace is not None
     assert [values["x"] for values in trace.states] == [0, 2, 2]
     assert [values["unused"] for values in trace.states] == [0, 2, 2]
-    assert "dead values of x, unused reset" in assert_same_answers(report.system, ALL, DEAD_VALUES)
+    assert "dead values of x reset" in assert_same_answers(report.system, ALL, DEAD_VALUES)
 
 
 def test_dead_values_of_the_tools_own(spec: Write) -> None:
@@ -227,11 +227,10 @@ def test_range_errors(spec: Write) -> None:
 # ---------------------------------------------------------------- when they are used
 
 LARGE = "spec large\n" + "".join(
-    f"var x{n}: 0..9 = 0\naction a{n}(v in 0..9) when x0 == {n} {{ x{n} := v }}\n"
-    for n in range(1, 6)
+    f"var x{n}: 0..9 = 0\naction a{n} {{ x{n} := (x{n} + 1) mod 10 }}\n" for n in range(6)
 )  # a million states
-LARGE += "var x0: 0..9 = 0\naction a0 { x0 := (x0 + 1) mod 10 }\ninvariant i { x0 < 10 }\n"
-RESET = "dead values of x1, x2, x3, x4, x5 reset"
+LARGE += "invariant i { x0 < 10 }\n"
+SLICED = "x1, x2, x3, x4, x5 sliced away"
 
 
 def dsmc(*arguments: str) -> str:
@@ -241,7 +240,7 @@ def dsmc(*arguments: str) -> str:
 def test_of_what_is_large_only(spec: Write) -> None:
     """Small spaces are counted as they are."""
     assert "10 states" in dsmc("check", str(spec(LARGE)))
-    assert RESET in dsmc("check", str(spec(LARGE)))
+    assert SLICED in dsmc("check", str(spec(LARGE)))
     assert "1,681 states" in dsmc("check", str(spec(APART)))
 
 
@@ -249,16 +248,16 @@ def test_of_what_is_large_only(spec: Write) -> None:
 def test_switched_off(spec: Write) -> None:
     """One by one, or all."""
     path = str(spec(LARGE))
-    for flag in ("--no-dead-values", "--no-reductions", "--all"):
-        assert RESET not in dsmc("check", path, flag, "--max-states", "60000")
-    assert RESET in dsmc("check", path, "--no-symmetry", "--no-slices")
-    assert RESET not in dsmc("test", path, "--no-dead-values", "--max-states", "60000")
+    for flag in ("--no-slices", "--no-reductions", "--all"):
+        assert SLICED not in dsmc("check", path, flag, "--max-states", "60000")
+    assert SLICED in dsmc("check", path, "--no-symmetry", "--no-dead-values")
+    assert SLICED not in dsmc("test", path, "--no-slices", "--max-states", "60000")
 
 
 def test_from_the_first_state_on() -> None:
     """A small space is searched with reductions if that is asked for."""
     path = str(ROOT / "specs" / "two_phase.dsm")
-    alone = ("--no-dead-values",)
+    alone = ("--no-dead-values", "--no-slices")
     assert "288 states" in dsmc("check", path, *alone)
     assert "80 states" in dsmc("check", path, "--always-reduce", *alone)
     assert "288 states" in dsmc("check", path, "--always-reduce", "--no-reductions")
@@ -283,12 +282,12 @@ def test_reports(spec: Write) -> None:
     (report,) = json.loads(dsmc("check", path, "--json"))
     assert report["reductions"]["used"] == ""
     assert report["reductions"]["not_symmetric"][0]["type"] == "S"
-    assert json.loads(dsmc("check", str(spec(LARGE)), "--json"))[0]["reductions"]["used"] == RESET
+    assert json.loads(dsmc("check", str(spec(LARGE)), "--json"))[0]["reductions"]["used"] == SLICED
 
 
 def test_part_of_the_question() -> None:
     """An answer with reductions is not one without."""
-    kinds = (ALL, SYMMETRY, DEAD_VALUES, OTHERS, NO_REDUCTIONS, replace(ALL, after=1))
+    kinds = (ALL, SYMMETRY, DEAD_VALUES, SLICES, NO_REDUCTIONS, replace(ALL, after=1))
     assert len({key_of(Options(reductions=r)) for r in kinds}) == len(kinds)
 
 

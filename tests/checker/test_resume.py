@@ -144,7 +144,7 @@ def test_other_reductions_never_use_the_saved_states(spec, tmp_path, monkeypatch
         monkeypatch.setattr(
             passes,
             "reduce_system",
-            lambda system, goal: reduce(system, replace(goal, allowed=only("dead_values"))),
+            lambda system, goal: reduce(system, replace(goal, allowed=only("slices"))),
         )
     resumed = run(path, **options)
     assert (resumed.statistics.states, resumed.statistics.earlier) == (10_000, 0)

@@ -13,16 +13,15 @@ from dsmc.checker.run.reduced import search as reduced_search
 from dsmc.cli import main
 from dsmc.engine.doubts import Doubt, DoubtKind, ReductionError
 from dsmc.ir import expr as x
+from dsmc.reduce import passes
 from dsmc.reduce.plan import NO_REDUCTIONS, Reductions, at_once, only
-from dsmc.reduce.protocol import passes
 from tests.support.common import words
 
 STATIC = at_once(Reductions(nonblocking=False, subsystems=False))
 OPTIONS = Options(engine="python", minimise=False, handler_coverage=False, limits=Limits(3_000))
 COUNTERS = """spec s
 var noise: bool
-var idle: bool = true
-action flip when idle { noise := true; idle := false }
+action flip { noise := not noise }
 role A[2] { var n: 0..3; action up when n < 2 { n += 1 } }
 invariant low { forall a in A: a.n < 2 }
 invariant bounded { forall a in A: a.n < 3 }
@@ -44,29 +43,27 @@ def list_codes(report):
 
 
 def raise_in_pass(monkeypatch, error=None):
-    def fail(*_):
+    def fail(*_, **__):
         raise error or KeyError("lost")
 
-    monkeypatch.setattr(passes, "forgetful", fail)
+    monkeypatch.setattr(passes, "sliced", fail)
 
 
 def drop_guards(monkeypatch):
-    def reset_wrongly(system):
-        one = forgetful(system)
+    def slice_wrongly(system, solve):
+        one = sliced(system, solve=solve)
         actions = tuple(replace(action, guard=x.TRUE) for action in one.system.actions)
         return replace(one, system=replace(one.system, actions=actions))
 
-    forgetful = passes.forgetful
-    monkeypatch.setattr(passes, "forgetful", reset_wrongly)
+    sliced = passes.sliced
+    monkeypatch.setattr(passes, "sliced", slice_wrongly)
 
 
 def fail_audit(monkeypatch):
     def search(*args, **named):
         found = search_reduced(*args, **named)
-        if "dead_values" in found.statistics.applied:
-            raise ReductionError(
-                Doubt(DoubtKind.FAILED_AUDIT, ("dead_values",), "a step is missing")
-            )
+        if "slices" in found.statistics.applied:
+            raise ReductionError(Doubt(DoubtKind.FAILED_AUDIT, ("slices",), "a step is missing"))
         return found
 
     search_reduced = reduced_search.search_reduced
@@ -86,7 +83,7 @@ def test_the_check_continues_without_the_reduction(run, monkeypatch, plant, code
     plant(monkeypatch)
     report = run(WRAPPING)
     assert (words(report), list_codes(report)) == (RIGHT, [code])
-    assert report.warnings[-1].message.endswith("continued without dead values")
+    assert report.warnings[-1].message.endswith("continued without slices")
     assert report.statistics.applied == ("symmetry",)
     assert any(attempt.outcome.startswith("failed: ") for attempt in report.attempts)
 
@@ -94,7 +91,7 @@ def test_the_check_continues_without_the_reduction(run, monkeypatch, plant, code
 @DEFECTS
 def test_a_defect_fails_the_tests_and_selfcheck(run, spec, monkeypatch, plant, code):
     plant(monkeypatch)
-    with pytest.raises(ReductionError, match=r"dead.values"):
+    with pytest.raises(ReductionError, match="slices"):
         run(WRAPPING)
     (job,) = load(spec(WRAPPING))
     ways = [way for way in WAYS if way.name in ("reference", "all reductions, Python")]
@@ -112,7 +109,7 @@ def test_the_command_prints_the_warning_each_time(spec, monkeypatch, tmp_path):
     command += ["--no-nonblocking", "--no-subsystems", "--engine", "python"]
     result = CliRunner().invoke(main, command)
     assert (result.exit_code, "warning[D822]" in result.output) == (1, True)
-    assert "`--no-dead-values`" in result.output
+    assert "`--no-slices`" in result.output
     (report,) = json.loads(CliRunner().invoke(main, [*command, "--json"]).stdout)
     assert [warning["code"] for warning in report["warnings"]] == ["D822"]
     searches = [attempt["applied"] for attempt in report["attempts"] if attempt["kind"] == "search"]
@@ -128,8 +125,8 @@ def test_a_limit_is_no_defect(run, monkeypatch, error):
 
 def test_liveness_continues_too(run, monkeypatch):
     monkeypatch.delenv(STRICT)
-    monkeypatch.setattr("dsmc.reduce.passes.slice_with_fairness", None)
-    text = COUNTERS + "action again { idle := true }\neventually done { forall a in A: a.n == 3 }"
+    monkeypatch.setattr(passes, "slice_with_fairness", None)
+    text = COUNTERS + "eventually done { forall a in A: a.n == 3 }"
     report = run(text, engine="c", compiler="tcc", threads=1)
     assert (words(report), list_codes(report)) == (RIGHT | {"done": "violated"}, ["D822"])
 

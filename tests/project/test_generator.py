@@ -178,7 +178,7 @@ def test_several_reductions_apply_at_once(shape, role, grafts, reductions):
     def find_applied(rng):
         text = apply_edit(rng, SHAPES[shape].write(rng), grafts)
         goal = f"invariant bounded {{ {role}.1.got <= 3 }}"
-        report = Comparison(text + goal).compare(Way("reduced", ("python",)))
+        report = Comparison(text + goal).compare(Way("reduced", ("python", "no-slices")))
         return find_reductions(report)
 
     assert any(reductions <= find_applied(Random(seed)) for seed in range(40))
@@ -238,8 +238,7 @@ def test_a_planted_fault_is_caught_and_removed():
     var shown: bool = false
     var unseen: 0..1 = 0
     action count { unseen += 1 }
-    fair action blink { shown := not shown }
-    always eventually again { shown }
+    invariant never { not shown }
     """
     with plant(PLANTED["slices: removed code cannot fail"]):
         assert find_failure(text, Way("reduced")).kind in (

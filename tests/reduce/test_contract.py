@@ -18,14 +18,13 @@ from dsmc.checker.run.reduced.search import search_reduced
 from dsmc.engine.outcome import Limits, SearchConfig
 from dsmc.engine.search import explore
 from dsmc.reduce.interface import Goal, list_names, list_switches
-from dsmc.reduce.passes import PASSES, reduce_system
+from dsmc.reduce.passes import PASSES
 from dsmc.reduce.plan import NO_REDUCTIONS, SWITCHES, Reductions, at_once
 from tests.support.common import system_of, words
+from tests.support.reduced import apply_reductions
 
 #: `test_quiescence.py` covers the switch that applies only to temporal properties.
-FOR_SAFETY = {
-    switch: row for switch, row in SWITCHES.items() if switch not in ("quiescence", "slices")
-}
+FOR_SAFETY = {switch: row for switch, row in SWITCHES.items() if switch != "quiescence"}
 #: Small specs, each with the switches that must take effect in it.
 SPECS = {
     "voting": (
@@ -135,6 +134,28 @@ invariant exclusive { count(w for w in Worker if w.at(critical)) <= 1 }
 invariant marked { forall w in Worker: w.at(critical) implies held }""",
         "nonblocking",
     ),
+    "leases": (
+        """role Holder[2] {
+  timer lease: 0..2 = 2
+  var uses: 0..2
+  var noise: bool
+  action use when uses < 2 { uses += 1 }
+  action flip { noise := not noise }
+}
+invariant rare { forall h in Holder: h.lease > 0 implies h.uses < 2 }""",
+        "safe_states slices",
+    ),
+    "letters": (
+        """symbols Box[3]
+var sent: set<Box> = Box
+var opened: set<Box>
+var answered: set<Box>
+action open(b in sent) { sent -= b; opened += b }
+action answer(b in opened) { opened -= b; answered += b }
+invariant unfinished { count(answered) < 3 }
+quiescent finished { answered == Box }""",
+        "partial_order symmetry",
+    ),
     "broadcast": (
         """message News
 role Peer[3] { var got: bool; on News { got := true } }
@@ -184,7 +205,7 @@ guarantee monotonic_reads(h)""",
 def allow(*switches):
     """Only these switches and those that they need, even among those that share a flag."""
     on = {*switches, *(SWITCHES[switch].needs for switch in switches)}
-    return at_once(Reductions().without(SWITCHES.keys() - on))
+    return at_once(Reductions(pays=1.0).without(SWITCHES.keys() - on))
 
 
 @functools.cache
@@ -204,7 +225,7 @@ def check_claims(name, switches):
     properties, allowed = machine.system.properties, allow(*switches)
     names = list_names(properties)
     goal = Goal(names, names, allowed)
-    parts = reduce_system(machine.system, goal)
+    parts = apply_reductions(machine.system, goal)
     assert pickle.loads(pickle.dumps(parts)) == parts  # as for the workers of a cluster
     counts = Counter()
     for part in filter(lambda part: part.applied, parts):
@@ -231,8 +252,8 @@ def check_claims(name, switches):
 
 
 def test_every_switch_has_a_pass_and_a_spec():
-    in_passes = {switch for one in PASSES if one.safety for switch in one.switches}
-    assert in_passes | {"rejections", "rounds", "tallies"} == FOR_SAFETY.keys()
+    in_passes = {switch for one in PASSES for switch in one.switches}
+    assert in_passes | {"partial_order", "rejections", "rounds", "tallies"} == FOR_SAFETY.keys()
     assert {switch for _, some in SPECS.values() for switch in some.split()} == FOR_SAFETY.keys()
 
 

@@ -1,4 +1,4 @@
-"""Unobserved faults against the unreduced search."""
+"""Unobserved faults and safe states against the unreduced search."""
 
 from contextlib import suppress
 
@@ -19,8 +19,8 @@ from tests.support.generator import generate, load_text
 from tests.support.rewritten import PROTOCOL, get_rewriting, observations, reduce_whole
 
 LATE = replace(NO_REDUCTIONS, late=True)
+SAFE = replace(NO_REDUCTIONS, safe_states=True)
 BATCH = 3
-SHAPES = ("crashing calls", "faulty pipeline")
 MIXES = (("safety",), ("control",), ("safety", "rest"))
 
 
@@ -32,8 +32,11 @@ def lengths(machine):
 def compare(text, reductions):
     """Assert that pruning loses nothing, and return what was pruned."""
     system = compile_job(load_text(text))
+    if reductions.safe_states:  # these processes never block
+        kept = (p for p in system.properties if not isinstance(p, y.NoDeadlock))
+        system = replace(system, properties=tuple(kept))
     part = reduce_whole(system, reductions)
-    pruning = (r for r in part.applied if r.switches[0] == "unobserved_faults")
+    pruning = (r for r in part.applied if r.switches[0] in ("unobserved_faults", "safe_states"))
     pruned = tuple(phrase for record in pruning for phrase in record.phrases)
     if not pruned:
         return ()
@@ -41,7 +44,7 @@ def compare(text, reductions):
     full, reduced = PythonMachine(system), PythonMachine(replace(part.system, within=within))
     read = sorted(variables_in(e for prop in system.properties for e in of_property(prop)))
     lasting = [name for name in read if system.variable(name).storage is y.Storage.STABLE]
-    visible = [] if get_rewriting(part) else lasting
+    visible = [] if reductions.safe_states or get_rewriting(part) else lasting
     names = {y.Invariant: visible, y.Quiescent: read, y.NoDeadlock: read}
     expected, found = (observations(machine, names, 5_000)[0] for machine in (full, reduced))
     before, after = lengths(full), lengths(reduced)
@@ -57,13 +60,17 @@ def compare(text, reductions):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("batch", range(20_000 // BATCH if is_evening() else 1))
-def test_random_protocols(batch):
+@pytest.mark.parametrize(
+    ("shapes", "flag"),
+    [(("crashing calls", "faulty pipeline"), "late"), (("leases", "phases"), "safe_states")],
+)
+def test_random_protocols(shapes, flag, batch):
     """Each batch compares `BATCH` pruned protocols, some under the protocol reductions too."""
     compared = 0
     for seed in range(1000 * batch, 1000 * (batch + 1)):
-        reductions = replace(PROTOCOL if seed % 4 == 3 else NO_REDUCTIONS, late=True)
+        reductions = replace(PROTOCOL if seed % 4 == 3 else NO_REDUCTIONS, **{flag: True})
         with suppress(TooLarge):
-            compared += bool(compare(generate(seed, SHAPES, MIXES).text, reductions))
+            compared += bool(compare(generate(seed, shapes, MIXES).text, reductions))
         if compared == BATCH:
             break
     assert compared == BATCH
@@ -145,6 +152,20 @@ def test_postponed_crashes_still_block_a_quorum(tmp_path, crashes, word):
     path.write_text(servers(f"crash S at most {crashes}", DONE))
     report = check(load(path)[0], Options(reductions=at_once(replace(PROTOCOL, late=True))))
     assert words(report)["p"] == word
+
+
+@pytest.mark.parametrize(
+    ("last", "is_pruned"), [("n := 0", True), ("n += 1", False), ("assert n == 0", False)]
+)
+def test_safe_states_hide_no_later_error(last, is_pruned):
+    text = f"""spec late_error
+role A {{
+  var n: 0..1 = 0
+  process {{ first: n := 1\n skip\n {last} }}
+}}
+invariant p {{ A.1.at(first) implies A.1.n == 0 }}
+"""
+    assert bool(compare(text, SAFE)) == is_pruned
 
 
 @pytest.mark.parametrize(

@@ -42,11 +42,11 @@ MASKED = [
 ]
 OPENS = "\naction unlock when used { open := true }"
 CASES = [
-    *((SLOTS + action + OPENS, "dead_values", True) for action in MASKED),
+    *((SLOTS + action + OPENS, "slices", True) for action in MASKED),
     (
         "var s: set<bool> = {true}\nvar x: bool\naction empty { s := {} }\naction arm { x := true }\n"
         "action use when x and not (choose c in s: true) { x := false }",
-        "dead_values",
+        "slices",
         True,
     ),
     *(

@@ -4,26 +4,25 @@ from __future__ import annotations
 
 import pytest
 
+from dsmc import Options, check, load
 from dsmc.backends.python.machine import PythonMachine
-from dsmc.base.frozen import replace
 from dsmc.checker.api import compile_job
 from dsmc.frontend.project import Job
-from dsmc.ir.system import APART, AT_REST, System
-from dsmc.reduce.slice import slice_with_fairness
+from dsmc.ir.system import System
+from dsmc.reduce.plan import at_once, only
+from dsmc.reduce.slice import sliced
 from tests.support import automorphisms, random_systems
 from tests.support.agreement import by_reference
-from tests.support.common import one_of_some_specs, system_of
+from tests.support.common import one_of_some_specs, system_of, words
 
 SMALL = 400
 
 
 def assert_same_answers(system: System, limit: int = SMALL) -> bool:
-    """The slice decides each state or step property at the same depth. Is it smaller?"""
-    kept = tuple(p for p in system.properties if not isinstance(p, (*APART, *AT_REST)))
-    system = replace(system, properties=kept)
+    """Every property is decided in as many steps by its slice; whether anything was left out."""
     automorphisms.reachable(PythonMachine(system), limit)
     whole = by_reference(system)
-    part = slice_with_fairness(system, may_fail=True)
+    part = sliced(system)
     found = by_reference(part.system)
     assert found.states <= whole.states
     assert found.decided == whole.decided
@@ -42,6 +41,8 @@ LEFT_OUT = {
         (),
     # a step that changes nothing else violates a property of steps
     "var y: 0..1\naction b when y == 0 { y := 1 }\ntransition t { x != old(x) }": (),
+    # it is asked whether the system rests
+    "var y: 0..1\nfair action b { y := 1 - y }\nquiescent q { x == 1 }": (),
     # the bound
     "var y: 0..1\naction b { y := 1 - 1 }\nexplore while y == 0\ninvariant i { x == 0 }": (),
     # messages that no one is asked about
@@ -59,7 +60,7 @@ LEFT_OUT = {
 @pytest.mark.parametrize("text", LEFT_OUT)
 def test_left_out(text: str) -> None:
     system = system_of(f"spec s\nvar x: 0..2 = 0\n{text}\n")
-    assert slice_with_fairness(system, may_fail=True).left_out == LEFT_OUT[text]
+    assert sliced(system).left_out == LEFT_OUT[text]
     assert_same_answers(system)
 
 
@@ -75,3 +76,39 @@ PROPERTIES = (
 
 
 test_random = random_systems.test_of(assert_same_answers, random_systems.all_kinds(PROPERTIES))
+
+
+LOCK = """var holder: 0..2 = 0
+var ticks: 0..999999 = 0
+action enter(p in 1..2) when holder == 0 { holder := p }
+action leave when holder != 0 { holder := 0 }
+invariant known { holder <= 2 }
+"""
+#: Code that changes `ticks`, and whether the solver lets the slice drop it.
+COUNTING = {
+    "action tick when ticks < 999999 { ticks += 1 }": True,
+    "action tick { if ticks < 999999 { ticks += 1 } else { ticks := 0 }; holder := 0 }": True,
+    "action tick when ticks < 999999 { ticks += 2 }": False,
+    "action tick when ticks < 999999 { ticks += 1; ticks += 1 }": False,
+    "action tick { if ticks < 999999 { ticks += 1 } else { holder := 0 } }": False,
+    "action tick when ticks < 999999 { ticks += 1 }\naction again { ticks += 1 }": False,
+}
+
+
+@pytest.mark.parametrize("text", COUNTING)
+def test_a_counter_goes_if_its_guards_exclude_a_range_error(text):
+    system = system_of(LOCK + text)
+    assert not sliced(system).left_out
+    assert sliced(system, solve=True).left_out == ("ticks",) * COUNTING[text]
+
+
+def test_independent_properties_are_searched_separately(spec):
+    text = "spec parts\n" + "".join(
+        f"var {v}: 0..49\naction up_{v} {{ {v} := ({v} + 2) mod 50 }}\n"
+        f"invariant even_{v} {{ {v} mod 2 == 0 and {v} != {odd} }}\n"
+        for v, odd in (("a", 1), ("b", 8), ("c", 3))
+    )
+    options = Options(engine="python", reductions=at_once(only("slices")))
+    report = check(load(spec(text))[0], options)
+    assert words(report) == {"even_a": "holds", "even_b": "violated", "even_c": "holds"}
+    assert report.statistics.states == 25 + 5 + 25

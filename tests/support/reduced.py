@@ -4,9 +4,12 @@ from __future__ import annotations
 
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.backends.tiers import search as search_plainly
+from dsmc.checker.run.reduced.partial_order import add_partial_order
 from dsmc.engine.outcome import Limits, Run, SearchConfig
 from dsmc.ir import system as y
 from dsmc.ir.system import System
+from dsmc.reduce.interface import Goal, Reduced
+from dsmc.reduce.passes import reduce_system
 from dsmc.reduce.plan import Reductions
 from dsmc.traces.replay import replay
 from dsmc.traces.validate import decides
@@ -41,6 +44,12 @@ def assert_same_answers(system: System, *kinds: Reductions) -> str:
             told(machine, number, run)
         used = used or less.statistics.reductions
     return used
+
+
+def apply_reductions(system: System, goal: Goal) -> tuple[Reduced, ...]:
+    """Run the passes, and then partial-order reduction."""
+    parts = reduce_system(system, goal)
+    return tuple(add_partial_order(part, goal) for part in parts) if goal.allowed.solves else parts
 
 
 def lengths(runs: dict[int, Run]) -> dict[int, int]:

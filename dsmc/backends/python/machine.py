@@ -39,6 +39,7 @@ from dsmc.ir import types as t
 from dsmc.ir.ops import RangeError
 from dsmc.ir.system import Action, Fairness, NoError, System
 from dsmc.ir.types import Type, Value
+from dsmc.reduce.partial_order.sets import StubbornSets
 
 #: What is owed: the name of what is owed together, and the values of the keys.
 Owed: TypeAlias = tuple[Any, ...]
@@ -103,6 +104,9 @@ def _define(name: str, part: Part) -> Any:
 
 class PythonMachine:
     """Runs the generated source. Each part is generated when it is first needed."""
+
+    #: Under partial-order reduction, the tables that select the transitions of `expand`.
+    stubborn: StubbornSets | None = None
 
     _initial = _define("initial", "initial")
     expand = _define("expand", "expand")

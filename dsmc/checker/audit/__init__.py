@@ -5,8 +5,8 @@ same audit. Passing it proves nothing.
 
 * `reductions` divides the applied reductions into `stages`, and tests each whether or not a violation is
   near. Most stages must follow runs of their source (`following`, `endings`) from random states (`starts`).
-  Symmetry must commute with the steps (`permuting`). These tests run generated code one
-  action at a time (`stepping`, `cells`).
+  Symmetry must commute with the steps (`permuting`), and a stubborn set with the runs outside it
+  (`commuting`). These tests run generated code one action at a time (`stepping`, `cells`).
 * `claims` interprets what a solver has proved in a random state (`trial`), which it adjusts until the
   premises hold (`steering`). `laws` evaluates proved laws.
 * `audit_system` takes random `runs` of the original system. None may decide a property that is claimed to

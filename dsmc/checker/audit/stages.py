@@ -107,12 +107,14 @@ class Stage(Frozen):
 
 
 def list_stages(part: Reduced) -> list[Stage]:
-    """Return stages that lead from the first source to the searched system, and one for symmetry."""
+    """Return stages that lead from the first source to the searched system, and one for each hint."""
     groups: list[tuple[Check, list[Applied]]] = []
     hinted = []
     for record in part.applied:
         check = SWITCHES[record.switches[0]].check
-        if check is Check.PERMUTATIONS and isinstance(record.lift, Identity):
+        if check is Check.STUBBORN_SETS:
+            hinted.append(Stage(check, (record,), record.source))
+        elif check is Check.PERMUTATIONS and isinstance(record.lift, Identity):
             hinted.append(Stage(check, (record,), _find_symmetric_system(part, record)))
         elif groups and _joins(*groups[-1], record):
             groups[-1][1].append(record)

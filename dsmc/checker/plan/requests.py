@@ -50,6 +50,8 @@ class Query(Frozen):
     shorten: bool = True
     #: Whether the system is an abstraction or refinement of the model.
     is_variant: bool = False
+    #: If the properties are searched in groups, those that the reduced system keeps.
+    group: frozenset[int] = frozenset()
 
 
 class Reason(enum.Enum):
@@ -58,6 +60,8 @@ class Reason(enum.Enum):
     INITIAL = "first attempt"
     COMPILED = "too large for Python"
     STATIC_REDUCTIONS = "static reductions"
+    SLICES = "separate slices"
+    SOLVER_REDUCTIONS = "solver-based reductions"
     SATURATION = "saturation"
     SHORTEST_TRACE = "shortest trace"
     RANGE_ERROR = "confirm a range error"
@@ -78,7 +82,10 @@ class Budget(Frozen):
 
 
 class Preparation(Frozen):
-    """Compute reduced systems: the static reductions, or saturation on top of `parts`."""
+    """Compute reduced systems: the static reductions, or saturation on top of `parts`.
+
+    For `Reason.SLICES`, only divide the properties into groups.
+    """
 
     reason: Reason
     properties: frozenset[int]
@@ -87,6 +94,8 @@ class Preparation(Frozen):
     false_alarms: tuple[str, ...] = ()
     #: The static reductions get this much work for the questions that have not been answered yet.
     work: float | None = None
+    #: See `Query`.
+    group: frozenset[int] = frozenset()
 
 
 class Prepared(Frozen):
@@ -98,6 +107,8 @@ class Prepared(Frozen):
     doubts: tuple[Doubt, ...] = ()
     #: Whether more work might reduce the system further.
     is_partial: bool = False
+    #: The sets of properties to search for separately, if their slices are smaller in total.
+    groups: tuple[frozenset[int], ...] = ()
 
 
 class Auditing(Frozen):

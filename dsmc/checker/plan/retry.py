@@ -45,7 +45,9 @@ def retry(
         for doubt in doubts:
             if doubt.kind.is_defect:
                 yield Incident(doubt)
-        if growth and last.found.statistics.complete and not doubts:
+        # A search with stubborn sets can end although the system is infinite.
+        is_guided = any(part.hints.stubborn for part in last.parts)
+        if growth and last.found.statistics.complete and not doubts and not is_guided:
             yield Incident(growth)  # only now is it known that the reduction caused it
         weaker = replace(query, reason=None)
         for doubt in doubts:

@@ -22,6 +22,7 @@ from dsmc.checker.plan.requests import (
     Announcement,
     Attempt,
     Budget,
+    Incident,
     Preparation,
     Prepared,
     Query,
@@ -35,6 +36,7 @@ from dsmc.checker.plan.supervisors import (
     SHORTEN_WORK,
     BugHunter,
     Deadline,
+    OrderFinder,
     Reanalyser,
     SaturationFinder,
     SlowProperties,
@@ -50,6 +52,8 @@ from dsmc.reduce.interface import Reduced
 PYTHON_STATES = 3_000
 #: A search of a saturated system is given up after this many states.
 SATURATED_STATES = 3_000_000
+#: Separate slices need two properties besides `no_range_error`.
+_MOST_WITHOUT_GROUPS = 2
 _NEVER_BLOCKS = "no_deadlock: proved without a search, because no process can block"
 _FULL_HISTORIES = "the monitors were inconclusive, so guarantees were checked on full histories"
 
@@ -143,13 +147,38 @@ def _search_for_lassos(query: Query) -> Steps[Round]:
 
 
 def _check_safety(query: Query) -> Plan:
-    """Search the system itself, then with reductions, and then shorten the traces."""
+    """Search the system itself, and then each of its slices with reductions."""
     found, after = skip_search(), query.reductions.after
     if after:
         first = Attempt(Reason.INITIAL, query.wanted, query.config, Budget(after))
         found = yield from _search(query, replace(first, supervisors=query.supervisors))
         if not _is_over_budget(found):
             return found
+    groups: Sequence[frozenset[int]] = ()
+    if query.reductions.slices and len(query.names) > _MOST_WITHOUT_GROUPS:
+        divided: Prepared = yield Preparation(Reason.SLICES, query.wanted, query.reductions)
+        for doubt in divided.doubts:
+            yield Incident(doubt)
+        groups = divided.groups
+    if not groups:
+        return (yield from _reduce_safety(query, found))
+    needed = (
+        query.wanted - query.limits.aside - found.ledger.decided - frozenset.intersection(*groups)
+    )
+    slices: list[Outcome] = []
+    for group in [group for group in groups if group & needed] or groups[:1]:
+        part = replace(query, wanted=query.wanted & group, group=group)
+        slices.append((yield from _reduce_safety(part, found)))
+        if not query.limits.enough.isdisjoint(slices[-1].ledger.runs) and needed - group:
+            return totals.join_slices(slices).with_stop(FIRST_FOUND)
+        if slices[-1].statistics.cause in (Cause.TIME_LIMIT, Cause.INTERRUPTED):
+            break
+        needed -= group
+    return totals.join_slices(slices)
+
+
+def _reduce_safety(query: Query, found: Outcome) -> Plan:
+    """Search with reductions for what has not been `found`, and then shorten the traces."""
     slow = SlowProperties()
     found, last = yield from retry(
         replace(query, temporal=frozenset()), lambda rest: _search_and_hunt(rest, slow), found
@@ -231,6 +260,7 @@ class _Escalation:
             query.reductions,
             false_alarms=query.false_alarms,
             work=ANALYSIS_WORK if query.reductions.sorting else None,
+            group=query.group,
         )
         static: Prepared = yield request
         self._parts = static.parts
@@ -292,11 +322,12 @@ class _Escalation:
         self, request: Preparation, static: Prepared, *others: Supervisor
     ) -> Plan:
         """Search, and start again if further analysis gives a smaller system."""
-        finder = Reanalyser(request, static)
-        found = yield from self._stage(static.parts, finder, *others)
-        if finder.better and not found.doubts and found.statistics.cause is Cause.ABANDONED:
-            return (yield from self._stage(finder.better.parts, *others))
-        return found.doubt(*finder.doubts)
+        finders = Reanalyser(request, static), OrderFinder(request, static)
+        found = yield from self._stage(static.parts, *finders, *others)
+        better = finders[0].better or finders[1].better
+        if better and not found.doubts and found.statistics.cause is Cause.ABANDONED:
+            return (yield from self._stage(better.parts, *others))
+        return found.doubt(*finders[0].doubts, *finders[1].doubts)
 
     def _stage(self, parts: tuple[Reduced, ...], *own: Supervisor) -> Plan:
         query = self._query

@@ -38,6 +38,11 @@ from dsmc.reduce.interface import Reduced, list_switches
 _FORECASTS = ((1.5, 8), (1.2, 4), (1.0, 2))
 #: The static analysis continues only after this many states.
 REANALYSIS_STATES = 50_000
+#: While levels grow fast, the solver looks for stubborn sets after this many states. The threshold is
+#: lower with symmetry, because canonicalising a state costs several times as much as finding it.
+GROWING_STATES, GROWING_SYMMETRIC_STATES = 500_000, 50_000
+#: Its first allowance, which is enough for most systems.
+SOLVER_WORK = 3.0
 #: The first allowance of the static reductions. They get more while that is at most their share.
 ANALYSIS_WORK, ANALYSIS_SHARE = 4.0, 0.12
 #: The share of bug hunts.
@@ -86,6 +91,39 @@ class SlowProperties:
         if now.work > SHORTEN_WORK:
             self.found |= attempt.properties - now.decided
         return False
+
+
+class OrderFinder:
+    """Once a search is large, lets the solver prepare a partial-order reduction and a smaller slice, in
+    instalments. It abandons the search for a `better` system. `doubts` touch no property.
+    """
+
+    def __init__(self, request: Preparation, static: Prepared) -> None:
+        allowed, (self._part,) = request.reductions, static.parts
+        at_once = replace(allowed, patience=0)
+        self._request = replace(request, reason=Reason.SOLVER_REDUCTIONS, reductions=at_once)
+        self._patience = allowed.patience
+        self._is_open = allowed.partial_order and not (allowed.solves or self._part.is_rewritten)
+        self._spent = 0.0
+        self.better: Prepared | None = None
+        self.doubts: tuple[Doubt, ...] = ()
+
+    def advise(self, attempt: Attempt, now: Snapshot) -> Advice:
+        """See `Supervisor`."""
+        early = GROWING_SYMMETRIC_STATES if self._part.hints.symmetric else GROWING_STATES
+        is_exploding = now.states >= early and now.growth > _FORECASTS[0][0]
+        is_large = is_exploding or (now.states >= self._patience and now.growth >= 1)
+        if not (self._is_open and is_large and self._spent <= ANALYSIS_SHARE * _forecast(now)):
+            return False
+        work, undecided = max(SOLVER_WORK, self._spent), attempt.properties - now.decided
+        prepared: Prepared = yield replace(self._request, properties=undecided, work=work)
+        self._spent += work
+        self._is_open = prepared.is_partial
+        self.doubts = tuple(replace(doubt, properties=frozenset()) for doubt in prepared.doubts)
+        size = len(self._part.system.variables)
+        if any(part.hints.stubborn or len(part.system.variables) < size for part in prepared.parts):
+            self.better = prepared
+        return self.better is not None
 
 
 class Reanalyser:
@@ -157,7 +195,7 @@ class SaturationFinder:
 
     def ask(self, part: Reduced, undecided: frozenset[int]) -> Generator[Preparation, Any, None]:
         """Try to saturate a system, unless that has been tried."""
-        if self._is_open and part.system.channels:
+        if self._is_open and part.system.channels and not part.hints.stubborn:
             self._is_open = False
             prepared: Prepared = yield replace(self._request, properties=undecided, parts=(part,))
             self.doubts = tuple(replace(doubt, properties=frozenset()) for doubt in prepared.doubts)

@@ -33,6 +33,33 @@ def join_attempts(earlier: Sequence[Outcome], last: Outcome, notes: Sequence[str
     )
 
 
+def join_slices(slices: Sequence[Outcome]) -> Outcome:
+    """Add up the counts of separate slices, and report the first stop and the largest one's reductions."""
+    if len(slices) == 1:
+        return slices[0]
+    each = [one.statistics for one in slices]
+    largest = max(each, key=attrgetter("states"))
+    statistics = replace(
+        largest,
+        states=sum(s.states for s in each),
+        transitions=sum(s.transitions for s in each),
+        depth=max(s.depth for s in each),
+        complete_depth=min(
+            (s.complete_depth for s in each if s.stopped), default=largest.complete_depth
+        ),
+        seconds=sum(s.seconds for s in each),
+        complete=all(s.complete for s in each),
+        stopped=next((s.stopped for s in each if s.stopped), ""),
+        unreduced=0,
+        earlier=sum(s.earlier for s in each),
+        reductions=largest.reductions.attribute_to(f"{len(each)} slices, the largest"),
+        applied=tuple(dict.fromkeys(switch for s in each for switch in s.applied)),
+    )
+    notes = tuple(dict.fromkeys(note for one in slices for note in one.notes))
+    pump = next((one.pump for one in slices if one.pump), None)
+    return Outcome(sum((one.ledger for one in slices), Ledger()), statistics, pump, notes)
+
+
 def prefer_proof(found: Outcome, proof: Outcome | None) -> Outcome:
     """Report the complete search that proved some properties, if later ones only found runs for the rest."""
     s = found.statistics

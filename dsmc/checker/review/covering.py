@@ -156,6 +156,6 @@ def search_assertions(
     options = check.options
     limits = Limits(states, untold=frozenset(range(len(machine.system.properties))))
     config = replace(options.config, depth_first=False, fingerprints=False)
-    reductions = options.reductions.without(("saturation",))
+    reductions = options.reductions.without(("partial_order", "saturation"))
     query = Query(frozenset(numbers), machine.error, config, reductions, limits)
     return check.runner.decide(machine, query, "coverage")

@@ -8,8 +8,8 @@ from dsmc.ir.system import System
 
 #: One transition in Python. In C: for each word of a state, each collection and each observer.
 _PYTHON, _WORD, _COLLECTION, _OBSERVER = 5e-6, 2e-8, 6e-8, 2e-6
-#: The factor for canonicalising a state.
-_SYMMETRY = 2.5
+#: The factors for canonicalising a state and for selecting a stubborn set.
+_SYMMETRY, _PARTIAL_ORDER = 2.5, 4
 #: Each further entry of a map of collections, such as the queue of a link: to copy it, and to
 #: canonicalise it for each interchangeable name.
 _ENTRY, _RENAMED_ENTRY = 4e-9, 1.4e-8
@@ -35,7 +35,7 @@ def estimate_cost(attempt: Attempt, original: System) -> float:
     if part and part.hints.symmetric:
         names = sum(of.size for of in part.hints.symmetric)
         cost = cost * _SYMMETRY + _RENAMED_ENTRY * entries * names
-    return cost
+    return cost * (_PARTIAL_ORDER if part and part.hints.stubborn else 1)
 
 
 def _count_collections(of: t.Type) -> int:

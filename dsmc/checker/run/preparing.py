@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+import functools
+from collections.abc import Sequence
+
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
 from dsmc.base.limits import no_overtime
@@ -9,10 +12,15 @@ from dsmc.base.work import limit_work
 from dsmc.checker.plan.requests import Preparation, Prepared, Query, Reason
 from dsmc.checker.run.proved import PendingClaims
 from dsmc.engine.doubts import blame
+from dsmc.engine.growing import some_of
+from dsmc.engine.sampling import list_nearest, sample_successors
+from dsmc.ir.types import Value
 from dsmc.reduce.interface import Goal
 
 #: The limit of an analysis that does not run in instalments, as under `--always-reduce`.
 MAX_SOLVER_WORK = 20.0
+#: The sizes of slices are compared on this many states.
+_SAMPLE = 3_000
 
 
 class Preparer:
@@ -46,17 +54,48 @@ class Preparer:
             with blame("quiescence"):
                 restated = restate_as_quiescence(self._machine.system, goal)
             return Prepared((restated,) if restated else ())
+        if request.reason is Reason.SLICES:
+            with blame("slices"):
+                return Prepared((), groups=self._group_properties())
         from dsmc.reduce.passes import add_saturation, reduce_system
 
         if request.reason is Reason.SATURATION:
             parts = tuple(add_saturation(part, goal) for part in request.parts)
             return Prepared(() if parts == request.parts else parts)
-        parts = reduce_system(self._machine.system, goal)
+        system = self._machine.system
+        if request.group:
+            kept = tuple(system.properties[number] for number in sorted(request.group))
+            system = replace(system, properties=kept)
+        parts = reduce_system(system, goal)
         if is_temporal:
             from dsmc.backends.c.codegen.generate import knows_whole_runs
 
             return Prepared(tuple(p for p in parts if p.applied and knows_whole_runs(p.system)))
+        if goal.allowed.solves:
+            from dsmc.checker.run.reduced.partial_order import add_partial_order
+
+            with blame("partial_order"):
+                parts = tuple(add_partial_order(part, goal) for part in parts)
         return Prepared(parts)
+
+    def _group_properties(self) -> tuple[frozenset[int], ...]:
+        from dsmc.reduce.slice import group_properties
+
+        machine = self._machine
+
+        @functools.cache
+        def sample() -> list[dict[str, Value]]:
+            expand = functools.partial(sample_successors, machine)
+            return list(
+                map(machine.decode, list_nearest(some_of(machine.initial), expand, _SAMPLE))
+            )
+
+        def count_states(left_out: Sequence[str]) -> int:
+            kept = [v.name for v in machine.system.variables if v.name not in left_out]
+            return len({tuple(state[name] for name in kept) for state in sample()})
+
+        groups = group_properties(machine.system, count_states)
+        return tuple(frozenset(map(self._query.names.index, names)) for names in groups)
 
     def _get_names(self, numbers: frozenset[int]) -> frozenset[str]:
         return frozenset(self._query.names[number] for number in numbers)

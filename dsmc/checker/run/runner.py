@@ -181,6 +181,8 @@ class _Execution:
             self._log(request.reason, time.perf_counter() - began, None, _describe_failure(error))
             return Prepared((), doubts=(error.doubt,))
         self._runner.notice(result.stopped)
+        if request.reason is Reason.SLICES and not result.stopped:
+            return result
         used = result.stopped or describe(result.parts) or "none apply"
         if result.is_partial:
             used = f"{used} (the analysis reached its budget)"
@@ -457,7 +459,7 @@ class _Execution:
     def _search_with_fewer_faults(self, query: Query, hunt: Hunt) -> Outcome:
         reason, alarms = hunt.reason, hunt.part.stop_at if hunt.part else frozenset()
         system = restrict_faults(self._machine.system, once=reason is Reason.FEWER_FAULTS)
-        static = query.reductions.without(("saturation",))
+        static = query.reductions.without(("partial_order", "saturation"))
         static = replace(static, after=0) if alarms else static  # observers would use up its time
         query = replace(query, reductions=static, config=replace(query.config, engine="c"))
         found = self._runner.decide(PythonMachine(system), query, reason.value, self._note)
@@ -469,11 +471,12 @@ class _Execution:
 
 
 def _choose_hunted(part: Reduced, reason: Reason) -> Reduced | None:
-    """Random runs store no states, so they gain only from the monitors, which spare them the calls to
-    observers.
+    """Depth-first hunts drop the partial order. Random runs store no states, so they gain only from
+    the monitors, which spare them the calls to observers.
     """
     if reason is Reason.DEPTH_FIRST:
-        return part
+        part = part.without_partial_order()
+        return part if part.applied else None
     if "monitors" not in list_switches(part.applied):
         return None
     first, *rest = part.applied

@@ -69,6 +69,7 @@ def _summary(found: Comparison) -> str:
 _JSON_NAMES = {
     "no narrowing": "parameters tried out",
     "loss as delay": "late for lost",
+    "partial order, Python": "partial order, led",
     "all reductions, Python": "all, in the reference",
     "bounded model checking": "formulas of runs",
 }

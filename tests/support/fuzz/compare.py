@@ -44,6 +44,7 @@ _REFERENCE = Options(
 _WAYS = ("reduced", "c", "prove", "oracle", "encoding")
 #: The options of a reduced check, besides `no-SWITCH`.
 _OPTIONS = {
+    "solver": "use partial-order reduction however little it saves, and slice with the solver",
     "unordered": "try the unordered network in place of FIFO links at once",
     "finer": "start each guarantee with the monitor that follows a false alarm",
     "python": "use the reference engine",
@@ -143,11 +144,11 @@ def _add_finer_monitors(system, wanted, false_alarms):
 
 
 def _configure(way):
-    allowed = Reductions().without(s for s in SWITCHES if f"no-{s}" in way.options)
+    allowed = at_once(Reductions(pays=1.0)).without(s for s in SWITCHES if f"no-{s}" in way.options)
     return replace(
         _REFERENCE,
         limits=Limits(states=30 * STATES, seconds=_SECONDS),
-        reductions=at_once(allowed),
+        reductions=allowed if "solver" in way.options else allowed.without(["partial_order"]),
         to_the_end=False,
         engine="python" if "python" in way.options else "auto",
         minimise="full" in way.options,

@@ -121,6 +121,10 @@ def _draw_ways(rng, shape, reference):
     system, is_small = reference.system, len(reference.system.actions) <= _PROOF_ACTIONS
     share = rng.choice((0, 0, 0.3))
     options = {f"no-{switch}" for switch in SWITCHES if rng.random() < share}
+    if rng.random() < shape.solver:
+        # Partial-order reduction yields to safe states, postponed faults and the protocol reductions.
+        rivals = ("safe_states", "late", "dead_messages", "quorums", "local_steps")
+        options |= {"solver", *(f"no-{switch}" for switch in rivals * rng.randrange(2))}
     needs_c = any(isinstance(prop, y.Temporal) for prop in system.properties)
     if not needs_c and reference.statistics.states < _PYTHON_STATES and rng.random() < 0.6:
         options.add("python")

@@ -10,12 +10,14 @@ from dsmc.backends.c.codegen.functions import Functions
 from dsmc.backends.c.codegen.layout import Layout, can_answer
 from dsmc.backends.c.codegen.pool import Pool
 from dsmc.backends.c.codegen.steps import Steps
+from dsmc.backends.c.codegen.stubborn import generate_selection
 from dsmc.backends.c.toolchain.tinycc import CompileError
 from dsmc.backends.owed import obligations
 from dsmc.base.escaping import escape_c
 from dsmc.engine.liveness.asked import conditions_of
 from dsmc.ir import expr as x
 from dsmc.ir.system import Fires, Invariant, NoDeadlock, NoError, Quiescent, Reachable, System
+from dsmc.reduce.partial_order.sets import StubbornSets
 from dsmc.reduce.symmetry.permute import Symmetric
 
 #: The number of what `runtime/model.h` says.
@@ -25,10 +27,16 @@ _CONDITIONS = 31
 
 
 def generate(
-    system: System, layout: Layout, symmetric: tuple[Symmetric, ...] = (), *, walked: bool = False
+    system: System,
+    layout: Layout,
+    symmetric: tuple[Symmetric, ...] = (),
+    *,
+    walked: bool = False,
+    stubborn: StubbornSets | None = None,
 ) -> str:
     """The C file of a system: it includes nothing. With `canonical` if there are symmetric types.
 
+    With `stubborn` sets, a state has only the successors that those select.
     If it is `walked`, every step is kept, also one that leads nowhere new or beyond the bound, and a
     word behind each state says which step it is by: `runtime/simulate.h` says how.
     """
@@ -36,7 +44,7 @@ def generate(
     if not can_answer(system.observers):
         raise CompileError("a history or a refinement mapping has values without a fixed width")
     pool = Pool([one.variable for one in system.observers])
-    return _Module(system, layout, symmetric, tags, pool).text()
+    return _Module(system, layout, symmetric, tags, pool, stubborn).text()
 
 
 def knows_whole_runs(system: System) -> bool:
@@ -54,12 +62,14 @@ class _Module:
         symmetric: tuple[Symmetric, ...],
         tags: Tags,
         pool: Pool,
+        stubborn: StubbornSets | None,
     ) -> None:
         self._system = system
         self._layout = layout
         self._symmetric = symmetric
         self._whole = knows_whole_runs(system) and not tags.exist
         self._pool = pool
+        self._stubborn = stubborn
         self._deciders = Deciders(system, layout, pool)
         self._steps = Steps(system, layout, pool, tags)
 
@@ -69,7 +79,8 @@ class _Module:
         deciders = self._deciders
         functions = Functions(self._system, self._layout, self._pool).lines()
         body = [
-            *deciders.within(), *deciders.steps(), *self._steps.lines(),
+            *deciders.within(), *deciders.steps(), *self._selection(),
+            *self._steps.lines(selects=self._stubborn is not None),
             *deciders.looks(), *deciders.ends("rest", Quiescent), *deciders.ends("stuck", NoDeadlock),
             *self._in_flight(), *self._canonical(), *self._whole_runs(), *self._offered(),
         ]  # fmt: skip
@@ -103,6 +114,11 @@ class _Module:
         if not parts:
             return []
         return ["static u64 load(const u64 *s)", "{", f"\treturn {' + '.join(parts)};", "}", ""]
+
+    def _selection(self) -> list[str]:
+        if self._stubborn is None:
+            return []
+        return generate_selection(self._stubborn, self._deciders, _header("stubborn.h"))
 
     def _canonical(self) -> list[str]:
         if not self._symmetric:

@@ -37,9 +37,12 @@ class Steps:
         self._assertions = list_assertions(system)
         self._flag_words = len(system.properties) // 64 + 1
 
-    def lines(self) -> list[str]:
-        """Functions from nothing to the initial states, and from a state to its successors."""
-        return [*self._ends.done(), *self._initial(), *self._expand("expand")]
+    def lines(self, *, selects: bool = False) -> list[str]:
+        """Functions from nothing to the initial states, and from a state to its successors.
+
+        If it `selects`, only the actions in the stubborn set of the state are taken.
+        """
+        return [*self._ends.done(), *self._initial(), *self._expand("expand", selects=selects)]
 
     def owing(self) -> list[str]:
         """A function from a state to its successors, each with what the step to it fulfils."""
@@ -111,14 +114,15 @@ class Steps:
             e.w.line(f"for (u32 i = 0; i < {self._flag_words}; i++) c->flags[i] |= ev[i];")
         e.w.line(then)
 
-    def _expand(self, name: str) -> list[str]:
-        calls: list[str] = []
+    def _expand(self, name: str, *, selects: bool = False) -> list[str]:
+        calls = ["\tsteps taken;", "\tfind_taken(c, s, &taken);"] if selects else []
         phase = None
         for number, action in enumerate(self._system.actions):
             if _phase(action) != phase:
                 phase = _phase(action)
                 calls.append(f"\tc->phase = {phase};")
-            calls.append(f"\t{self._tags.prefix}action_{number}(c, s);")
+            test = f"if (taken.w[{number >> 6}] >> {number & 63} & 1) " if selects else ""
+            calls.append(f"\t{test}{self._tags.prefix}action_{number}(c, s);")
         return [*self._apart(), f"static void {name}(ctx *c, const u64 *s)", "{", *calls, "}", ""]
 
     def _apart(self) -> list[str]:

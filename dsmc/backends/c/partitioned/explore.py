@@ -37,7 +37,7 @@ def explore(
 ) -> Explored:
     """Search breadth-first. The memory limit applies to each worker. Raises `CompileError`."""
     asked = time.perf_counter()
-    text = generate(machine.system, Layout(machine.system), symmetric)
+    text = generate(machine.system, Layout(machine.system), symmetric, stubborn=machine.stubborn)
     model = Model(machine.system, text, wanted, limits.states, config.fingerprints, config.compiler)
     with (
         connect(config.cluster, config.workers) as cluster,

@@ -70,6 +70,7 @@ struct ctx {
 	volatile u32 cancelled;  /* set by another thread when the call has to end */
 	void (*abandon)(ctx *);  /* leaves the generated code; does not return */
 	u32 self_loops;          /* does `owing` keep the steps that change nothing? */
+	u32 is_tracing;          /* does `expand` ignore stubborn sets? They differ between symmetric states. */
 };
 
 /* Stands in every loop and recursion that can make a single state expensive. */

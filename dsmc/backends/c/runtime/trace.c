@@ -237,6 +237,7 @@ int dsmc_trace(search *s, u32 property, u32 kind, u32 count, u32 levels, u64 *pa
 		wanted[property >> 6] |= 1ull << (property & 63);
 	s->no_memory = 0; /* for the search there was too little */
 	w->c.wanted = wanted;
+	w->c.is_tracing = 1;
 	if (wanted && at)
 		good = find_way_or_not(w, &g, at, levels, path);
 	if (s->no_memory)
@@ -248,7 +249,7 @@ int dsmc_trace(search *s, u32 property, u32 kind, u32 count, u32 levels, u64 *pa
 	for (u32 i = 0; i < 3; i++)
 		clear(w->flags[i], s->m->properties / 64 + 1);
 	reset_room(w);
-	w->c.count = 0;
+	w->c.count = w->c.is_tracing = 0;
 	w->c.wanted = s->wanted;
 	free(wanted);
 	free(at);

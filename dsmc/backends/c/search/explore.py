@@ -131,7 +131,7 @@ class _Search:
         self._depth_first = manner.depth_first
         self._symmetric = symmetric
         layout = Layout(machine.system)
-        self._text = generate(machine.system, layout, symmetric)
+        self._text = generate(machine.system, layout, symmetric, stubborn=machine.stubborn)
         self._model, self._code = compile_tiers(self._text, manner.compiler)
         numbering = Numbering(machine) if checkpoint and machine.system.observers else None
         self._driver = Driver(

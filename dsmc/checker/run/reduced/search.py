@@ -12,6 +12,7 @@ from functools import partial
 
 from dsmc.backends import tiers
 from dsmc.backends.python.machine import PythonMachine
+from dsmc.backends.python.stubborn import StubbornMachine
 from dsmc.base.frozen import replace
 from dsmc.base.limits import overtime
 from dsmc.checker.findings import Outcome, skip_search, summarise
@@ -69,6 +70,8 @@ class _Search:
         self._numbers = [self._names.index(p.name) for p in part.system.properties]
         self._machine = PythonMachine(replace(part.system, within=part.within))
         self._lifter = Lifter(original, part, self._machine)
+        if part.hints.stubborn:  # it has the same states, but other actions
+            self._machine = StubbornMachine(part.hints.stubborn)
         self._asked = {n: self._names[n] for n in attempt.properties | {original.error}}
 
     def decide_safety(self, limits: Limits, watch: Watcher) -> Outcome:

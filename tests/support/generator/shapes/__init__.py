@@ -11,6 +11,7 @@ from tests.support.generator.properties import MIXES
 from tests.support.generator.shapes import (
     calls,
     closure,
+    core,
     decisions,
     elections,
     epochs,
@@ -43,6 +44,8 @@ class Shape:
     #: Most specs of this shape get one of these faults, and one of these mixes of properties.
     faults: tuple[str, ...] = ()
     mixes: tuple[tuple[str, ...], ...] = MIXES
+    #: How often it is checked with partial-order reduction, whose analysis is slow.
+    solver: float = 0.05
     is_unbounded: bool = False
     #: How often it may get random constructs and faults, most of which would rule out its reduction.
     additions: float = 1.0
@@ -53,6 +56,7 @@ class Shape:
 
 
 _SAFETY = (("safety",),)
+_LOOSE = (*_SAFETY * 3, ("rest",), ("rest",), ("safety", "transition"))
 _IN_QUEUES = ("lose", "duplicate", "reorder", "omit send")
 SHAPES = {
     "rounds": Shape(quorums.write_rounds, 3),
@@ -113,7 +117,7 @@ SHAPES = {
     "late faults": Shape(jobs.write_bounded_retries, 7, mixes=(("rest",),), additions=0.35),
     "gossip": Shape(calls.write_gossip, 1),
     "lock": Shape(memory.write_lock, 5, mixes=(("temporal",), ("temporal",), ("safety",))),
-    "stages": Shape(memory.write_stages, 6),
+    "stages": Shape(memory.write_stages, 6, solver=0.4),
     "interruptions": Shape(
         steps.write_interruptions, 5, ("restart", "restart", "restart", "crash", "outage")
     ),
@@ -121,10 +125,15 @@ SHAPES = {
         steps.write_ordered_loops, 3, ("crash",), (*_SAFETY * 3, ("rest",)), additions=0.4
     ),
     "shared replies": Shape(steps.write_shared_replies, 1, mixes=(("rest",),), additions=0.3),
-    "threads": Shape(memory.write_threads, 7),
+    "threads": Shape(memory.write_threads, 7, solver=0.2),
     "choosers": Shape(
         memory.write_choosers, 4, mixes=(*_SAFETY, ("rest",), ("control",)), grafts=(add_helper,)
     ),
+    "letters": Shape(core.write_letters, 5, mixes=_LOOSE, solver=1.0, additions=0.5),
+    "latches": Shape(
+        core.write_latches, 4, mixes=(("lasting",), *_LOOSE), solver=1.0, additions=0.5
+    ),
+    "meters": Shape(core.write_meters, 3, mixes=_SAFETY, solver=0.7, additions=0.5),
     "phases": Shape(memory.write_phases, 7, mixes=(("control",),)),
     "choices": Shape(elections.write_choices, 3, mixes=_SAFETY, grafts=(add_scan,)),
     "witnesses": Shape(elections.write_witnesses, 7, mixes=_SAFETY, additions=0.5, variants=0.6),

@@ -63,7 +63,7 @@ def _inward(e: x.Expr) -> x.Expr:
 def _instances(e: x.Fold) -> list[x.Expr] | None:
     """The body for each value of the first binder, if these are few and known."""
     binder, rest = e.binders[0], e.binders[1:]
-    values = _list_values(binder.domain)
+    values = list_values(binder.domain, _MOST_VALUES)
     if values is None:
         return None
     inner = x.Fold(e.quantifier, rest, e.body, t.BOOL) if rest else e.body
@@ -72,15 +72,15 @@ def _instances(e: x.Fold) -> list[x.Expr] | None:
     return [simplify(one) for one in found]
 
 
-def _list_values(domain: x.Expr) -> list[object] | None:
-    """The values of a domain that is the same in every state, if there are few."""
+def list_values(domain: x.Expr, most: int) -> list[object] | None:
+    """Return the values of a domain that is the same in every state, if there are at `most` so many."""
     plain = all(isinstance(part, x.Lit | x.Apply | x.Make) for part in x.walk(domain))
     if not (plain and certain(domain) and isinstance(domain.type, t.Set)):
         return None
-    if _at_sight(domain) > _MOST_VALUES:
+    if _at_sight(domain) > most:
         return None
     found = list(members(domain.type, evaluate(domain)))
-    return found if len(found) <= _MOST_VALUES else None
+    return found if len(found) <= most else None
 
 
 def _at_sight(domain: x.Expr) -> int:

@@ -1,0 +1,81 @@
+"""Adds partial-order reduction to a reduced system, if a sample of its states shows that it pays."""
+
+from __future__ import annotations
+
+from functools import partial
+from itertools import islice
+
+from dsmc.backends.python.machine import PythonMachine
+from dsmc.backends.python.stubborn import StubbornMachine
+from dsmc.engine.doubts import DoubtKind
+from dsmc.engine.growing import some_of
+from dsmc.engine.machine import State
+from dsmc.engine.sampling import list_nearest, repeat_walks, sample_successors
+from dsmc.engine.splitmix import SplitMix
+from dsmc.ir.expr import TRUE
+from dsmc.reduce.declined import decline
+from dsmc.reduce.interface import Applied, Disable, Fallback, Goal, Identity, Reduced
+from dsmc.reduce.partial_order.analysis import find_stubborn_sets
+from dsmc.reduce.partial_order.sets import StubbornSets
+
+#: A smaller state space is searched in less time than the analysis takes.
+_SMALL = 3_000
+#: The steps of random walks, the steps after which they restart, and the states that are sampled.
+_STEPS, _PERIOD, _SAMPLE = 3_000, 100, 100
+#: Keys of stable targets cost time, and the shortest traces. They must save this share of the rest.
+_STABLE_SAVING = 0.2
+
+
+def add_partial_order(part: Reduced, goal: Goal) -> Reduced:
+    """Return the part with stubborn sets, or as it is."""
+    system, required = part.system, goal.list_required(part.system)
+    if part.is_rewritten or system.observers or part.within != TRUE:
+        return part
+    full = PythonMachine(system)
+    expand = partial(sample_successors, full)
+    if goal.allowed.pays < 1 and len(list_nearest(some_of(full.initial), expand, _SMALL)) < _SMALL:
+        decline("partial_order", f"there are fewer than {_SMALL:,} states")
+        return part
+    if (sets := find_stubborn_sets(system, required)) is None:
+        return part
+    machine = StubbornMachine(sets)
+    sample = [machine.evaluate_conditions(state) for state in _sample_states(full)]
+
+    def measure(variant: StubbornSets) -> float:
+        selected = list(map(variant.select, sample))
+        taken = sum((enabled & chosen).bit_count() for enabled, chosen in selected)
+        return taken / max(1, sum(enabled.bit_count() for enabled, _ in selected))
+
+    share = measure(sets.keep_lengths())
+    may_lengthen = sets.stable and not goal.allowed.keep_lengths
+    if may_lengthen and (lower := measure(sets)) <= (1 - _STABLE_SAVING) * share:
+        share = lower
+    else:
+        sets = sets.keep_lengths()
+    if share > goal.allowed.pays:
+        decline("partial_order", f"stubborn sets would retain {share:.0%} of the transitions")
+        return part
+    record = Applied(
+        ("partial_order",),
+        system,
+        Identity(),
+        proves=required,
+        exact=part.names,
+        shortest=required - sets.stable,
+        # A step that fails hides the other steps of its action, and the sets assume that none does.
+        fallbacks=(Fallback(DoubtKind.RANGE_ERROR, 0, Disable(("partial_order",))),),
+        phrases=(f"partial order (about {share:.0%} of transitions explored)",),
+    )
+    return part.add(record, stubborn=sets)
+
+
+def _sample_states(machine: PythonMachine) -> list[State]:
+    """Return states of random walks. The first steps say little about the rest."""
+    expand = partial(sample_successors, machine)
+
+    def list_moves(state: State) -> list[State]:
+        return [other for other in expand(state) if other != state]
+
+    walks = repeat_walks(some_of(machine.initial), list_moves, SplitMix(0, 0), _PERIOD)
+    found = list(dict.fromkeys(islice(walks, _STEPS)))
+    return found[:: max(1, len(found) // _SAMPLE)]

@@ -1,0 +1,268 @@
+"""Decides how the transitions of a system affect each other. An undecided query counts as an effect.
+
+Each transition is executed symbolically once, from an arbitrary state. A *cell* is one scalar of that
+state. The state after two transitions is obtained by substituting for the cells that the first writes.
+Variables that no action assigns keep their initial values.
+"""
+
+from __future__ import annotations
+
+import functools
+import math
+from collections.abc import Iterator, Sequence
+
+from dsmc.base.frozen import replace
+from dsmc.base.work import add_work, is_out_of_work
+from dsmc.ir import expr as x
+from dsmc.ir import stmt as s
+from dsmc.ir import system as y
+from dsmc.ir import types as t
+from dsmc.smt import scalar as sc
+from dsmc.smt import values as v
+from dsmc.smt.queries import Queries
+from dsmc.smt.replacing import Mentions, Replaced
+from dsmc.smt.sampling import Samples
+from dsmc.smt.scalar import Scalar, Truth
+from dsmc.smt.steps import State, Steps, Way
+
+#: Z3's resource limit for one query, and the work of a query that this unit leaves out.
+_EFFORT, _QUERY_WORK = 400_000, 3e-4
+#: Samples remember each term that they evaluate, so they are renewed after this many queries.
+_SAMPLED_QUERIES = 500
+
+
+class OutOfWorkError(Exception):
+    """The allowance of work is used up. The answers so far are remembered."""
+
+
+def _check_work() -> None:
+    if is_out_of_work():
+        raise OutOfWorkError
+
+
+class Effect:
+    """One path through a transition: when it is `taken`, and the new values of the cells that it writes."""
+
+    def __init__(self, way: Way, changes: dict[Scalar, Scalar], mentions: Mentions) -> None:
+        self.way, self.taken, self.changes = way, way.taken, changes
+        self.reads, self.writes = (
+            mentions.all((self.taken, *changes.values())),
+            mentions.all(changes),
+        )
+        #: Turns a term about the state after the step into one about the state before it.
+        self.after = Replaced(mentions, changes).of
+
+
+class Relations:
+    """Answers questions about the actions of a system, by number. They have no parameters.
+
+    `guards` hold wherever the actions have a step or a range error, and `heads` are the statements
+    that they summarise. Raises `Unsupported` and `OutOfWorkError`.
+    """
+
+    def __init__(
+        self, system: y.System, guards: Sequence[x.Expr], heads: Sequence[s.Block]
+    ) -> None:
+        self._system, self._guards, self._heads = system, guards, heads
+        self._steps = Steps(system, v.Fresh(), _check_work)
+        self._mentions, self._queries, self._count = Mentions(), Queries(_EFFORT), 0
+        self._starts = self._steps.initial("start.")
+        self._assigned = [s.assigned(action.body) for action in system.actions]
+        first = self._starts[0].state if len(self._starts) == 1 else {}
+        unchanged = first.keys() - frozenset().union(*self._assigned)
+        constants = {name: first[name] for name in unchanged if _is_constant(first[name])}
+        self._state = {**self._steps.any_state("state."), **constants}
+        # Each instalment of work repeats the questions of the one before.
+        self._is_possible = functools.cache(self._solve)
+        self._list_effects = functools.cache(self._execute)
+        self._encode = functools.cache(lambda e: self._steps.truth(e, self._state))
+        self._can_make = functools.cache(self._ask_can_make)
+        self.is_dependent = functools.cache(self._ask_is_dependent)
+
+    def may_hold(self, e: x.Expr) -> Truth:
+        """Return where a condition is true or undefined."""
+        return sc.either(self._encode(e))
+
+    def holds(self, e: x.Expr) -> Truth:
+        """Return where a condition is true."""
+        value, error = self._encode(e)
+        return sc.both((value, sc.negated(error)))
+
+    def list_reachable(self) -> list[int]:
+        """Return the actions whose guard may hold initially, or after a step of such an action."""
+        waiting = dict(enumerate(self._guards))
+        found = [n for n, guard in waiting.items() if self._may_start(guard)]
+        for number in found:
+            waiting.pop(number, None)
+            found += (
+                n
+                for n, guard in waiting.items()
+                if n not in found and self._can_make(number, self.may_hold(guard))
+            )
+        return sorted(found)
+
+    def list_enablers(self, formula: Truth, among: Sequence[int]) -> Iterator[int]:
+        """Yield the actions that can make a false formula true."""
+        return (number for number in among if self._can_make(number, formula))
+
+    def find_decision(self, number: int, prop: y.Property) -> list[Truth]:
+        """Return the satisfiable formulas under which a step of the action itself decides a property."""
+        found: list[Truth] = []
+        for effect in self._list_effects(number):
+            match prop:
+                case y.NoError():
+                    found.append(effect.way.error)
+                case y.Assertion(_, wanted):
+                    fails = sc.either(where for n, where in effect.way.failed if n == wanted)
+                    found.append(sc.both((effect.taken, fails)))
+                case y.Fires(_, names) if self._system.actions[number].name in names:
+                    found.append(effect.taken)
+                case y.Transition(_, e):
+                    value, error = self._steps.truth(e, effect.way.state, self._state)
+                    found.append(sc.both((effect.taken, sc.either((sc.negated(value), error)))))
+        return [formula for formula in found if self._is_possible(formula)]
+
+    def always_moves(self, number: int) -> bool:
+        """Does the action change the state, or fail, wherever its guard holds?"""
+        head = replace(self._system.actions[number], body=self._heads[number])
+        entered = sc.either(way.taken for way in self._run(number, head))
+        moves = (
+            sc.both((effect.taken, sc.negated(self._is_same(number, effect.way.state))))
+            for effect in self._list_effects(number)
+        )
+        return not self._is_possible(sc.both((entered, sc.negated(sc.either(moves)))))
+
+    def list_finite(self, among: Sequence[int]) -> list[int]:
+        """Return the actions that no run takes infinitely often.
+
+        Each of their steps changes a bounded cell that all remaining actions move in one direction.
+        """
+        rest = set(among)
+        types = ((variable.type, self._state[variable.name]) for variable in self._system.variables)
+        cells = [cell for of, value in types for cell in _list_measures(of, value)]
+        while True:
+            effects = [effect for number in sorted(rest) for effect in self._list_effects(number)]
+            monotonic = {cell for cell in cells if self._is_monotonic(cell, effects)}
+            finite = {number for number in sorted(rest) if self._changes_one(number, monotonic)}
+            if not finite:
+                return [number for number in among if number not in rest]
+            rest -= finite
+
+    # ------------------------------------------------------------ queries
+
+    def _solve(self, formula: Truth) -> bool:
+        if not sc.known(formula):
+            _check_work()
+            add_work(_QUERY_WORK)
+            self._count += 1
+            if self._count % _SAMPLED_QUERIES == 0:
+                self._queries.samples = Samples()
+        return self._queries.is_possible(formula)
+
+    def _may_start(self, guard: x.Expr) -> bool:
+        holds = (
+            sc.both((way.taken, sc.either(self._steps.truth(guard, way.state))))
+            for way in self._starts
+        )
+        return self._is_possible(sc.either(holds))
+
+    def _ask_can_make(self, number: int, formula: Truth) -> bool:
+        reads = self._mentions.of(formula)
+        writers = (effect for effect in self._list_effects(number) if effect.writes & reads)
+        made = sc.either(sc.both((effect.taken, effect.after(formula))) for effect in writers)
+        return made is not False and self._is_possible(sc.both((sc.negated(formula), made)))
+
+    def _ask_is_dependent(self, number: int, other: int) -> bool:
+        """Where the guard of an action holds, can the other falsify it, or fail to commute with it?"""
+        guard = self.may_hold(self._guards[number])
+        for theirs in self._list_effects(other):
+            ours = [
+                effect
+                for effect in self._list_effects(number)
+                if theirs.writes & (effect.reads | effect.writes) or effect.writes & theirs.reads
+            ]
+            if not (ours or theirs.writes & self._mentions.of(guard)):
+                continue
+            both = sc.both((guard, theirs.taken))
+            if both is False:
+                continue
+            conflicts = [sc.negated(theirs.after(guard)), *(_differ(one, theirs) for one in ours)]
+            if self._is_possible(sc.both((both, sc.either(conflicts)))):
+                return True
+        return False
+
+    def _is_monotonic(self, cell: Scalar, effects: Sequence[Effect]) -> bool:
+        steps = [(e.taken, e.changes[cell]) for e in effects if cell in e.changes]
+
+        def can_lower(taken: Truth, old: Scalar, new: Scalar) -> bool:
+            is_lower = sc.both((old, sc.negated(new))) if sc.is_truth(cell) else sc.less(new, old)
+            return self._is_possible(sc.both((taken, is_lower)))
+
+        is_bounded = sc.is_truth(cell) or math.isfinite(cell.ends[1])
+        if is_bounded and not any(can_lower(taken, cell, new) for taken, new in steps):
+            return True
+        return not any(can_lower(taken, new, cell) for taken, new in steps)
+
+    def _changes_one(self, number: int, cells: set[Scalar]) -> bool:
+        """Does every step of the action change one of the cells?"""
+        keeps = (
+            sc.both((e.taken, *(sc.same(*pair) for pair in e.changes.items() if pair[0] in cells)))
+            for e in self._list_effects(number)
+        )
+        return not self._is_possible(sc.either(keeps))
+
+    # ------------------------------------------------------------ encoding
+
+    def _run(self, number: int, action: y.Action) -> list[Way]:
+        return self._steps.by(action, self._state, {}, f"step{number}.")
+
+    def _execute(self, number: int) -> list[Effect]:
+        effects = []
+        for way in self._run(number, self._system.actions[number]):
+            changes = {
+                old: new
+                for name in sorted(self._assigned[number])
+                for old, new in v.pairs(self._get_type(name), self._state[name], way.state[name])
+                if not sc.known(old) and old is not new
+            }
+            effects.append(Effect(way, changes, self._mentions))
+        return effects
+
+    def _is_same(self, number: int, state: State) -> Truth:
+        names = sorted(self._assigned[number])
+        return sc.both(v.equal(self._get_type(n), self._state[n], state[n]) for n in names)
+
+    def _get_type(self, name: str) -> t.Type:
+        return self._system.variable(name).type
+
+
+def _is_constant(value: v.Symbolic) -> bool:
+    return all(map(sc.known, v.leaves(value)))
+
+
+def _differ(ours: Effect, theirs: Effect) -> Truth:
+    """Return where our step is enabled before or after theirs, but the two orders do not agree."""
+    same = (
+        sc.same(
+            theirs.after(ours.changes.get(cell, cell)), ours.after(theirs.changes.get(cell, cell))
+        )
+        for cell in {**ours.changes, **theirs.changes}
+    )
+    later = theirs.after(ours.taken)
+    agree = sc.both((ours.taken, later, ours.after(theirs.taken), *same))
+    return sc.both((sc.either((ours.taken, later)), sc.negated(agree)))
+
+
+def _list_measures(of: t.Type, value: v.Symbolic) -> Iterator[Scalar]:
+    """Yield the cells that always have a meaning, unlike the contents of `none` or of a short sequence."""
+    match of:
+        case t.Map(_, entry):
+            for part in value:
+                yield from _list_measures(entry, part)
+        case t.Tuple() | t.Record():
+            for field, part in zip(t.field_types(of, 0), value[1][0], strict=True):
+                yield from _list_measures(field, part)
+        case _:
+            is_whole = isinstance(of, (t.Set, t.Bag, *t.SCALARS))
+            cells = v.leaves(value if is_whole else value[0])
+            yield from (cell for cell in cells if not sc.known(cell))

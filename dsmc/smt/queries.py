@@ -1,0 +1,69 @@
+"""Satisfiability queries with a counted effort. Samples answer most satisfiable ones without Z3."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager, suppress
+from typing import Any
+
+import z3
+
+from dsmc.base.work import RESOURCE_UNITS, add_work
+from dsmc.smt import scalar as sc
+from dsmc.smt import terms
+from dsmc.smt.regions import UndecidedError
+from dsmc.smt.sampling import Samples
+from dsmc.smt.scalar import Truth
+from dsmc.smt.solving import count_resources
+from dsmc.smt.translation import check, make_solver, term
+from dsmc.smt.workspace import cache_in_workspace
+
+_range = cache_in_workspace(4096)(sc.inside)
+
+
+class Queries:
+    """One solver, which spends at most `effort` of Z3's resource units on a query."""
+
+    def __init__(self, effort: int) -> None:
+        self.samples = Samples()
+        self._solver = make_solver(z3.SimpleSolver)
+        self._solver.set("rlimit", effort)
+
+    @contextmanager
+    def assuming(self, formula: Truth) -> Iterator[None]:
+        """Assert a formula, with the ranges of its integers, for the length of a block."""
+        parts = terms.inside((formula,), lambda _: False)
+        ranges = [_range(p) for p in parts if isinstance(p, terms.Name) and p.ends is not None]
+        whole = term(terms.made(terms.And, (formula, *ranges)))
+        self._solver.push()
+        try:
+            z3.Z3_solver_assert(self._solver.ctx.ref(), self._solver.solver, whole.ast)
+            yield
+        finally:
+            self._solver.pop()
+
+    def check(self) -> bool:
+        """Are the assumptions satisfiable? Raises `UndecidedError`."""
+        before = count_resources(self._solver)
+        answer = check(self._solver, ())
+        add_work((count_resources(self._solver) - before) / RESOURCE_UNITS)
+        if answer == z3.unknown:
+            raise UndecidedError
+        return bool(answer == z3.sat)
+
+    def is_possible(self, formula: Truth) -> bool:
+        """Is it satisfiable, or undecided?"""
+        if sc.known(formula):
+            return bool(formula)
+        if self.samples.satisfying(formula):
+            return True
+        with suppress(UndecidedError), self.assuming(formula):
+            return self.check()
+        return True
+
+    def read_flags(self, *rows: Sequence[Truth]) -> Iterator[int]:
+        """Yield the values of each row of flags in the last model, as bits."""
+        model: Any = self._solver.model()
+        for flags in rows:
+            values = (model.eval(term(flag), model_completion=True) for flag in flags)
+            yield sum(z3.is_true(value) << n for n, value in enumerate(values))
