@@ -16,7 +16,7 @@ from typing import NamedTuple
 
 from tests.reference import expressions  # isort: skip - `scopes` needs it to be loaded first
 from tests.reference import graph as graphs
-from tests.reference import properties, roles, scenarios  # noqa: F401 - they fill the tables
+from tests.reference import guarantees, properties, refinement, roles, scenarios  # noqa: F401 - they fill the tables
 from tests.reference.declarations import Spec
 from tests.reference.dispatch import TooLarge, Unsupported
 from tests.reference.values import export

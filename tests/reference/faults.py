@@ -3,7 +3,7 @@
 from dsmc.frontend.syntax import ast
 from dsmc.ir import faults as table
 from dsmc.ir.ops import RangeError
-from tests.reference import expressions, guarantees, processes, roles, scopes
+from tests.reference import expressions, histories, processes, roles, scopes
 from tests.reference.dispatch import FAULTS, Unsupported, walk
 from tests.reference.expressions import UNSET, Context, evaluate
 from tests.reference.state import (
@@ -226,7 +226,7 @@ def stop(run, node, kind, has_hook=True):
         if hooked.has_failed:
             runs.append(after)
             continue
-        state, old = guarantees.record_crash(run.spec, hooked.state, node), run.state.of(node)
+        state, old = histories.record_crash(run.spec, hooked.state, node), run.state.of(node)
         new = NodeState(_STATUS.get(kind, "down"), old.has_started, (None,) * len(old.threads))
         new = new._replace(
             is_slow=old.is_slow, is_stabilised=old.is_stabilised, settings=old.settings
@@ -307,7 +307,7 @@ def recover(spec, state, node):
     if spec.detector == "perfect":
         for other in spec.nodes:
             state = state.change(other, suspects=state.of(other).suspects - {node})
-    run = processes.Run(spec, guarantees.record_restart(spec, state, node), node)
+    run = processes.Run(spec, state, node)
     run.note(Event("restart", node)).oblige(Fairness(node, "restart"))
     return roles.extend(
         roles.run_hooks(run, node.group.list_hooks("restart")), roles.start_processes
@@ -391,7 +391,7 @@ def choose_traitors(run):
             if clause.holds(run.state, node):
                 honest = [clause.spend(one) for one in states if one.of(node).status == "up"]
                 states += [
-                    guarantees.record_crash(run.spec, one.change(node, status="byzantine"), node)
+                    histories.record_crash(run.spec, one.change(node, status="byzantine"), node)
                     for one in honest
                     if one
                 ]

@@ -1,21 +1,394 @@
-"""Histories and guarantees (guarantees.md)."""
+"""The built-in properties of histories (guarantees.md)."""
 
-from tests.reference.dispatch import Unsupported
+from functools import cache
+from itertools import combinations, product
+
+from dsmc.frontend.syntax import ast
+from dsmc.histories import check, model, objects
+from dsmc.histories.budget import Budget
+from dsmc.histories.isolation import levels
+from dsmc.histories.verdict import Holds, Violated
+from tests.reference import datatypes, histories, liveness, scopes
+from tests.reference.dispatch import PROPERTIES, Table, Unsupported
+from tests.reference.expressions import Context
+from tests.reference.liveness import always, eventually, make_test
+from tests.reference.values import Some, export
+
+#: For each kind of history and guarantee: a function from the recorder, a record and the variants
+#: to True, False or None (unknown). Those of `AT_REST` also get the correct nodes.
+ALWAYS, AT_REST = Table(), Table()
 
 
-def prepare(spec):
-    spec.recorders = {}
-    if spec.histories:
-        raise Unsupported("histories")
+@PROPERTIES(ast.Guarantee, ast.NoAnomaly)
+def check_guarantee(graph, code):
+    recorder, word = histories.find_recorder(code), code.node.name
+    variants = [scopes.spell(argument) for argument in code.node.arguments[1:]]
+    word = f"no_{word}" if isinstance(code.node, ast.NoAnomaly) else word
+    name = code.scope.prefix + "_".join([word, *variants])
+    is_object = isinstance(recorder, histories.Operations)
+    if is_object and word in ("available", "convergent"):
+        negate = negate_available if word == "available" else negate_convergent
+        return {name: liveness.check_each(graph, negate(recorder, variants))}
+    key, parts = ("object" if is_object else recorder.kind, word), []
+    if is_object and key not in ALWAYS:
+        decide = lambda recorder, record, _: check_operations(recorder, record, word)  # noqa: E731
+    elif recorder.kind == "transactions":
+        decide = lambda recorder, record, _: check_transactions(recorder, record, word)  # noqa: E731
+    else:
+        decide = (
+            None if "ac5" in variants or (key in AT_REST and key not in ALWAYS) else ALWAYS[key]
+        )
+    if decide:
+        records = {recorder.get(state) for state in graph.states}
+        parts.append({decide(recorder, record, variants) for record in records})
+    if key in AT_REST and (word != "atomic_commit" or "ac5" in variants):
+        states = [graph.states[number] for number in graph.list_quiescent()]
+        pairs = [(recorder.get(one), list_correct(recorder, one, variants)) for one in states]
+        parts.append({AT_REST[key](recorder, record, correct) for record, correct in pairs})
+    verdicts = [
+        "violated" if False in part else "unknown" if None in part else "holds" for part in parts
+    ]
+    return dict(zip([name, f"{name}_at_rest"], verdicts, strict=False))
 
 
-def record(run, call, context):
-    return False
+def list_correct(recorder, state, variants):
+    is_forgiven = "recovered" in variants or recorder.kind == "replicas"
+    crashed = frozenset() if is_forgiven else recorder.get(state).crashed
+    return {node for node in recorder.spec.nodes if state.of(node).status == "up"} - crashed
 
 
-def record_crash(spec, state, node):
-    return state
+def read_verdict(verdict):
+    return True if isinstance(verdict, Holds) else False if isinstance(verdict, Violated) else None
 
 
-def record_restart(spec, state, node):
-    return state
+# ---------------------------------------------------------------- consistency and availability
+
+
+@ALWAYS(("object", "linearizable"))
+def is_linearizable(recorder, record, variants):
+    return any(attempt.has_options == recorder.has_options for attempt in record.attempts)
+
+
+def list_sessions(record):
+    """Return the entries of each session. A pending operation has an unknown outcome."""
+    for client, call in record.pending:
+        record = record._replace(log=histories.extend_log(record, client, (call, "unknown", None)))
+    return [tuple(e for e in entries if e[1] != "refused") for _, entries in record.log]
+
+
+@ALWAYS(("object", "sequential"))
+def is_sequential(recorder, record, variants):
+    @cache
+    def can_finish(value, sessions):
+        for number, entries in enumerate(sessions):
+            if not entries:
+                continue
+            (call, how, result), others = entries[0], sessions[:number] + sessions[number + 1 :]
+            for after, actual in recorder.apply(value, call):
+                if (how != "end" or actual == result) and can_finish(after, (*others, entries[1:])):
+                    return True
+            is_holding_back = how == "unknown" and len(entries) > 1  # it may take effect later
+            if is_holding_back and can_finish(value, (*others, entries[:1], entries[1:])):
+                return True
+        return all(how != "end" for entries in sessions for _, how, _ in entries)
+
+    return can_finish(recorder.make_object(recorder.has_options), tuple(list_sessions(record)))
+
+
+def check_operations(recorder, record, word):
+    """Decide a causal model or a session guarantee with the checker for recorded histories."""
+    is_register = recorder.kind in ("register", "cas_register", "kv")
+    if not is_register and recorder.kind != "counter":
+        raise Unsupported(f"{word} of a {recorder.kind}")
+    operations = []
+    for session, entries in enumerate(list_sessions(record)):
+        for position, (call, how, result) in enumerate(entries):
+            arguments, key = [export(one) for one in call.arguments], None
+            if recorder.kind == "kv":
+                key = arguments.pop(0)
+            name = {"put": "write", "get": "read"}.get(call.name, call.name)
+            argument = tuple(arguments) if len(arguments) > 1 else next(iter(arguments), None)
+            outcome = (model.PENDING, model.Status.INFO, 2 * position, None)
+            if how == "end":
+                outcome = (export(result), model.Status.OK, 2 * position, 2 * position + 1)
+            operations.append(
+                model.Operation(len(operations), session, key, name, argument, *outcome)
+            )
+    history = model.Operations(tuple(sorted(operations, key=lambda one: one.invoked)))
+    if is_register:
+        make = objects.cas_register if recorder.kind == "cas_register" else objects.register
+        specification = make(export(recorder.find_initial(recorder.has_options)))
+    else:
+        specification = objects.counter(recorder.make_object(False))
+    return read_verdict(check.alone(history, word, specification, Budget()).verdict)
+
+
+def negate_available(recorder, variants):
+    """Some client stays without a response for ever, although it is entitled to one."""
+    spec = recorder.spec
+    clients = {
+        role
+        for role in spec.roles
+        for routine in role.routines
+        if any(isinstance(part, ast.Event) and part.kind == "begin" for part in routine.parts)
+    }
+
+    def is_waiting(state, client):
+        record, node = recorder.get(state), client[0]
+        if state.of(node).status != "up" or client not in {*record.denied, *dict(record.pending)}:
+            return False
+        reached = {
+            other
+            for other in spec.nodes
+            if state.of(other).status == "up" and not {(node, other), (other, node)} & state.cut
+        }
+        if "majority" in variants:
+            servers = {n for n in spec.nodes if n.group not in clients} or set(node.group.values)
+            return 2 * len(reached & servers) > len(servers)
+        return (
+            all(other in reached for own, other in record.contacts if own is node) or not variants
+        )
+
+    return [
+        eventually(always(make_test(lambda state, c=(node, thread): is_waiting(state, c), True)))
+        for node in spec.nodes
+        if node.group in clients
+        for thread in range(max(1, len(node.group.threads)))
+    ]
+
+
+def negate_convergent(recorder, variants):
+    """Updates stop, and reads differ again and again."""
+
+    def test(field, wanted):
+        return make_test(lambda state: getattr(recorder.get(state), field), wanted)
+
+    flips = [always(eventually(test("changes", wanted))) for wanted in (True, False)]
+    return [("and", eventually(always(test("updates", bit))), *flips) for bit in (True, False)]
+
+
+# ---------------------------------------------------------------- broadcast
+
+
+def list_events(record, name):
+    """Map each owner of a log to the arguments of its events of one name, in order."""
+    return {owner: [e[1] for e in events if e[0] == name] for owner, events in record.logs}
+
+
+def keeps_order(record, kinds):
+    """Is each message delivered after those with which its sender had events of these kinds?"""
+    for _, events in record.logs:
+        for position, (name, message) in enumerate(events):
+            earlier = {m for kind, m in events[:position] if kind in kinds} - {message}
+            for delivered in list_events(record, "deliver").values() if name == "send" else ():
+                if message in delivered and earlier - set(delivered[: delivered.index(message)]):
+                    return False
+    return True
+
+
+def pair_deliveries(record):
+    sequences = [list(dict.fromkeys(one)) for one in list_events(record, "deliver").values()]
+    return combinations(sequences, 2)
+
+
+@ALWAYS(("broadcast", "fifo_order"))
+def is_fifo(recorder, record, variants):
+    return keeps_order(record, ["send"])
+
+
+@ALWAYS(("broadcast", "causal_order"))
+def is_causal(recorder, record, variants):
+    return keeps_order(record, ["send", "deliver"])
+
+
+@ALWAYS(("broadcast", "total_order"))
+def is_totally_ordered(recorder, record, variants):
+    pairs = pair_deliveries(record)
+    return all([m for m in a if m in b] == [m for m in b if m in a] for a, b in pairs)
+
+
+@ALWAYS(("broadcast", "uniform_total_order"))
+def is_uniformly_ordered(recorder, record, variants):
+    return all(a[: len(b)] == b[: len(a)] for a, b in pair_deliveries(record))
+
+
+@ALWAYS(("broadcast", "no_duplication"))
+def has_no_duplication(recorder, record, variants):
+    return all(len(set(one)) == len(one) for one in list_events(record, "deliver").values())
+
+
+@ALWAYS(("broadcast", "no_creation"))
+def has_no_creation(recorder, record, variants):
+    sent, delivered = (set().union(*list_events(record, n).values()) for n in ("send", "deliver"))
+    return delivered <= sent
+
+
+@ALWAYS(("broadcast", "exactly_once"))
+def is_at_most_once(*arguments):
+    return has_no_duplication(*arguments) and has_no_creation(*arguments)
+
+
+@AT_REST(("broadcast", "reliable"), ("broadcast", "exactly_once"))
+def is_reliable(recorder, record, correct, is_uniform=False):
+    owed = {
+        message
+        for node, events in record.logs
+        for name, message in events
+        if node in correct or (is_uniform and name == "deliver")
+    }
+    delivered = list_events(record, "deliver")
+    return all(
+        owed <= set(delivered.get(n, ())) for n in recorder.list_nodes("deliver") if n in correct
+    )
+
+
+@AT_REST(("broadcast", "uniform"))
+def is_uniform(recorder, record, correct):
+    return is_reliable(recorder, record, correct, is_uniform=True)
+
+
+# ---------------------------------------------------------------- commit, replicas and sagas
+
+
+@ALWAYS(("commit", "atomic_commit"))
+def is_atomic_commit(recorder, record, variants):
+    votes, decisions = list_events(record, "vote"), list_events(record, "decide")
+    made = set().union(*decisions.values())
+    is_unanimous = all(set(votes.get(node, ())) == {True} for node in recorder.types[0].values)
+    rules = {
+        "ac1": all(len({*a, *b}) < 2 for a, b in combinations(filter(None, decisions.values()), 2)),
+        "ac2": True not in made or is_unanimous,
+        "ac3": False not in made or not is_unanimous or bool(record.crashed),
+        "ac4": all(len(set(own)) < 2 for own in decisions.values()),
+    }
+    return all(rules[name] for name in [v for v in variants if v in rules] or rules)
+
+
+@AT_REST(("commit", "atomic_commit"))
+def has_decided(recorder, record, correct):
+    decisions = list_events(record, "decide")
+    return all(decisions.get(node) for node in recorder.types[0].values if node in correct)
+
+
+@ALWAYS(("replicas", "strong_convergence"))
+def converges_strongly(recorder, record, variants):
+    shown = {}
+    for _, events in record.logs:
+        applied = frozenset()
+        for name, *value in events:
+            if name == "show" and shown.setdefault(applied, value) != value:
+                return False
+            applied = frozenset() if name == "forget" else applied | set(value * (name == "apply"))
+    return True
+
+
+@AT_REST(("replicas", "convergent"))
+def converges(recorder, record, correct):
+    logs, values = dict(record.logs), set()
+    for node in set(recorder.list_nodes("show")) & correct:
+        marks = [event for event in logs.get(node, ()) if event[0] in ("show", "crash")]
+        if marks:
+            values.update(marks[-1][1:])  # a restarted replica counts from its next `show`
+        elif any(list_events(record, "apply").values()):
+            values.add("nothing yet")
+        else:
+            values.add(recorder.types[1].make_default(Context(recorder.code.scope)))
+    return len(values) < 2
+
+
+def replay_saga(recorder, events, variants):
+    """Return (is legal, steps in effect, steps compensated, has ended) for one saga."""
+    active, compensated, has_ended, is_legal = [], set(), False, True
+    has_members = recorder.types and isinstance(recorder.types[0], datatypes.Enum)
+    for name, *step in events:
+        if name == "step":
+            is_legal &= not has_ended and step[0] not in (*active, *compensated)
+            active += step
+        elif name == "end":
+            has_ended = True
+            is_complete = not has_members or set(active) == set(recorder.types[0].values)
+            is_legal &= not active or (not compensated and is_complete)
+        else:
+            compensated.update(step)
+            if step[0] in active:
+                is_legal &= "any_order" in variants or active[-1] == step[0]
+                active.remove(step[0])
+            elif not recorder.has_indices:
+                is_legal = False
+    return is_legal, active, compensated, has_ended
+
+
+@ALWAYS(("saga", "all_or_compensated"))
+def is_legal_saga(recorder, record, variants):
+    return all(replay_saga(recorder, events, variants)[0] for _, events in record.logs)
+
+
+@AT_REST(("saga", "all_or_compensated"))
+def is_settled_saga(recorder, record, correct):
+    sagas = [replay_saga(recorder, events, ()) for _, events in record.logs]
+    return all(not active or (has_ended and not undone) for _, active, undone, has_ended in sagas)
+
+
+# ---------------------------------------------------------------- transactions
+
+
+def check_transactions(recorder, record, word):
+    """Decide a level or an anomaly whenever a transaction ends."""
+    log, initial = dict(record.logs).get(None, ()), recorder.find_initial(recorder.has_options)
+    ends = [end for end, event in enumerate(log, 1) if event[1] in ("commit", "abort")]
+    verdicts = {check_log(log[:end], initial, word) for end in ends}
+    return False if False in verdicts else None if None in verdicts else True
+
+
+@cache
+def check_log(log, initial, word):
+    """A write is identified by its position. A read may have seen any earlier write of its value."""
+    sources = {
+        time: [None] * (event[3] == initial)
+        + [t for t, other in enumerate(log[:time]) if other[1:] == ("write", *event[2:4])]
+        or [-1]
+        for time, event in enumerate(log)
+        if event[1] in ("read", "read_where")
+    }
+    verdicts = set()
+    for choice in product(*sources.values()):
+        history = make_transactions(log, initial, dict(zip(sources, choice, strict=True)))
+        verdicts.add(read_verdict(levels.decide(history, word.removeprefix("no_"), None)))
+        if True in verdicts:
+            return True
+    return None if None in verdicts else False
+
+
+def make_transactions(log, initial, sources):
+    statuses = {"commit": model.Status.OK, "abort": model.Status.FAIL}
+    found, current, versions, crashes = [], {}, {}, {}
+    for time, (session, name, *values) in enumerate(log):
+        key = export(values[0]) if values else None
+        if name == "begin":
+            current[session] = [
+                len(found),
+                (export(session), crashes.get(session)),
+                [],
+                model.Status.INFO,
+                time,
+                None,
+            ]
+            found.append(current[session])
+        elif name == "crash":
+            crashes[session] = time
+        elif name in statuses:
+            current[session][3], current[session][5] = statuses[name], time
+        elif name == "write":
+            versions[key] = (*versions.get(key, ()), time)
+            current[session][2].append(model.Write(key, time, time))
+        elif name == "read":
+            current[session][2].append(model.Read(key, sources[time], sources[time]))
+        else:
+            wanted = {v if v is None or isinstance(v, Some) else Some([v]) for v in values[2]}
+            written = {t: e[3] for t, e in enumerate(log) if e[1:3] == ("write", values[0])}
+            matching = {(key, t) for t, v in (written | {None: initial}).items() if v in wanted}
+            seen = ((key, sources[time]),)
+            seen, passed = (seen, ()) if values[1] in wanted else ((), seen)
+            current[session][2].append(model.ReadWhere(time, seen, frozenset(matching), passed))
+    transactions = (model.Transaction(i, s, tuple(a), *rest) for i, s, a, *rest in found)
+    return model.Transactions(tuple(transactions), tuple(versions.items()))

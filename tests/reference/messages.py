@@ -4,7 +4,7 @@ from collections import defaultdict
 
 from dsmc.frontend.syntax import ast
 from dsmc.ir.ops import RangeError
-from tests.reference import expressions, faults, processes, roles, scopes
+from tests.reference import expressions, faults, histories, processes, roles, scopes
 from tests.reference.dispatch import STATEMENTS, Unsupported, walk
 from tests.reference.expressions import evaluate
 from tests.reference.processes import SENDER, Run
@@ -48,6 +48,7 @@ def run_broadcast(run, node, context):
 def send(run, message, receiver):
     if run.node is None:
         raise Unsupported("a message is sent outside a role")
+    histories.record_send(run, receiver)
     form, state = message.form, run.state
     if "signed" in form.options and run.spec.keeps_signatures:
         state = run.state = state._replace(signatures=state.signatures | {(run.node, message)})

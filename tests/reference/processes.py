@@ -249,8 +249,7 @@ def is_step(run, code, results):
         call, procedure = calls[len(results)]
         return procedure.is_atomic or not is_fixed(run, code, results, *call.arguments)
     if calls and (
-        (isinstance(node, ast.CallStatement)
-        and node.call is calls[-1][0])
+        (isinstance(node, ast.CallStatement) and node.call is calls[-1][0])
         or (calls[-1][1].is_atomic and isinstance(node, _BINDING | _TESTING | ast.AssertStatement))
     ):
         return False

@@ -8,7 +8,7 @@ from itertools import count
 
 from dsmc.frontend.syntax import ast
 from dsmc.ir.ops import RangeError
-from tests.reference import declarations, expressions, faults, guarantees, messages, scopes, timing
+from tests.reference import declarations, expressions, faults, histories, messages, scopes, timing
 from tests.reference.dispatch import Unsupported, walk
 from tests.reference.expressions import UNSET, Context, ReadsState, evaluate
 from tests.reference.processes import RUNNING, Mark, Run, advance, resume
@@ -33,7 +33,7 @@ def prepare(spec):
         for routine in role.routines:
             prepare_routine(spec, role, routine)
     spec.slot_count = next(slots)
-    guarantees.prepare(spec)
+    histories.prepare(spec)
     faults.prepare(spec)
     timing.prepare(spec)
     return spec

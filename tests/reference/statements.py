@@ -6,7 +6,7 @@ Each function gets the run, the statement and its context, and returns the runs 
 from typing import Any, NamedTuple
 
 from dsmc.frontend.syntax import ast
-from tests.reference import datatypes, declarations, expressions, faults, guarantees, scopes
+from tests.reference import datatypes, declarations, expressions, faults, histories, scopes
 from tests.reference.dispatch import STATEMENTS, Unsupported
 from tests.reference.expressions import evaluate
 from tests.reference.processes import FRAMES, Local, Mark
@@ -146,7 +146,7 @@ def run_call(run, node, context):
     call = node.call
     if id(call) in context.locals:  # a procedure, which has run
         return [run]
-    if guarantees.record(run, call, context):
+    if histories.record(run, call, context):
         return [run]
     if not (isinstance(call, ast.Call) and isinstance(call.function, ast.Member)):
         raise Unsupported("a statement that is neither a procedure call nor a method call")
@@ -300,7 +300,7 @@ def run_sync(run, node, context):
 
 @STATEMENTS(ast.Event)
 def run_event(run, node, context):
-    guarantees.record_operation(run, node, context)
+    histories.record_operation(run, node, context)
     return [run]
 
 

@@ -1,0 +1,401 @@
+"""What a `history` records (guarantees.md). The record is part of the state, and no code reads it."""
+
+from typing import Any, NamedTuple
+
+from dsmc.frontend.syntax import ast
+from dsmc.ir.ops import RangeError
+from tests.reference import datatypes, expressions, scopes
+from tests.reference.dispatch import Table, Unsupported
+from tests.reference.expressions import Context, evaluate
+from tests.reference.state import put
+from tests.reference.values import Individual, Map, Seq, Some, as_node, rank
+
+#: The guarantees on operations that are decided without a log of them.
+_WITHOUT_LOG = {"linearizable", "available", "convergent"}
+
+
+def prepare(spec):
+    spec.recorders = {}
+    for number, code in enumerate(spec.histories):
+        kind = scopes.spell(code.node.type) or code.node.type.name
+        is_custom = isinstance(code.scope.find(kind), scopes.Code)
+        make = Events if kind in EVENTS and not is_custom else Operations
+        spec.recorders[code] = make(code, number, kind)
+
+
+def find_recorder(code):
+    """Return the recorder of the history that a guarantee names."""
+    return code.scope.spec.recorders[code.scope.resolve(code.node.arguments[0])]
+
+
+def record_crash(spec, state, node):
+    return state._replace(
+        histories=tuple(one.crash(one.get(state), node) for one in spec.recorders.values())
+    )
+
+
+class Recorder:
+    def __init__(self, code, number, kind):
+        self.code, self.number, self.kind, self.spec = code, number, kind, code.scope.spec
+        arguments = getattr(code.node.type, "arguments", ())
+        self.types = [code.scope.make_argument(argument) for argument in arguments]
+        self.given = [code.scope.compute(code.node.start.value)] if code.node.start else []
+        #: Whether an event has carried an option, which makes `none` the initial value.
+        self.has_options = False
+
+    def get(self, state):
+        return state.histories[self.number]
+
+    def update(self, run, record):
+        run.state = run.state._replace(histories=put(run.state.histories, self.number, record))
+
+    def wrap(self, value):
+        """Return a value of the last type argument, or an option of it, as an option."""
+        type = self.types[-1]
+        is_option = value is None or isinstance(value, Some)
+        self.has_options |= is_option
+        type = type if isinstance(type, datatypes.Option) else datatypes.Option(type)
+        return type.fit(value if is_option else Some([value]))
+
+    def find_initial(self, has_options):
+        if self.given:
+            return self.wrap(self.given[0])
+        default = self.types[-1].make_default(Context(self.code.scope))
+        return None if has_options or default is None else Some([default])
+
+
+# ---------------------------------------------------------------- operations on objects
+
+
+class Call(NamedTuple):
+    name: str
+    arguments: tuple
+
+
+class Attempt(NamedTuple):
+    """One way to linearize the operations so far."""
+
+    has_options: bool
+    value: Any
+    #: (client, result) for each pending operation that has taken effect.
+    done: frozenset = frozenset()
+    #: The calls of unknown outcome that have not.
+    loose: tuple = ()
+
+
+class OperationRecord(NamedTuple):
+    attempts: frozenset
+    #: (client, call) pairs. A client is a (node, thread) pair.
+    pending: frozenset = frozenset()
+    #: (session, entries) pairs, where an entry is (call, how it ended, result).
+    log: frozenset = frozenset()
+    #: The nodes that have crashed, once for each crash.
+    crashes: tuple = ()
+    #: The clients that have ended an operation without a response since their last crash.
+    denied: frozenset = frozenset()
+    #: (node, receiver) for each node that a client has sent to.
+    contacts: frozenset = frozenset()
+    #: The last read of each key; a bit that flips on each update, and one that flips if reads differ.
+    reads: Map = Map()
+    updates: bool = False
+    changes: bool = False
+
+
+#: The built-in objects: from a value and arguments to the possible (value, result) pairs.
+OBJECTS = Table(
+    {
+        ("register", "write"): lambda old, new: [(new, None)],
+        ("register", "read"): lambda old: [(old, old)],
+        ("cas_register", "write"): lambda old, new: [(new, None)],
+        ("cas_register", "read"): lambda old: [(old, old)],
+        ("cas_register", "cas"): lambda old, seen, new: [
+            (new, True) if old == seen else (old, False)
+        ],
+        ("kv", "put"): lambda old, key, new: [(old.put(key, new), None)],
+        ("kv", "get"): lambda old, key: [(old, old.look_up(key))],
+        ("counter", "add"): lambda old, amount: [(old + amount, None)],
+        ("counter", "read"): lambda old: [(old, old)],
+        ("queue", "enqueue"): lambda old, new: [((*old, new), None)],
+        ("queue", "dequeue"): lambda old: [(old[1:], Some(old[:1]) if old else None)],
+        ("set", "add"): lambda old, new: [(old | {new}, None)],
+        ("set", "remove"): lambda old, gone: [(old - {gone}, None)],
+        ("set", "contains"): lambda old, element: [(old, element in old)],
+        ("set", "read"): lambda old: [(old, old)],
+        ("lock", "acquire"): lambda is_held: [] if is_held else [(True, None)],
+        ("lock", "release"): lambda is_held: [(False, None)] if is_held else [],
+    }
+)
+_REGISTERS = ("register", "cas_register", "kv")
+
+
+class Operations(Recorder):
+    def __init__(self, code, number, kind):
+        super().__init__(code, number, kind)
+        self.custom = code.scope.find(kind)
+        if self.custom:
+            self.scope = self.custom.scope.bind_parameters(
+                self.custom.node.type_parameters, self.types
+            )
+            members = {member.name.text: member for member in self.custom.node.members}
+            self.operations = {n: m for n, m in members.items() if isinstance(m, ast.Operation)}
+            (self.variable,) = (m for m in members.values() if isinstance(m, ast.Variable))
+            self.state_type = self.scope.make_type(self.variable.type)
+        asked = [one for one in self.spec.properties if isinstance(one.node, ast.Guarantee)]
+        asked = [one.node for one in asked if one.scope.resolve(one.node.arguments[0]) is code]
+        self.asked = {one.name for one in asked} | scopes.list_names(tuple(asked))
+        self.keeps_log = any(one.name not in _WITHOUT_LOG for one in asked)
+        choices = (False, True) if "linearizable" in self.asked else ()
+        self.start = OperationRecord(frozenset(Attempt(c, self.make_object(c)) for c in choices))
+
+    def make_object(self, has_options):
+        if self.custom:
+            start, context = self.variable.start, Context(self.scope)
+            own = evaluate(start.value, context) if start else self.state_type.make_default(context)
+            return self.state_type.fit(self.given[0] if self.given else own)
+        if self.kind == "kv":
+            return Map((key, self.find_initial(has_options)) for key in self.types[0].values)
+        if self.kind in _REGISTERS:
+            return self.find_initial(has_options)
+        empty = {"counter": 0, "queue": (), "set": frozenset(), "lock": False}[self.kind]
+        return type(empty)(self.given[0]) if self.given else empty
+
+    def apply(self, value, call):
+        """Return the (value, result) pairs to which a call may lead."""
+        if not self.custom:
+            return OBJECTS[self.kind, call.name](value, *call.arguments)
+        operation = self.operations[call.name]
+        bound = dict(zip((p.name.text for p in operation.parameters), call.arguments, strict=True))
+        context = Context(self.scope, locals=bound | {self.variable.name.text: value})
+        answer, outcomes = operation.answer, []
+        for result in self.scope.make_type(answer.type).values if answer else [None]:
+            inner = context.bind({answer.name.text: result} if answer else {})
+            if operation.when is None or evaluate(operation.when, inner):
+                outcomes.append((self.state_type.fit(evaluate(operation.after, inner)), result))
+        return outcomes
+
+    def make_call(self, name, arguments, context):
+        if self.custom:
+            fields = scopes.Fields(self.operations[name].parameters, self.scope)
+            return Call(name, tuple(fields.evaluate(arguments, context)))
+        values = [evaluate(a.value if is_named(a) else a, context) for a in arguments]
+        keys = [self.types[0].fit(values.pop(0))] if self.kind == "kv" else []
+        fit = self.wrap if self.kind in _REGISTERS else (self.types or [datatypes.ANY])[0].fit
+        return Call(name, (*keys, *map(fit, values)))
+
+    def make_result(self, name, value):
+        if self.custom:
+            type = self.scope.make_type(self.operations[name].answer.type)
+            needs_some = isinstance(type, datatypes.Option) and not type.has_shape(value)
+            return type.fit(Some([value]) if needs_some else value)
+        if self.kind == "queue" and not datatypes.Option(self.types[0]).has_shape(value):
+            return Some([value])
+        return self.wrap(value) if self.kind in _REGISTERS and name != "cas" else value
+
+    def list_attempts(self, record):
+        """Return the attempts in which any further pending calls have taken effect."""
+        found = list(record.attempts)
+        seen = set(found)
+        for attempt in found:
+            after = [
+                attempt._replace(value=value, done=attempt.done | {(client, result)})
+                for client, call in record.pending
+                if client not in dict(attempt.done)
+                for value, result in self.apply(attempt.value, call)
+            ]
+            after += [
+                attempt._replace(value=value, loose=attempt.loose[:i] + attempt.loose[i + 1 :])
+                for i, call in enumerate(attempt.loose)
+                for value, _ in self.apply(attempt.value, call)
+            ]
+            found += set(after) - seen
+            seen.update(after)
+        return found
+
+    def close(self, record, client, how, result=None):
+        """End the pending operation of a client with `end`, `refused` or `unknown`."""
+        call, attempts = dict(record.pending)[client], set()
+        for attempt in self.list_attempts(record):
+            done = dict(attempt.done)
+            has_effect, actual = client in done, done.pop(client, None)
+            attempt = attempt._replace(done=frozenset(done.items()))
+            if how == "unknown" and not has_effect:
+                attempts.add(
+                    attempt._replace(loose=tuple(sorted((*attempt.loose, call), key=repr)))
+                )
+            elif how == "unknown" or (has_effect == (how == "end") and actual == result):
+                attempts.add(attempt)
+        record = record._replace(
+            attempts=frozenset(attempts), pending=record.pending - {(client, call)}
+        )
+        if self.keeps_log:
+            record = record._replace(log=extend_log(record, client, (call, how, result)))
+        if "available" in self.asked and how != "end":
+            record = record._replace(denied=record.denied | {client})
+        if "convergent" in self.asked and how == "end":
+            record = follow_reads(record, call, result)
+        return record
+
+    def crash(self, record, node):
+        for client, _ in sorted(record.pending, key=lambda pair: rank(pair[0])):
+            if client[0] is node:
+                record = self.close(record, client, "unknown")
+        has_session = (node, record.crashes.count(node)) in {(c[0], n) for (c, n), _ in record.log}
+        return record._replace(
+            crashes=tuple(sorted((*record.crashes, *[node] * has_session), key=rank)),
+            denied=frozenset(client for client in record.denied if client[0] is not node),
+        )
+
+
+def is_named(argument):
+    return isinstance(argument, ast.NamedArgument)
+
+
+def extend_log(record, client, entry):
+    """A restarted client is a new session."""
+    log, session = dict(record.log), (client, record.crashes.count(client[0]))
+    return frozenset((log | {session: (*log.get(session, ()), entry)}).items())
+
+
+def follow_reads(record, call, result):
+    if call.name not in ("read", "get", "contains"):
+        return record._replace(updates=not record.updates)
+    key = (len(call.arguments), call.arguments)
+    differs = dict(record.reads).get(key, result) != result
+    return record._replace(reads=record.reads.put(key, result), changes=record.changes ^ differs)
+
+
+def record_operation(run, node, context):
+    """Run `begin`, `end`, `refused` or `unknown`."""
+    *path, name = (item.text for item in node.path.items)
+    recorder = run.spec.recorders[context.scope.find(".".join(path), context.role)]
+    record, client = recorder.get(run.state), (run.node, run.thread or 0)
+    pending, context = dict(record.pending).get(client), context._replace(is_code=False)
+    if node.kind == "begin":
+        if pending:
+            raise RangeError("an operation is already pending")
+        call = recorder.make_call(name, node.arguments, context)
+        recorder.update(run, record._replace(pending=record.pending | {(client, call)}))
+    elif node.kind in ("end", "refused", "unknown") and pending and pending.name == name:
+        result = node.result and recorder.make_result(name, evaluate(node.result, context))
+        recorder.update(run, recorder.close(record, client, node.kind, result))
+    else:
+        raise RangeError("no such operation is pending")
+
+
+def record_send(run, receiver):
+    for recorder in run.spec.recorders.values():
+        if "sticky" in getattr(recorder, "asked", ()):
+            record = recorder.get(run.state)
+            recorder.update(run, record._replace(contacts=record.contacts | {(run.node, receiver)}))
+
+
+# ---------------------------------------------------------------- single events
+
+#: The events of each kind of history.
+EVENTS = {
+    "broadcast": ("send", "deliver"),
+    "commit": ("vote", "decide"),
+    "saga": ("step", "compensate", "end"),
+    "replicas": ("apply", "show", "forget"),
+    "transactions": ("begin", "read", "read_where", "write", "commit", "abort"),
+}
+
+
+class EventRecord(NamedTuple):
+    #: (owner, events) pairs, where an event is (name, argument, …). The owner is a node or a saga.
+    #: Transactions have one log, in which each event begins with its session.
+    logs: frozenset = frozenset()
+    crashed: frozenset = frozenset()
+
+    def add(self, owner, event):
+        logs = dict(self.logs)
+        logs[owner] = (*logs.get(owner, ()), event)
+        return self._replace(logs=frozenset(logs.items()))
+
+
+def split_event(call):
+    """Return the history, index, name and arguments of `h[i].name(x)`, or None for another form."""
+    callee, arguments = (
+        (call.function, call.arguments) if isinstance(call, ast.Call) else (call, ())
+    )
+    if not isinstance(callee, ast.Member):
+        return None
+    history, index = (
+        (callee.of.of, callee.of.key) if isinstance(callee.of, ast.Index) else (callee.of, None)
+    )
+    return history, index, callee.name.text, arguments
+
+
+class Events(Recorder):
+    start = EventRecord()
+
+    def __init__(self, code, number, kind):
+        super().__init__(code, number, kind)
+        #: (role, event, whether it has an index) for each event in the code of a role.
+        self.written = {
+            (role, event[2], event[1] is not None)
+            for role in self.spec.roles
+            for routine in role.routines
+            for part in routine.parts
+            if isinstance(part, ast.CallStatement) and (event := split_event(part.call))
+            if (scopes.spell(event[0]) or "").rpartition(".")[2] == code.node.name.text
+        }
+        self.has_indices = any(has_index for _, _, has_index in self.written)
+
+    def list_nodes(self, event):
+        """Return the nodes of the roles whose code contains an event."""
+        roles = {role for role, name, _ in self.written if name == event}
+        return [node for node in self.spec.nodes if node.group in roles]
+
+    def crash(self, record, node):
+        record = record._replace(crashed=record.crashed | {node})
+        if self.kind == "replicas" and dict(record.logs).get(node, [()])[-1] != ("crash",):
+            return record.add(node, ("crash",))
+        if self.kind == "transactions" and not self.has_indices:
+            for session in sorted(list_open_sessions(record), key=rank):
+                record = record.add(None, (session, "crash")) if session[0] is node else record
+        return record
+
+    def add(self, run, index, name, values):
+        record, owner = self.get(run.state), (run.node, run.thread or 0)
+        if index is not None:
+            owner = (index, 0) if isinstance(index, Individual) else index
+        if self.kind == "transactions":
+            if (name == "begin") == (owner in list_open_sessions(record)):
+                raise RangeError("the session's transaction has not ended, or has not begun")
+            if values:
+                values[:2] = self.types[0].fit(values[0]), self.wrap(values[1])
+            return record.add(None, (owner, name, *values))
+        if values and self.types and self.kind != "commit":
+            values = [self.types[name == "show"].fit(values[0])]
+        event = (name, *values)
+        owner = owner if self.kind == "saga" and self.has_indices else run.node
+        log = dict(record.logs).get(owner, ())
+        if name == "send" and any(event in other for _, other in record.logs):
+            raise RangeError("the message has been sent before")
+        # A third repetition in a row tells no guarantee anything new.
+        is_stale = log[-2:] == (event, event) or (
+            name in ("deliver", "vote") and log.count(event) > 1
+        )
+        return record if is_stale else record.add(owner, event)
+
+
+def list_open_sessions(record):
+    last = {event[0]: event[1] for event in dict(record.logs).get(None, ())}
+    return {session for session, name in last.items() if name not in ("commit", "abort", "crash")}
+
+
+def record(run, call, context):
+    """Run a statement that is an event of a history. Return whether it is one."""
+    history, index, name, arguments = split_event(call) or (None,) * 4
+    found = history and context.resolve(history)
+    recorder = run.spec.recorders.get(found) if isinstance(found, scopes.Code) else None
+    if recorder is None:
+        return False
+    if name not in EVENTS.get(recorder.kind, ()):
+        raise Unsupported(f"the event {name}")
+    context = context._replace(is_code=False)
+    values = [evaluate(one.value if is_named(one) else one, context) for one in arguments]
+    index = index and as_node(evaluate(index, context))
+    recorder.update(run, recorder.add(run, index, name, values))
+    return True
