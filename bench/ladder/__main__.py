@@ -125,7 +125,7 @@ def _parse_arguments() -> argparse.Namespace:
         "bench.ladder",
         "Measure role-level protocols at realistic sizes.",
         "Row names begin with protocol, design, study, larger, production, bug, style, liveness, "
-        "untuned, spin or throughput, as in --only 'protocol (raft|paxos)'.",
+        "untuned, core, spin or throughput, as in --only 'protocol (raft|paxos)'.",
     )
     add = parser.add_argument
     add("--budget", type=float, metavar="SECONDS", help="use this budget instead of timing SPIN")

@@ -26,8 +26,9 @@ SPECS = {name: ROOT / "specs" / f"{stem}.dsm" for name, (stem, _) in _SHIPPED.it
 SPECS |= {path.stem: path for path in Path(__file__).parent.glob("specs/*.dsm")}
 DESIGNS = Path(__file__).parent / "designs"
 #: Whole protocols with a bug each, the ladder's protocols in other styles, liveness properties,
-#: and protocols that were written without regard to the reductions.
+#: protocols that were written without regard to the reductions, and specs without roles.
 PRODUCTION = Path(__file__).parent / "production"
+_SYNOD = ROOT / "bench" / "reductions" / "synod.dsm"
 SHIPPED = Path(__file__).parents[2] / "specs"
 #: The benchmark fails unless these protocols are decided within one budget.
 REQUIRED = ("raft", "paxos", "abd", "pbft")
@@ -110,15 +111,6 @@ _STUDIES = (
     ("etcd_read_index", "broken", "const WAITS = false; expect linearizable violated"),
     ("etcd_read_index", "fixed", "expect all hold"),
 )
-#: Models of the designs that have the same instance as one of the studies.
-_REPEATED = {
-    "restart_forgets",
-    "delayed_restart",
-    "kip101_fast_failover",
-    "kip279_mends",
-    "stale_read",
-    "fixed",
-}
 
 
 def list_verdict_cases(*, quick: bool) -> Iterator[Case]:
@@ -130,8 +122,9 @@ def list_verdict_cases(*, quick: bool) -> Iterator[Case]:
             yield _make_case("protocol", protocol, "target", required=protocol in REQUIRED)
     if not quick:
         for spec in sorted(DESIGNS.glob("*.dsm")):
-            names = (job.name for job in load(spec) if job.name not in _REPEATED)
-            yield from (Case(f"design {spec.stem} {name}", spec, name) for name in names)
+            yield from (
+                Case(f"design {spec.stem} {job.name}", spec, job.name) for job in load(spec)
+            )
         for stem, name, body in _STUDIES:
             yield Case(f"study {stem} {name}", SHIPPED / f"{stem}.dsm", body=body)
         yield from _LARGER
@@ -178,6 +171,7 @@ def _list_production_cases() -> Iterator[Case]:
         ("liveness", "liveness", "target"),
         ("untuned", "untuned", "target"),
         ("untuned bug", "untuned", "bug"),
+        ("core", "core", "target"),
     )
     for group, folder, model in groups:
         specs = (PRODUCTION / folder).glob("*.dsm")
@@ -188,6 +182,7 @@ def _list_production_cases() -> Iterator[Case]:
             body = bug if model == "bug" else f"{target}; expect all hold"
             cases.append(Case(f"{group} {name}", SHIPPED / f"{stem}.dsm", model, body))
         yield from sorted(cases, key=lambda case: case.name)
+    yield Case("core synod", _SYNOD, body="const BALLOTS = 3; expect all hold")
     for stem in ("abd", "cap"):
         spec = PRODUCTION / "liveness" / f"{stem}.dsm"
         yield Case(f"liveness {stem}, safety alone", spec, "target", selected="linearizable")

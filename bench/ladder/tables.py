@@ -17,6 +17,7 @@ _VERDICT_NOTES = """\
 * *searching* is the share of the time spent in searches. The rest is start-up, analyses and traces.
 * Bold marks a verdict that contradicts the model's `expect` lines.
 * The *untuned* protocols were written from their papers, without regard to the reductions.
+* The *core* specs have no roles, and keep their messages in plain variables, as is usual in TLA+.
 * *figure 8* is Raft with four terms, where a leader also commits entries of earlier terms by counting
   replicas."""
 

@@ -5,7 +5,7 @@ from dataclasses import replace
 
 import pytest
 
-from bench.ladder.cases import list_spin_cases, list_verdict_cases
+from bench.ladder.cases import DESIGNS, list_spin_cases, list_verdict_cases
 from bench.ladder.measure import Outcome, Result, read_outcome
 from bench.ladder.tables import find_failures, render_spin, render_verdicts
 from bench.peers import spin
@@ -38,6 +38,12 @@ def verify(case, folder, old="", new=""):
 def test_every_case_has_expectations(name, tmp_path):
     assert CASES[name].removed in CASES[name].spec.read_text()
     assert load_case(CASES[name], tmp_path).expectations
+
+
+def test_no_model_of_a_design_is_left_out():
+    """A shipped spec of the same protocol is another text, with another state space."""
+    for spec in DESIGNS.glob("*.dsm"):
+        assert {f"design {spec.stem} {job.name}" for job in load(spec)} <= CASES.keys()
 
 
 @pytest.mark.parametrize(

@@ -1,0 +1,59 @@
+"""Checks models with whichever dsmc is on the path, so it uses only the API of every release.
+
+It reads one request per line and answers each with the verdicts and the CPU seconds, both as JSON.
+Each check runs in a forked process, which saves the imports and has its own limit of CPU time.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+import resource
+import signal
+import sys
+import traceback
+
+from dsmc import Mistakes, Options, check, load
+
+#: The CPU seconds in which an interrupted check must report what it has decided.
+_GRACE = 3
+
+
+def decide(path: str, model: str, selected: list[str], seconds: int) -> dict[str, str] | None:
+    """Return the verdict on each property, or None if the spec is rejected or there is no report."""
+    resource.setrlimit(resource.RLIMIT_CPU, (seconds, seconds + _GRACE))
+
+    def interrupt(*_: object) -> None:
+        signal.signal(signal.SIGXCPU, signal.SIG_IGN)
+        signal.raise_signal(signal.SIGINT)
+
+    signal.signal(signal.SIGINT, signal.default_int_handler)
+    signal.signal(signal.SIGXCPU, interrupt)
+    options = Options(tuple(selected), threads=1, minimise=False, handler_coverage=False)
+    try:
+        job = next((job for job in load(path) if job.name == model), None)
+        return job and {r.name: r.verdict.value for r in check(job, options).results}
+    except (Mistakes, KeyboardInterrupt):
+        return None
+
+
+def main() -> None:
+    """Answer requests until the input ends."""
+    for line in sys.stdin:
+        reader, writer = os.pipe()
+        if not (child := os.fork()):
+            try:
+                os.write(writer, json.dumps(decide(*json.loads(line))).encode())
+            except Exception:  # noqa: BLE001 - the child must not go on reading requests
+                traceback.print_exc()
+            finally:
+                os._exit(0)
+        os.close(writer)
+        with os.fdopen(reader, encoding="utf-8") as answer:
+            verdicts = json.loads(answer.read() or "null")
+        usage = os.wait4(child, 0)[2]
+        print(json.dumps([verdicts, usage.ru_utime + usage.ru_stime]), flush=True)
+
+
+if __name__ == "__main__":
+    main()
