@@ -106,7 +106,8 @@ class Process(Node):
     """Sequential code of a node, run by `count` threads; `thread` is bound to the thread's number.
 
     A handler or action that runs as a thread `is_task`: its body is repeated, and it is idle before
-    the first step, which `is_request` if it need never be taken.
+    the first step. That step has the parameters and the fairness of the `action`, if there is one.
+    Each of the `mutations` takes it although its guard is false.
     """
 
     name: str
@@ -114,7 +115,8 @@ class Process(Node):
     thread: str
     body: Block
     is_task: bool = False
-    is_request: bool = False
+    action: RoleAction | None = None
+    mutations: tuple[Hook, ...] = ()
 
 
 class Clock(Node):

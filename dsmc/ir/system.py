@@ -183,6 +183,8 @@ class Origin(Node):
     #: Of an interrupted action: the fault that interrupts it, and the action that runs to its end.
     interrupted_by: str = ""
     whole: str = ""
+    #: Of the first step of an action or timeout that runs as a thread: its name.
+    starts: str = ""
 
     @property
     def title(self) -> str:

@@ -35,19 +35,31 @@ _Exits = Mapping[str, x.Expr]
 
 def enabled(program: Program) -> Program:
     """Expand each `enabled`. Raises `Mistakes` if the body of its action has no such condition."""
-    actions, numbers = {ENABLED + action.name: action for action in program.actions}, count(1)
+    numbers = count(1)
+    actions: dict[str, list[Action]] = {}
+    for action in program.actions:
+        origin = action.origin
+        is_first = origin.starts and origin.kind.is_own and not origin.variants
+        name = f"{origin.role}.{origin.starts}" if is_first else action.name
+        actions.setdefault(ENABLED + name, []).append(action)
 
     def list_parts(name: str) -> list[Action]:
-        return [one for one in program.actions if _is_part(one, actions[name])]
+        declared = actions.get(name, ())
+        return [one for one in program.actions if any(_is_part(one, d) for d in declared)]
 
     def ask(action: Action, choice: x.Binder, span: Span, *, old: bool) -> x.Expr:
+        if action.names:
+            message = f"`enabled` cannot name `{action.origin.starts}`, which begins with `receive`"
+            raise Mistakes((Diagnostic("D606", message, span, help="give it a guard"),))
         condition = Precondition(span, numbers).of_action(action)
         return _select(x.before(condition) if old else condition, choice)
 
     def rewrite(e: x.Expr) -> x.Expr:
         e = x.map_children(rewrite, e)
         match e:
-            case x.Fold(_, (x.Binder(domain=x.Global(name, _, old)) as choice,)) if name in actions:
+            case x.Fold(_, (x.Binder(domain=x.Global(name, _, old)) as choice,)) if name.startswith(
+                ENABLED
+            ):
                 parts = (ask(one, choice, e.span, old=old) for one in list_parts(name))
                 return replace(disj(*parts)).at(e.span)
         return e
@@ -75,7 +87,8 @@ def _select(condition: x.Expr, choice: x.Binder) -> x.Expr:
         return condition
     assert isinstance(condition, x.Fold)
     *first, last = condition.binders
-    chosen = x.Make(choice.type, tuple(x.Local(b.name, b.type) for b in condition.binders))
+    named = condition.binders[: len(t.parts(choice.type))]  # a thread's number comes last
+    chosen = x.Make(choice.type, tuple(x.Local(b.name, b.type) for b in named))
     wanted = simplify(x.substitute(choice.where, {choice.name: chosen}))
     return replace(condition, binders=(*first, replace(last, where=conj(wanted, last.where))))
 

@@ -18,10 +18,10 @@ from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.build import apply, assign, conj, default, me, of_role, read, up_of
-from dsmc.ir.faults import STOPPING
+from dsmc.ir.faults import MUTATE, STOPPING
 from dsmc.ir.names import AT, FINISHED, PC, SELF, THREAD, own, was_own, written
 from dsmc.ir.ops import Op
-from dsmc.ir.protocol import Hook, Process, Program, Step
+from dsmc.ir.protocol import Hook, Process, Program, RoleAction, Step
 from dsmc.ir.system import (
     Fairness,
     Kind,
@@ -32,6 +32,7 @@ from dsmc.ir.system import (
     Purpose,
     Storage,
     Variable,
+    Variant,
     map_property,
 )
 
@@ -173,6 +174,7 @@ class _Lowered:
             for number in range(len(self._graph.points))
             for edge in self._graph.edges(number)
         )
+        steps += tuple(self._list_mutated())
         program = self._with_opening(program) if self._graph.opening else program
         return replace(
             program, variables=(*program.variables, *added), steps=(*program.steps, *steps)
@@ -241,13 +243,14 @@ class _Lowered:
 
     def _step(self, number: int, edge: Edge) -> Step:
         point, target = self._graph.points[number], self._graph.points[edge.target]
+        action = self._process.action
         reads: dict[str, x.Expr] = {n: self._stores[n].value for n in point.live}
         sets = {
             name: x.substitute(value, reads) for name, value in edge.sets if name in target.live
         }
         named = [n for n in sets if n not in self._graph.hidden and not was_own(n)]
-        if self._process.is_task and edge.receive and number == self._idle:
-            named = []  # as for a handler, the title has the message
+        if number == self._idle and (edge.receive or (action and action.params)):
+            named = []  # the title has the message or the parameters
         ending = (
             *(self._stores[name].set(value) for name, value in sets.items()),
             *(s.Mark("set", (self._stores[n].value,), written(n)) for n in named),
@@ -258,14 +261,23 @@ class _Lowered:
         receive = edge.receive and _reading(edge.receive, reads)
         name = unique(f"{self._prefix}{self._locations.members[number]}", self._taken)
         origin = self._origin(point, edge)
-        if self._process.is_request and number == self._idle:
-            origin = replace(origin, kind=Kind.REQUEST)
         fairness = Fairness.WEAK if origin.kind.is_work else Fairness.NONE
         params = self._params()
-        return Step(
+        step = Step(
             name, params, receive, guard, body, fairness, origin,
             key=tuple(param.name for param in params), owed=f"{self._prefix}step",
         ).at(edge.span)  # fmt: skip
+        return _start_action(step, action) if action and number == self._idle else step
+
+    def _list_mutated(self) -> Iterator[Step]:
+        """Yield the first steps of a task that `mutate` takes although their guard is false."""
+        for fault in self._process.mutations:
+            for edge in self._graph.edges(self._idle):
+                guard = conj(x.negation(edge.guard), fault.when)
+                step = self._step(self._idle, replace(edge, guard=guard))
+                origin = step.origin.vary(Variant.UNGUARDED, MUTATE)
+                body = (*fault.body, *step.body)
+                yield replace(step, body=body, fairness=Fairness.NONE, origin=origin)
 
     def _guards(self, number: int, point: Point, edge: Edge) -> tuple[x.Expr, ...]:
         """A thread is there, and what the step waits for."""
@@ -319,6 +331,19 @@ class _Lowered:
         if self._process.count > 1:
             params = (*params, Param(self._process.thread, self._threads, x.whole(self._threads)))
         return params
+
+
+def _start_action(step: Step, action: RoleAction) -> Step:
+    """Give the first step of a thread the parameters of its action, and its declared fairness."""
+    node, *thread = step.params
+    origin = replace(step.origin, starts=action.name)
+    step = replace(step, params=(node, *action.params, *thread), origin=origin, doc=action.doc)
+    if action.timeout:
+        return step
+    if action.fairness is Fairness.NONE:
+        return replace(step, fairness=Fairness.NONE, origin=replace(origin, kind=Kind.REQUEST))
+    key = tuple(param.name for param in (node, *action.params))
+    return replace(step, fairness=action.fairness, key=key, owed=f"{origin.role}.{action.name}")
 
 
 def _only_tells(body: s.Block) -> bool:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dsmc.frontend.syntax import ast
+from dsmc.frontend.typecheck.expansion.threads import Task
 from dsmc.frontend.typecheck.scope import Scope
 
 
@@ -69,6 +70,8 @@ def _not_up(scope: Scope, name: ast.Ident, member: ast.RoleMember) -> None:
 
 def _role_member(scope: Scope, role: str, member: ast.RoleMember) -> None:
     match member:
+        case Task(trigger=ast.Action() | ast.Timeout() as action):
+            _role_member(scope, role, action)
         case (
             ast.Variable(_, name) | ast.Clock(name) | ast.Function(name) | ast.Procedure(name)
             | ast.Action(_, name) | ast.Timeout(name)

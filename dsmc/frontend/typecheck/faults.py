@@ -18,6 +18,7 @@ from dsmc.frontend.typecheck import (
 )
 from dsmc.frontend.typecheck.conversion import convert
 from dsmc.frontend.typecheck.elsewhere import a_fault
+from dsmc.frontend.typecheck.expansion.threads import Task
 from dsmc.frontend.typecheck.scope import CONSTANT, Mode, Scope
 from dsmc.ir import expr as x
 from dsmc.ir import types as t
@@ -178,7 +179,8 @@ def _find_guarded(scope: Scope) -> Iterator[tuple[str, t.Role | None]]:
     """Yield the name and the role of each action, timeout and plain handler that has a guard."""
     for name, declared in scope.declared.items():
         node, role = declared.node, next((r for r in scope.roles if r.name == name), None)
-        for code in node.members if isinstance(node, ast.Role) else (node,):
+        for member in node.members if isinstance(node, ast.Role) else (node,):
+            code = member.trigger if isinstance(member, Task) else member
             if isinstance(code, ast.Action | ast.Timeout | ast.Handler) and code.when:
                 yield (
                     code.pattern.message if isinstance(code, ast.Handler) else code.name.text,

@@ -97,7 +97,7 @@ def _member(
             code.hooks[event].append(made_hook.at(member.span))
         case ast.Process():
             before = sum(process.count for process in code.processes)
-            code.processes.append(_process(scope, member, env, before))
+            code.processes.append(_process(scope, member, env, before, parsed.doc(member)))
         case ast.Clock():
             code.clocks += _clock(scope, member, role)
         case _:
@@ -198,7 +198,7 @@ def parameters(
     return tuple(Param(b.name, b.type, b.domain, b.where).at(b.span) for b in bound), inner
 
 
-def _process(scope: Scope, member: ast.Process, env: Env, before: int) -> Process:
+def _process(scope: Scope, member: ast.Process, env: Env, before: int, doc: str) -> Process:
     """A process of a role that has so many threads of other ones `before`."""
     name = member.name.text if member.name else ""
     count = constants.count(scope, member.count, "process", 1) if member.count else 1
@@ -213,25 +213,30 @@ def _process(scope: Scope, member: ast.Process, env: Env, before: int) -> Proces
         return Process(name, count, thread, statements.block(scope, member.body, frame)).at(
             member.span
         )
-    body = _run_task(scope, member, replace(frame, procedure=True))
-    is_request = isinstance(member.trigger, ast.Action) and not member.trigger.fairness
-    return Process(name, count, thread, body, True, is_request).at(member.span)
-
-
-def _run_task(scope: Scope, task: Task, frame: Frame) -> Block:
-    """One run of a task. Taking the message, or choosing the parameters, is its first step."""
-    trigger = task.trigger
+    trigger, frame = member.trigger, replace(frame, procedure=True)
     if isinstance(trigger, ast.Handler):
-        arm = ast.MessageArm(trigger.pattern, trigger.sender, trigger.when, task.body)
-        written = ast.Receive((arm.at(_head(task.span, trigger.pattern.span)),)).at(task.span)
-        return statements.statement(scope, written, frame)[0]
-    params, env = parameters(scope, trigger.binders, frame.env)
-    first: list[s.Statement] = [s.Pick(p.name, p.type, p.domain, p.where) for p in params]
-    if trigger.when or isinstance(trigger, ast.Action):
-        first.append(s.Await(guard(scope, trigger.when, env)))
-    if first:
-        first[0].at(trigger.name.span)
-    return (*first, *statements.block(scope, task.body, replace(frame, env=env)))
+        arm = ast.MessageArm(trigger.pattern, trigger.sender, trigger.when, member.body)
+        written = ast.Receive((arm.at(_head(member.span, trigger.pattern.span)),)).at(member.span)
+        body, action = statements.statement(scope, written, frame)[0], None
+    else:
+        action = _action(scope, trigger, frame, doc)
+        body = _run_action(scope, action, trigger, member.body, frame)
+    return Process(name, count, thread, body, True, action).at(member.span)
+
+
+def _run_action(
+    scope: Scope, action: RoleAction, head: ast.Action | ast.Timeout, body: ast.Block, frame: Frame
+) -> Block:
+    """One run of an action as a thread. Its first step tests the guard and keeps the parameters."""
+    first: list[s.Statement] = []
+    if head.when or head.binders or not action.timeout:
+        first.append(s.Await(action.when).at(head.name.span))
+    declared = (ident.text for binder in head.binders for ident in binder.names)
+    for name, param in zip(declared, action.params, strict=False):
+        kept = x.Local(scope.fresh(name), param.type)
+        first.append(s.Let(kept.name, x.Local(param.name, param.type)))
+        frame = frame.bind(name, kept)
+    return (*first, *statements.block(scope, body, frame))
 
 
 def _thread(number: x.Expr, before: int, count: int) -> x.Expr:
