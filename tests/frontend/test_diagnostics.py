@@ -308,7 +308,7 @@ PLACES = [
     ("break in atomic", "role A { process { loop { atomic { break } } } }", "D505 1:36 break",
      "move it after the block, inside an `if`"),
     ("await in an action", VAR + "action a { await x == 1 }", "D505 2:12 await x == 1",
-     "use `require` to disable a step unless a condition holds"),
+     "move the code to a role's `process`, or to a handler with threads: `on[1] M { … }`"),
     ("sync in a crash", "role A { buffered x: bool = true\n on crash { sync x } }",
      "D511 2:13 sync x", "call `sync` before the crash, for example before the node sends its reply"),
     ("called sync in a crash", "role A { buffered x: bool = true\n proc p(b: bool) { if b { sync } }\n"

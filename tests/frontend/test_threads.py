@@ -58,3 +58,117 @@ def test_mutate_ignores_the_guard_of_a_thread(checked, head, target):
     assert words(checked(text))["never"] == "holds"
     found = words(checked(text, f"mutate {target} at most 1"))
     assert (found["never"], found["once"]) == ("violated", "holds")
+
+
+RACE = "if not seen { posts += 1; seen := true }"
+RPC = """import "std/rpc.dsm"
+use rpc: RemoteCall<C, R, bool, bool> { const RETRIES = 1; GIVEN }
+role C { process { rpc.call(R, true) } }
+role R { onCOUNT rpc.serve(_, b) { BODY; return b } }"""
+SENT = "message M\nrole R { start { send M to self; send M to self }\n HEAD { BODY } }"
+CALLED = """component C { callback run()\n MEMBER }
+role R { use c: C\n on[2] c.run() { BODY } }"""
+
+
+def write_rpc(given="", count=""):
+    return RPC.replace("; GIVEN", given and f"; {given}").replace("COUNT", count)
+
+
+def write_race(code, body=RACE):
+    state = "var seen: bool\nvar posts: 0..2\nvar m: mutex\n"
+    return state + code.replace("BODY", body) + "\ninvariant once { posts <= 1 }"
+
+
+@pytest.mark.parametrize(
+    ("code", "verdict"),
+    [
+        (SENT.replace("HEAD", "on M"), "holds"),
+        (SENT.replace("HEAD", "on[1] M"), "holds"),
+        (SENT.replace("HEAD", "on[2] M"), "violated"),
+        ("role R { timeout[2] t when not seen { BODY } }", "violated"),
+        ("role R[2] { timeout[1] t when not seen { BODY } }", "violated"),
+        (write_rpc(), "holds"),
+        (write_rpc("const WORKERS = 1"), "holds"),
+        (write_rpc("const WORKERS = 2"), "violated"),
+        (write_rpc(count="[2]"), "violated"),
+        (CALLED.replace("MEMBER", "proc go() { run() }\naction a { go() }"), "violated"),
+        ("component C { const N = 2\ntimeout[N] t { BODY } }\nrole R { use c: C }", "violated"),
+        (
+            """import "std/queue.dsm"
+            use q: Queue<R, bool> { const TIMEOUTS = 0 }
+            role R { start { q.publish(true); q.publish(true) }\non[2] q.deliver(_) { BODY } }""",
+            "violated",
+        ),
+    ],
+)
+def test_an_explicit_count_makes_threads(checked, code, verdict):
+    assert words(checked(write_race(code)))["once"] == verdict
+
+
+def test_workers_can_be_set_from_outside(spec):
+    (job,) = load(spec(write_race(write_rpc())), Overrides(("rpc.WORKERS=2",)))
+    assert words(check(job))["once"] == "violated"
+
+
+@pytest.mark.parametrize(
+    ("body", "verdict"),
+    [
+        (f"await true; {RACE}", "violated"),
+        (f"lock m {{ {RACE} }}", "holds"),
+        (f"lock m {{ skip }}; {RACE}", "violated"),
+        ("await true; atomic { if seen { return false }; seen := true }; posts += 1", "holds"),
+    ],
+)
+def test_serve_can_wait(checked, body, verdict):
+    text = write_race(write_rpc(), body) + "\nreachable posted { posts == 1 }"
+    found = words(checked(text))
+    assert (found["once"], found["posted"], found["no_deadlock"]) == (verdict, "reachable", "holds")
+
+
+@pytest.mark.parametrize(
+    "head", ["on M", "on start", "action a when n == 0", "timeout t when n == 0"]
+)
+def test_await_pauses_after_the_earlier_statements(checked, head):
+    text = f"""message M
+    proc flush() {{ await n == 2 }}
+    var n: 0..3
+    fair action help when n == 1 {{ n := 2 }}
+    role R {{ start {{ send M to self }}\n {head} {{ n := 1; flush(); n := 3 }} }}
+    reachable done {{ n == 3 }}"""
+    assert words(checked(text))["done"] == "reachable"
+
+
+def test_return_leaves_atomic_with_its_value_in_one_step(checked):
+    text = """var n: 0..2
+    var got: 0..2
+    role R {
+      proc take(): 0..2 { atomic { n += 1; if n == 2 { return 2 } }; return 1 }
+      process { got := take(); got := take() }
+    }
+    invariant right { got <= n }
+    quiescent last { got == 2 }
+    reachable first { got == 1 }"""
+    assert set(words(checked(text)).values()) == {"holds", "reachable"}
+
+
+def test_stop_ends_one_run(checked):
+    text = write_race(SENT.replace("HEAD", "on[1] M"), "posts += 1; stop")
+    found = words(checked(text))
+    assert (found["once"], found["no_deadlock"]) == ("violated", "holds")
+
+
+@pytest.mark.parametrize(
+    ("text", "code"),
+    [
+        (CALLED.replace("MEMBER", "action a { run() }").replace("[2]", "[many]"), "D201"),
+        (CALLED.replace("MEMBER", "process { run() }").replace("[2]", "[many]"), "D201"),
+        ("role R { on crash { await seen } }", "D505"),
+        ("action a { await seen }", "D505"),
+        ("role R { action a { loop { seen := true } } }", "D505"),
+    ],
+)
+def test_errors_do_not_recommend_require(spec, text, code):
+    with pytest.raises(Mistakes) as raised:
+        compile_job(*load(spec(write_race(text))))
+    assert {one.code for one in raised.value.diagnostics} == {code}
+    assert not any("require" in one.help for one in raised.value.diagnostics)

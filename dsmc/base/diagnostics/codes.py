@@ -444,11 +444,12 @@ CODES: dict[str, Page] = {
         "role A { process { here: skip } }\ninvariant i { forall p in A: p.at(here) or not p.at(here) }",
     ),
     "D505": Page(
-        "blocking statement outside a process",
-        "Handlers and actions run as one atomic step. Only a `process` can block partway through its"
-        " code.",
-        _VAR + "action a { await x == 1 }",
-        _VAR + "action a { require x == 1 }",
+        "blocking statement outside a thread",
+        "Only a thread can block partway through its code: a `process`, or a handler, action or"
+        " timeout of a role that waits. Top-level actions, quorum handlers, deadlines, `on crash` and"
+        " `atomic` blocks run as one step.",
+        _VAR + "action a { x := 0; await x == 1 }",
+        _VAR + "role A { action a { x := 0; await x == 1 } }",
     ),
     "D506": Page(
         "misplaced `break` or `return`",

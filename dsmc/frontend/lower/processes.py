@@ -129,8 +129,8 @@ class _Lowered:
             if process.count > 1
             else s.substitute_in(process.body, {process.thread: self.thread})
         )
-        if process.is_task:  # returning or throwing ends only one run
-            once = s.Scoped(THREAD, redirect_returns(body, THREAD))
+        if process.is_task:  # returning, throwing or stopping ends only one run
+            once = s.Scoped(THREAD, redirect_returns(body, THREAD, (s.Return, s.Stop)))
             body = (s.Loop((s.Try((once,), ()),)).at(process.span),)
         self._graph: Graph = flow(body, holder, process.thread, program)
         self._idle = self._graph.entry if process.is_task else DONE

@@ -68,13 +68,13 @@ def _relocate(block: s.Block, span: Span) -> s.Block:
     return tuple(map(one, block))
 
 
-def redirect_returns(block: s.Block, scope: str) -> s.Block:
-    """The block with its `Return`s as jumps out of a scope."""
+def redirect_returns(block: s.Block, scope: str, exits: tuple[type, ...] = (s.Return,)) -> s.Block:
+    """The block with its `Return`s, or other `exits`, as jumps out of a scope."""
 
     def one(statement: s.Statement) -> s.Statement:
-        if isinstance(statement, s.Return):
+        if isinstance(statement, exits):
             return s.Leave(scope).at(statement.span)
-        return s.map_parts(statement, lambda e: e, lambda b: redirect_returns(b, scope))
+        return s.map_parts(statement, lambda e: e, lambda b: redirect_returns(b, scope, exits))
 
     return tuple(map(one, block))
 

@@ -647,6 +647,8 @@ class Procedure(Node):
     #: It belongs to a component with a `hide` line, or is the user's callback for one.
     is_hidden: bool = False
     is_callback: bool = False
+    #: Of `on[2] c.f(x)`: the number of threads of the code that calls it.
+    threads: Expr | None = None
 
     @property
     def needs_thread(self) -> bool:

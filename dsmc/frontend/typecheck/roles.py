@@ -100,6 +100,8 @@ def _member(
             code.processes.append(_process(scope, member, env, before, parsed.doc(member)))
         case ast.Clock():
             code.clocks += _clock(scope, member, role)
+        case ast.Procedure(threads=threads) if threads:
+            constants.count(scope, threads, "process", 1)
         case _:
             pass  # variables, functions and procedures are looked up when they are used
 

@@ -21,6 +21,7 @@ from dsmc.frontend.typecheck import (
     places,
     procedures,
     results,
+    traffic,
     types,
 )
 from dsmc.frontend.typecheck.elsewhere import a_function
@@ -28,11 +29,13 @@ from dsmc.frontend.typecheck.scope import Env, Scope
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
+from dsmc.ir.names import own
 from dsmc.ir.system import Storage
 from dsmc.ir.types import Type
 
 #: The type of a mutable local integer that is declared without one.
 _LOCAL_INTEGER = t.Int(-(1 << 15), (1 << 15) - 1)
+_USE_A_THREAD = "move the code to a role's `process`, or to a handler with threads: `on[1] M { … }`"
 
 
 class Style(enum.Enum):
@@ -155,7 +158,7 @@ def _plain(scope: Scope, written: ast.Statement, frame: Frame) -> tuple[s.Statem
         case ast.ReturnStatement():
             return results.check_return(scope, written, frame) + _return(scope, written.span, frame)
         case ast.Atomic(body):
-            return (s.Atomic(block(scope, body, frame.inside_atomic())),)
+            return _atomic(scope, body, frame)
         case ast.TryStatement(body, handler):
             return (s.Try(block(scope, body, frame), block(scope, handler, frame)),)
         case ast.Sync(name):
@@ -177,18 +180,7 @@ def _plain(scope: Scope, written: ast.Statement, frame: Frame) -> tuple[s.Statem
 def _of_process(scope: Scope, written: ast.Statement, frame: Frame) -> tuple[s.Statement, ...]:
     """The statements that only a process can have."""
     if frame.style is not Style.PROCESS:
-        word = written.span.text.split(None, 1)[0].rstrip("{")
-        where = "is allowed only in a `process`"
-        help = "to disable a handler or action, use a `when` guard or `require`"
-        if frame.atomic:
-            where, help = "is not allowed in `atomic`", "move it after the block, inside an `if`"
-        scope.problems.add(
-            "D505",
-            written.span,
-            f"`{word}` {where}",
-            label="this code runs as one atomic step",
-            help=help,
-        )
+        _refuse_in_step(scope, written, frame)
         return ()
     match written:
         case ast.Loop(body):
@@ -205,6 +197,15 @@ def _of_process(scope: Scope, written: ast.Statement, frame: Frame) -> tuple[s.S
             return messages.receive(scope, written, frame)
         case _:
             raise AssertionError(written)
+
+
+def _refuse_in_step(scope: Scope, written: ast.Statement, frame: Frame) -> None:
+    word = written.span.text.split(None, 1)[0].rstrip("{")
+    where, help = "is allowed only in code that a thread runs", _USE_A_THREAD
+    if frame.atomic:
+        where, help = "is not allowed in `atomic`", "move it after the block, inside an `if`"
+    label = "this code runs as one atomic step"
+    scope.problems.add("D505", written.span, f"`{word}` {where}", label=label, help=help)
 
 
 # ---------------------------------------------------------------- names
@@ -331,12 +332,7 @@ def _wait(
 ) -> tuple[s.Statement, ...]:
     blocks = frame.style is Style.PROCESS or frame.atomic
     if isinstance(written, ast.AwaitStatement) and not blocks:
-        scope.problems.add(
-            "D505",
-            written.span,
-            "`await` is allowed only in a `process`",
-            help="use `require` to disable a step unless a condition holds",
-        )
+        _refuse_in_step(scope, written, frame)
     test = expressions.truth(scope, condition, frame.env, "the condition")
     return (s.Await(test) if frame.style is Style.PROCESS else s.Require(test),)
 
@@ -351,6 +347,29 @@ def _return(scope: Scope, span: Span, frame: Frame) -> tuple[s.Statement, ...]:
             "D506", span, "`return` cannot exit an `atomic` block", help="use `if` … `else`"
         )
     return (s.Return(),)
+
+
+def _atomic(scope: Scope, body: ast.Block, frame: Frame) -> s.Block:
+    """In a thread, a `return` ends the block, and then the procedure within the same step."""
+    inner = frame.inside_atomic()
+    returns = any(isinstance(node, ast.ReturnStatement) for node in traffic.inside(body))
+    if not (returns and frame.procedure and frame.style is Style.PROCESS):
+        return (s.Atomic(block(scope, body, inner)),)
+    returned = x.Local(scope.fresh(own("returned")), t.BOOL)
+    value = frame.result and x.Local(scope.fresh(own("value")), frame.result.type)
+
+    def leave(statement: s.Statement) -> s.Block:
+        if isinstance(statement, s.Return):
+            return s.SetLocal(returned.name, t.BOOL, x.TRUE), s.Leave(returned.name)
+        return (s.map_parts(statement, lambda e: e, leave_all),)
+
+    def leave_all(code: s.Block) -> s.Block:
+        return tuple(made for statement in code for made in leave(statement))
+
+    code = leave_all(block(scope, body, replace(inner, procedure=True, result=value)))
+    step = s.Atomic((s.SetLocal(returned.name, t.BOOL, x.FALSE), s.Scoped(returned.name, code)))
+    kept = (s.SetLocal(frame.result.name, value.type, value),) if frame.result and value else ()
+    return step, s.If(returned, (*kept, s.Return()))
 
 
 def _call(scope: Scope, call: ast.Expr, frame: Frame) -> tuple[s.Statement, ...]:

@@ -220,6 +220,8 @@ def add_service(draft):
         f"timeout[2] {step} when {name}.content == 0 {{ {name}.exchange(1) }}",
         f"process {step} {{ try {{ let X = {name}.exchange($int); @int := X }} catch {{ $step }} }}",
         f"on restart {{ {name}.exchange(2) }}",
+        f"timeout[2] {step} when $bool {{ $step; atomic {{ if $bool {{ return }}; $step }}; $step }}",
+        f"strong fair action {step}(X in 0..1) when $bool {{ @int := X; await $bool }}",
     )
     if role.handles:
         pattern, names = _write_pattern(draft, draft.choose(role.handles))

@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
+from itertools import islice
 from typing import Any
 
 from dsmc.base.diagnostics import Diagnostic, Mistakes, Note, Problems
@@ -49,11 +50,17 @@ def expand(
 ) -> tuple[tuple[Parsed, ...], Instance, tuple[Diagnostic, ...]]:
     """Return the expanded files and instance, and the errors in the use of imports and components."""
     if not any(_needs_expansion(item) for parsed in files for item in parsed.file.items):
-        return files, instance, ()
+        made = iter(make_threads([item for one in files for item in one.file.items], instance))
+        parts = (replace(one.file, items=tuple(islice(made, len(one.file.items)))) for one in files)
+        return (
+            tuple(replace(one, file=p) for one, p in zip(files, parts, strict=True)),
+            instance,
+            (),
+        )
     problems = Problems()
     project = Project(files, problems)
     roles = RoleExpander(project)
-    items = make_threads(_name_properties(_expand_items(project, roles, project.root)))
+    items = _name_properties(_expand_items(project, roles, project.root))
     root = Renamer(project, project.root)
     instance = replace(
         instance,
@@ -63,7 +70,7 @@ def expand(
         explore=root.rewrite(instance.explore),
     )
     expanded = Expanded(
-        ast.File(tuple(items)),
+        ast.File(tuple(make_threads(items, instance))),
         files[-1].source,
         {},
         tuple(problem for parsed in files for problem in parsed.problems),

@@ -245,9 +245,9 @@ class RoleExpander:
                 self._problems.add("D203", one.span, message, help="choose another name")
         renamed = (replace(p, name=user.rewrite(n)) for p, n in zip(parameters, names, strict=True))
         name = ast.Ident(name.text).at(handler.pattern.span)
-        return ast.Procedure(name, tuple(renamed), user.rewrite(handler.body), callback.result).at(
-            handler.span
-        )
+        body, threads = user.rewrite((handler.body, handler.threads))
+        made = ast.Procedure(name, tuple(renamed), body, callback.result, threads=threads)
+        return made.at(handler.span)
 
     def _restrict_sync(self, node: Any, buffered: list[ast.Ident]) -> Any:
         """A bare `sync` in a component covers its own variables and those of its nested instances."""

@@ -1,39 +1,82 @@
-"""Turns the handlers, actions and hooks that call a waiting operation of a component into threads."""
+"""Turns the handlers, actions and hooks that wait, or that have a thread count, into threads."""
 
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Container, Iterator
+from collections.abc import Container, Iterator, Sequence
 from typing import Any
 
 from dsmc.base.frozen import Node, replace
 from dsmc.base.source import Span
 from dsmc.frontend.syntax import ast
+from dsmc.frontend.typecheck.instance import Instance
 from dsmc.frontend.typecheck.traffic import inside
+
+_BLOCKING = ast.AwaitStatement | ast.Lock | ast.Receive
 
 
 class Task(ast.Process):
-    """A process that runs its body each time that `trigger` fires. The trigger has no body."""
+    """A process that runs its body each time that `trigger` fires.
+
+    The trigger has no body, and keeps its own thread count only if that is explicit.
+    """
 
     trigger: ast.Handler | ast.Action | ast.Timeout
 
 
-def make_threads(items: list[Any]) -> list[Any]:
-    """Return the expanded declarations, with a task for each role member that needs one."""
+def make_threads(items: Sequence[Any], instance: Instance) -> list[Any]:
+    """Return the declarations, with a task for each role member that needs one."""
     outer = {item.name.text: item for item in items if isinstance(item, ast.Procedure)}
-    return [_convert_role(item, outer) if isinstance(item, ast.Role) else item for item in items]
+    values = {item.name.text: item.value for item in items if isinstance(item, ast.Const)}
+    values |= {name.text: value for name, value in instance.constants}
+    defaults = {
+        name
+        for name, value in values.items()
+        if value and value.span.source.name.startswith("prelude/")
+    }
+    return [
+        _convert_role(item, outer, defaults) if isinstance(item, ast.Role) else item
+        for item in items
+    ]
 
 
-def _convert_role(role: ast.Role, outer: dict[str, ast.Procedure]) -> ast.Role:
+def _convert_role(role: ast.Role, outer: dict[str, ast.Procedure], defaults: set[str]) -> ast.Role:
+    """A count among the `defaults` of standard components applies only to code that waits."""
     procedures = outer | {m.name.text: m for m in role.members if isinstance(m, ast.Procedure)}
-    waiting = {name for name, procedure in procedures.items() if procedure.needs_thread}
-    while waiting and (
-        callers := {n for n, p in procedures.items() if n not in waiting and calls(p, waiting)}
-    ):
-        waiting |= callers
+    blocking = {name for name, p in procedures.items() if p.needs_thread or _blocks(p)}
+    waiting = _add_callers(blocking, procedures)
+    counts = [
+        (_add_callers({n}, procedures), p.threads) for n, p in procedures.items() if p.threads
+    ]
     names: Counter[str] = Counter()
-    members = (_convert(m, names) if waiting and calls(m, waiting) else (m,) for m in role.members)
-    return replace(role, members=tuple(one for some in members for one in some))
+
+    def convert(member: Node) -> Iterator[Node]:
+        count = getattr(member, "threads", None)
+        if isinstance(count, ast.Name) and count.ident.text in defaults:
+            member = replace(member, threads=None)
+        given = next((given for callers, given in counts if calls(member, callers)), None)
+        is_counted = not isinstance(member, ast.Hook) and (
+            given or getattr(member, "threads", None)
+        )
+        if is_counted or _blocks(member) or (waiting and calls(member, waiting)):
+            yield from _convert(member, given or count, names)
+        else:
+            yield member
+
+    return replace(role, members=tuple(one for member in role.members for one in convert(member)))
+
+
+def _blocks(code: Node) -> bool:
+    return any(isinstance(node, _BLOCKING) for node in inside(code))
+
+
+def _add_callers(names: set[str], procedures: dict[str, ast.Procedure]) -> set[str]:
+    """Return the names of some procedures, and of all that call them, also indirectly."""
+    found, new = set(names), names
+    while new:
+        new = {name for name, p in procedures.items() if name not in found and calls(p, new)}
+        found |= new
+    return found
 
 
 def calls(code: Node, procedures: Container[str]) -> bool:
@@ -42,7 +85,7 @@ def calls(code: Node, procedures: Container[str]) -> bool:
     return any(isinstance(one, ast.Name) and one.ident.text in procedures for one in callees)
 
 
-def _convert(member: Node, names: Counter[str]) -> Iterator[Node]:
+def _convert(member: Node, count: ast.Expr | None, names: Counter[str]) -> Iterator[Node]:
     span, nothing = member.span, ast.Block(())
 
     def make_name(text: str) -> ast.Ident:
@@ -53,9 +96,8 @@ def _convert(member: Node, names: Counter[str]) -> Iterator[Node]:
     match member:
         case ast.Handler():
             name = make_name(f"on.{member.pattern.message}")
-            yield Task(name, member.threads, member.body, replace(member, body=nothing)).at(span)
+            yield Task(name, count, member.body, replace(member, body=nothing)).at(span)
         case ast.Action() | ast.Timeout() if not isinstance(member, ast.Deadline):
-            count = member.threads if isinstance(member, ast.Timeout) else None
             yield Task(member.name, count, member.body, replace(member, body=nothing)).at(span)
         case ast.Hook("start" | "restart" as event):
             # The hook only sets a flag, which a crash clears.
