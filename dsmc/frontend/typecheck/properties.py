@@ -77,14 +77,27 @@ def _property(scope: Scope, node: ast.Declaration, doc: str) -> y.Property | Non
 
 
 def _leads_to(scope: Scope, trigger: ast.Expr, goal: ast.Expr) -> Formula:
-    """`forall x in S: p leads to q` is asked of each x, if q speaks of it."""
-    match trigger:
-        case ast.Quantified("forall", binders, each) if _names(binders) & _free_names(goal):
-            then = ast.Binary(each, "implies", ast.Temporal("eventually", goal).at(goal.span))
-            always = ast.Temporal("always", then.at(trigger.span)).at(trigger.span)
-            whole = ast.Quantified("forall", binders, always).at(trigger.span)
-            return temporal.formula(scope, whole, PROPERTY)
-    return f.leads_to(*(_now(scope, e, "each side of `leads to`") for e in (trigger, goal)))
+    """`forall x in S where w: p leads to q` means `w and p leads to q` for each x, if q mentions x."""
+    span, binders, mentioned = trigger.span, list[ast.Binder](), _free_names(goal)
+    while _list_outer_names(trigger) & mentioned:
+        assert isinstance(trigger, ast.Quantified)
+        binders += trigger.binders
+        trigger = trigger.body
+    if not binders:
+        return f.leads_to(*(_now(scope, e, "each side of `leads to`") for e in (trigger, goal)))
+    for where in filter(None, (binder.where for binder in reversed(binders))):
+        trigger = ast.Binary(where, "and", trigger).at(span)
+    then = ast.Binary(trigger, "implies", ast.Temporal("eventually", goal).at(goal.span))
+    always = ast.Temporal("always", then.at(span)).at(span)
+    unfiltered = tuple(replace(binder, where=None) for binder in binders)
+    return temporal.formula(scope, ast.Quantified("forall", unfiltered, always).at(span), PROPERTY)
+
+
+def _list_outer_names(written: ast.Expr) -> set[str]:
+    """Return the names of the `forall`s with which an expression begins."""
+    if isinstance(written, ast.Quantified) and written.word == "forall":
+        return _names(written.binders) | _list_outer_names(written.body)
+    return set()
 
 
 def _names(binders: Iterable[ast.Binder]) -> set[str]:

@@ -1,0 +1,31 @@
+"""Quantifiers and filters around temporal operators."""
+
+import pytest
+
+from tests.support.common import words
+
+CLIENTS = """
+role Client[2] {
+  var asked: bool = false
+  var served: bool = false
+  action ask { asked := true }
+  fair action serve when asked and self == Client.1 { served := true }
+}
+"""
+
+
+@pytest.mark.parametrize(
+    ("formula", "verdict"),
+    [
+        ("p: forall c in Client where c.asked: not c.served leads to c.served", "violated"),
+        ("p: forall c in Client where c.asked and c.index == 0: true leads to c.served", "holds"),
+        ("p: forall c in Client where not c.asked: c.asked leads to c.index > 1", "holds"),
+        (
+            "p: forall d in Client: forall c in Client where d.asked: c == d leads to c.served",
+            "violated",
+        ),
+        ("ltl p { forall c in Client where c.asked: eventually c.served }", "holds"),
+    ],
+)
+def test_a_filter_is_tested_with_the_trigger_of_leads_to(checked, formula, verdict):
+    assert words(checked(CLIENTS + formula)) == {"p": verdict}
