@@ -6,11 +6,12 @@ from dsmc.base.diagnostics import did_you_mean
 from dsmc.base.frozen import Frozen
 from dsmc.base.source import Span
 from dsmc.frontend.syntax import ast
-from dsmc.frontend.typecheck import expressions, names
+from dsmc.frontend.typecheck import expressions, names, operators
 from dsmc.frontend.typecheck.conversion import POISON, convert
 from dsmc.frontend.typecheck.scope import Env, Scope
 from dsmc.ir import expr as x
 from dsmc.ir import types as t
+from dsmc.ir.ops import Form
 from dsmc.ir.types import Type
 
 _DEFAULT_ARM = "write `else` for all other cases"
@@ -79,8 +80,10 @@ def arms_of(
         _check_names(scope, pattern, env)
         if case not in open_cases and not (case is None and open_cases):
             scope.problems.add("D314", pattern.span, "an earlier arm already covers this case")
-        open_cases = [] if case is None else [c for c in open_cases if c != case]
-        found.append(arm)
+        narrower = _compare_fields(scope, arm)
+        if narrower.condition == arm.condition:
+            open_cases = [] if case is None else [c for c in open_cases if c != case]
+        found.append(narrower)
     if open_cases and len(found) == len(patterns):
         listed = ", ".join(f"`{c}`" for c in open_cases)
         scope.problems.add(
@@ -90,6 +93,21 @@ def arms_of(
             help="add the missing cases, or `else => …`",
         )
     return found
+
+
+def _compare_fields(scope: Scope, arm: MatchArm) -> MatchArm:
+    """Compare, rather than bind, a repeated name and a member of the field's enum."""
+    tests, bindings, first = [arm.condition], [], dict[str, x.Expr]()
+    for written, name, field in arm.bindings:
+        if written in first:
+            pair = [field, first[written]]
+            tests.append(operators.apply(scope, (Form.INFIX, "=="), pair, field.span))
+        elif isinstance(field.type, t.Enum) and written in field.type.members:
+            tests.append(x.equal(field, x.Lit(field.type.members.index(written), field.type)))
+        else:
+            bindings.append((written, name, field))
+            first |= {} if written == "_" else {written: field}
+    return MatchArm(arm.number, x.conjunction(tests), tuple(bindings))
 
 
 def _check_names(scope: Scope, pattern: ast.MatchPattern, env: Env) -> None:
@@ -161,7 +179,7 @@ def _message_arm(
         scope.problems.add("D311", pattern.span, f"`{name}` has {len(fields)} fields")
         return None, None
     bindings = tuple(
-        (ident.text, scope.fresh(ident.text), x.Field(it, case, i, fields[i][1]))
+        (ident.text, scope.fresh(ident.text), x.Field(it, case, i, fields[i][1]).at(ident.span))
         for i, ident in enumerate(bound)
     )
     return MatchArm(number, x.IsCase(it, case), bindings), name

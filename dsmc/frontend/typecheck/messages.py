@@ -203,6 +203,8 @@ def _fields(
         match argument:
             case None | ast.Name(ast.Ident("_")):
                 pass
+            case ast.Name(ident) if ident.text in env.names:  # perhaps bound by an earlier field
+                value = check_compared(scope, argument, env, of)
             case ast.Name(ident) if (
                 not traffic.is_capitalised(ident.text)
                 and names.find(scope, ident, outer, of) is None
@@ -244,9 +246,14 @@ def order_arguments(
                 )
                 continue
             place = fields.index(argument.name.text)
-            given[place] = _asked(scope, argument, kind.fields[place][1])
-        elif place < len(fields):
-            given[place] = argument
+            value = _asked(scope, argument, kind.fields[place][1])
+        else:
+            value = argument
+        if place < len(fields):
+            if given[place] not in (None, ast.Name(ast.Ident("_"))):
+                text = f"`{fields[place]}` is given more than once"
+                scope.problems.add("D202", argument.span, text)
+            given[place] = value
     if len(written.arguments) > len(fields) or (
         len(written.arguments) < len(fields)
         and not any(isinstance(a, ast.NamedArgument) for a in written.arguments)
