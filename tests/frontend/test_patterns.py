@@ -58,6 +58,7 @@ def test_an_arm_of_match_compares_a_repeated_name_and_an_enum_member(checked):
     ("code", "error"),
     [
         ("on M(0, a: 1) { skip }", "D202"),
+        ("on M from p in 0..1 { skip }", "D301"),
         ("action a { match M(0, 1) { M(k, k) => { skip } } }", "D313"),
     ],
 )
@@ -65,3 +66,16 @@ def test_a_condition_of_a_pattern_is_never_dropped(lowered, code, error):
     with pytest.raises(Mistakes) as raised:
         lowered(f"message M(a: 0..1, b: 0..1)\nrole R {{ {code} }}")
     assert [d.code for d in raised.value.diagnostics] == [error]
+
+
+@pytest.mark.parametrize(
+    ("nodes", "heard"), [("[S.2]", "{S.2}"), ("bag(q for q in {S.2})", "{S.2}"), ("{}", "{}")]
+)
+def test_any_collection_of_nodes_restricts_the_sender(checked, nodes, heard):
+    text = f"""
+    message M
+    role S[2] {{ on start {{ broadcast M to [R.1] }} }}
+    role R {{ var heard: set<S> = {{}}; on M from p in {nodes} {{ heard += p }} }}
+    quiescent listed {{ R.1.heard == {heard} }}
+    """
+    assert words(checked(text)) == {"listed": "holds"}

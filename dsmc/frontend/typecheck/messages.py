@@ -49,13 +49,25 @@ def sending(
             _expect(scope, node, (t.Role, t.NodeId), to.span, "a node", _one_of(node.type))
             return (s.Send(message, env.me, node),)
         case ast.Broadcast(_, to):
-            nodes = binding.domain(scope, to, env)
-            of = nodes.type.of if isinstance(nodes.type, t.Set) else t.UNKNOWN
-            if not isinstance(of, t.Role | t.NodeId | t.Unknown):
-                scope.problems.add(
-                    "D301", to.span, f"expected a set of nodes, found `{t.show(nodes.type)}`"
-                )
-            return (s.Broadcast(message, env.me, nodes),)
+            return (s.Broadcast(message, env.me, _check_node_set(scope, to, env, env.me.type)),)
+
+
+def _check_node_set(scope: Scope, written: ast.Expr, env: Env, default: Type) -> x.Expr:
+    """The set of the nodes in a collection. `{}` has elements of the type `default`."""
+    nodes = binding.domain(scope, written, env)
+    match nodes.type:
+        case t.Unknown() | t.Set(t.Role() | t.NodeId()):
+            return nodes
+        case t.Set(t.Empty()):
+            return convert(scope, nodes, t.Set(default), written.span)
+        case t.Seq(t.Role() | t.NodeId() as of) | t.Bag(t.Role() | t.NodeId() as of):
+            one = x.Local(scope.fresh("node"), of)
+            return x.Fold(
+                x.Quantifier.SET, (x.Binder(one.name, of, nodes, x.TRUE),), one, t.Set(of)
+            )
+    message = f"expected a set of nodes, found `{t.show(nodes.type)}`"
+    scope.problems.add("D301", written.span, message)
+    return POISON
 
 
 def _one_of(nodes: t.Type) -> str:
@@ -149,11 +161,10 @@ def _sender(
     value: x.Expr = raw
     condition: x.Expr = x.TRUE
     if written is not None:
-        domain = binding.domain(scope, written, env)
-        of = domain.type.of if isinstance(domain.type, t.Set) else t.UNKNOWN
-        if isinstance(of, t.Role | t.NodeId):
+        domain = _check_node_set(scope, written, env, raw.type)
+        if isinstance(domain.type, t.Set):
             condition = _among(scope, raw, domain, written.span)
-            value = convert(scope, raw, of, written.span)
+            value = convert(scope, raw, domain.type.of, written.span)
     bound.append(value)
     return env.bind(name.text, value), condition
 
