@@ -236,3 +236,40 @@ def test_more_than_there_are(checked: Checked) -> None:
     report = checked(text.replace("message", "const NEED: 1..4 = 4\nmessage", 1))
     assert words(report)["counted"] == "unreachable"
     assert "no_range_error" not in words(report)
+
+
+@pytest.mark.parametrize("options", ["", "fifo", "synchronous", "counted"])
+@pytest.mark.parametrize("form", ["on {}", "process {{ receive {} }}"])
+def test_each_message_matches_the_value_of_its_own_sender(checked, form, options):
+    code = form.format("2 of Ack(sent[f]) from f { committed := true }")
+    text = f"""
+    message Ack(n: 0..1) {options}
+    role Follower[2] {{ on start {{ send Ack(self.index) to Leader.1 }} }}
+    role Leader {{
+      var sent: map<Follower, 0..1> = [f: f.index for f in Follower]
+      var committed: bool = false
+      {code}
+    }}
+    quiescent commits {{ Leader.1.committed }}
+    """
+    assert set(words(checked(text)).values()) == {"holds"}
+
+
+def test_a_message_that_matches_again_completes_its_quorum(checked):
+    text = """
+    message Ack(n: 0..1)
+    role Follower[2] { on start { send Ack(0) to Leader.1 } }
+    role Leader {
+      var sent: partial_map<Follower, 0..1> = [f: 0 for f in Follower]
+      var committed: bool = false
+      timeout toggle when Follower.1 in sent and sent[Follower.1] == 1 { sent[Follower.1] := 0 }
+      action bump { sent[Follower.1] := 1 }
+      on 2 of Ack(sent[f]) from f { committed := true }
+    }
+    quiescent commits { Leader.1.committed }
+    """
+    assert words(checked(text)) == {"commits": "holds"}
+    leaving = text.replace("from f", "from f in sent").replace(
+        "sent[Follower.1] := 1", "sent -= Follower.1"
+    )
+    assert words(checked(leaving)) == {"commits": "violated"}

@@ -46,15 +46,15 @@ class Collection:
         self._entry = self.said.value.of
         self._matched = _changing(pattern)
         self._sender = pattern.sender
+        self._is_per_sender = any(pattern.sender in x.free_names(e) for e in self._matched)
         self._membership = pattern.senders if reads_state(pattern.senders) else x.TRUE
 
     def _counts(self, sender: x.Expr) -> x.Expr:
         """Has this sender said something that counts now?"""
         entry = apply(Op.GET, self.held, sender, type=self.said.value)
         kept = x.Field(entry, 1, 0, self._entry)
-        still = (
-            x.equal(x.Field(kept, 0, i, e.type), e) for i, e in enumerate(self._matched, start=1)
-        )
+        values = (x.substitute(e, {self._sender: sender}) for e in self._matched)
+        still = (x.equal(x.Field(kept, 0, i, e.type), e) for i, e in enumerate(values, start=1))
         return conj(x.IsCase(entry, 1), *still)
 
     def new_from(self, sender: x.Expr) -> x.Expr:
@@ -67,7 +67,12 @@ class Collection:
         """Those who said something, and what each said."""
         voter = x.Local(_VOTER, self.said.key)
         entry = apply(Op.GET, self.held, voter, type=self.said.value)
-        counts = conj(self._counts(voter), x.substitute(self._membership, {self._sender: voter}))
+        matches, is_member = (
+            self._counts(voter),
+            x.substitute(self._membership, {self._sender: voter}),
+        )
+        # A sender's own value may be defined only for members.
+        counts = conj(is_member, matches) if self._is_per_sender else conj(matches, is_member)
         binder = x.Binder(_VOTER, self.said.key, x.whole(self.said.key), counts)
         kept = x.Field(entry, 1, 0, self._entry)
         if not self._matched:
@@ -87,9 +92,10 @@ class Collection:
         return apply(Op.GE, self.number(more), count)
 
     def may_complete_silently(self, count: x.Expr) -> bool:
-        """Can `count` be reached without a message: is it zero, or can it or the membership change?"""
+        """Can `count` be reached without a message: is it zero, or can it or the counted senders change?"""
         number = simplify(count)
-        return self._membership != x.TRUE or not (isinstance(number, x.Lit) and number.value > 0)
+        is_fixed = isinstance(number, x.Lit) and number.value > 0
+        return self._membership != x.TRUE or self._is_per_sender or not is_fixed
 
     def entry(self, element: x.Expr) -> x.Expr:
         """What is kept of a sender that says `element`."""
