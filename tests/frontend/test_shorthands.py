@@ -266,3 +266,24 @@ def test_a_quorum_of_all_that_waits_for_its_own_node_gets_a_warning(checked, cha
     report = checked(PEERS.format(**parts | {"end": "", "monitor": ""} | changes))
     assert (words(report)["finishes"] == "violated") == is_stuck
     assert ("D827" in [warning.code for warning in report.warnings]) == is_stuck
+
+
+@pytest.mark.parametrize(
+    "element", ["set<0..1>", "set<0..15>", "set<set<0..1>>", "partial_map<0..1, bool>"]
+)
+def test_an_empty_set_is_added_as_an_element(checked, element):
+    text = f"""
+    var s: set<{element}> = {{}}
+    init {{ s += {{}}; assert s.len == 1; s -= {{}}; assert s.len == 0 }}
+    """
+    assert set(words(checked(text)).values()) == {"holds"}
+
+
+def test_a_set_of_sets_takes_an_element_or_a_set_of_them(checked):
+    text = """
+    var s: set<set<0..2>> = {}
+    var one: set<0..2> = {2}
+    init { s += {0}; s += one; s += {{1}, {}}; s += {one union {0}}; s -= {{1}} }
+    invariant added { s == {{}, {0}, {2}, {0, 2}} }
+    """
+    assert words(checked(text)) == {"added": "holds"}

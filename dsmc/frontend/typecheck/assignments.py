@@ -62,17 +62,18 @@ def _changed(scope: Scope, place: x.Expr, op: str, value: ast.Expr, env: Env, sp
             return convert(scope, e, place.type, span, "the result")
         case t.Set(of):
             may_be_role = isinstance(value, ast.Name) and isinstance(of, t.Role | t.NodeId)
-            is_whole = _is_set(value) or may_be_role
+            is_whole = _count_braces(value) > _count_sets(of) or may_be_role
             e = expressions.infer(scope, value, env, place.type if is_whole else of)
-            if t.element_of(e.type) is None:
+            if _count_sets(e.type) <= _count_sets(of):
                 e = x.Make(place.type, (convert(scope, e, of, value.span, "the element"),))
             e = convert(scope, e, place.type, value.span)
             return _joined(Op.UNION if adds else Op.MINUS, now, e, place.type)
         case t.Map() if t.is_partial(place.type) and not adds:
             return partial_maps.call(scope, "remove", now, value, env)
         case t.Record() if element := t.element_of(place.type):
-            e = expressions.infer(scope, value, env, place.type if _is_set(value) else element)
-            if t.element_of(e.type) is None:
+            is_whole = _count_braces(value) > _count_sets(element)
+            e = expressions.infer(scope, value, env, place.type if is_whole else element)
+            if _count_sets(e.type) <= _count_sets(element):
                 e = convert(scope, e, element, value.span, "the element")
                 return sparse_sets.update(now, e, adds=adds)
             args = [now, convert(scope, e, place.type, value.span)]
@@ -101,8 +102,20 @@ def _changed(scope: Scope, place: x.Expr, op: str, value: ast.Expr, env: Env, sp
             return POISON
 
 
-def _is_set(value: ast.Expr) -> bool:
-    return isinstance(value, ast.SetValue | ast.SetComprehension)
+def _count_braces(value: ast.Expr) -> int:
+    """How deeply are set literals nested? An operand that can be an element is one."""
+    match value:
+        case ast.SetValue(items):
+            return 1 + max(map(_count_braces, items), default=0)
+        case ast.SetComprehension(item):
+            return 1 + _count_braces(item)
+    return 0
+
+
+def _count_sets(of: Type) -> int:
+    """How deeply are sets nested in a type? A partial map counts, because it can be written `{}`."""
+    element = t.element_of(of)
+    return int(t.is_partial(of)) if element is None else 1 + _count_sets(element)
 
 
 def _joined(op: Op, now: x.Expr, e: x.Expr, of: Type) -> x.Expr:
