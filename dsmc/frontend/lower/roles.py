@@ -51,7 +51,7 @@ def _action(role: t.Role, action: RoleAction, taken: set[str]) -> Step:
     return Step(
         unique(f"{role.name}.{action.name}", taken), (all_nodes(role), *action.params), None,
         action.when, action.body, action.fairness, origin, action.doc,
-        key=(SELF, *(param.name for param in action.params)),
+        key=(SELF,) if action.timeout else (SELF, *(param.name for param in action.params)),
     ).at(action.span)  # fmt: skip
 
 
