@@ -273,3 +273,50 @@ def test_a_message_that_matches_again_completes_its_quorum(checked):
         "sent[Follower.1] := 1", "sent -= Follower.1"
     )
     assert words(checked(leaving)) == {"commits": "violated"}
+
+
+SENDERS = """
+message Ping
+message Vote signed
+message Pong {options}
+{outer}
+role Voter[2] {{ start {{ send Vote to Leader.1 }} }}
+role Client[2] {{ {code} }}
+role Leader {{
+  var elected: bool = false
+  on Ping {{ skip }}
+  on Pong {{ skip }}
+  on all of Vote {{ elected := true; assert signed(Vote, Voter) }}
+}}
+reachable elected {{ Leader.1.elected }}
+"""
+
+
+@pytest.mark.parametrize(
+    ("outer", "code", "options"),
+    [
+        ("", "start { send (if self == Client.1 then Ping else Pong) to Leader.1 }", "fifo"),
+        ("", "start { let m = Pong; broadcast m to Leader }", "synchronous"),
+        ("proc post(m: message) { send m to Leader.1 }", "start { post(Pong) }", ""),
+        ("fun Next(b: bool): message = Pong", "start { send Next(true) to Leader.1 }", ""),
+        ("", "var m: message; start { send m to Leader.1 }", ""),
+        ("var m: message = Pong", "start { send m to Leader.1 }", ""),
+    ],
+)
+def test_a_computed_message_makes_its_role_a_sender_of_no_other(checked, outer, code, options):
+    report = checked(SENDERS.format(outer=outer, code=code, options=options))
+    assert set(words(report).values()) == {"reachable", "holds"}
+
+
+@pytest.mark.parametrize(
+    ("outer", "code"),
+    [
+        ("fun Next(b: bool): message = Vote", "start { send true.Next() to Leader.1 }"),
+        ("const M = Vote", "start { send M to Leader.1 }"),
+        ("var m: message = Ping\ninit { m := Vote }", "start { send m to Leader.1 }"),
+        ("type Any = message", "start { pick m in Any; send m to Leader.1 }"),
+    ],
+)
+def test_a_computed_message_counts_for_a_quorum(checked, outer, code):
+    text = SENDERS.format(outer=outer, code=code, options="").replace("all of", "4 of")
+    assert set(words(checked(text)).values()) == {"reachable", "holds"}

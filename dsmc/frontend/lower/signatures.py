@@ -7,6 +7,7 @@ Leaves: an update of the record before each send. A node that turns Byzantine si
 from __future__ import annotations
 
 from dsmc.base.frozen import replace
+from dsmc.frontend.lower.network.wire import can_be
 from dsmc.ir import expr as x
 from dsmc.ir import faults
 from dsmc.ir import stmt as s
@@ -29,7 +30,8 @@ def _record(program: Program, record: Variable, case: int) -> Program:
     decl = program.messages[case]
 
     def sign(message: x.Expr, sender: x.Expr) -> s.Block:
-        if isinstance(message, x.Make) and message.case != case:
+        is_other = isinstance(message, x.Make) and message.case != case
+        if is_other or not can_be(decl.sender, sender.type):
             return ()
         fields = (x.Field(message, case, n, of) for n, (_, of) in enumerate(decl.kind.fields))
         signs = assign(record, x.TRUE, narrowed(sender, decl.sender), *fields)

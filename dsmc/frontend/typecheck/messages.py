@@ -379,8 +379,9 @@ def _agree(
 
 def _restrict_to_senders(scope: Scope, pattern: s.Pattern, sender: ast.Sender | None) -> s.Pattern:
     """Unless `from` names its voters, count only the roles whose code sends the message."""
-    named = sender and (sender.domain or sender.name)
-    if pattern.senders != x.TRUE or (named and named.span.text == "Node"):
+    name = sender and sender.name
+    is_type = name and isinstance(types.lookup(scope, name.text, name.span), t.Role | t.NodeId)
+    if pattern.senders != x.TRUE or is_type or (sender and sender.domain):
         return pattern
     sending = scope.sending_roles[pattern.kind]
     if not 1 < len(sending) < len(scope.roles):

@@ -73,14 +73,14 @@ def messages(
 ) -> tuple[MessageDecl, ...]:
     """The messages, and who sends and takes them. `chosen` is the network of the model."""
     nodes = [node for node, _ in declared_as(items, ast.Message)]
-    procedures = {node.name.text: node for node, _ in declared_as(items, ast.Procedure)}
-    sent = {node.name.text: _sent(node, procedures) for node, _ in declared_as(items, ast.Role)}
+    senders = traffic.Senders([item for item, _ in items], scope.overrides)
+    sent = {node.name.text: senders.find_sent(node) for node, _ in declared_as(items, ast.Role)}
     handled = {
         node.name.text: traffic.handled_by(node.members) for node, _ in declared_as(items, ast.Role)
     }
     for node in nodes:
         name = node.name.text
-        sending = [role for role in scope.roles if sent[role.name] & {name, traffic.ANY}]
+        sending = [role for role in scope.roles if name in sent[role.name]]
         scope.sending_roles[name], scope.senders[name] = sending, _ends(scope, sending)
         scope.receivers[name] = _ends(scope, [r for r in scope.roles if name in handled[r.name]])
     scope.messages = tuple(_kind(scope, node) for node in nodes)
@@ -89,12 +89,6 @@ def messages(
         _message(scope, node, kind, *(_check_network(scope, own) if own else (network, delay)))
         for node, kind, own in zip(nodes, scope.messages, imported, strict=True)
     )
-
-
-def _sent(node: ast.Role, procedures: dict[str, ast.Procedure]) -> set[str]:
-    own = {m.name.text: m for m in node.members if isinstance(m, ast.Procedure)}
-    code = tuple(m for m in node.members if not isinstance(m, ast.Procedure))
-    return traffic.sent_by(code, {**procedures, **own})
 
 
 def _ends(scope: Scope, found: list[t.Role]) -> t.Role | t.NodeId:

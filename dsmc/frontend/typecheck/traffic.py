@@ -6,7 +6,8 @@ the sender of a `Vote` is a participant, not just any node.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections import defaultdict
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 
 from dsmc.base.budget import spend
 from dsmc.base.frozen import Node
@@ -14,24 +15,113 @@ from dsmc.frontend.syntax import ast
 
 #: Stands for every message: a message that is held in a variable was sent.
 ANY = "*"
+#: The types whose default value contains no element.
+_EMPTY = ("option", "set", "seq", "bag", "partial_map")
+_TYPES = (ast.TypeAlias_, ast.Record, ast.Enum)
 
 
-def sent_by(code: tuple[Node, ...], procedures: dict[str, ast.Procedure]) -> set[str]:
-    """The kinds of messages that code may send, procedures included."""
-    kinds: set[str] = set()
-    seen: set[str] = set()
-    waiting: list[Node] = list(code)
+class Senders:
+    """Finds the kinds of messages that the code of a role may send. It never misses one."""
+
+    def __init__(self, items: Sequence[Node], overrides: Mapping[str, Node]) -> None:
+        self._items = items
+        self._kinds = [item.name.text for item in items if isinstance(item, ast.Message)]
+        self._named = defaultdict[str, list[Node]](list)
+        for item in items:
+            if isinstance(item, (*_TYPES, ast.Procedure, ast.Function, ast.Const, ast.Variable)):
+                self._named[item.name.text].append(item)
+        for name, value in overrides.items():
+            self._named[name].append(value)
+
+    def find_sent(self, role: ast.Role) -> set[str]:
+        """The kinds that its sends name. If one computes its message, also those that can reach it."""
+        sent = _list_sent(self._list_code(role, _get_called, ast.Procedure))
+        heads = {m.ident.text if isinstance(m, ast.Name) else _get_called(m) for m in sent}
+        if heads <= set(self._kinds):
+            return heads
+        used = self._list_code(role, _get_name, Node)
+        if any(map(self._is_shared, used)):
+            writers = (
+                one for one in self._items if isinstance(one, ast.Role | ast.Action | ast.Init)
+            )
+            codes = (self._list_code(writer, _get_name, Node) for writer in writers)
+            used = [node for code in codes if any(map(self._is_shared, code)) for node in code]
+        return (heads | self._find_values(used)) & set(self._kinds)
+
+    def _list_code(
+        self, item: Node, get_name: Callable[[Node], str], kind: type[Node]
+    ) -> list[Node]:
+        """Return the nodes of an item's code, with the declarations of one kind that it refers to."""
+        named, code = dict(self._named), list[Node]()
+        for member in item.members if isinstance(item, ast.Role) else (item,):
+            if isinstance(member, ast.Procedure):
+                named[member.name.text] = [member]
+            elif isinstance(member, ast.Function):  # it may overload others
+                named[member.name.text] = [*named.get(member.name.text, ()), member]
+            elif not isinstance(member, ast.Formula):
+                code.append(member)
+        return _follow(code, named, get_name, kind)
+
+    def _is_shared(self, node: Node) -> bool:
+        """Is it a top-level variable through which other code can pass messages?"""
+        if not isinstance(node, ast.Variable) or node.storage == "ghost":
+            return False
+        return node in self._items and self._holds_messages(node.type)
+
+    def _find_values(self, nodes: list[Node]) -> set[str]:
+        """The kinds of the messages that code constructs other than in a send, or takes from a type."""
+        sent = {id(m.function if isinstance(m, ast.Call) else m) for m in _list_sent(nodes)}
+        found = {n.ident.text for n in nodes if isinstance(n, ast.Name) and id(n) not in sent}
+        for node in nodes:
+            domain = getattr(node, "domain", None)
+            if isinstance(domain, ast.Name | ast.GenericType) and self._holds_messages(domain):
+                return set(self._kinds)
+            if isinstance(node, ast.Variable) and node.start is None:
+                is_empty = isinstance(node.type, ast.GenericType) and node.type.name in _EMPTY
+                if not is_empty and self._holds_messages(node.type):
+                    found.update(self._kinds[:1])
+        return set(self._kinds) if "message" in found else found
+
+    def _holds_messages(self, of: Node) -> bool:
+        return "message" in map(_get_name, _follow([of], self._named, _get_name, _TYPES))
+
+
+def _follow(
+    code: Iterable[Node],
+    named: Mapping[str, Sequence[Node]],
+    get_name: Callable[[Node], str],
+    kinds: type[Node] | tuple[type[Node], ...],
+) -> list[Node]:
+    """Return all nodes in code, and in the declarations of some kinds that it refers to."""
+    found, waiting, seen = list[Node](), list(code), set[str]()
     while waiting:
         for node in inside(waiting.pop()):
-            match node:
-                case ast.Send(message) | ast.Broadcast(message) | ast.Reply(message):
-                    kinds.add(kind_of(message))
-                case ast.Call(ast.Name(ident)):
-                    called = procedures.get(ident.text)
-                    if called is not None and ident.text not in seen:
-                        seen.add(ident.text)
-                        waiting.append(called)
-    return kinds
+            found.append(node)
+            if (name := get_name(node)) not in seen:
+                seen.add(name)
+                waiting += (one for one in named.get(name, ()) if isinstance(one, kinds))
+    return found
+
+
+def _list_sent(nodes: Iterable[Node]) -> list[ast.Expr]:
+    return [n.message for n in nodes if isinstance(n, ast.Send | ast.Broadcast | ast.Reply)]
+
+
+def _get_called(node: Node) -> str:
+    match node:
+        case ast.Call(ast.Name(ident)):
+            return ident.text
+    return ""
+
+
+def _get_name(node: Node) -> str:
+    """The name of the value, type or method that a node refers to; empty if there is none."""
+    match node:
+        case ast.Name(ident) | ast.TypeName(ident) | ast.Call(ast.Member(_, ident)):
+            return ident.text
+        case ast.GenericType(name):
+            return name
+    return ""
 
 
 def kind_of(message: ast.Expr) -> str:

@@ -9,15 +9,15 @@ from __future__ import annotations
 from collections.abc import Callable
 
 from dsmc.base.frozen import replace
-from dsmc.frontend.lower.build import between, evaluate_for_errors, node_type
+from dsmc.frontend.lower.build import as_node, between, evaluate_for_errors, node_type
 from dsmc.frontend.lower.faults.byzantine import made_up
 from dsmc.frontend.lower.network import fifo, synchronous, unordered
-from dsmc.frontend.lower.network.wire import Wire, list_sends, mark
+from dsmc.frontend.lower.network.wire import Wire, can_be, list_sends, mark
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.access import reads_state
-from dsmc.ir.build import default
+from dsmc.ir.build import default, narrowed
 from dsmc.ir.fresh import Fresh, code_of
 from dsmc.ir.protocol import MessageDecl, NetworkKind, Program, Step
 from dsmc.ir.system import Action
@@ -129,6 +129,13 @@ class _Lowering:
         held = x.Local(f"message{self._fresh.suffix()}", message.type)
         branches: s.Block = ()
         for case, decl in reversed(list(enumerate(self._program.messages))):
+            if not can_be(decl.sender, sender.type):  # a range error, should it ever be reached
+                check = s.Let(
+                    f"sender{self._fresh.suffix()}",
+                    narrowed(as_node(self._program, sender), decl.sender),
+                )
+                branches = (s.If(x.IsCase(held, case), (check,), branches),)
+                continue
             args = tuple(x.Field(held, case, i, of) for i, (_, of) in enumerate(decl.kind.fields))
             body = self._known(decl, args, sender, to)
             branches = (s.If(x.IsCase(held, case), body, branches).at(statement.span),)
