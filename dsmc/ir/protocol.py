@@ -107,7 +107,7 @@ class Process(Node):
 
     A handler or action that runs as a thread `is_task`: its body is repeated, and it is idle before
     the first step. That step has the parameters and the fairness of the `action`, if there is one.
-    Each of the `mutations` takes it although its guard is false.
+    Each of the `mutations` takes it although its guard is false. In a handler, it also runs `on_receipt`.
     """
 
     name: str
@@ -117,6 +117,12 @@ class Process(Node):
     is_task: bool = False
     action: RoleAction | None = None
     mutations: tuple[Hook, ...] = ()
+    on_receipt: Block = ()
+
+    @property
+    def is_handler(self) -> bool:
+        """Is it a handler that runs as a thread? Then its body is one `Receive` with one arm."""
+        return self.is_task and self.action is None
 
 
 class Clock(Node):

@@ -320,3 +320,20 @@ def test_a_computed_message_makes_its_role_a_sender_of_no_other(checked, outer, 
 def test_a_computed_message_counts_for_a_quorum(checked, outer, code):
     text = SENDERS.format(outer=outer, code=code, options="").replace("all of", "4 of")
     assert set(words(checked(text)).values()) == {"reachable", "holds"}
+
+
+@pytest.mark.parametrize("options", ["", "fifo", "synchronous", "fair"])
+@pytest.mark.parametrize("threads", [1, 2])
+def test_a_handler_that_waits_also_counts_its_message(checked, threads, options):
+    text = f"""
+    message Echo(n: 0..2, spare: bool) counted {options}
+    role Peer[3] {{ on start {{ send Echo(self.index, true) to Learner.1 }} }}
+    role Learner {{
+      var seen: set<0..2> = {{}}
+      var accepted: bool = false
+      on[{threads}] Echo(n, _) when n > 0 {{ seen += n }}
+      on 3 of Echo(_, true) {{ accepted := true }}
+    }}
+    quiescent both {{ Learner.1.seen == {{1, 2}} and Learner.1.accepted }}
+    """
+    assert set(words(checked(text)).values()) == {"holds"}

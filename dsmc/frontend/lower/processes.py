@@ -257,6 +257,8 @@ class _Lowered:
             *self._to(edge.target, point),
         )
         body = self._body(edge, point, reads, ending)
+        if number == self._idle:
+            body = (*self._process.on_receipt, *body)
         guard = conj(*self._guards(number, point, edge))
         receive = edge.receive and _reading(edge.receive, reads)
         name = unique(f"{self._prefix}{self._locations.members[number]}", self._taken)

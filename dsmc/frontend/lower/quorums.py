@@ -20,10 +20,18 @@ from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.access import reads_state
-from dsmc.ir.build import apply, assign, conj, default, disj, me, of_role, read
+from dsmc.ir.build import apply, assign, conj, default, disj, exists, me, of_role, read
 from dsmc.ir.names import SELF, own
 from dsmc.ir.ops import Op
-from dsmc.ir.protocol import MessageDecl, NetworkKind, Program, QuorumHandler, Step
+from dsmc.ir.protocol import (
+    MessageDecl,
+    NetworkKind,
+    Process,
+    Program,
+    QuorumHandler,
+    RoleCode,
+    Step,
+)
 from dsmc.ir.simplify import simplify
 from dsmc.ir.system import Construct, Fairness, Kind, Origin, Param, Purpose, Storage
 
@@ -159,6 +167,7 @@ def quorums(program: Program) -> Program:
     steps = list(program.steps)
     variables = list(program.variables)
     timely: list[tuple[str, x.Expr]] = []
+    codes: list[RoleCode] = []
     for code in program.codes:
         counting: dict[MessageDecl, list[_Quorum]] = {}
         for handler in code.quorum_handlers:
@@ -173,12 +182,18 @@ def quorums(program: Program) -> Program:
                 steps.append(quorum.late_step())
                 if decl.delay or decl.network is NetworkKind.SYNCHRONOUS:
                     timely.append((steps[-1].name, quorum.collection.enough(x.number(1), 0)))
+        processes = list(code.processes)
         for decl, group in counting.items():
-            steps = _count_on_arrival(steps, decl, group)
-    codes = tuple(replace(code, quorum_handlers=()) for code in program.codes)
+            arrival = _Arrival(decl, group)
+            steps, processes = (
+                list(map(arrival.add_to_step, steps)),
+                list(map(arrival.add_to_thread, processes)),
+            )
+            steps.append(arrival.build_step())
+        codes.append(replace(code, quorum_handlers=(), processes=tuple(processes)))
     return replace(
         program,
-        codes=codes,
+        codes=tuple(codes),
         steps=tuple(steps),
         variables=tuple(variables),
         timely_quorums=tuple(timely),
@@ -238,25 +253,48 @@ class _Quorum:
         return s.If(accepts(pattern, message, self._is_new), add)
 
 
-def _count_on_arrival(steps: list[Step], decl: MessageDecl, group: list[_Quorum]) -> list[Step]:
-    """Make the role's plain handlers count a message, and add a step for when none accepts it."""
-    first, message = group[0], wildcard(decl)
-    guard = disj(*(accepts(quorum.handler.pattern, message) for quorum in group))
-    result = []
-    for step in steps:
-        pattern = step.receive
-        if pattern and pattern.kind == message.kind and step.origin.role == first.role.name:
-            guard = conj(guard, x.negation(accepts(pattern, message, step.guard)))
-            pattern = bind_all(pattern, decl)
-            step = replace(
-                step, receive=pattern, body=(*(q.count(pattern) for q in group), *step.body)
-            )
-        result.append(step)
-    body = tuple(quorum.count(message) for quorum in group)
-    return [
-        *result,
-        _step(first.role, replace(first.handler, pattern=message), first.name, guard, body),
-    ]
+class _Arrival:
+    """Makes a role count one kind of message in whichever step receives it."""
+
+    def __init__(self, decl: MessageDecl, group: list[_Quorum]) -> None:
+        self._decl, self._group, self._message = decl, group, wildcard(decl)
+        self._unhandled = disj(*(accepts(one.handler.pattern, self._message) for one in group))
+
+    def add_to_step(self, step: Step) -> Step:
+        """Make a plain handler count the message."""
+        pattern, role = step.receive, self._group[0].role
+        if not pattern or (pattern.kind, step.origin.role) != (self._message.kind, role.name):
+            return step
+        self._exclude(accepts(pattern, self._message, step.guard))
+        pattern = bind_all(pattern, self._decl)
+        return replace(step, receive=pattern, body=(*self._count(pattern), *step.body))
+
+    def add_to_thread(self, process: Process) -> Process:
+        """Make a handler that waits count the message, which stays in flight while it is busy."""
+        match process.is_handler and process.body:
+            case (s.Receive((s.Arm(s.Pattern() as pattern) as arm,)) as receive,) if (
+                pattern.kind == self._message.kind
+            ):
+                thread = x.Local(process.thread, t.Int(0, process.count - 1))
+                self._exclude(
+                    exists(thread, x.whole(thread.type), accepts(pattern, self._message, arm.when))
+                )
+                pattern = bind_all(pattern, self._decl)
+                body = (replace(receive, arms=(replace(arm, pattern=pattern),)),)
+                return replace(process, body=body, on_receipt=self._count(pattern))
+        return process
+
+    def build_step(self) -> Step:
+        """The step that only counts a message, because none of the added handlers accepts it."""
+        first, message = self._group[0], self._message
+        handler = replace(first.handler, pattern=message)
+        return _step(first.role, handler, first.name, self._unhandled, self._count(message))
+
+    def _exclude(self, is_handled: x.Expr) -> None:
+        self._unhandled = conj(self._unhandled, x.negation(is_handled))
+
+    def _count(self, pattern: s.Pattern) -> s.Block:
+        return tuple(quorum.count(pattern) for quorum in self._group)
 
 
 def guard_quorum(handler: QuorumHandler | s.Collect, enough: x.Expr, everything: x.Expr) -> x.Expr:
