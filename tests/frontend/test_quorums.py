@@ -337,3 +337,18 @@ def test_a_handler_that_waits_also_counts_its_message(checked, threads, options)
     quiescent both {{ Learner.1.seen == {{1, 2}} and Learner.1.accepted }}
     """
     assert set(words(checked(text)).values()) == {"holds"}
+
+
+def test_a_guard_protects_the_pattern_of_a_counted_message(checked):
+    text = """
+    message Echo(n: 0..1) counted
+    role Peer[2] { start { send Echo(0) to Learner.1 } }
+    role Learner {
+      var wanted: option<0..1> = none
+      var accepted: bool = false
+      on Echo(wanted?) when wanted != none { skip }
+      on 2 of Echo { accepted := true }
+    }
+    quiescent accepts { Learner.1.accepted }
+    """
+    assert words(checked(text)) == {"accepts": "holds"}

@@ -8,6 +8,7 @@ from dsmc.ir import stmt as s
 from dsmc.ir.build import conj
 from dsmc.ir.names import own
 from dsmc.ir.protocol import MessageDecl
+from dsmc.ir.simplify import certain
 
 
 def bind_all(pattern: s.Pattern, decl: MessageDecl) -> s.Pattern:
@@ -34,4 +35,13 @@ def accepts(pattern: s.Pattern, message: s.Pattern, guard: x.Expr = x.TRUE) -> x
     """Whether `pattern` and its guard accept the message that `message` has bound."""
     pairs = zip(pattern.equal, message.bound, strict=True)
     equal = (x.equal(x.Local(*field), value) for value, field in pairs if value and field)
-    return rebind(conj(pattern.senders, *equal, guard), pattern, message)
+    tests = conj(pattern.senders, *equal)
+    both = conj(tests, guard) if certain(tests) else protect([tests], guard)
+    return rebind(both, pattern, message)
+
+
+def protect(tests: list[x.Expr], guard: x.Expr) -> x.Expr:
+    """Join a pattern's tests with its guard, whose total parts come first: `M(v?) when v != none`."""
+    parts = x.conjuncts(guard)
+    sure = [part for part in parts if certain(part)]
+    return conj(*sure, *tests, *(part for part in parts if part not in sure))

@@ -6,6 +6,7 @@ from collections.abc import Iterator, Mapping
 from typing import Protocol
 
 from dsmc.base.aliases import forward
+from dsmc.frontend.lower.patterns import protect
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
@@ -88,11 +89,8 @@ def guarded(
     late = [x.equal(field, x.substitute(value, known or {})) for field, value in asked]
     if _has_late_senders(step.receive):
         late.insert(0, x.substitute(step.receive.senders, known or {}))
-    guard = x.conjuncts(x.substitute(step.guard, known or {}))
-    if not late:
-        return conj(*guard)
-    sure = [part for part in guard if certain(part)]
-    return conj(*sure, *late, *(part for part in guard if part not in sure))
+    guard = x.substitute(step.guard, known or {})
+    return protect(late, guard) if late else conj(*x.conjuncts(guard))
 
 
 def _has_late_senders(pattern: Pattern) -> bool:
