@@ -14,6 +14,7 @@ from dsmc.frontend.lower.deadlines import deadlines, describe_deadline
 from dsmc.frontend.lower.detectors import detectors
 from dsmc.frontend.lower.emits import emits
 from dsmc.frontend.lower.enabled import enabled
+from dsmc.frontend.lower.fairness import share_fairness
 from dsmc.frontend.lower.faults.cascade import cascade
 from dsmc.frontend.lower.faults.channel import delay, duplicate, lose, reorder
 from dsmc.frontend.lower.faults.corrupt import corrupt
@@ -51,7 +52,7 @@ PASSES: tuple[Pass, ...] = (
     fail, procs, jumps, roles, quorums, deviations, deadlines, processes, schedule, pause, detectors,
     crash, signatures, slow, clocks, partition, histories, network, slow_receivers, lose, omit,
     corrupt, duplicate, reorder, delay, cascade, timers, in_flight, scratch, enabled, unforce_faults,
-    simplified, emits, refinements, count_merges,
+    share_fairness, simplified, emits, refinements, count_merges,
 )  # fmt: skip
 
 

@@ -269,6 +269,8 @@ class _Lowered:
             name, params, receive, guard, body, fairness, origin,
             key=tuple(param.name for param in params), owed=f"{self._prefix}step",
         ).at(edge.span)  # fmt: skip
+        if receive and number == self._idle and self._process.is_handler:
+            return replace(step, key=(SELF, receive.sender), owed="")
         return _start_action(step, action) if action and number == self._idle else step
 
     def _list_mutated(self) -> Iterator[Step]:

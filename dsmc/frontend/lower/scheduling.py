@@ -1,13 +1,15 @@
 """Constraints on when steps run: `on start` comes first, and a `fair` message cannot be starved.
 
 Needs: all code of roles as steps, no faults yet. Leaves: a variable `R.starting` for each role with
-`on start`, and a fairness constraint for each `fair` message.
+`on start`, and a fairness constraint for each `fair` message. A copy of the step that receives it keeps
+the weak constraint of its handler or thread.
 """
 
 from __future__ import annotations
 
 from dsmc.base.frozen import replace
-from dsmc.frontend.lower.build import restrict
+from dsmc.frontend.lower.build import names_of, restrict, unique
+from dsmc.frontend.lower.histories import is_temporal
 from dsmc.frontend.lower.patterns import rebind, wildcard
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
@@ -16,14 +18,19 @@ from dsmc.ir.build import assign, me, read, status_of
 from dsmc.ir.faults import MISCONFIGURE, MUTATE
 from dsmc.ir.names import ON_START, SELF, own
 from dsmc.ir.protocol import NetworkKind, Program, Step
-from dsmc.ir.system import Construct, Fairness, Variable
+from dsmc.ir.system import Construct, Fairness, Temporal, Variable
 
 
 def schedule(program: Program) -> Program:
     """Apply both kinds of constraint."""
     for role in program.roles:
         program = _start_first(program, role)
-    return replace(program, steps=tuple(_make_fair(step, program) for step in program.steps))
+    taken, steps = names_of(program.steps), list[Step]()
+    for step in program.steps:
+        steps.append(_make_fair(step, program))
+        if steps[-1] is not step and _needs_weak_copy(step, program):
+            steps.append(replace(step, name=unique(f"{step.name}_{own('weak')}", taken)))
+    return replace(program, steps=tuple(steps))
 
 
 def starting_of(role: t.Role) -> Variable:
@@ -65,7 +72,7 @@ def _make_fair(step: Step, program: Program) -> Step:
     """
     if step.receive is None or not (decl := program.message(step.receive.kind)).fair:
         return step
-    if step.origin.fault == MUTATE:
+    if step.origin.fault == MUTATE or decl.network is NetworkKind.SYNCHRONOUS:
         return step
     old, new = step.receive, wildcard(decl)
     equal, senders = (
@@ -82,3 +89,15 @@ def _make_fair(step: Step, program: Program) -> Step:
         owed=f"{step.origin.role}.{own('receive')}_{new.kind}",
         fairness=Fairness.STRONG,
     )
+
+
+def _needs_weak_copy(step: Step, program: Program) -> bool:
+    """Might the weak constraint force another step, unless receiving a `fair` message satisfies it?"""
+    is_temporal_spec = any(isinstance(prop, Temporal) for prop in program.properties)
+    if not (is_temporal_spec or any(is_temporal(program, one) for one in program.promises)):
+        return False
+    assert step.receive is not None
+    kinds = (
+        st.receive.kind for st in program.steps if st.receive and st.origin.role == step.origin.role
+    )
+    return step.receive.sender not in step.key or not all(program.message(k).fair for k in kinds)

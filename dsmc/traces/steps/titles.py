@@ -225,7 +225,6 @@ def _detail(step: TracedStep) -> str:
     is_receive = origin.construct is Construct.RECEIVE
     if (origin.kind is Kind.HANDLER and not is_receive) or origin.is_interrupted:
         return ""
-    names = step.action.key if is_receive else [p.name for p in step.action.params]
-    params = {name for name in names if not is_own(name)} - {origin.node}
+    params = {p.name for p in step.action.params if not is_own(p.name)} - {origin.node}
     shown = [f"{written(n)} = {show(of, value)}" for n, value, of in step.labels if n in params]
     return f" ({', '.join(shown)})" if shown else ""

@@ -195,8 +195,8 @@ class Steps:
         owed = next(o for o in obligations(self._system) or () if o.name == owed_by(action))
         values = dict(action.names)
         text = "0ull"
-        for key in owed.keys:
-            text = f"({text} * {key.size} + {e.rank(values[_key(key.name)], key.type)})"
+        for name, key in zip(action.key, owed.keys, strict=True):
+            text = f"({text} * {key.size} + {e.rank(values[_key(name)], key.type)})"
         return f"{owed.first} + {text}"
 
 
