@@ -78,3 +78,72 @@ def test_any_message_of_a_sender_satisfies_its_handlers(checked, beat, stop, exp
     eventually p {{ R.1.done }}
     """
     assert verdict(checked, text) == expected
+
+
+MONITOR = """
+message Beat {options}
+role Sender[2] {{
+  var phase: bool = false
+  {sender}
+}}
+role Monitor[2] {{
+  var left: bool = false
+  process watch[{threads}] {{ loop {{ receive {{ Beat {{ skip }} timeout {{ break }} }} }}; left := true }}
+}}
+eventually p {{ Monitor.1.left }}
+eventually other {{ Monitor.2.left }}
+"""
+BEAT = "{ send Beat to Monitor.1; phase := not phase }"
+
+
+@pytest.mark.parametrize(
+    ("sender", "threads"),
+    [
+        (f"timeout beat {BEAT}", 1),
+        (f"action beat {BEAT}", 2),
+        (f"process {{ loop {{ atomic {BEAT} }} }}", 1),
+    ],
+)
+def test_a_synchronous_receipt_is_a_step_of_its_thread(checked, sender, threads):
+    found = words(checked(MONITOR.format(options="synchronous", sender=sender, threads=threads)))
+    assert (found["p"], found["other"]) == ("violated", "holds")
+
+
+def test_the_receipt_of_a_fair_message_is_a_step_of_its_thread(checked):
+    text = """
+    message Beat fair
+    role Sender { timeout beat { send Beat to Monitor.1 } }
+    role Monitor { process { loop { receive { Beat { skip } timeout { break } } } } }
+    explore while network.len <= 1
+    eventually p { Monitor.1.finished }
+    """
+    assert verdict(checked, text) == "violated"
+
+
+def test_a_waiting_thread_does_not_force_a_synchronous_sender(checked):
+    text = """
+    message Beat synchronous
+    role Sender { var sent: bool = false; action beat { send Beat to Monitor.1; sent := true } }
+    role Monitor { process { loop { receive { Beat { skip } timeout when false { break } } } } }
+    eventually p { Sender.1.sent }
+    """
+    assert verdict(checked, text) == "violated"
+
+
+@pytest.mark.parametrize(
+    ("faults", "expected"),
+    [("", "holds"), ("duplicate", "violated"), ("byzantine Sender", "violated")],
+)
+def test_a_forged_or_copied_message_is_a_step_of_its_thread(checked, faults, expected):
+    text = """
+    message Beat(n: 0..1)
+    role Sender { start { send Beat(0) to Monitor.1; send Beat(1) to Monitor.1 } }
+    role Monitor {
+      process {
+        var last = 0
+        loop { receive { Beat(n) when n != last { last := n } timeout { break } } }
+      }
+    }
+    eventually p { Monitor.1.finished }
+    """
+    assert verdict(checked, text, faults) == expected

@@ -14,21 +14,19 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Container, Iterator
-from contextlib import suppress
 from itertools import count
 
-from dsmc.base.diagnostics import Mistakes
 from dsmc.base.frozen import replace
 from dsmc.frontend.lower.build import names_of, unique
-from dsmc.frontend.lower.enabled import Precondition
+from dsmc.frontend.lower.fairness import restrict_to_enabled
 from dsmc.frontend.lower.faults.unforced import may_strike_forever, spends_budget
-from dsmc.frontend.lower.stuttering import always_changes, always_writes, consumes, is_merge
-from dsmc.frontend.lower.trial import build_trial, declare_passed
+from dsmc.frontend.lower.stuttering import always_writes, consumes, is_merge
+from dsmc.frontend.lower.trial import declare_passed
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.access import variables_in
-from dsmc.ir.build import any_of, assign, conj, internal, picks, read
+from dsmc.ir.build import assign, internal, read
 from dsmc.ir.faults import THROWING
 from dsmc.ir.fresh import Fresh
 from dsmc.ir.names import own
@@ -103,30 +101,10 @@ def _add_fair_throws(program: Program, budgets: Container[str]) -> Iterator[Acti
                 if (other.owed, other.fairness) == (action.owed, Fairness.WEAK)
                 and place.issubset(x.conjuncts(other.guard))
             ]
-            copy = _restrict_throw(
-                action, steps, program, Precondition(action.span, numbers), fresh
-            )
+            thread = {p.name: x.Local(p.name, p.type) for p in action.params}
+            copy = restrict_to_enabled(action, thread, steps, program, numbers, fresh)
             name = unique(f"{action.name}_{own('fair')}", taken)
             yield replace(copy, name=name, fairness=Fairness.WEAK)
-
-
-def _restrict_throw(
-    throw: Action, steps: list[Action], program: Program, precondition: Precondition, fresh: Fresh
-) -> Action:
-    """The throw, where its thread can take one of the steps and so change the state."""
-    thread = {own(f"thread.{p.name}"): x.Local(p.name, p.type) for p in throw.params}
-    is_same = [x.equal(x.Local(name, key.type), key) for name, key in thread.items()]
-
-    def inline(step: Action) -> s.Block:
-        lets = (s.Let(*named) for named in step.names)
-        return (*picks(step.params), *lets, s.Require(conj(*is_same, step.guard)), *step.body)
-
-    if all(always_changes(step, program) for step in steps):
-        with suppress(Mistakes):
-            found = any_of(x.substitute(precondition.of_body(inline(st)), thread) for st in steps)
-            return replace(throw, guard=conj(throw.guard, found))
-    trial = build_trial((s.Choose(tuple(map(inline, steps))),), fresh)
-    return replace(throw, body=(*s.substitute_in(trial, thread), *throw.body))
 
 
 def _flip(block: s.Block, budgets: Container[str]) -> s.Block:
