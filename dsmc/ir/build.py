@@ -104,6 +104,12 @@ def narrowed(node: x.Expr, to: Type) -> x.Expr:
     return node if node.type == to else x.Convert(node, to)
 
 
+def compare(field: x.Expr, value: x.Expr) -> x.Expr:
+    """Does a field equal the value in a pattern, whose type may be wider?"""
+    is_plain = field.type == value.type or isinstance(field.type, t.Int)
+    return x.equal(field if is_plain else x.Convert(field, value.type), value)
+
+
 def is_node_of(node: x.Expr, role: Type) -> x.Expr:
     """Is the node one of the role's?"""
     if node.type == role:

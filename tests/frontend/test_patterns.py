@@ -79,3 +79,22 @@ def test_any_collection_of_nodes_restricts_the_sender(checked, nodes, heard):
     quiescent listed {{ R.1.heard == {heard} }}
     """
     assert words(checked(text)) == {"listed": "holds"}
+
+
+@pytest.mark.parametrize("options", ["", "fifo", "counted"])
+@pytest.mark.parametrize("head", ["on", "on 1 of"])
+def test_a_value_outside_the_type_of_its_field_matches_nothing(checked, head, options):
+    text = f"""
+    message M(who: S, n: option<0..1>) {options}
+    role S {{ start {{ send M(self, some(1)) to R.1 }} }}
+    role R {{
+      var node: Node in Node
+      var wide: option<0..3> in {{some(1), some(3)}}
+      var got: bool = false
+      {head} M(node, wide) {{ got := true }}
+      invariant pending {{ M(node, wide) in network iff node == S.1 and wide == some(1) and network.len == 1 }}
+      quiescent matched {{ got iff node == S.1 and wide == some(1) }}
+    }}
+    """
+    found = words(checked(text))
+    assert found == {"pending": "holds", "matched": "holds"}

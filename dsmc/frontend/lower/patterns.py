@@ -5,7 +5,7 @@ from __future__ import annotations
 from dsmc.base.frozen import replace
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
-from dsmc.ir.build import conj
+from dsmc.ir.build import compare, conj
 from dsmc.ir.names import own
 from dsmc.ir.protocol import MessageDecl
 from dsmc.ir.simplify import certain
@@ -34,7 +34,7 @@ def rebind(e: x.Expr, pattern: s.Pattern, message: s.Pattern) -> x.Expr:
 def accepts(pattern: s.Pattern, message: s.Pattern, guard: x.Expr = x.TRUE) -> x.Expr:
     """Whether `pattern` and its guard accept the message that `message` has bound."""
     pairs = zip(pattern.equal, message.bound, strict=True)
-    equal = (x.equal(x.Local(*field), value) for value, field in pairs if value and field)
+    equal = (compare(x.Local(*field), value) for value, field in pairs if value and field)
     tests = conj(pattern.senders, *equal)
     both = conj(tests, guard) if certain(tests) else protect([tests], guard)
     return rebind(both, pattern, message)

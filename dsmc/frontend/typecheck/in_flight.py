@@ -9,6 +9,7 @@ from dsmc.frontend.typecheck.conversion import POISON, convert, poisoned
 from dsmc.frontend.typecheck.scope import Env, Mode, Scope
 from dsmc.ir import expr as x
 from dsmc.ir import types as t
+from dsmc.ir.build import compare
 from dsmc.ir.names import NETWORK
 from dsmc.ir.ops import Op
 
@@ -58,7 +59,7 @@ def contains(scope: Scope, e: ast.Binary, env: Env) -> x.Expr | None:
     for index, (written, (_, of)) in enumerate(zip(given, kind.fields, strict=True)):
         if written is not None and written != ast.Name(ast.Ident("_")):
             value = messages.check_compared(scope, written, env, of)
-            tests.append(x.equal(x.Field(message, case, index, of), value))
+            tests.append(compare(x.Field(message, case, index, of), value))
     binder = x.Binder(message.name, message.type, bag, x.conjunction(tests))
     return x.Fold(x.Quantifier.EXISTS, (binder,), x.TRUE, t.BOOL).at(e.span)
 

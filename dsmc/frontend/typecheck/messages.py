@@ -14,7 +14,7 @@ from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.ops import Op
-from dsmc.ir.signatures import UNBOUNDED
+from dsmc.ir.signatures import UNBOUNDED, join
 from dsmc.ir.types import Type
 
 if TYPE_CHECKING:
@@ -233,11 +233,13 @@ def _fields(
 def check_compared(
     scope: Scope, written: ast.Expr, env: Env, of: Type, what: str = "the field"
 ) -> x.Expr:
-    """What a field must be equal to: to a number outside its range no field is."""
+    """What a field must be equal to. A value of a wider type that does not fit equals no field."""
     value = expressions.infer(scope, written, env, of)
-    ranges = isinstance(value.type, t.Int) and isinstance(of, t.Int)
-    if ranges and not isinstance(written, ast.Number | ast.Negative):
-        return value
+    if not isinstance(written, ast.Number | ast.Negative):
+        if isinstance(value.type, t.Int) and isinstance(of, t.Int):
+            return value
+        if (common := join(value.type, of)) not in (None, of):
+            return convert(scope, value, common, written.span)
     return expressions.check(scope, written, env, of, what)
 
 

@@ -11,7 +11,7 @@ from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.access import reads_state
-from dsmc.ir.build import conj, narrowed
+from dsmc.ir.build import compare, conj, narrowed
 from dsmc.ir.names import FROM, SELF
 from dsmc.ir.protocol import Channel, MessageDecl, Program, Step
 from dsmc.ir.simplify import certain
@@ -73,7 +73,7 @@ def matches(pattern: Pattern, fields: tuple[x.Expr, ...], sender: x.Expr) -> x.E
     under the pattern's name for it.
     """
     asked = [(f, v) for f, v in zip(fields, pattern.equal, strict=True) if v and not _is_late(v)]
-    parts = [x.equal(field, value) for field, value in asked]
+    parts = [compare(field, value) for field, value in asked]
     senders = x.TRUE if _has_late_senders(pattern) else pattern.senders
     return conj(*parts, x.substitute(senders, {pattern.sender: sender}))
 
@@ -86,7 +86,7 @@ def guarded(
     """
     assert step.receive is not None
     asked = [(f, v) for f, v in zip(fields, step.receive.equal, strict=True) if v and _is_late(v)]
-    late = [x.equal(field, x.substitute(value, known or {})) for field, value in asked]
+    late = [compare(field, x.substitute(value, known or {})) for field, value in asked]
     if _has_late_senders(step.receive):
         late.insert(0, x.substitute(step.receive.senders, known or {}))
     guard = x.substitute(step.guard, known or {})
