@@ -352,3 +352,14 @@ def test_a_guard_protects_the_pattern_of_a_counted_message(checked):
     quiescent accepts { Learner.1.accepted }
     """
     assert words(checked(text)) == {"accepts": "holds"}
+
+
+def test_an_event_may_have_the_name_of_an_agreed_field(checked):
+    text = """
+    event value(n: 0..1)
+    message Echo(value: 0..1)
+    role Peer[2] { start { send Echo(self.index) to Learner.1 } }
+    role Learner { var done: bool = false; on 2 of Echo(value) { emit value(value); done := true } }
+    invariant disagree { not Learner.1.done }
+    """
+    assert words(checked(text)) == {"disagree": "holds"}

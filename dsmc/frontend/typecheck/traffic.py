@@ -161,7 +161,7 @@ def free_names(code: Iterable[Node]) -> set[str]:
                 others += [value.ident for value in values if isinstance(value, ast.Name)]
             case ast.Call(ast.Name(ident)) | ast.Fold(ast.Name(ident)):
                 others.append(ident)
-            case ast.Member() | ast.NamedArgument() | ast.Update() | ast.Path():
+            case ast.Member() | ast.NamedArgument() | ast.Update() | ast.Path() | ast.Emit():
                 pass
             case _:
                 others += children(node)
