@@ -101,3 +101,22 @@ def test_a_lease_needs_a_margin(checked: Checked, margin: int, one: str) -> None
 def test_mistakes(checked: Checked, text: str, said: str) -> None:
     with pytest.raises(Mistakes, match=said):
         checked(f"spec wrong\n{text}\n")
+
+
+@pytest.mark.parametrize(
+    "code",
+    [
+        "clock now: 0..1; clock other: 0..1 drift at most 1; deadline act when not done { done := true }",
+        "clock now: 0..1 drift at most 1; on 1 of Vote { done := true }",
+    ],
+)
+def test_a_node_with_a_drifting_clock_holds_back_each_of_its_clocks(checked, code):
+    send = "send Vote to R.1" if "Vote" in code else "skip"
+    text = f"""
+    message Vote synchronous counted
+    role Voter {{ start {{ {send} }} }}
+    role R {{ var done: bool = false; {code} }}
+    invariant timely {{ R.1.now == 1 implies R.1.done }}
+    reachable later {{ R.1.now == 1 }}
+    """
+    assert set(words(checked(text)).values()) == {"holds", "reachable"}

@@ -6,13 +6,13 @@ timers, delays and synchronised clocks, and the steps by which `drift` makes tim
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Container, Iterator
 
 from dsmc.base.diagnostics import Diagnostic, Mistakes
 from dsmc.base.frozen import replace
 from dsmc.frontend.lower.build import Budget, all_nodes, caption, names_of, unique
 from dsmc.frontend.lower.clocks import TICK
-from dsmc.frontend.lower.deadlines import find_urgent
+from dsmc.frontend.lower.deadlines import Urgent, find_urgent
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
@@ -64,16 +64,22 @@ class _Time:
             ticks = [replace(tick, guard=guard, body=(*tick.body, *self._advance()))]
         if self._urgent:  # weak fairness would let an endless series of deadlines stop time
             ticks = [replace(tick, fairness=Fairness.STRONG) for tick in ticks]
-        waits = [x.negation(u.enabled()) for u in self._urgent if u.role not in drifting]
-        return [
-            replace(a, guard=conj(a.guard, *(self._waits_of(a.origin.role) if a.params else waits)))
-            for a in ticks
-        ]
+        return [replace(a, guard=conj(a.guard, *self._list_waits(a, drifting))) for a in ticks]
+
+    def _list_waits(self, tick: Action, drifting: Container[str]) -> list[x.Expr]:
+        """A node with a drifting clock holds back only the ticks of its own clocks."""
+        if tick.params:
+            return self._waits_of(tick.origin.role, self._urgent)
+        clocks = s.assigned(tick.body)
+        roles = {v.owner.name for v in self._program.variables if v.owner and v.name in clocks}
+        held = (u for u in self._urgent if u.role in roles or u.role not in drifting)
+        return [x.negation(u.enabled()) for u in held]
 
     def add_drift(self, program: Program, fault: Fault) -> Program:
         """Add steps in which the timers of one node tick alone, or miss a tick."""
         budget, taken = Budget(fault, names_of(program.variables)), names_of(program.actions)
         waits = [x.negation(urgent.enabled()) for urgent in self._urgent]
+        deadlines = [u for u in self._urgent if u.action.name in program.deadlines]
         actions = list(program.actions)
         for role in program.roles:
             node = me(role)
@@ -81,7 +87,7 @@ class _Time:
             runs = disj(x.FALSE, *(self._runs_at(v, node) for v in local))
             alone = tuple(self._advance_at(v, node) for v in local)
             for title, allowed, body in (
-                ("timers gain a tick", self._waits_of(role.name), alone),
+                ("timers gain a tick", self._waits_of(role.name, deadlines), alone),
                 ("time passes, but local timers miss the tick", waits, self._advance(node)),
             ):
                 name = unique(f"{role.name}.{own(DRIFT)}", taken)
@@ -96,12 +102,14 @@ class _Time:
             program, actions=tuple(actions), variables=(*program.variables, *budget.variables)
         )
 
-    def _waits_of(self, role: str) -> list[x.Expr]:
-        """No deadline of the acting node is due."""
+    def _waits_of(self, role: str, urgent: list[Urgent]) -> list[x.Expr]:
+        """None of these steps of the acting node is due."""
         return [
-            x.negation(u.enabled(at_self=True) if u.action.params[1:] else u.action.guard)
-            for u in self._urgent
-            if u.role == role and u.action.name in self._program.deadlines
+            x.negation(
+                u.enabled(at_self=True) if u.action.params[1:] else conj(u.due, u.action.guard)
+            )
+            for u in urgent
+            if u.role == role
         ]
 
     def _runs(self, variable: Variable) -> x.Expr:
