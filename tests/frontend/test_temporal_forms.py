@@ -29,3 +29,15 @@ role Client[2] {
 )
 def test_a_filter_is_tested_with_the_trigger_of_leads_to(checked, formula, verdict):
     assert words(checked(CLIENTS + formula)) == {"p": verdict}
+
+
+@pytest.mark.parametrize(("word", "verdict"), [("forall", "violated"), ("exists", "holds")])
+def test_a_domain_may_depend_on_an_outer_name(checked, word, verdict):
+    text = f"""
+    role R[3] {{
+      var done: bool = false
+      timeout finish when self != R.3 {{ done := true }}
+      ltl p {{ {word} q in others: eventually q.done }}
+    }}
+    """
+    assert words(checked(text)) == {"p": verdict}

@@ -17,8 +17,10 @@ from dsmc.frontend.typecheck.scope import Env, Scope
 from dsmc.ir import expr as x
 from dsmc.ir import temporal as f
 from dsmc.ir import types as t
+from dsmc.ir.access import reads_state
+from dsmc.ir.build import apply, conj
 from dsmc.ir.evaluate import World, evaluate
-from dsmc.ir.ops import RangeError
+from dsmc.ir.ops import Op, RangeError
 from dsmc.ir.temporal import Formula
 
 #: `forall` and `exists` write a formula out at most so many times.
@@ -96,7 +98,8 @@ def _quantified(scope: Scope, written: ast.Quantified, env: Env) -> Formula:
     if any(isinstance(binder.type, t.Unknown) for binder in binders):
         return f.Now(POISON)
     try:
-        found = _instances(_Each(written.word == "forall", binders, body), World(scope.functions))
+        each = _Each(written.word == "forall", tuple(_widen(b, binders) for b in binders), body)
+        found = _instances(each, World(scope.functions))
     except (RangeError, KeyError, TypeError):
         found = []
     if found and len(found) <= MOST:
@@ -108,6 +111,16 @@ def _quantified(scope: Scope, written: ast.Quantified, env: Env) -> Formula:
         help="quantify over a whole type, and filter with `where` or `implies`",
     )  # fmt: skip
     return f.Now(POISON)
+
+
+def _widen(binder: x.Binder, binders: tuple[x.Binder, ...]) -> x.Binder:
+    """Turn a set that depends on outer names, such as `others`, into a filter on its type."""
+    domain = binder.domain
+    outer = x.free_names(domain) - {*x.bound_in(domain), *(b.name for b in binders)}
+    if not outer or reads_state(domain) or not isinstance(domain.type, t.Set):
+        return binder
+    is_member = apply(Op.IN, x.Local(binder.name, binder.type), domain)
+    return replace(binder, domain=x.whole(binder.type), where=conj(is_member, binder.where))
 
 
 def unroll_forall(scope: Scope, binder: x.Binder, body: Formula) -> Formula:
