@@ -107,10 +107,11 @@ def test_mistakes(checked: Checked, text: str, said: str) -> None:
     "code",
     [
         "clock now: 0..1; clock other: 0..1 drift at most 1; deadline act when not done { done := true }",
+        "clock now: 0..1; on 1 of Vote { done := true }",
         "clock now: 0..1 drift at most 1; on 1 of Vote { done := true }",
     ],
 )
-def test_a_node_with_a_drifting_clock_holds_back_each_of_its_clocks(checked, code):
+def test_a_node_holds_back_each_of_its_clocks(checked, code):
     send = "send Vote to R.1" if "Vote" in code else "skip"
     text = f"""
     message Vote synchronous counted

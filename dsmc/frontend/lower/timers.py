@@ -27,7 +27,7 @@ from dsmc.ir.system import Action, Construct, Fairness, Kind, Origin, Storage, V
 def timers(program: Program) -> Program:
     """Let timers and delays run down, and keep every tick from passing a deadline."""
     timed = [c.variable for c in program.channels if any(m.delay for m in c.kinds)]
-    if not (program.timers or timed or program.deadlines):
+    if not (program.timers or timed or program.deadlines or program.timely_quorums):
         return program
     time = _Time(program, [v for v in program.variables if v.name in (*program.timers, *timed)])
     actions = [
