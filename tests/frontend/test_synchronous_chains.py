@@ -38,3 +38,18 @@ def test_a_long_chain_is_an_error_that_names_the_limit(checked, depth, sends, li
     report = checked(flood(depth, sends))
     assert words(report) == {"small": "unknown", "no_range_error": "violated"}
     assert f"{limit} nested synchronous" in report.result("no_range_error").trace.render("text")
+
+
+@pytest.mark.parametrize(("threads", "verdict"), [(1, "unreachable"), (2, "reachable")])
+def test_a_thread_that_sends_cannot_receive_the_reply_in_another_branch(checked, threads, verdict):
+    text = f"""
+    network synchronous
+    message Ask
+    message Answer
+    role Server {{ var asked: bool = false; on Ask {{ asked := true; reply Answer }} }}
+    role Client {{
+      process w[{threads}] {{ either {{ send Ask to Server.1 }} or {{ receive {{ Answer {{ skip }} }} }} }}
+    }}
+    reachable asked {{ Server.1.asked }}
+    """
+    assert words(checked(text))["asked"] == verdict

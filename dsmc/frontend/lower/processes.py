@@ -21,7 +21,7 @@ from dsmc.ir.build import apply, assign, conj, default, me, of_role, read, up_of
 from dsmc.ir.faults import MUTATE, STOPPING
 from dsmc.ir.names import AT, FINISHED, PC, SELF, THREAD, own, was_own, written
 from dsmc.ir.ops import Op
-from dsmc.ir.protocol import Hook, Process, Program, RoleAction, Step
+from dsmc.ir.protocol import Hook, NetworkKind, Process, Program, RoleAction, Step
 from dsmc.ir.system import (
     Fairness,
     Kind,
@@ -113,6 +113,9 @@ class _Lowered:
         self._taken = taken
         self._may_stop = any(f.role == role and f.name in STOPPING for f in program.faults)
         self._names = {v.name for v in program.variables}
+        self._synchronous = {
+            m.kind.name for m in program.messages if m.network is NetworkKind.SYNCHRONOUS
+        }
         self._threads = t.Int(0, process.count - 1)
         self._prefix = f"{role.name}.{process.name}." if process.name else f"{role.name}."
         thread = x.Local(process.thread, self._threads)
@@ -259,6 +262,8 @@ class _Lowered:
         body = self._body(edge, point, reads, ending)
         if number == self._idle:
             body = (*self._process.on_receipt, *body)
+        if self._may_answer_itself(number, edge):
+            body = (self.pc.set(x.Lit(DONE, self._locations)), *body)
         guard = conj(*self._guards(number, point, edge))
         receive = edge.receive and _reading(edge.receive, reads)
         name = unique(f"{self._prefix}{self._locations.members[number]}", self._taken)
@@ -272,6 +277,12 @@ class _Lowered:
         if receive and number == self._idle and self._process.is_handler:
             return replace(step, key=(SELF, receive.sender), owed="")
         return _start_action(step, action) if action and number == self._idle else step
+
+    def _may_answer_itself(self, number: int, edge: Edge) -> bool:
+        """Could a synchronous reply to this branch be taken by a `receive` in another branch?"""
+        kinds = {other.receive.kind for other in self._graph.edges(number) if other.receive}
+        sends = (isinstance(st, s.Send | s.Broadcast) for st in s.walk(edge.body))
+        return not edge.receive and not kinds.isdisjoint(self._synchronous) and any(sends)
 
     def _list_mutated(self) -> Iterator[Step]:
         """Yield the first steps of a task that `mutate` takes although their guard is false."""
