@@ -142,12 +142,12 @@ class Steps:
         head = ["def expand(s, out, err):", "    a = out.append", f"    {self.unpack('s')}"]
         return [*apart, *head, *lines, "    return work, own"]
 
-    def apart(self, name: str, action: Action, *, unroll: bool = True) -> list[str]:
+    def apart(self, name: str, action: Action) -> list[str]:
         """A function of this name that appends the successors by one action."""
         head = [f"def {name}(s, out, err):", "    a = out.append"]
-        return [*head, f"    {self.unpack('s')}", *self._inline(action, unroll=unroll)]
+        return [*head, f"    {self.unpack('s')}", *self._inline(action)]
 
-    def _inline(self, action: Action, *, unroll: bool = True) -> list[str]:
+    def _inline(self, action: Action) -> list[str]:
         w = self._statements(action.body)
         if w.logs:
             w.line("evs = []")
@@ -156,7 +156,7 @@ class Steps:
             self._failed(w, "err")
             w.line(f"a({self._result(w)})")
 
-        for instance in instances(action) if unroll else [action]:
+        for instance in instances(action):
             self._instance(w, instance, end)
         if _certain(action) or not w.lines:  # no lines: for no parameters is it possible
             return w.lines
@@ -214,9 +214,9 @@ class Steps:
     # ------------------------------------------------------------ the steps of each action
 
     def by_action(self) -> list[str]:
-        """For each action a function that appends the successors by it. Few calls repay no unrolling."""
+        """For each action a function that appends the successors by it. It is the code of `expand`."""
         actions = enumerate(self._system.actions)
-        steps = [self.apart(f"action_{n}", action, unroll=False) for n, action in actions]
+        steps = [self.apart(f"action_{n}", action) for n, action in actions]
         return self._table("actions", "action", steps)
 
     def owing(self) -> list[str]:
