@@ -14,8 +14,9 @@ for sets, a tuple in key order for maps, a tuple for sequences and a sorted tupl
 from __future__ import annotations
 
 import functools
+import math
 from collections.abc import Iterator
-from itertools import chain, combinations, product
+from itertools import chain, combinations_with_replacement, product
 from typing import Any, TypeAlias, TypeGuard
 
 from dsmc.base.budget import spend
@@ -153,9 +154,9 @@ MAX_DOMAIN = 1 << 20
 
 
 def set_of(element: Type) -> Type:
-    """`set<T>`: a bit vector if T is small, otherwise *sparse*: a record around a bag without repeats."""
+    """`set<T>`: a bit vector if T is small and packed, otherwise *sparse*: a record around a bag without repeats."""
     count = size(element)
-    if count is not None and count <= MAX_DENSE:
+    if count is not None and count <= MAX_DENSE and fixed(element):
         return UNKNOWN if element == UNKNOWN else Set(element)
     return Record(f"set<{show(element)}>", (("elements~", Bag(element)),))
 
@@ -229,7 +230,7 @@ def size(type: Type) -> int | None:
             lengths = range(min(bound or 0, MAX_DENSE + 1) + 1)  # `_power` cuts longer ones
             return None if bound is None else _sum(_power(size(of), n) for n in lengths)
         case Bag(of, bound):
-            return None if bound is None else _power(bound + 1, size(of))
+            return None if bound is None else _count_bags(size(of), bound)
         case Unknown() | Empty():
             return 0
 
@@ -246,6 +247,13 @@ def names_count(type: Name) -> int:
 
 
 _HUGE = 1 << 64
+
+
+def _count_bags(kinds: int | None, bound: int) -> int | None:
+    """Return the number of multisets with at most `bound` elements."""
+    if kinds is None:
+        return None
+    return min(math.comb(kinds + bound, min(kinds, bound, _HUGE.bit_length())), _HUGE)
 
 
 def _sum(parts: Iterator[int | None]) -> int | None:
@@ -299,9 +307,9 @@ def values(type: Type) -> Iterator[Value]:
             yield from chain.from_iterable(product(values(of), repeat=n) for n in range(bound + 1))
         case Bag(of, bound):
             assert bound is not None, "an unbounded type has no list of values"
-            members = list(values(of)) * bound
-            counts = {tuple(sorted(c)) for n in range(bound + 1) for c in combinations(members, n)}
-            yield from sorted(counts)
+            members = list(values(of))
+            bags = (c for n in range(bound + 1) for c in combinations_with_replacement(members, n))
+            yield from sorted(tuple(sorted(bag)) for bag in bags)
         case Unknown() | Empty():
             return
 

@@ -12,6 +12,7 @@ from dsmc.ir.types import Type, Value
 
 #: Codes of at most so many bits are looked up in a table; others are searched for.
 _TABLE = 10
+_ELEMENTS = {Form.WORD: "const u64", Form.WIDE: "const u64 *const", Form.BOX: "const box *const"}
 
 
 class Pool:
@@ -44,7 +45,7 @@ class Pool:
     def _shape(self, key: object, type: Type) -> None:
         match type:
             case t.Bag(of) | t.Seq(of) | t.Map(_, of):
-                keys = t.size(type.key) if isinstance(type, t.Map) else 0
+                keys = t.size(type.key) if isinstance(type, t.Map) and not t.fixed(of) else 0
                 text = f"{{0, {bits_in_box(of)}, {self.shape(of)}, 0, 0, {keys}}}"
                 self._define(
                     key, "shape", f"{escape_c(t.show(type))} static const shape NAME = {text};"
@@ -122,14 +123,18 @@ class Pool:
     # ------------------------------------------------------------ the values of a type, numbered
 
     def members(self, type: Type) -> str:
-        """The codes of all values of a type, by their place."""
+        """Return a table of all values of a type, in type order."""
         key = ("members", type)
         if key not in self._names:
-            codes = ", ".join(f"{m:#x}ull" for m in members(type))
-            self._define(
-                key, "all", f"{escape_c(t.show(type))} static const u64 NAME[] = {{{codes}}};"
-            )
+            values = ", ".join(self._constant(type, register) for register in members(type))
+            table = f"static {_ELEMENTS[form(type)]} NAME[] = {{{values}}};"
+            self._define(key, "all", f"{escape_c(t.show(type))} {table}")
         return self._names[key]
+
+    def _constant(self, type: Type, register: Register) -> str:
+        if not isinstance(register, int):
+            return self.box(type, decode(type, register))
+        return f"{register:#x}ull" if form(type) is Form.WORD else self.wide(register, words(type))
 
     def place(self, type: Type, code: str) -> str:
         """The place of a code among all values of a type."""

@@ -104,7 +104,13 @@ class Registers:
         """The place of a register among all values of a type."""
         if is_scalar(type):
             return self.lowered(text, type)
-        return self.pool.place(type, text)
+        if form(type) is Form.WORD:
+            return self.pool.place(type, text)
+        value, at = self.held(text, type), self.w.name("i")
+        is_found = self.equal(f"{self.pool.members(type)}[{at}]", value, type)
+        self.w.line(f"u64 {at} = 0;")
+        self.w.line(f"while (!{is_found}) {at}++;")
+        return at
 
     def equal(self, left: str, right: str, type: Type) -> str:
         """Are two registers of one type the same?"""
