@@ -44,8 +44,8 @@ class Drawing(Frozen):
 class _States:
     """The states of a model in order of discovery, with the steps between them."""
 
-    def __init__(self, job: Job, limit: int) -> None:
-        self.machine = PythonMachine(compile_job(job))
+    def __init__(self, job: Job, limit: int, properties: tuple[str, ...] = ()) -> None:
+        self.machine = PythonMachine(compile_job(job, properties))
         self.number: dict[State, int] = {}
         self.steps: list[tuple[int, int, TracedStep]] = []
         self.complete = True
@@ -114,7 +114,8 @@ def state_graph(job: Job, max_states: int = MAX_STATES) -> nx.MultiDiGraph[Any]:
 
 def draw(job: Job, property_: str | None, max_states: int = MAX_STATES) -> Drawing:
     """The graph in Graphviz's language, the run that decides a property highlighted."""
-    states = _States(job, max_states)
+    # The run is one of the system for its property, which lacks the observers of the others.
+    states = _States(job, max_states, () if property_ is None else (property_,))
     path = _highlighted(job, states, property_) if property_ is not None else []
     edges = set(pairwise(path))
     lines = [

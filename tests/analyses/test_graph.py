@@ -151,3 +151,19 @@ def test_interrupted(spec: Callable[[str], Path]) -> None:
         capture_output=True, text=True, check=False, env={**os.environ, "PYTHONPATH": str(ROOT)},
     )  # fmt: skip
     assert (done.returncode, done.stdout, done.stderr) == (3, "", "interrupted\n")
+
+
+@pytest.mark.parametrize("name", ["no_creation", "undone"])
+def test_the_run_of_one_property_is_drawn_beside_other_guarantees(spec, name):
+    text = """
+        history b: broadcast<0..1>
+        role Peer {
+          var done: bool = false
+          action go when not done { done := true; b.deliver(0) }
+        }
+        guarantee no_creation(b)
+        guarantee no_duplication(b)
+        invariant undone { not Peer.1.done }
+    """
+    (job,) = load(spec(text))
+    assert 's0 -> s1 [label="go(Peer)", color=red' in draw(job, name).dot
