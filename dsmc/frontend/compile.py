@@ -70,11 +70,11 @@ def executable(program: Program, chosen: tuple[str, ...]) -> Program:
     """The program with the chosen properties, or with all."""
     if not chosen:
         return program
-    guarantees = {*chosen, *(name.removesuffix("_at_rest") for name in chosen)}
+    named = (p for p in program.promises if {p.property, p.name_quiescent_part()} & {*chosen})
     return replace(
         program,
         properties=tuple(p for p in program.properties if p.name in chosen),
-        promises=tuple(p for p in program.promises if p.property in guarantees),
+        promises=tuple(named),
     )
 
 

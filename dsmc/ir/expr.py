@@ -1,22 +1,25 @@
 """Typed expressions: twelve closed kinds. What an operator does is a row of `ops.py`.
 
-Every expression knows its type. Names are unique within an action or a function, so substitution
-needs no renaming. Integers are plain wherever they are computed with: a value of type `0..3` may
+Every expression knows its type. No local hides another (`scopes.py` checks it), and substitution
+keeps that so. Integers are plain wherever they are computed with: a value of type `0..3` may
 stand where `0..5` is wanted; every other change of type is an explicit `Convert`.
 """
 
 from __future__ import annotations
 
 import enum
+import functools
+import itertools
 import operator
-from collections.abc import Callable, Iterator, Mapping
-from typing import Any, NamedTuple, TypeAlias, assert_never
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Set as AbstractSet
+from typing import Any, NamedTuple, TypeAlias, TypeVar, assert_never
 
 from dsmc.base.budget import counting, spend
 from dsmc.base.frozen import Node, cache_on_node, replace
 from dsmc.base.limits import due
 from dsmc.ir import types as t
-from dsmc.ir.names import own
+from dsmc.ir.names import numbered, own
 from dsmc.ir.ops import Op
 from dsmc.ir.types import Type, Value
 
@@ -234,13 +237,116 @@ def walk(e: Expr) -> Iterator[Expr]:
             waiting += reversed(children(e))
 
 
+class Usage(NamedTuple):
+    """The locals that some code takes from outside, those it binds, and those it binds twice in a scope."""
+
+    free: frozenset[str] = frozenset()
+    bound: frozenset[str] = frozenset()
+    hidden: frozenset[str] = frozenset()
+
+    def join(self, other: Usage) -> Usage:
+        """Return the usage of two pieces of code that stand side by side."""
+        if other is UNUSED or self == other:
+            return self
+        if self is UNUSED:
+            return other
+        return Usage(self.free | other.free, self.bound | other.bound, self.hidden | other.hidden)
+
+    def bind(self, *names: str) -> Usage:
+        """Return the usage of the code together with the binders in whose scope it stands."""
+        hidden = self.hidden | self.bound.intersection(names)
+        return Usage(self.free.difference(names), self.bound.union(names), hidden)
+
+
+UNUSED = Usage()
+_N = TypeVar("_N", bound=Node)
+
+
+def cache_usage(find: Callable[[_N], Usage]) -> Callable[[_N], Usage]:
+    """Keep the usage on its node. Unlike `cache_on_node`, also under a budget, which it does not spend."""
+
+    def call(node: _N) -> Usage:
+        found: Usage | None = getattr(node, "_usage", None)
+        if found is None:
+            object.__setattr__(node, "_usage", found := find(node))
+        return found
+
+    return call
+
+
+@cache_usage
+def find_usage(e: Expr) -> Usage:
+    """Return how an expression uses locals."""
+    if type(e) is Local:
+        return Usage(frozenset((e.name,)))
+    if type(e) is Let:
+        return find_usage(e.body).bind(e.name).join(find_usage(e.value))
+    if type(e) is Fold:
+        found = find_usage(e.body)
+        for binder in reversed(e.binders):
+            found = found.join(find_usage(binder.where)).bind(binder.name)
+            found = found.join(find_usage(binder.domain))
+        return found
+    return functools.reduce(Usage.join, map(find_usage, _CHILDREN[type(e)](e)), UNUSED)
+
+
 def substitute(e: Expr, values: Mapping[str, Expr]) -> Expr:
-    """The expression with local names replaced."""
+    """Replace free locals by values. Binders that would capture or hide a name are renamed."""
     if not values:
         return e
     if isinstance(e, Local):
         return values.get(e.name, e)
+    if isinstance(e, Let | Fold):
+        names = [e.name] if isinstance(e, Let) else [binder.name for binder in e.binders]
+        values, renames = enter_scope(names, find_usage(e), values)
+        for old, new in renames.items():
+            e = _rename_binder(e, old, new)
     return map_children(lambda child: substitute(child, values), e)
+
+
+def enter_scope(
+    names: Iterable[str], usage: Usage, values: Mapping[str, Expr]
+) -> tuple[dict[str, Expr], dict[str, str]]:
+    """Prepare a substitution for code with this `usage` that starts by binding some `names`.
+
+    Returns the values to use in it, and new names for the binders that would capture a free name.
+    """
+    used = {name: value for name, value in values.items() if name in usage.free}
+    outer = frozenset(used).union(*(find_usage(value).free for value in used.values()))
+    taken = outer | usage.free | usage.bound
+    renames = {name: _find_unused(name, taken) for name in names if name in outer}
+    inner = {renames.get(name, name) for name in names}
+    return {name: avoid_names(value, inner) for name, value in used.items()}, renames
+
+
+def avoid_names(e: Expr, names: AbstractSet[str]) -> Expr:
+    """Rename the binders of an expression, so that it can stand where these names are bound."""
+    usage = find_usage(e)
+    if usage.bound.isdisjoint(names):
+        return e
+    if isinstance(e, Let | Fold):
+        for name in usage.bound.intersection(names):
+            e = _rename_binder(e, name, _find_unused(name, usage.free | usage.bound | names))
+    return map_children(lambda child: avoid_names(child, names), e)
+
+
+def _find_unused(name: str, taken: AbstractSet[str]) -> str:
+    """Return a variant of a name. The leading zero keeps it apart from those that inlining makes."""
+    return next(new for n in itertools.count(1) if (new := numbered(name, f"0{n}")) not in taken)
+
+
+def _rename_binder(e: Let | Fold, old: str, new: str) -> Let | Fold:
+    """Rename a local throughout its scope, if this node binds it."""
+    names = {old: new}
+    if isinstance(e, Let):
+        return replace(e, name=new, body=renamed(e.body, names)) if e.name == old else e
+    for n, binder in enumerate(e.binders):
+        if binder.name == old:
+            scope = renamed(replace(e, binders=e.binders[n:]), names)
+            assert isinstance(scope, Fold)
+            first = replace(scope.binders[0], domain=binder.domain)
+            return replace(scope, binders=(*e.binders[:n], first, *scope.binders[1:]))
+    return e
 
 
 def bound_in(e: Expr) -> Iterator[str]:
@@ -318,7 +424,7 @@ def number(value: int) -> Lit:
 
 
 def free_names(e: Expr) -> set[str]:
-    """The local names that an expression mentions (bound ones too: they are unique)."""
+    """The local names that an expression mentions (bound ones too, unlike `find_usage`)."""
     return set(collect_names(e).locals)
 
 

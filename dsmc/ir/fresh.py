@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator
 
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
@@ -32,7 +32,7 @@ class Fresh:
 
 def rename_locals(block: s.Block, suffix: str, more: Iterable[str] = ()) -> s.Block:
     """The block with a suffix on every name that it binds, and on some `more`."""
-    return _renamed(block, {name: name + suffix for name in (*_bound_in(block), *more)})
+    return s.rename_in(block, {name: name + suffix for name in (*_bound_in(block), *more)})
 
 
 def _bound_in(block: s.Block) -> Iterator[str]:
@@ -40,16 +40,6 @@ def _bound_in(block: s.Block) -> Iterator[str]:
         yield from s.binds(statement)
     for e in s.all_exprs(block):
         yield from x.bound_in(e)
-
-
-def _renamed(block: s.Block, names: Mapping[str, str]) -> s.Block:
-    def one(statement: s.Statement) -> s.Statement:
-        mapped = s.map_parts(
-            statement, lambda e: x.renamed(e, names), lambda inner: _renamed(inner, names)
-        )
-        return s.rename_binding(mapped, names)
-
-    return tuple(map(one, block))
 
 
 def local_names(block: s.Block) -> Iterator[str]:

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 
 from dsmc.base.frozen import Frozen, Node
 from dsmc.ir.expr import Expr
+from dsmc.ir.names import prime_until_unused
 from dsmc.ir.types import Option, Type, Value
 
 if TYPE_CHECKING:
@@ -96,6 +97,12 @@ class Promise(Node):
     history: str
     words: tuple[str, ...] = ()
     doc: str = ""
+    #: The declared properties whose names the quiescent part would otherwise have.
+    taken: frozenset[str] = frozenset()
+
+    def name_quiescent_part(self) -> str:
+        """Return the name of the property for what the guarantee requires of quiescent states."""
+        return prime_until_unused(f"{self.property}_at_rest", self.taken)
 
 
 class Occasion(Frozen):
@@ -125,4 +132,4 @@ class Observer(Frozen):
     @property
     def properties(self) -> tuple[str, str]:
         """The names of what it is asked of every state, and of states at rest."""
-        return self.promise.property, f"{self.promise.property}_at_rest"
+        return self.promise.property, self.promise.name_quiescent_part()

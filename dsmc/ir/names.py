@@ -8,7 +8,7 @@ were written alike (`x~2`, and `x~_2` where people are to see it). Traces show n
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable
+from collections.abc import Container, Iterable
 
 _MARK = "~"
 _OWN = re.compile(rf"{_MARK}(?!s?\d)")
@@ -33,6 +33,13 @@ def was_own(name: str) -> bool:
 def numbered(name: str, number: int | str) -> str:
     """One more name for what is written alike."""
     return f"{own(name)}{number}"
+
+
+def prime_until_unused(name: str, taken: Container[str]) -> str:
+    """Return the name for a generated property, with primes if the user has declared it."""
+    while name in taken:
+        name += "'"
+    return name
 
 
 def shown(name: str) -> str:

@@ -292,6 +292,8 @@ class Program(Frozen):
     cuts_at_emits: bool = False
     instances: tuple[ComponentInstance, ...] = ()
     abstractions: tuple[Abstraction, ...] = ()
+    #: The names of the declared properties, chosen or not. No generated property may have one.
+    declared: frozenset[str] = frozenset()
 
     def message(self, kind: str) -> MessageDecl:
         """The declaration of a kind of message."""

@@ -430,9 +430,83 @@ def map_exprs(block: Block, f: Callable[[Expr], Expr]) -> Block:
     return tuple(map_parts(s, f, lambda inner: map_exprs(inner, f)) for s in block)
 
 
+def find_block_usage(block: Block) -> expr.Usage:
+    """Return how a block uses locals. A mutable local counts as free."""
+    usage = expr.UNUSED
+    for statement in reversed(block):
+        if names := _list_declared(statement):
+            usage = usage.bind(*names)
+        usage = usage.join(_find_usage(statement))
+    return usage
+
+
+def _list_declared(statement: Statement) -> tuple[str, ...]:
+    """Return the names that a statement binds for the rest of its block."""
+    return binds(statement) if type(statement) in (Let, Pick, CallProc) else ()
+
+
+@expr.cache_usage
+def _find_usage(statement: Statement) -> expr.Usage:
+    found = expr.UNUSED
+    if isinstance(statement, Pick):
+        found = expr.find_usage(statement.where).bind(statement.name)
+        found = found.join(expr.find_usage(statement.domain))
+    elif isinstance(statement, For):
+        found = find_block_usage(statement.body).bind(statement.name)
+        found = found.join(expr.find_usage(statement.domain))
+    elif isinstance(statement, Receive):
+        for arm in statement.arms:
+            usage = find_block_usage(arm.body).join(expr.find_usage(arm.when))
+            if isinstance(arm, Collect):
+                usage = usage.bind(arm.bound).join(expr.find_usage(arm.element))
+                found = found.join(expr.find_usage(arm.count))
+            found = found.join(enclose_in_pattern(usage, arm.pattern) if arm.pattern else usage)
+    else:
+        for part in _list_parts(statement):
+            usage = find_block_usage(part) if isinstance(part, tuple) else expr.find_usage(part)
+            found = found.join(usage)
+    return found
+
+
+def enclose_in_pattern(usage: expr.Usage, pattern: Pattern) -> expr.Usage:
+    """Return the usage of a pattern together with the code in its scope."""
+    for e in filter(None, (*pattern.equal, pattern.senders)):
+        usage = usage.join(expr.find_usage(e))
+    return usage.bind(*pattern_binds(pattern))
+
+
 def substitute_in(block: Block, values: Mapping[str, Expr]) -> Block:
-    """The block with local names replaced."""
+    """Replace free locals by values. Binders that would capture or hide a name are renamed."""
+    usage = find_block_usage(block)
+    values, renames = expr.enter_scope(usage.bound, usage, values)
+    if renames:
+        block = _rename_binders(block, renames)
     return map_exprs(block, lambda e: expr.substitute(e, values))
+
+
+def _rename_binders(block: Block, names: Mapping[str, str]) -> Block:
+    """Rename locals in the scopes of the statements that bind them, but not where they are free."""
+    done: list[Statement] = []
+    for n, statement in enumerate(block):
+        own = {name: names[name] for name in binds(statement) if name in names}
+        if own and _list_declared(statement):
+            first, *rest = rename_in(block[n:], own)
+            return (*done, first, *_rename_binders(tuple(rest), names))
+        (inside,) = rename_in((statement,), own)
+        done.append(map_parts(inside, lambda e: e, lambda inner: _rename_binders(inner, names)))
+    return tuple(done)
+
+
+def rename_in(block: Block, names: Mapping[str, str]) -> Block:
+    """Rename locals, both where they are bound and where they are used."""
+
+    def rename(statement: Statement) -> Statement:
+        mapped = map_parts(
+            statement, lambda e: expr.renamed(e, names), lambda inner: rename_in(inner, names)
+        )
+        return rename_binding(mapped, names)
+
+    return tuple(map(rename, block)) if names else block
 
 
 def map_local_writes(block: Block, f: Callable[[SetLocal], Block]) -> Block:

@@ -18,6 +18,7 @@ from dsmc.ir import types as t
 from dsmc.ir.access import variables_in
 from dsmc.ir.faults import BYZANTINE
 from dsmc.ir.labels import label_variable
+from dsmc.ir.scopes import check_names
 from dsmc.ir.simplify import simplify_block
 from dsmc.reduce.interface import (
     SYMMETRY_ALONE,
@@ -385,6 +386,8 @@ def _apply(one: Pass, part: Reduced, goal: Goal) -> Reduced:
     purposes = {v.name: v.purpose for v in part.system.variables}
     if any(purposes.get(v.name, v.purpose) is not v.purpose for v in made.system.variables):
         raise ValueError("a variable has lost its purpose")
+    if made.system is not part.system:
+        check_names(made.system, one.run.__name__)
     return _order_actions(made)
 
 

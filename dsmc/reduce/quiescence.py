@@ -16,6 +16,7 @@ from dsmc.ir import temporal as f
 from dsmc.ir import types as t
 from dsmc.ir.build import assign, conj, disj, implies, narrowed, quantify, ranging, read
 from dsmc.ir.names import own
+from dsmc.ir.scopes import check_names, rename_hiding
 from dsmc.ir.simplify import simplify
 from dsmc.reduce.dead import followed_by
 from dsmc.reduce.declined import decline
@@ -69,6 +70,7 @@ def restate_as_quiescence(system: y.System, goal: Goal) -> Reduced | None:
         actions=y.order_actions(map(_ignore_unfair, ghosts.system.actions)),
         properties=(*restated, *others, *errors),
     )
+    check_names(result, "quiescence")
     record = Applied(
         ("quiescence",),
         source,
@@ -232,7 +234,9 @@ class _Ghosts:
 
         watched = self._network.reads(trigger or x.TRUE, goal)
         actions = (
-            replace(action, body=followed_by(action.body, update(trigger or x.FALSE)))
+            rename_hiding(
+                replace(action, body=followed_by(action.body, update(trigger or x.FALSE)))
+            )
             if s.assigned(action.body) & watched
             else action
             for action in system.actions

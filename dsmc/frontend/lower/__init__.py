@@ -8,7 +8,6 @@ from collections.abc import Callable, Iterator
 from dsmc.base.frozen import Node, replace
 from dsmc.base.interpreter import refusing_deep_nesting
 from dsmc.base.source import Source, Span
-from dsmc.frontend.lower.build import names_of
 from dsmc.frontend.lower.clocks import clocks
 from dsmc.frontend.lower.deadlines import deadlines, describe_deadline
 from dsmc.frontend.lower.detectors import detectors
@@ -42,7 +41,9 @@ from dsmc.frontend.lower.simplify import simplified
 from dsmc.frontend.lower.timers import timers
 from dsmc.frontend.sizes import LOWERING_FACTOR, limit_size
 from dsmc.ir import stmt as s
+from dsmc.ir.names import prime_until_unused
 from dsmc.ir.protocol import Program
+from dsmc.ir.scopes import check_names
 from dsmc.ir.system import Assertion, NoError, Property, System, order_actions
 
 Pass = Callable[[Program], Program]
@@ -64,8 +65,11 @@ def lower(program: Program, passes: tuple[Pass, ...] | None = None) -> System:
 
 
 def run_pass(program: Program, one: Pass) -> Program:
-    """Apply one pass. The tests wrap this to verify each result."""
-    return one(program)
+    """Apply one pass, and check the names in its result. The tests wrap this to verify more."""
+    made = one(program)
+    if made is not program:
+        check_names(made, one.__name__)
+    return made
 
 
 def _list_sources(program: Program) -> Iterator[Source]:
@@ -78,10 +82,9 @@ def _list_sources(program: Program) -> Iterator[Source]:
 
 def _system(program: Program) -> System:
     asserts, program = _numbered(program)
-    for parts in (program.variables, program.actions):  # who has another's name has its fate
-        assert len(names_of(parts)) == len(parts), sorted(part.name for part in parts)
     channels = {channel.variable for channel in program.channels}
-    properties: tuple[Property, ...] = (*program.properties, *asserts, NoError("no_range_error"))
+    error = NoError(prime_until_unused("no_range_error", program.declared))
+    properties: tuple[Property, ...] = (*program.properties, *asserts, error)
     return System(
         program.name, program.roles, program.variables, program.functions, program.init,
         order_actions(program.actions), properties, program.within,
@@ -94,7 +97,7 @@ def _system(program: Program) -> System:
 def _numbered(program: Program) -> tuple[tuple[Property, ...], Program]:
     """A number for each `assert` of the text, and a property that says that it holds."""
     found: dict[tuple[Span, str], Assertion] = {}
-    names = {prop.name for prop in program.properties}
+    names = {*program.declared, *(prop.name for prop in program.properties)}
     of_deadlines = {
         (a.span, describe_deadline(a.origin)): f"deadline_{a.origin.title}"
         for a in program.actions
@@ -107,8 +110,7 @@ def _numbered(program: Program) -> tuple[tuple[Property, ...], Program]:
         place = statement.span, statement.message  # the instances of a deadline share their span
         if place not in found:
             name = of_deadlines.get(place, f"assert_line_{statement.span.line}")
-            while name in names:
-                name += "'"
+            name = prime_until_unused(name, names)
             names.add(name)
             found[place] = Assertion(name, len(found), statement.message).at(statement.span)
         return replace(statement, number=found[place].number)

@@ -111,7 +111,7 @@ class _Histories:
         rest = self._number(promise, Occasion("rest", "", ()))
         then = x.Observe(variable.name, rest, (read(variable),), _NUMBER)
         ended = apply(Op.NE, then, lit(BROKEN, _NUMBER))
-        name = f"{name}_at_rest" if always else name
+        name = promise.name_quiescent_part() if always else name
         return (*always, Quiescent(name, ended, doc).at(promise.span))
 
     def _number(self, promise: Promise, occasion: Occasion) -> int:

@@ -38,6 +38,7 @@ from dsmc.frontend.typecheck.scope import CONSTANT, Env, Mode, Scope
 from dsmc.ir import expr as x
 from dsmc.ir import system as y
 from dsmc.ir import types as t
+from dsmc.ir.names import prime_until_unused
 from dsmc.ir.protocol import Program, RoleCode
 from dsmc.ir.stmt import Block
 
@@ -115,7 +116,8 @@ def check_items(scope: Scope, items: Items, instance: Instance) -> Program:
     faults.check_in_flight(scope, messages, found_faults)
     found = tuple(p for item, of in items for p in properties.check_property(scope, item, of))
     refined = dict(refinement.check_refinements(scope, declared_as(items, ast.Refines)))
-    every = (*found, *refined, *_deadlock(scope, items, codes))
+    declared = frozenset(prop.name for prop in (*found, *refined))
+    every = (*found, *refined, *_deadlock(scope, items, codes, declared))
     within = _within(scope, items, instance)
     started = _variables(scope, items)
     defaults.check_all(scope)
@@ -135,7 +137,11 @@ def check_items(scope: Scope, items: Items, instance: Instance) -> Program:
         histories=tuple(
             definitions.complete(histories.begun(scope, h), pure) for h in scope.histories.values()
         ),
-        promises=histories.promises(scope, [(item, of.doc(item)) for item, of in items]),
+        promises=tuple(
+            replace(promise, taken=declared & {promise.name_quiescent_part()})
+            for promise in histories.promises(scope, [(item, of.doc(item)) for item, of in items])
+        ),
+        declared=declared,
     )  # fmt: skip
 
 
@@ -299,14 +305,17 @@ def _faults(items: Items, instance: Instance) -> ast.Faults | None:
     return ast.Faults(clauses) if clauses else None
 
 
-def _deadlock(scope: Scope, items: Items, codes: tuple[RoleCode, ...]) -> tuple[y.Property, ...]:
+def _deadlock(
+    scope: Scope, items: Items, codes: tuple[RoleCode, ...], declared: frozenset[str]
+) -> tuple[y.Property, ...]:
     """The deadlock property: asked for, or because code can block."""
     asked = [node for node, _ in declared_as(items, ast.NoDeadlock)]
     if not asked and not any(code.processes for code in codes):
         return ()
     final = properties.final(scope, [node for node, _ in declared_as(items, ast.Final)])
     span = asked[0].span if asked else NOWHERE
-    return (y.NoDeadlock("no_deadlock", final if final is not None else x.FALSE).at(span),)
+    name = prime_until_unused("no_deadlock", declared)
+    return (y.NoDeadlock(name, final if final is not None else x.FALSE).at(span),)
 
 
 def _within(scope: Scope, items: Items, instance: Instance) -> x.Expr:

@@ -37,6 +37,7 @@ from dsmc.ir.build import (
 )
 from dsmc.ir.names import SELF, own
 from dsmc.ir.ops import Op
+from dsmc.ir.scopes import rename_hiding
 from dsmc.ir.simplify import simplify
 from dsmc.reduce.dead import followed_by
 from dsmc.reduce.declined import decline
@@ -408,4 +409,4 @@ class Quorum:
         (sweep,) = s.substitute_in((s.If(self._is_stale(sender), (clear,)),), names)
         for each in (sender, *names.values()):
             sweep = s.For(each.name, each.type, x.whole(each.type), (sweep,))
-        return replace(action, body=followed_by(action.body, sweep))
+        return rename_hiding(replace(action, body=followed_by(action.body, sweep)))

@@ -20,6 +20,7 @@ from dsmc.ir.build import any_of, assign, conj, default, internal, me, picks, re
 from dsmc.ir.faults import BYZANTINE
 from dsmc.ir.names import FROM, SELF, own
 from dsmc.ir.ops import Op
+from dsmc.ir.scopes import rename_hiding
 from dsmc.ir.simplify import simplify
 from dsmc.reduce.dead import followed_by
 from dsmc.reduce.declined import decline
@@ -273,7 +274,8 @@ class Tally:
         if action.name in self._recording:
             take = assign(self.lock, x.Make(self.lock.type, (self._node,), 1))
             guard = conj(self.ready, action.guard)
-            return replace(action, guard=guard, body=(take, *self._mark_effects(action.body)))
+            body = (take, *self._mark_effects(action.body))
+            return rename_hiding(replace(action, guard=guard, body=body))
         if action.name in self.actions:
             return replace(action, body=(self._release, *action.body))
         return action
