@@ -7,6 +7,8 @@ may do something between two operations of a client.
 
 from __future__ import annotations
 
+from typing import NamedTuple
+
 from dsmc.base.frozen import Frozen, replace
 from dsmc.frontend.lower.flow import loops, mutexes
 from dsmc.frontend.lower.flow.graph import DONE, THROWN, Edge, Graph, Point
@@ -42,6 +44,18 @@ class _Target(Frozen):
 
     point: int
     locks: int
+
+
+class _Entry(NamedTuple):
+    """How a block begins: at `start`, with some `emits` that lead to the point `first`.
+
+    Without a step of its own, the block only jumps or ends, and `first` lies outside it.
+    """
+
+    start: int
+    emits: s.Block
+    first: int
+    has_step: bool
 
 
 class _Held(Frozen):
@@ -97,6 +111,13 @@ class Builder:
             elif not isinstance(statement, s.Mark):
                 after = self._statement(statement, after, context)
         return after
+
+    def _enter(self, block: s.Block, after: int, context: _Context) -> _Entry:
+        """Build a block, and find its first step. Points outside the block are older than its own."""
+        outside = len(self.graph.points)
+        start = self._block(block, after, context)
+        emits, first = self.graph.pass_emits(start, outside)
+        return _Entry(start, emits, first, first >= outside)
 
     def _emit(self, mark: s.Mark, after: int) -> int:
         """An `emit` ends the step that leads to it, so that it adds no control point."""
@@ -189,8 +210,7 @@ class Builder:
         return self._one(statement, edge)
 
     def _labelled(self, statement: s.Labelled, after: int, context: _Context) -> int:
-        entry = self._block(statement.body, after, context)
-        emits, first = self.graph.pass_emits(entry, after)
+        entry, emits, first, _ = self._enter(statement.body, after, context)
         if self.graph.resolve(first) == self.graph.resolve(after):
             entry = first = self._one(
                 statement, Edge(after, body=emits, title=unlabelled(statement))
@@ -260,8 +280,7 @@ class Builder:
 
     def _loop(self, statement: s.Loop | s.While, after: int, context: _Context) -> int:
         again = self._point(statement)
-        start = self._block(statement.body, again, context.looping(after))
-        emits, first = self.graph.pass_emits(start, after)
+        start, emits, first, _ = self._enter(statement.body, again, context.looping(after))
         if self.graph.resolve(first) == again:
             self._edge(again, statement, Edge(again, body=emits))
             return again
@@ -296,8 +315,8 @@ class Builder:
     ) -> int:
         at = self._point(statement)
         for branch in branches:
-            emits, entry = self.graph.pass_emits(self._block(branch, after, context), after)
-            if entry == after or not branch:
+            _, emits, entry, has_step = self._enter(branch, after, context)
+            if not has_step:
                 self._edge(at, statement, Edge(entry, body=emits, title="skip"))
             else:
                 self.graph.points[at].choices.append((emits, entry))

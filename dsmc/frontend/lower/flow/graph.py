@@ -89,10 +89,10 @@ class Graph:
             number = other
         return number
 
-    def pass_emits(self, number: int, end: int | None = None) -> tuple[s.Block, int]:
-        """The consecutive emits from a point, at most up to `end`, and the point after them."""
+    def pass_emits(self, number: int, least: int = 0) -> tuple[s.Block, int]:
+        """The consecutive emits from a point, and the point after them or the first one below `least`."""
         marks: list[s.Mark] = []
-        while number != end and (point := self.points[self.resolve(number)]).emit:
+        while number >= least and (point := self.points[self.resolve(number)]).emit:
             marks.append(point.emit)
             number = point.steps[0].target
         return tuple(marks), number
