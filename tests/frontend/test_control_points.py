@@ -31,3 +31,29 @@ def test_a_branch_breaks_to_the_start_of_an_outer_loop(checked):
     role R { process { loop { loop { either { break } or { x := 1 - x } } } } }
     reachable flipped { x == 1 }"""
     assert words(checked(text))["flipped"] == "reachable"
+
+
+@pytest.mark.parametrize("jump", ["break", "stop", "throw"])
+@pytest.mark.parametrize(("limit", "verdict"), [(2, "reachable"), (3, "unreachable")])
+def test_a_label_on_a_jump_is_a_control_point(checked, jump, limit, verdict):
+    text = f"""var x: 0..3 = 0
+    role R {{ process {{ while x < 2 {{ x += 1; if x == {limit} {{ out: {jump} }} }}; last: x := 3 }} }}
+    reachable leaves {{ R.1.at(out) }}
+    invariant apart {{ not (R.1.at(out) and (R.1.at(last) or R.1.finished)) }}"""
+    found = words(checked(text))
+    assert (found["leaves"], found["apart"]) == (verdict, "holds")
+
+
+@pytest.mark.parametrize(
+    "code",
+    [
+        "x := 1; here: match R.1.index == self.index { true => { x := 2 } false => { skip } }",
+        "begin r.write(1); x := 1; here: end r.write",
+    ],
+)
+def test_a_label_is_never_merged_into_the_previous_step(checked, code):
+    text = f"""var x: 0..2 = 0
+    history r: register<0..1> = 0
+    role R[2] {{ process {{ {code} }} }}
+    reachable there {{ R.1.at(here) }}"""
+    assert words(checked(text))["there"] == "reachable"

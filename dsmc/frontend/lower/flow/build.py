@@ -210,12 +210,12 @@ class Builder:
         return self._one(statement, edge)
 
     def _labelled(self, statement: s.Labelled, after: int, context: _Context) -> int:
-        entry, emits, first, _ = self._enter(statement.body, after, context)
-        if self.graph.resolve(first) == self.graph.resolve(after):
-            entry = first = self._one(
-                statement, Edge(after, body=emits, title=unlabelled(statement))
-            )
-        point = self.graph.points[self.graph.resolve(first)]
+        entry, emits, first, has_step = self._enter(statement.body, after, context)
+        if not has_step:
+            edge = Edge(first, body=emits, title=unlabelled(statement))
+            entry = first = self._one(statement, edge)
+        point = self.graph.points[first]
+        point.silent = False
         point.labels.append(statement.label)
         point.steps = [replace(e, labels=(statement.label, *e.labels)) for e in point.steps]
         return entry
