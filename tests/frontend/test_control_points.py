@@ -57,3 +57,16 @@ def test_a_label_is_never_merged_into_the_previous_step(checked, code):
     role R[2] {{ process {{ {code} }} }}
     reachable there {{ R.1.at(here) }}"""
     assert words(checked(text))["there"] == "reachable"
+
+
+@pytest.mark.parametrize("first", ["self", "R.1", "me"])
+def test_arguments_after_a_constant_one_are_read_in_the_call(checked, first):
+    text = f"""var stock: 0..1 = 1
+    var shipped: 0..1 = 1
+    action sell when stock == 1 {{ stock := 0 }}
+    role R {{
+      proc ship(sender: R, amount: 0..1) {{ shipped := amount }}
+      process {{ let me = self; if stock > 0 {{ ship({first}, stock) }} }}
+    }}
+    invariant never_empty {{ shipped == 1 }}"""
+    assert words(checked(text))["never_empty"] == "violated"

@@ -10,6 +10,7 @@ from __future__ import annotations
 from typing import NamedTuple
 
 from dsmc.base.frozen import Frozen, replace
+from dsmc.base.source import NOWHERE
 from dsmc.frontend.lower.flow import loops, mutexes
 from dsmc.frontend.lower.flow.graph import DONE, THROWN, Edge, Graph, Point
 from dsmc.frontend.lower.flow.titles import classify, title, unlabelled
@@ -101,11 +102,29 @@ class Builder:
         """Does an expression depend on nothing that changes?"""
         return not reads_state(e) and x.free_names(e) <= self._fixed_names
 
+    def _without_constants(self, block: s.Block) -> s.Block:
+        """Replace each `let` of a constant by its value.
+
+        If it began a step, as the first argument of a call does, the next `let` of that step begins it.
+        """
+        kept: list[s.Statement] = []
+        known: dict[str, x.Expr] = {}
+        vacant = NOWHERE
+        for statement in block:
+            (made,) = s.substitute_in((statement,), known)
+            place = made.span if made.span.source.name else vacant
+            if isinstance(made, s.Let) and self._is_constant(made.value):
+                known[made.name], vacant = made.value, place
+            else:
+                kept.append(replace(made).at(place) if isinstance(made, s.Let) else made)
+                vacant = NOWHERE
+        return tuple(kept)
+
     # ------------------------------------------------------------ points and steps
 
     def _block(self, block: s.Block, after: int, context: _Context) -> int:
         """The point where a block begins. Other marks than emits concern the code of a single step."""
-        for statement in reversed(s.substitute_constants(block, self._is_constant, {})):
+        for statement in reversed(self._without_constants(block)):
             if isinstance(statement, s.Mark) and statement.kind in (s.EMIT, s.DESCRIBE):
                 after = self._emit(statement, after)
             elif not isinstance(statement, s.Mark):
