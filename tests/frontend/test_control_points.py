@@ -70,3 +70,17 @@ def test_arguments_after_a_constant_one_are_read_in_the_call(checked, first):
     }}
     invariant never_empty {{ shipped == 1 }}"""
     assert words(checked(text))["never_empty"] == "violated"
+
+
+@pytest.mark.parametrize(
+    "other", ["process { loop { a := not a } }", "fair action step { a := not a }"]
+)
+def test_each_unnamed_process_is_fair(checked, other):
+    text = f"""role R {{
+      var a: bool = false
+      var b: bool = false
+      {other}
+      process {{ b := true }}
+    }}
+    eventually runs {{ R.1.b }}"""
+    assert words(checked(text))["runs"] == "holds"

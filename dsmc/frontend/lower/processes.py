@@ -40,12 +40,13 @@ from dsmc.ir.system import (
 def processes(program: Program) -> Program:
     """Make steps of the processes."""
     taken = {step.name for step in program.steps}
+    constraints = set(taken)
     labels: dict[str, x.Expr] = {}
     stopped: list[x.Expr] = []
     for code in program.codes:
         first = 0
         for process in code.processes:
-            lowered = _Lowered(program, code.role, process, first, taken)
+            lowered = _Lowered(program, code.role, process, first, taken, constraints)
             program = lowered.added_to(program)
             labels = lowered.with_labels(labels)
             stopped.append(lowered.all_content())
@@ -106,7 +107,13 @@ class _Lowered:
     """One process of one role as variables and steps."""
 
     def __init__(
-        self, program: Program, role: t.Role, process: Process, first: int, taken: set[str]
+        self,
+        program: Program,
+        role: t.Role,
+        process: Process,
+        first: int,
+        taken: set[str],
+        constraints: set[str],
     ) -> None:
         self._role = role
         self._process = process
@@ -118,6 +125,7 @@ class _Lowered:
         }
         self._threads = t.Int(0, process.count - 1)
         self._prefix = f"{role.name}.{process.name}." if process.name else f"{role.name}."
+        self._constraint = unique(f"{self._prefix}step", constraints)
         thread = x.Local(process.thread, self._threads)
         self.thread: x.Expr = thread if process.count > 1 else x.Lit(0, self._threads)
         who = x.Apply(
@@ -272,7 +280,7 @@ class _Lowered:
         params = self._params()
         step = Step(
             name, params, receive, guard, body, fairness, origin,
-            key=tuple(param.name for param in params), owed=f"{self._prefix}step",
+            key=tuple(param.name for param in params), owed=self._constraint,
         ).at(edge.span)  # fmt: skip
         if receive and number == self._idle and self._process.is_handler:
             return replace(step, key=(SELF, receive.sender), owed="")
