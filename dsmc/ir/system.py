@@ -176,9 +176,9 @@ class Origin(Node):
     construct: Construct = Construct.OTHER
     #: The kind of message that the code waits for.
     receives: str = ""
-    #: The labels of the statement, outermost first, and of the point where its process stands.
+    #: The labels of the statement, outermost first, and all labels at which the step starts.
     labels: tuple[str, ...] = ()
-    point: str = ""
+    starts_at: tuple[str, ...] = ()
     variants: tuple[Variant, ...] = ()
     #: Of an interrupted action: the fault that interrupts it, and the action that runs to its end.
     interrupted_by: str = ""

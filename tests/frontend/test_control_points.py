@@ -84,3 +84,17 @@ def test_each_unnamed_process_is_fair(checked, other):
     }}
     eventually runs {{ R.1.b }}"""
     assert words(checked(text))["runs"] == "holds"
+
+
+@pytest.mark.parametrize(
+    "code", ["here: work()", "here: other: x := 1", "either { here: x := 1 } or { skip }"]
+)
+@pytest.mark.parametrize("faults", [None, "fail here"])
+def test_a_scenario_step_starts_at_any_of_its_labels(checked, code, faults):
+    text = f"""var x: 0..1 = 0
+    role R {{ proc work() {{ inner: x := 1 }}; process {{ {code} }} }}
+    scenario never impossible {{
+      R.1 step here
+      expect x == 1
+    }}"""
+    assert words(checked(text, faults))["never"] == "violated"

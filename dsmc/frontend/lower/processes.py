@@ -347,7 +347,9 @@ class _Lowered:
             edge.receives,
             edge.labels,
         )
-        return replace(origin, point=next(iter(point.labels), "")).at(edge.span)
+        return replace(origin, starts_at=tuple(dict.fromkeys((*point.labels, *edge.starts_at)))).at(
+            edge.span
+        )
 
     def _params(self) -> tuple[Param, ...]:
         params: tuple[Param, ...] = (all_nodes(self._role),)

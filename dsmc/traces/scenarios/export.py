@@ -171,8 +171,8 @@ def _propose(trace: Trace, taken: TracedStep, step: Step) -> Iterator[str]:
         yield f"partition {step.cut.text}" if step.cut.pairs else "heal"
     is_environment = step.fault or origin.kind in (y.Kind.RECOVERY, y.Kind.FAULT)
     if node and not is_environment:
-        if origin.labels[:1] == (origin.point,):
-            yield f"{node} step {origin.point}"
+        if origin.labels:
+            yield f"{node} step {origin.labels[0]}"
         yield f"{node} step"
     elif is_environment:
         words = ("crash", "byzantine", "fault") if step.fault else ("restart", "tick")

@@ -224,7 +224,7 @@ def _may_fit(line: y.Take, action: y.Action) -> bool:
             return is_plain or origin.starts == line.name
         case "process":
             is_code = origin.kind in _OF_PROCESS or is_variant or y.Variant.SLOW in origin.variants
-            return is_code and line.name in ("", origin.point)
+            return is_code and line.name in ("", *origin.starts_at)
         case _:
             names = () if y.Variant.UNGUARDED in origin.variants else (title, _CALLED.get(title))
             return line.name in names or (line.name == origin.fault == "duplicate")

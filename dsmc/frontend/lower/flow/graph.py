@@ -37,6 +37,7 @@ class Edge(Node):
     construct: Construct = Construct.OTHER
     receives: str = ""
     labels: tuple[str, ...] = ()
+    starts_at: tuple[str, ...] = ()
 
     def moved(self, place: Callable[[int], int]) -> Edge:
         """The step between other points."""
@@ -103,7 +104,11 @@ class Graph:
         own = [e.moved(self.resolve) for e in point.steps]
         found = [whole for edge in own for whole in self._to_a_stop(edge)]
         for emits, choice in point.choices:
-            found += [replace(edge, body=(*emits, *edge.body)) for edge in self.edges(choice)]
+            labels = self.points[choice].labels
+            found += [
+                replace(edge, body=(*emits, *edge.body), starts_at=(*labels, *edge.starts_at))
+                for edge in self.edges(choice)
+            ]
         return found
 
     def _to_a_stop(self, edge: Edge) -> list[Edge]:
