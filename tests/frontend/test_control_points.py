@@ -98,3 +98,14 @@ def test_a_scenario_step_starts_at_any_of_its_labels(checked, code, faults):
       expect x == 1
     }}"""
     assert words(checked(text, faults))["never"] == "violated"
+
+
+@pytest.mark.parametrize("faults", [None, "fail call", "fail call; lose reply of call"])
+def test_a_fault_hides_no_label(checked, faults):
+    text = """var x: 0..2 = 0
+    role R { proc work() { inner: while x < 2 { x += 1 } }; process { call: work() } }
+    reachable first { R.1.at(inner) and x == 0 }
+    reachable again { R.1.at(call) and x == 1 }
+    invariant together { R.1.at(call) iff R.1.at(inner) }"""
+    found = words(checked(text, faults))
+    assert [found[n] for n in ("first", "again", "together")] == ["reachable", "reachable", "holds"]

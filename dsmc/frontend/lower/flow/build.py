@@ -339,7 +339,23 @@ class Builder:
                 self._edge(at, statement, Edge(entry, body=emits, title="skip"))
             else:
                 self.graph.points[at].choices.append((emits, entry))
+        if _is_strike(branches[-1]):
+            self._share_labels(at, branches)
         return at
+
+    def _share_labels(self, at: int, branches: tuple[s.Block, ...]) -> None:
+        """Make the choice of a fault invisible to `at`.
+
+        The thread has the same labels before the choice, at the start of the statement, and after a
+        strike that the statement's steps follow.
+        """
+        points = self.graph.points
+        *plain, strike = (entry for _, entry in points[at].choices)
+        _, later = self.graph.pass_emits(points[strike].steps[0].target)
+        for number in plain:
+            points[at].labels = points[number].labels
+        if later > at and not isinstance(branches[-1][1], s.Throw):
+            points[later].labels = points[at].labels
 
     # ------------------------------------------------------------ locks
 
@@ -460,6 +476,11 @@ def _is_within(lock: s.Lock, context: _Context) -> bool:
     """May a thread that takes the read side have it already? Then the inner block leaves it."""
     same = (held for held in context.locks if held.place.base == lock.mutex.base)
     return lock.shared and any(held.shared for held in same)
+
+
+def _is_strike(branch: s.Block) -> bool:
+    """Does a branch begin with a fault?"""
+    return any(isinstance(st, s.Atomic) and _fault(st.body) for st in branch[:1])
 
 
 def _fault(body: s.Block) -> str:
