@@ -109,3 +109,32 @@ def test_a_fault_hides_no_label(checked, faults):
     invariant together { R.1.at(call) iff R.1.at(inner) }"""
     found = words(checked(text, faults))
     assert [found[n] for n in ("first", "again", "together")] == ["reachable", "reachable", "holds"]
+
+
+@pytest.mark.parametrize(
+    "other",
+    [
+        "process w[2] { attempt() }",
+        "process { attempt() }; action bump when lost == 0 and n == 0 { n := 1; lost := 1 }",
+    ],
+)
+def test_a_call_whose_reply_is_lost_interleaves(checked, other):
+    text = f"""role R {{
+      var n: 0..2 = 0
+      var lost: 0..2 = 0
+      proc increment() {{ let t = n; n := t + 1 }}
+      proc attempt() {{ try {{ call: increment() }} catch {{ lost += 1 }} }}
+      {other}
+    }}
+    invariant both_count {{ R.1.lost == 2 implies R.1.n == 2 }}"""
+    assert words(checked(text, "lose reply of call"))["both_count"] == "violated"
+
+
+def test_a_call_whose_reply_is_lost_passes_its_labels(checked):
+    text = """var x: 0..2 = 0
+    role R {
+      proc work() { x := 1; worked: skip }
+      process { try { call: work(); x := 2 } catch { skip } }
+    }
+    confirmed: R.1.at(worked) leads to x == 2"""
+    assert words(checked(text, "lose reply of call"))["confirmed"] == "violated"

@@ -15,14 +15,15 @@ from dsmc.base.diagnostics import Diagnostic, Mistakes, Note
 from dsmc.base.frozen import replace
 from dsmc.base.source import Span
 from dsmc.frontend.lower.build import Budget, names_of
+from dsmc.frontend.lower.faults.noticed import noticed
 from dsmc.frontend.lower.procs import map_all, procs, redirect_returns
 from dsmc.ir import stmt as s
 from dsmc.ir.access import looked_at
 from dsmc.ir.build import conj
 from dsmc.ir.faults import LOSE_REPLY, THROWING
-from dsmc.ir.names import RESULT, own
+from dsmc.ir.names import AT, RESULT, own
 from dsmc.ir.protocol import Fault, Program
-from dsmc.ir.system import Storage
+from dsmc.ir.system import Purpose
 
 
 def fail(program: Program) -> Program:
@@ -32,7 +33,7 @@ def fail(program: Program) -> Program:
     if not budgets:
         return program
     faultless = procs(program)  # initialisation may call the same procedures as steps do
-    program = map_all(program, _Throws(program, budgets).rewrite)
+    program = map_all(program, _Throws(program, budgets, _find_contended(faultless)).rewrite)
     pairs = zip(program.codes, faultless.codes, strict=True)
     counters = (v for _, budget in budgets for v in budget.variables)
     return replace(
@@ -43,12 +44,30 @@ def fail(program: Program) -> Program:
     )
 
 
+def _find_contended(program: Program) -> set[str]:
+    """The variables that may change between two steps of a thread. Needs: no procedures."""
+    changed = {
+        *program.timers,
+        *(clock.variable for code in program.codes for clock in code.clocks),
+    }
+    for code in program.codes:
+        threads = code.processes if sum(p.count for p in code.processes) > 1 else ()
+        for parts in (code.handlers, code.quorum_handlers, code.actions, threads):
+            for part in parts:
+                locks = (st.mutex.base.name for st in s.walk(part.body) if isinstance(st, s.Lock))
+                changed.update(s.assigned(part.body), locks)
+    private = (v for v in program.variables if v.owner and v.purpose is Purpose.DECLARED)
+    return names_of(program.variables) - names_of(private) | changed
+
+
 class _Throws:
-    def __init__(self, program: Program, budgets: list[tuple[Fault, Budget]]) -> None:
-        self._program, self._budgets = program, budgets
+    def __init__(
+        self, program: Program, budgets: list[tuple[Fault, Budget]], contended: set[str]
+    ) -> None:
+        self._program, self._budgets, self._contended = program, budgets, contended
         self._procs = {proc.name: proc.body for proc in program.procs}
         self._functions = {function.name: function for function in program.functions}
-        self._shared = {v.name for v in program.variables if v.storage is Storage.SHARED}
+        self._follows_labels = any(f".{AT}." in name for name in noticed(program))
         bodies = (process.body for code in program.codes for process in code.processes)
         self._in_processes = {st for body in bodies for st in self._walk_steps(body)}
 
@@ -116,11 +135,14 @@ class _Throws:
         return s.blocks_of(statement)
 
     def _can_interleave(self, block: s.Block) -> bool:
-        """Could another step come between two accesses of this code, if it ran in a process?"""
-        return self._count_accesses(block) > 1
+        """Could another step or a property tell the steps of this code apart, if it ran in a process?"""
+        steps = list(self._walk_steps(block))
+        has_label = any(isinstance(st, s.Labelled) for st in steps)
+        is_followed = self._follows_labels and len(steps) > 1
+        return has_label or is_followed or self._count_accesses(block) > 1
 
     def _count_accesses(self, block: s.Block) -> int:
-        """The most steps on one path that have an effect or read a shared variable."""
+        """The most steps on one path that have an effect or read a contended variable."""
         total = 0
         for statement in block:
             inner = max(map(self._count_accesses, self._blocks(statement)), default=0)
@@ -128,7 +150,7 @@ class _Throws:
                 inner = min(inner, 1)
             elif isinstance(statement, s.For | s.While):
                 inner *= 2
-            reads = self._shared.intersection(looked_at(s.exprs_of(statement), self._functions))
+            reads = self._contended.intersection(looked_at(s.exprs_of(statement), self._functions))
             is_result = isinstance(statement, s.SetLocal) and statement.name == RESULT
             total += inner + (isinstance(statement, _EFFECTS) or (bool(reads) and not is_result))
         return total

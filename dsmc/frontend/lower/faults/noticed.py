@@ -25,9 +25,10 @@ def noticed(program: Program) -> set[str]:
     counts_steps = any(
         isinstance(p, y.Temporal) and has_next(p.formula) for p in program.properties
     )
+    read = _read([*asked, *_owed(program)], program.functions)
     if counts_steps or uses_enabled(asked):
-        return {variable.name for variable in program.variables}
-    return _read([*asked, *_owed(program)], program.functions)
+        return read | {variable.name for variable in program.variables}
+    return read
 
 
 def _asked(prop: y.Property) -> Iterator[x.Expr]:
