@@ -138,3 +138,22 @@ def test_a_call_whose_reply_is_lost_passes_its_labels(checked):
     }
     confirmed: R.1.at(worked) leads to x == 2"""
     assert words(checked(text, "lose reply of call"))["confirmed"] == "violated"
+
+
+@pytest.mark.parametrize(
+    ("code", "held"),
+    [
+        ("lock a { atomic { x := 1; throw } }", "a.holder != none"),
+        ("lock a { lock b { x := 1; stop } }", "a.holder != none and b.holder == none"),
+        ("loop { lock a { lock b { x := 1; break } } }", "a.holder != none and b.holder == none"),
+    ],
+)
+def test_each_lock_is_released_in_a_step_of_its_own(checked, code, held):
+    text = f"""var a: mutex
+    var b: mutex
+    var x: 0..1 = 0
+    role R {{ process {{ {code} }} }}
+    reachable held {{ x == 1 and {held} }}
+    quiescent free {{ a.holder == none and b.holder == none }}"""
+    found = words(checked(text))
+    assert (found["held"], found["free"]) == ("reachable", "holds")

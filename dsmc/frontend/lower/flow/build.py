@@ -224,8 +224,7 @@ class Builder:
         edge = Edge(after, body=(s.Atomic(code),), fault=_fault(body))
         if any(isinstance(st, s.Leave) and st.name == THROWN for st in s.walk(code)):
             catch = context.catch or _Target(DONE, 0)
-            unwind = self._given_back(catch, context)
-            edge = replace(edge, caught=catch.point, unwind=unwind)
+            edge = replace(edge, caught=self._jump(statement, catch, context))
         return self._one(statement, edge)
 
     def _labelled(self, statement: s.Labelled, after: int, context: _Context) -> int:
@@ -260,19 +259,14 @@ class Builder:
                 return self._jump(statement, stop, context)
 
     def _jump(self, statement: s.Statement, target: _Target, context: _Context) -> int:
-        """The point from which a jump is made; the locks that it leaves are released in one step."""
-        release = self._given_back(target, context)
-        if not release:
-            return target.point
-        named = (
-            "" if statement.span.source.name else "unlock"
-        )  # what a fault makes throw has no text
-        return self._one(statement, Edge(target.point, body=release, title=named))
-
-    def _given_back(self, target: _Target, context: _Context) -> s.Block:
-        """The locks that a jump leaves are released, the last one first."""
-        left = context.locks[target.locks :]
-        return tuple(held.release for held in reversed(left))
+        """The point from which a jump is made. Each lock that it leaves takes a step, the last first."""
+        # A throw out of `atomic`, or by a fault, has no text of its own.
+        is_written = statement.span.source.name and not isinstance(statement, s.Atomic)
+        point = target.point
+        for held in context.locks[target.locks :]:
+            edge = Edge(point, body=(held.release,), title="" if is_written else "unlock")
+            point = self._one(statement if is_written else s.Throw().at(statement.span), edge)
+        return point
 
     # ------------------------------------------------------------ branches and loops
 

@@ -20,7 +20,7 @@ THROWN = "thrown"
 class Edge(Node):
     """One step: what it waits for, what it does, what it keeps for later, where it leads.
 
-    A jump out of `body` to `THROWN` does `unwind` and leads to `caught` instead.
+    A jump out of `body` to `THROWN` leads to `caught` instead.
     """
 
     target: int
@@ -32,7 +32,6 @@ class Edge(Node):
     fault: str = ""
     timeout: bool = False
     caught: int | None = None
-    unwind: s.Block = ()
     #: See `Origin`.
     construct: Construct = Construct.OTHER
     receives: str = ""
@@ -160,11 +159,7 @@ class Graph:
         """The names whose values before a step matter."""
         target = self.points[edge.target]
         kept = [value for name, value in edge.sets if name in target.live]
-        read = {
-            n
-            for e in (edge.guard, *kept, *s.all_exprs((*edge.body, *edge.unwind)))
-            for n in x.free_names(e)
-        }
+        read = {n for e in (edge.guard, *kept, *s.all_exprs(edge.body)) for n in x.free_names(e)}
         made = {name for statement in s.walk(edge.body) for name in s.binds(statement)}
         if edge.receive is not None:
             pattern = edge.receive
@@ -201,7 +196,7 @@ def _composed(first: Edge, end: Edge) -> Edge:
         if isinstance(statement, s.Let):
             known[statement.name] = x.substitute(statement.value, known)
     if end.caught is not None:
-        first = replace(first, caught=end.caught, unwind=end.unwind)
+        first = replace(first, caught=end.caught)
     told = isinstance(next((st for st in end.body if not s.is_emit(st)), None), s.Event)
     rivals = (first, end) if told or first.receive or first.timeout else (end, first)
     named = next((edge for edge in rivals if edge.title or edge.labels), first)
