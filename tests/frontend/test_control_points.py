@@ -47,7 +47,7 @@ def test_a_label_on_a_jump_is_a_control_point(checked, jump, limit, verdict):
 @pytest.mark.parametrize(
     "code",
     [
-        "x := 1; here: match R.1.index == self.index { true => { x := 2 } false => { skip } }",
+        "x := 1; here: match some(self) { some(p) => { x := 2 } none => { skip } }",
         "begin r.write(1); x := 1; here: end r.write",
     ],
 )

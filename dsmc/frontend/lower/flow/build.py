@@ -349,7 +349,9 @@ class Builder:
         for number in plain:
             points[at].labels = points[number].labels
         if later > at and not isinstance(branches[-1][1], s.Throw):
-            points[later].labels = points[at].labels
+            copied = points[later].labels
+            for point in (p for p in points[at:] if p.labels is copied):
+                point.labels = points[at].labels
 
     # ------------------------------------------------------------ locks
 
