@@ -310,6 +310,15 @@ class _Crashing:
         seen = {part.name for part in parts if isinstance(part, x.Global)}
         return lasting | seen | (lost & noticed(self._program))
 
+    def _is_once(self, step: Step, fault: _Fault) -> bool:
+        """Can a crash in the step be told from one before it, even if the step has had no effect?
+
+        `on start` is not repeated. A crash in `on restart` runs hooks and tests conditions again.
+        """
+        if step.origin.construct is Construct.RESTART:
+            return bool(self._code.on_crash) or any(f.fault.when != x.TRUE for f in self._faults)
+        return step.origin.construct is Construct.START and not fault.lasts
+
     def _cut_step(self, step: Step, fault: _Fault) -> Step | None:
         """The step with a crash in the middle; None if a crash there is one before or after it."""
         told = s.Mark(fault.fault.name, (me(self._role),), step.origin.title)
@@ -317,8 +326,12 @@ class _Crashing:
         failing = (allowed, told.at(step.origin.span), *self._fails(fault))
         # A message that was taken and forgotten matters only to a node that comes back.
         taken = step.receive is not None and not fault.lasts
-        cutter = Cutter(self._told, self._fresh, at_emits=self._program.cuts_at_emits)
-        cut, _ = cutter.cut(without_asserts(step.body), taken)
+        is_once, body = self._is_once(step, fault), without_asserts(step.body)
+        cutter = Cutter(
+            self._told, self._fresh, at_emits=self._program.cuts_at_emits, is_once=is_once
+        )
+        begun = body[:is_once]  # the assignment that records it
+        cut = (*begun, *cutter.cut(body[len(begun) :], taken)[0])
         if not stops_in(cut):
             return None
         body = self._tried.stopped(cut, failing) if refused_later(cut) else stopped(cut, failing)

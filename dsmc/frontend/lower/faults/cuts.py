@@ -26,9 +26,15 @@ def stops_in(block: s.Block) -> bool:
 
 
 class Cutter:
-    """Puts stops into code: before each effect but the first, and into broadcasts."""
+    """Puts stops into code: before each effect but the first, and into broadcasts.
 
-    def __init__(self, told: set[str], fresh: Fresh, *, at_emits: bool) -> None:
+    If the code `is_once`, it matters that it has begun: any statement then counts as a first effect.
+    """
+
+    def __init__(
+        self, told: set[str], fresh: Fresh, *, at_emits: bool, is_once: bool = False
+    ) -> None:
+        self._is_once = is_once
         self._at_emits = at_emits
         self._told = told
         self._fresh = fresh
@@ -39,12 +45,13 @@ class Cutter:
         for statement in block:
             pieces, after = self._statement(statement, after)
             made += pieces
+            after = after or (self._is_once and not isinstance(statement, s.Mark))
         return tuple(made), after
 
     def _statement(self, statement: s.Statement, after: bool) -> tuple[s.Block, bool]:
         match statement:
             case s.Broadcast():
-                return (*self._before(after), self._partly(statement)), True
+                return (*self._before(after or self._is_once), self._partly(statement)), True
             case s.Send() | s.Sync() | s.Event():
                 return (*self._before(after), statement), True
             case s.Mark(s.EMIT) if self._at_emits:

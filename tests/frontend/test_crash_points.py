@@ -1,0 +1,41 @@
+"""Where a crash or an outage may interrupt code, and what it leaves behind."""
+
+from __future__ import annotations
+
+import pytest
+
+from tests.support.common import words
+
+GREETING = """message Hello
+role A {{ var ready: bool = false; on start {{ {code} }} }}
+role B {{ var got: bool = false; on Hello {{ got := true }} }}
+quiescent greeted {{ B.1.got }}"""
+
+
+@pytest.mark.parametrize(
+    ("code", "verdict"),
+    [
+        ("send Hello to B.1", "holds"),
+        ("atomic { ready := true; send Hello to B.1 }", "holds"),
+        ("ready := true; send Hello to B.1", "violated"),
+        ("let b = B.1; send Hello to b", "violated"),
+        ("if not ready { ready := true; send Hello to B.1 }", "violated"),
+        ("broadcast Hello to B", "violated"),
+    ],
+)
+@pytest.mark.parametrize("fault", ["restart", "outage"])
+def test_an_interrupted_start_is_not_repeated(checked, code, verdict, fault):
+    report = checked(GREETING.format(code=code), f"{fault} A at most 1")
+    assert words(report)["greeted"] == verdict
+
+
+def test_a_restart_is_interrupted_before_its_first_effect(checked):
+    text = """role R {
+      var ready: bool = false
+      stable crashes: 0..2 = 0
+      stable recovered: bool = false
+      on crash { crashes += 1 }
+      on restart { ready := true; recovered := true }
+    }
+    invariant recovers { R.1.crashes == 2 implies R.1.recovered }"""
+    assert words(checked(text, "restart R at most 2"))["recovers"] == "violated"
