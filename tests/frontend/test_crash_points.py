@@ -39,3 +39,25 @@ def test_a_restart_is_interrupted_before_its_first_effect(checked):
     }
     invariant recovers { R.1.crashes == 2 implies R.1.recovered }"""
     assert words(checked(text, "restart R at most 2"))["recovers"] == "violated"
+
+
+@pytest.mark.parametrize(
+    ("code", "kept"),
+    [
+        ("log += 1; log := []", "[1]"),
+        ("log += 1; log += 0; log := log[1..]", "[1, 0]"),
+        ("log += 1; log := [0]", "[1]"),
+        ("log += 1; log := []; log += 0", "[0]"),
+        ("log += 0; sync; log += 1; log := []", "[0, 1]"),
+    ],
+)
+@pytest.mark.parametrize("synced", [False, True])
+def test_an_append_may_survive_an_unsynced_removal(checked, code, kept, synced):
+    text = f"""role R {{
+      buffered log: seq<0..1, 2> = []
+      stable done: bool = false
+      action work when not done {{ {code}; {"log := []; sync" if synced else "skip"}; done := true }}
+    }}
+    reachable survives {{ R.1.done and not R.1.up and R.1.log == {kept} }}"""
+    found = words(checked(text, "crash R at most 1"))["survives"]
+    assert found == ("unreachable" if synced else "reachable")

@@ -124,7 +124,8 @@ class _Crashing:
         others = tuple(v for v in program.variables if v.name != self._up.name)
         steps: list[Step] = []
         for step in map(self._guarded, program.steps):
-            steps += [step, *self._cut_steps(step)]
+            marked = replace(step, body=self._disk.mark_overwrites(step.body))
+            steps += [marked, *self._cut_steps(marked)]
         steps += [self._fault_step(f) for f in self._faults if FROM_START not in f.fault.flags]
         if self._passing:
             restart = self._restart_step()
@@ -135,7 +136,7 @@ class _Crashing:
                        *self._tried.variables,
                        *(v for f in self._faults for v in f.budget.variables)),
             steps=tuple(replace(step, body=self._disk.syncing(step.body)) for step in steps),
-            init=self._disk.syncing(self._turn_at_start(program.init)),
+            init=self._disk.syncing(self._turn_at_start(self._disk.mark_overwrites(program.init))),
             awake=conj(program.awake, self._of_this_role(read(self._up, self._there), True)),
             gone=self._or_gone(program.gone),
         )  # fmt: skip
@@ -182,9 +183,12 @@ class _Crashing:
 
     def _hooks(self, node: x.Expr, fault: _Fault) -> s.Block:
         """What is done as a node stops. Who says anything may seem to have stopped, or not."""
-        hooks = [h for hook in self._code.on_crash for h in self._fresh.apart(_hooked(hook))]
-        done = s.substitute_in(tuple(hooks), {SELF: node})
+        done = s.substitute_in(self._join(self._code.on_crash), {SELF: node})
         return (s.Choose(((), done)),) if done and fault.fault.name == BYZANTINE else done
+
+    def _join(self, hooks: tuple[Hook, ...]) -> s.Block:
+        code = tuple(st for hook in hooks for st in self._fresh.apart(_hooked(hook)))
+        return self._disk.mark_overwrites(code)
 
     def _stops(self, node: x.Expr, fault: _Fault) -> s.Block:
         """A node stops."""
@@ -272,7 +276,7 @@ class _Crashing:
         node = me(self._role)
         down = x.negation(read(self._up, node))
         gone = (x.negation(self._is_gone(node)),) if self._gone_variable() else ()
-        hooks = (st for hook in self._code.on_restart for st in self._fresh.apart(_hooked(hook)))
+        hooks = self._join(self._code.on_restart)
         observed = any(RECOVERED in promise.words for promise in self._program.promises)
         events = (_event(RECOVERED, node),) if observed else ()
         body = (assign(self._up, x.TRUE, node), *events, *hooks)

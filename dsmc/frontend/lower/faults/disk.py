@@ -14,6 +14,9 @@ from dsmc.ir.names import SELF, own
 from dsmc.ir.ops import Op
 from dsmc.ir.system import Purpose, Start, Storage, Variable
 
+#: The kind of the mark after an assignment to a buffered sequence.
+_OVERWRITTEN = own("overwritten")
+
 
 class Disk:
     """The buffered variables of a role, and for each what would be left of it: `x.synced`."""
@@ -40,18 +43,48 @@ class Disk:
         now, kept = read(variable, node), read(synced, node)
         if not isinstance(now.type, t.Seq):
             return (assign(variable, kept, node),)
+        is_longer, choice, cut = self._pick_written(now, kept)
+        keep = (choice, assign(variable, cut, node), assign(synced, cut, node))
+        return (s.If(is_longer, keep, (assign(variable, kept, node),)),)
+
+    def _pick_written(self, now: x.Expr, kept: x.Expr) -> tuple[x.Expr, s.Pick, x.Expr]:
+        """Return whether a sequence extends `kept`, the choice of a prefix in between, and that prefix."""
+        assert isinstance(now.type, t.Seq)
         until = x.Local(f"until{self._fresh.suffix()}", t.Int(0, _longest(now.type)))
         length, least = (x.Apply(Op.LEN, (e,), until.type) for e in (now, kept))
         choice = s.Pick(
             until.name, until.type, x.Apply(Op.RANGE, (least, length), t.Set(until.type))
         )
-        cut = _prefix(now, until)
-        extended = conj(apply(Op.LE, least, length), x.equal(_prefix(now, least), kept))
-        keep = (choice, assign(variable, cut, node), assign(synced, cut, node))
-        return (s.If(extended, keep, (assign(variable, kept, node),)),)
+        return _extends(now, kept), choice, _prefix(now, until)
+
+    def mark_overwrites(self, block: s.Block) -> s.Block:
+        """Mark each assignment that may remove entries of a buffered sequence, with its old value."""
+
+        def visit(statement: s.Statement) -> s.Statement:
+            if (
+                not isinstance(statement, s.Assign)
+                or statement.place.base.name not in self._buffered
+            ):
+                return s.map_parts(statement, lambda e: e, self.mark_overwrites)
+            whole = replace(statement.place, path=statement.place.path[:1])
+            if not isinstance(whole.type, t.Seq) or _appends(statement.value, whole.value):
+                return statement
+            old, (node,) = x.Local(f"old{self._fresh.suffix()}", whole.type), whole.path
+            assert isinstance(node, s.Key)
+            mark = s.Mark(_OVERWRITTEN, (node.key, old), whole.base.name)
+            return s.Atomic((s.Let(old.name, whole.value), statement, mark))
+
+        return tuple(map(visit, block))
+
+    def _flush(self, name: str, node: x.Expr, old: x.Expr) -> s.Statement:
+        """Appended entries may have reached the disk before they are removed. Choose now how many did."""
+        variable, synced = self._buffered[name]
+        is_longer, choice, cut = self._pick_written(old, read(synced, node))
+        is_removed = x.negation(_extends(read(variable, node), old))
+        return s.If(conj(is_longer, is_removed), (choice, assign(synced, cut, node)))
 
     def syncing(self, block: s.Block) -> s.Block:
-        """The block with `Sync` of this role's variables carried out."""
+        """The block with `Sync` of this role's variables, and their marked overwrites, carried out."""
         found: list[s.Statement] = []
         for statement in block:
             if isinstance(statement, s.Sync) and statement.node.type == self._role:
@@ -59,6 +92,8 @@ class Disk:
                     variable, synced = self._buffered[name]
                     now = read(variable, statement.node)
                     found.append(assign(synced, now, statement.node))
+            elif isinstance(statement, s.Mark) and statement.kind == _OVERWRITTEN:
+                found.append(self._flush(statement.text, *statement.args))
             else:
                 found.append(s.map_parts(statement, lambda e: e, self.syncing))
         return tuple(found)
@@ -75,6 +110,20 @@ def _synced(variable: Variable) -> Variable:
     return replace(
         variable, name=name, storage=Storage.INTERNAL, start=start, purpose=Purpose.AUXILIARY
     )
+
+
+def _appends(value: x.Expr, now: x.Expr) -> bool:
+    match value:
+        case x.Convert(inner) | x.Apply(Op.CONCAT, (inner, _)):
+            return _appends(inner, now)
+    return value == now
+
+
+def _extends(sequence: x.Expr, start: x.Expr) -> x.Expr:
+    assert isinstance(sequence.type, t.Seq)
+    lengths = t.Int(0, _longest(sequence.type))
+    length, least = (x.Apply(Op.LEN, (e,), lengths) for e in (sequence, start))
+    return conj(apply(Op.LE, least, length), x.equal(_prefix(sequence, least), start))
 
 
 def _longest(of: t.Seq) -> int:
