@@ -61,3 +61,31 @@ def test_an_append_may_survive_an_unsynced_removal(checked, code, kept, synced):
     reachable survives {{ R.1.done and not R.1.up and R.1.log == {kept} }}"""
     found = words(checked(text, "crash R at most 1"))["survives"]
     assert found == ("unreachable" if synced else "reachable")
+
+
+@pytest.mark.parametrize(
+    ("prop", "verdict"),
+    [
+        ("transition p { R.1.saved and not old(R.1.saved) implies R.1.up }", "violated"),
+        ("p: R.1.saved leads to R.1.saved and R.1.fresh", "violated"),
+        ("explore while not R.1.dirty; reachable p { R.1.saved }", "reachable"),
+    ],
+)
+def test_a_crash_after_the_last_effect_can_be_observed(checked, prop, verdict):
+    text = f"""role R {{
+      stable saved: bool = false
+      var fresh: bool = true
+      var dirty: bool = false
+      action save {{ saved := true; dirty := true }}
+    }}
+    {prop}"""
+    assert words(checked(text, "crash R at most 1"))["p"] == verdict
+
+
+def test_a_receiver_crashes_between_two_synchronous_messages(checked):
+    text = """network synchronous
+    message M
+    role A { on start { send M to B.1; send M to B.1 } }
+    role B { stable count: 0..2 = 0; on M { count += 1 } }
+    invariant even { B.1.count != 1 }"""
+    assert words(checked(text, "crash B at most 1"))["even"] == "violated"

@@ -36,7 +36,7 @@ from dsmc.ir.fresh import Fresh, code_of
 from dsmc.ir.history import RECOVERED
 from dsmc.ir.names import CUT_BY, SELF, TO, own
 from dsmc.ir.ops import Op
-from dsmc.ir.protocol import Fault, Hook, Program, RoleCode, Step
+from dsmc.ir.protocol import Fault, Hook, NetworkKind, Program, RoleCode, Step
 from dsmc.ir.system import (
     LOST,
     Construct,
@@ -312,7 +312,22 @@ class _Crashing:
         conditions = (fault.fault.when for fault in self._faults)
         parts = (part for e in (*s.all_exprs(hooks), *conditions) for part in x.walk(e))
         seen = {part.name for part in parts if isinstance(part, x.Global)}
-        return lasting | seen | (lost & noticed(self._program))
+        followed = noticed(self._program)
+        ours = [v for v in self._program.variables if v.owner == self._role]
+        volatile = {v.name for v in ours if v.storage is Storage.VOLATILE}
+        # A property that sees the crash can tell one in a step from one right after it.
+        erased = {v.name for v in ours if v.storage in (*LOST, Storage.BUFFERED)}
+        sees_crash = followed & {self._up.name, *erased, *s.assigned(hooks)}
+        return lasting | seen | (lost & followed) | (volatile if sees_crash else set())
+
+    def _is_nested(self, pattern: s.Pattern) -> bool:
+        """May a handler run in a step that has already run another synchronous one?"""
+        steps, messages = self._program.steps, self._program.messages
+        kinds = {m.kind.name for m in messages if m.network is NetworkKind.SYNCHRONOUS}
+        return pattern.kind in kinds and any(
+            _count_sends(st.body) + bool(st.receive and st.receive.kind in kinds) > 1
+            for st in steps
+        )
 
     def _is_once(self, step: Step, fault: _Fault) -> bool:
         """Can a crash in the step be told from one before it, even if the step has had no effect?
@@ -328,8 +343,8 @@ class _Crashing:
         told = s.Mark(fault.fault.name, (me(self._role),), step.origin.title)
         allowed = s.Require(conj(fault.budget.left, fault.fault.when))
         failing = (allowed, told.at(step.origin.span), *self._fails(fault))
-        # A message that was taken and forgotten matters only to a node that comes back.
-        taken = step.receive is not None and not fault.lasts
+        # Losing the message differs from an earlier crash if the node comes back, or cannot crash earlier.
+        taken = step.receive is not None and (not fault.lasts or self._is_nested(step.receive))
         is_once, body = self._is_once(step, fault), without_asserts(step.body)
         cutter = Cutter(
             self._told, self._fresh, at_emits=self._program.cuts_at_emits, is_once=is_once
@@ -350,6 +365,15 @@ class _Crashing:
 def _event(kind: str, node: x.Expr) -> s.Event:
     """An event of a node that concerns every history."""
     return s.Event("", kind, "", x.Make(t.Tuple((node.type, t.Int(0, 0))), (node, x.number(0))))
+
+
+def _count_sends(block: s.Block) -> int:
+    """The most sends and broadcasts on a path. One in a loop counts twice."""
+    inner = (max(map(_count_sends, s.blocks_of(st)), default=0) for st in block)
+    return sum(
+        isinstance(st, s.Send | s.Broadcast) + most * (1 + isinstance(st, s.For | s.While))
+        for st, most in zip(block, inner, strict=True)
+    )
 
 
 def _hooked(hook: Hook) -> s.Block:

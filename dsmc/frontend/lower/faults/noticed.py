@@ -18,14 +18,14 @@ from dsmc.ir.temporal import conditions, has_next
 
 
 def noticed(program: Program) -> set[str]:
-    """The variables whose values on the way properties of runs and of steps depend on; all, where steps are
+    """The variables whose values on the way properties of runs and of steps, or `explore while`, depend on; all, where steps are
     counted or `enabled` is used.
     """
     asked = [e for prop in program.properties for e in _asked(prop)]
     counts_steps = any(
         isinstance(p, y.Temporal) and has_next(p.formula) for p in program.properties
     )
-    read = _read([*asked, *_owed(program)], program.functions)
+    read = _read([*asked, *_owed(program), program.within], program.functions)
     if counts_steps or uses_enabled(asked):
         return read | {variable.name for variable in program.variables}
     return read
@@ -50,6 +50,8 @@ def _owed(program: Program) -> Iterator[x.Expr]:
     for step in steps:
         if step.fairness is y.Fairness.STRONG:
             yield from (step.guard, *s.all_exprs(step.body))
+            if isinstance(step, Step) and step.receive:
+                yield from filter(None, (*step.receive.equal, step.receive.senders))
             yield from (e for param in step.params for e in (param.domain, param.where))
 
 
