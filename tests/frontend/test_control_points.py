@@ -47,7 +47,7 @@ def test_a_label_on_a_jump_is_a_control_point(checked, jump, limit, verdict):
 @pytest.mark.parametrize(
     "code",
     [
-        "x := 1; here: match some(self) { some(p) => { x := 2 } none => { skip } }",
+        "x := 1; here: match some(self) { some(p) => { x := 2 }; none => { skip } }",
         "begin r.write(1); x := 1; here: end r.write",
     ],
 )

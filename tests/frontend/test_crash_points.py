@@ -67,14 +67,13 @@ def test_an_append_may_survive_an_unsynced_removal(checked, code, kept, synced):
     ("prop", "verdict"),
     [
         ("transition p { R.1.saved and not old(R.1.saved) implies R.1.up }", "violated"),
-        ("p: R.1.saved leads to R.1.saved and R.1.fresh", "violated"),
+        ("p: R.1.saved leads to R.1.saved and R.1.up", "violated"),
         ("explore while not R.1.dirty; reachable p { R.1.saved }", "reachable"),
     ],
 )
 def test_a_crash_after_the_last_effect_can_be_observed(checked, prop, verdict):
     text = f"""role R {{
       stable saved: bool = false
-      var fresh: bool = true
       var dirty: bool = false
       action save {{ saved := true; dirty := true }}
     }}
@@ -89,3 +88,37 @@ def test_a_receiver_crashes_between_two_synchronous_messages(checked):
     role B { stable count: 0..2 = 0; on M { count += 1 } }
     invariant even { B.1.count != 1 }"""
     assert words(checked(text, "crash B at most 1"))["even"] == "violated"
+
+
+@pytest.mark.parametrize(
+    ("trigger", "sender"),
+    [("on start", ""), ("on Write", "start { broadcast Write to Disk }"), ("action write", "")],
+)
+@pytest.mark.parametrize(
+    ("faults", "verdict"),
+    [("outage Disk at most 1", "violated"), ("outage Disk at most 1 between steps", "holds")],
+)
+def test_an_outage_interrupts_every_node(checked, trigger, sender, faults, verdict):
+    text = f"""message Write
+    role Client {{ {sender} }}
+    role Disk[3] {{
+      stable data: bool = false
+      stable checksum: bool = false
+      {trigger} {{ data := true; checksum := true }}
+    }}
+    invariant intact {{ exists d in Disk: d.data == d.checksum }}
+    transition together {{ (exists d in Disk: old(d.up) and not d.up) implies forall d in Disk: not d.up }}"""
+    found = words(checked(text, faults))
+    assert (found["intact"], found["together"]) == (verdict, "holds")
+
+
+def test_an_outage_interrupts_one_step_of_each_node(checked):
+    text = """role R[2] {
+      stable begun: 0..3 = 0
+      stable ended: 0..3 = 0
+      action work when begun < 3 { begun += 1; ended += 1 }
+    }
+    invariant one_each { forall r in R: r.begun <= r.ended + 1 }
+    reachable both { forall r in R: r.begun > r.ended }"""
+    found = words(checked(text, "outage R at most 1"))
+    assert (found["one_each"], found["both"]) == ("holds", "reachable")

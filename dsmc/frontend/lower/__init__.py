@@ -21,6 +21,7 @@ from dsmc.frontend.lower.faults.crash import crash
 from dsmc.frontend.lower.faults.deviations import deviations
 from dsmc.frontend.lower.faults.fail import fail
 from dsmc.frontend.lower.faults.omit import omit
+from dsmc.frontend.lower.faults.outage import outages
 from dsmc.frontend.lower.faults.partition import partition
 from dsmc.frontend.lower.faults.pause import pause
 from dsmc.frontend.lower.faults.slow import slow, slow_receivers
@@ -51,8 +52,8 @@ Pass = Callable[[Program], Program]
 #: In this order: each pass says at the top of its file what it needs and what it leaves.
 PASSES: tuple[Pass, ...] = (
     fail, procs, jumps, roles, quorums, deviations, deadlines, processes, schedule, pause, detectors,
-    crash, signatures, slow, clocks, partition, histories, network, slow_receivers, lose, omit,
-    corrupt, duplicate, reorder, delay, cascade, timers, in_flight, scratch, enabled, unforce_faults,
+    crash, signatures, slow, clocks, partition, histories, network, slow_receivers, lose, omit, corrupt,
+    duplicate, reorder, delay, outages, cascade, timers, in_flight, scratch, enabled, unforce_faults,
     share_fairness, simplified, emits, refinements, count_merges,
 )  # fmt: skip
 
