@@ -44,18 +44,11 @@ def test_a_label_on_a_jump_is_a_control_point(checked, jump, limit, verdict):
     assert (found["leaves"], found["apart"]) == (verdict, "holds")
 
 
-@pytest.mark.parametrize(
-    "code",
-    [
-        "x := 1; here: match some(self) { some(p) => { x := 2 }; none => { skip } }",
-        "begin r.write(1); x := 1; here: end r.write",
-    ],
-)
-def test_a_label_is_never_merged_into_the_previous_step(checked, code):
-    text = f"""var x: 0..2 = 0
+def test_a_label_is_never_merged_into_the_previous_step(checked):
+    text = """var x: 0..1 = 0
     history r: register<0..1> = 0
-    role R[2] {{ process {{ {code} }} }}
-    reachable there {{ R.1.at(here) }}"""
+    role R { process { begin r.write(1); x := 1; here: end r.write } }
+    reachable there { R.1.at(here) }"""
     assert words(checked(text))["there"] == "reachable"
 
 

@@ -20,7 +20,7 @@ quiescent greeted {{ B.1.got }}"""
         ("ready := true; send Hello to B.1", "violated"),
         ("let b = B.1; send Hello to b", "violated"),
         ("if not ready { ready := true; send Hello to B.1 }", "violated"),
-        ("broadcast Hello to B", "violated"),
+        ("broadcast Hello to B", "holds"),
     ],
 )
 @pytest.mark.parametrize("fault", ["restart", "outage"])

@@ -22,7 +22,7 @@ from dsmc.frontend.lower.build import (
     unique,
 )
 from dsmc.frontend.lower.faults.byzantine import lies_of, track_powers
-from dsmc.frontend.lower.faults.cuts import Cutter, stops_in
+from dsmc.frontend.lower.faults.cuts import Cutter, find_nested, stops_in
 from dsmc.frontend.lower.faults.disk import Disk
 from dsmc.frontend.lower.faults.noticed import noticed
 from dsmc.frontend.lower.faults.tried import Tried, refused_later, stopped, without_asserts
@@ -36,7 +36,7 @@ from dsmc.ir.fresh import Fresh, code_of
 from dsmc.ir.history import RECOVERED
 from dsmc.ir.names import CUT_BY, SELF, TO, own
 from dsmc.ir.ops import Op
-from dsmc.ir.protocol import Fault, Hook, NetworkKind, Program, RoleCode, Step
+from dsmc.ir.protocol import Fault, Hook, Program, RoleCode, Step
 from dsmc.ir.system import (
     LOST,
     Construct,
@@ -300,6 +300,10 @@ class _Crashing:
         return found
 
     @cached_property
+    def _nested(self) -> set[str]:
+        return find_nested(self._program)
+
+    @cached_property
     def _told(self) -> set[str]:
         """The variables of which something is left after a crash, that its hooks or condition read, or whose
         values on the way somebody notices. That a node is up is none: a restart that a crash cuts is none.
@@ -320,22 +324,13 @@ class _Crashing:
         sees_crash = followed & {self._up.name, *erased, *s.assigned(hooks)}
         return lasting | seen | (lost & followed) | (volatile if sees_crash else set())
 
-    def _is_nested(self, pattern: s.Pattern) -> bool:
-        """May a handler run in a step that has already run another synchronous one?"""
-        steps, messages = self._program.steps, self._program.messages
-        kinds = {m.kind.name for m in messages if m.network is NetworkKind.SYNCHRONOUS}
-        return pattern.kind in kinds and any(
-            _count_sends(st.body) + bool(st.receive and st.receive.kind in kinds) > 1
-            for st in steps
-        )
-
     def _is_once(self, step: Step, fault: _Fault) -> bool:
         """Can a crash in the step be told from one before it, even if the step has had no effect?
 
-        `on start` is not repeated. A crash in `on restart` runs hooks and tests conditions again.
+        `on start` is not repeated. A crash in `on restart` runs the hooks again, and may be final.
         """
         if step.origin.construct is Construct.RESTART:
-            return bool(self._code.on_crash) or any(f.fault.when != x.TRUE for f in self._faults)
+            return bool(self._code.on_crash) or (fault.lasts and fault.fault.when != x.TRUE)
         return step.origin.construct is Construct.START and not fault.lasts
 
     def _cut_step(self, step: Step, fault: _Fault) -> Step | None:
@@ -344,7 +339,7 @@ class _Crashing:
         allowed = s.Require(conj(fault.budget.left, fault.fault.when))
         failing = (allowed, told.at(step.origin.span), *self._fails(fault))
         # Losing the message differs from an earlier crash if the node comes back, or cannot crash earlier.
-        taken = step.receive is not None and (not fault.lasts or self._is_nested(step.receive))
+        taken = step.receive is not None and (not fault.lasts or step.receive.kind in self._nested)
         is_once, body = self._is_once(step, fault), without_asserts(step.body)
         cutter = Cutter(
             self._told, self._fresh, at_emits=self._program.cuts_at_emits, is_once=is_once
@@ -365,15 +360,6 @@ class _Crashing:
 def _event(kind: str, node: x.Expr) -> s.Event:
     """An event of a node that concerns every history."""
     return s.Event("", kind, "", x.Make(t.Tuple((node.type, t.Int(0, 0))), (node, x.number(0))))
-
-
-def _count_sends(block: s.Block) -> int:
-    """The most sends and broadcasts on a path. One in a loop counts twice."""
-    inner = (max(map(_count_sends, s.blocks_of(st)), default=0) for st in block)
-    return sum(
-        isinstance(st, s.Send | s.Broadcast) + most * (1 + isinstance(st, s.For | s.While))
-        for st, most in zip(block, inner, strict=True)
-    )
 
 
 def _hooked(hook: Hook) -> s.Block:

@@ -9,12 +9,14 @@ place the crash is one before the step or after it. When logs are checked, an `e
 from __future__ import annotations
 
 from dsmc.base.frozen import replace
+from dsmc.frontend.lower.network.wire import list_sends
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.build import apply, conj, lit
 from dsmc.ir.fresh import Fresh
 from dsmc.ir.ops import Op
+from dsmc.ir.protocol import NetworkKind, Program
 
 #: Here the node stops.
 STOP = s.Mark("stop", ())
@@ -23,6 +25,26 @@ STOP = s.Mark("stop", ())
 def stops_in(block: s.Block) -> bool:
     """Is there a place in some code where the node may stop?"""
     return any(st == STOP for st in s.walk(block))
+
+
+def find_nested(program: Program) -> set[str]:
+    """The synchronous messages whose handler may run after another one in the same step."""
+    kinds = {m.kind.name for m in program.messages if m.network is NetworkKind.SYNCHRONOUS}
+    nested: set[str] = set()
+
+    def visit(block: s.Block, after: bool) -> None:
+        for statement in block:
+            sent = kinds & {kind for kind, _ in list_sends((statement,), program)}
+            if sent and (after or isinstance(statement, s.For | s.While)):
+                nested.update(sent)
+            elif sent:
+                for inner in s.blocks_of(statement):
+                    visit(inner, False)
+            after = after or bool(sent)
+
+    for step in program.steps:
+        visit(step.body, step.receive is not None and step.receive.kind in kinds)
+    return nested
 
 
 class Cutter:
@@ -51,7 +73,7 @@ class Cutter:
     def _statement(self, statement: s.Statement, after: bool) -> tuple[s.Block, bool]:
         match statement:
             case s.Broadcast():
-                return (*self._before(after or self._is_once), self._partly(statement)), True
+                return (*self._before(after), self._partly(statement)), True
             case s.Send() | s.Sync() | s.Event():
                 return (*self._before(after), statement), True
             case s.Mark(s.EMIT) if self._at_emits:
