@@ -242,3 +242,12 @@ guarantee causal(h)
     options = Options(reductions=at_once(MOVERS), engine="python", audit_length=0, minimise=False)
     report = check(load(spec(text))[0], options)
     assert {r.name for r in report.results if r.word == "violated"} == {"no_range_error"}
+
+
+def test_private_choices_do_not_merge_without_bound():
+    picks = "; ".join(f"pick v{n} in 0..1" for n in range(15))
+    system = system_of(threads(f"{picks}; total := 1", nodes=1))
+    reduced = reduce_whole(system, MOVERS)
+    found = explore(PythonMachine(reduced.system), frozenset())
+    assert reduced.applied
+    assert found.statistics.transitions < 600

@@ -7,6 +7,7 @@ in each phase, so a loop cannot postpone other nodes. All actions stay, for the 
 from __future__ import annotations
 
 import itertools
+import math
 from collections.abc import Callable, Iterable, Mapping, Sequence
 
 from dsmc.base.frozen import replace
@@ -16,7 +17,7 @@ from dsmc.ir import system as y
 from dsmc.ir.build import any_of, conj
 from dsmc.ir.fresh import rename_locals
 from dsmc.ir.names import own
-from dsmc.ir.simplify import simplify_block
+from dsmc.ir.simplify import simplify, simplify_block
 from dsmc.ir.total import total
 from dsmc.reduce.dead import followed_by
 from dsmc.reduce.protocol.local import Process, find_condition, is_exclusive
@@ -24,6 +25,9 @@ from dsmc.reduce.protocol.network import Envelope, Network, Route, Step, without
 
 #: The label of the phase that the first step which is no right mover ends.
 _PHASE = own("right_movers")
+#: The most paths through the right movers of a transaction. Paths that rejoin are searched only once
+#: if the state between them is stored.
+_MAX_PATHS = 256
 
 
 class Fusion:
@@ -107,6 +111,7 @@ class Fusion:
         process = self._process
         points = {point: steps for point, steps in process.open.items() if point != start}
         order = self._sort([body], points, lambda step: step.action.name in process.right)
+        order = self._limit_paths(order)
         steps = [step for point in order for step in points[point]]
         has_call = any(step.action.name in process.requests for step in steps)
         if name not in process.right or not (has_call or {*order} - {*process.local}):
@@ -122,6 +127,20 @@ class Fusion:
         code = (_take_any(points[point], run) for point in order)
         tests = (rename_locals((st,), own(f".first{n}")) for n, st in enumerate(code))
         return (s.Scoped(_PHASE, tuple(itertools.chain(*tests))),), steps
+
+    def _limit_paths(self, order: list[int]) -> list[int]:
+        """Drop the points at which a transaction would have too many paths; it ends there instead."""
+        process, kept = self._process, []
+        paths = dict.fromkeys(order, 1)
+        for point in order:
+            steps = process.points[point]
+            counts = [_count_picks(step.body) for step in steps]
+            count = paths[point] * (max(counts) if is_exclusive(steps) else sum(counts))
+            if count <= _MAX_PATHS or not kept:
+                kept.append(point)
+            for target in (p for step in steps for p in process.list_targets(step.body)):
+                paths[target] = max(paths.get(target, 1), count)
+        return kept
 
     def _call(self, name: str, body: s.Block) -> s.Block:
         """Let the handler of a request run right after the step that sends it, if it is enabled."""
@@ -195,6 +214,12 @@ class Fusion:
         if not (receipts and action.origin.kind.is_own) or self._may_leave(body):
             return body
         return replace_sends(self._network, body, receive)
+
+
+def _count_picks(body: s.Block) -> int:
+    """Return the most choices that the `pick`s of a step have. An unknown domain counts as two."""
+    domains = (simplify(st.domain) for st in s.walk(body) if isinstance(st, s.Pick))
+    return math.prod(len(e.value) if isinstance(e, x.Lit) else 2 for e in domains)
 
 
 def _take_any(steps: Sequence[Step], run: Callable[[Step], s.Block]) -> s.If:
