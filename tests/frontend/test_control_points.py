@@ -150,3 +150,13 @@ def test_each_lock_is_released_in_a_step_of_its_own(checked, code, held):
     quiescent free {{ a.holder == none and b.holder == none }}"""
     found = words(checked(text))
     assert (found["held"], found["free"]) == ("reachable", "holds")
+
+
+@pytest.mark.parametrize("code", ["let d = 1 div self.index; x := 1", "ignore(self.index)"])
+def test_an_unused_constant_is_evaluated(checked, code):
+    text = f"""role R[2] {{
+      var x: 0..1 = 0
+      proc ignore(zero: 0..0) {{ x := 1 }}
+      process {{ {code} }}
+    }}"""
+    assert words(checked(text))["no_range_error"] == "violated"

@@ -28,10 +28,12 @@ from dsmc.ir import stmt as s
 from dsmc.ir.access import reads_state
 from dsmc.ir.build import conj, default
 from dsmc.ir.faults import FAULTS
+from dsmc.ir.fresh import local_names
 from dsmc.ir.names import SELF, is_own, numbered, own
 from dsmc.ir.protocol import Program
 from dsmc.ir.simplify import simplify
 from dsmc.ir.system import Construct, Purpose
+from dsmc.ir.total import total
 from dsmc.ir.types import BOOL, Type
 
 #: Events that belong to the step before them.
@@ -102,18 +104,25 @@ class Builder:
         """Does an expression depend on nothing that changes?"""
         return not reads_state(e) and x.free_names(e) <= self._fixed_names
 
+    def _can_fold(self, let: s.Let, rest: s.Block) -> bool:
+        functions = {function.name: function for function in self._program.functions}
+        return self._is_constant(let.value) and (
+            let.name in local_names(rest) or total(simplify(let.value), functions)
+        )
+
     def _without_constants(self, block: s.Block) -> s.Block:
         """Replace each `let` of a constant by its value.
 
-        If it began a step, as the first argument of a call does, the next `let` of that step begins it.
+        One that may be undefined stays unless a later statement uses it. If a `let` began a step, as
+        the first argument of a call does, the next `let` of that step begins it.
         """
         kept: list[s.Statement] = []
         known: dict[str, x.Expr] = {}
         vacant = NOWHERE
-        for statement in block:
+        for number, statement in enumerate(block, 1):
             (made,) = s.substitute_in((statement,), known)
             place = made.span if made.span.source.name else vacant
-            if isinstance(made, s.Let) and self._is_constant(made.value):
+            if isinstance(made, s.Let) and self._can_fold(made, block[number:]):
                 known[made.name], vacant = made.value, place
             else:
                 kept.append(replace(made).at(place) if isinstance(made, s.Let) else made)
