@@ -33,6 +33,7 @@ from dsmc.ir.system import (
     Storage,
     Variable,
     Variant,
+    map_action,
     map_property,
 )
 
@@ -82,7 +83,7 @@ def _at_labels(program: Program, labels: dict[str, x.Expr]) -> Program:
         for st in program.steps
     )
     faults = tuple(replace(fault, when=expression(fault.when)) for fault in program.faults)
-    actions = tuple(replace(a, guard=expression(a.guard)) for a in program.actions)
+    actions = tuple(map_action(a, expression) for a in program.actions)
     program = replace(program, faults=faults, actions=actions)
     properties = tuple(map_property(p, expression) for p in program.properties)
     return replace(program, steps=steps, properties=properties, within=expression(program.within))
