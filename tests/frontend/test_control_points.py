@@ -168,3 +168,24 @@ def test_the_parameter_of_an_action_reads_a_label(checked):
     action wake(p in R where p.at(waiting)) { x := 1 }
     quiescent woken { x == 1 }"""
     assert words(checked(text))["woken"] == "holds"
+
+
+@pytest.mark.parametrize("hide", ["", "hide unused"])
+@pytest.mark.parametrize(
+    ("network", "arm", "bad"),
+    [
+        ("unordered", "timeout when x == 0 { atomic { seen := x } }", "seen == 1"),
+        ("unordered", "M { atomic { seen := 2 } }", "seen == 0 and x == 1 and network.len == 0"),
+        ("synchronous", "M { atomic { seen := 2 } }", "seen == 0 and x == 1"),
+    ],
+)
+def test_hiding_merges_no_steps_that_can_be_told_apart(checked, hide, network, arm, bad):
+    text = f"""network {network}
+    message M
+    var x: 0..1 = 0
+    var seen: 0..2 = 0
+    component K {{ var unused: bool = false; proc run() {{ receive {{ {arm} }} }}; {hide} }}
+    role R {{ use k: K; process {{ k.run() }} }}
+    role S {{ on start {{ send M to R.1; x := 1 }} }}
+    reachable between {{ {bad} }}"""
+    assert words(checked(text))["between"] == "reachable"

@@ -38,7 +38,7 @@ def stopped(cut: s.Block, failing: s.Block) -> s.Block:
 def refused_later(cut: s.Block) -> bool:
     """May something behind a stop refuse the step?"""
     return any(
-        (stops_in((st,)) and _refuses(cut[place + 1 :])) or _refused_inside(st)
+        (stops_in((st,)) and may_block(cut[place + 1 :])) or _refused_inside(st)
         for place, st in enumerate(cut)
     )
 
@@ -46,11 +46,12 @@ def refused_later(cut: s.Block) -> bool:
 def _refused_inside(statement: s.Statement) -> bool:
     blocks = s.blocks_of(statement)
     if isinstance(statement, s.For | s.While) and stops_in(statement.body):
-        return _refuses(statement.body)  # in a later round
+        return may_block(statement.body)  # in a later round
     return any(map(refused_later, blocks))
 
 
-def _refuses(block: s.Block) -> bool:
+def may_block(block: s.Block) -> bool:
+    """May a `require` or `pick` in some code disable its step?"""
     return any(map(_may_refuse, block))
 
 
@@ -63,9 +64,9 @@ def _may_refuse(statement: s.Statement) -> bool:
         case s.Pick():
             return True
         case s.Choose(branches):
-            return all(map(_refuses, branches))
+            return all(map(may_block, branches))
         case _:
-            return any(map(_refuses, s.blocks_of(statement)))
+            return any(map(may_block, s.blocks_of(statement)))
 
 
 class Tried:

@@ -11,6 +11,7 @@ from typing import NamedTuple
 
 from dsmc.base.frozen import Frozen, replace
 from dsmc.base.source import NOWHERE
+from dsmc.frontend.lower.faults.tried import may_block
 from dsmc.frontend.lower.flow import loops, mutexes
 from dsmc.frontend.lower.flow.graph import DONE, THROWN, Edge, Graph, Point
 from dsmc.frontend.lower.flow.titles import classify, title, unlabelled
@@ -25,12 +26,12 @@ from dsmc.frontend.lower.quorums import (
 )
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
-from dsmc.ir.access import reads_state
+from dsmc.ir.access import of_property, reads_state, variables_in
 from dsmc.ir.build import conj, default
 from dsmc.ir.faults import FAULTS
 from dsmc.ir.fresh import local_names
-from dsmc.ir.names import SELF, is_own, numbered, own
-from dsmc.ir.protocol import Program
+from dsmc.ir.names import NETWORK, SELF, is_own, numbered, own
+from dsmc.ir.protocol import NetworkKind, Program
 from dsmc.ir.simplify import simplify
 from dsmc.ir.system import Construct, Purpose
 from dsmc.ir.total import total
@@ -404,8 +405,7 @@ class Builder:
         for arm in statement.arms:
             entry = self._block(arm.body, after, context)
             first = next((st for st in arm.body if not isinstance(st, s.Mark)), None)
-            is_hidden = isinstance(first, s.Atomic) and first.span == arm.span  # in one operation
-            if is_hidden or (isinstance(first, s.SetLocal) and not reads_state(first.value)):
+            if first and _continues_arm(first, arm, self._program):
                 _, setting = self.graph.pass_emits(entry)
                 self.graph.points[setting].silent = True  # so that returning a reply takes no step
             if isinstance(arm, s.Collect):
@@ -475,6 +475,26 @@ class Builder:
 def _receiving(pattern: s.Pattern, edge: Edge) -> Edge:
     kind = pattern.kind
     return replace(edge, title=f"receive {kind}", construct=Construct.RECEIVE, receives=kind)
+
+
+def _continues_arm(first: s.Statement, arm: s.Arm | s.Collect, program: Program) -> bool:
+    """Does the first statement of an arm belong to the step that takes the arm?
+
+    An `atomic` in a hidden operation does if nothing can tell that the arm is taken later instead.
+    """
+    if isinstance(first, s.SetLocal):
+        return not reads_state(first.value)
+    if not isinstance(first, s.Atomic) or first.span != arm.span:
+        return False
+    tests = s.exprs_of(s.Receive((replace(arm, body=()),)))
+    if any(map(reads_state, tests)) or may_block(first.body):
+        return False
+    if arm.pattern is None:
+        return True
+    message = program.message(arm.pattern.kind)
+    read = variables_in((program.within, *(e for p in program.properties for e in of_property(p))))
+    is_observed = any(name.startswith(NETWORK) for name in read)
+    return message.network is NetworkKind.UNORDERED and not (message.delay or is_observed)
 
 
 def _is_within(lock: s.Lock, context: _Context) -> bool:
