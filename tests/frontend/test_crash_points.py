@@ -122,3 +122,20 @@ def test_an_outage_interrupts_one_step_of_each_node(checked):
     reachable both { forall r in R: r.begun > r.ended }"""
     found = words(checked(text, "outage R at most 1"))
     assert (found["one_each"], found["both"]) == ("holds", "reachable")
+
+
+@pytest.mark.parametrize(
+    ("budget", "goal"),
+    [(2, "R.1.before == 2 and R.1.after == 3"), (1, "R.1.before == 1 and R.1.after == 2")],
+)
+def test_a_node_is_misconfigured_at_any_time(checked, budget, goal):
+    text = f"""const Q = 1
+    role R {{
+      stable before: 0..3 = 0
+      stable after: 0..3 = 0
+      on crash {{ before := Q }}
+      on restart {{ after := Q }}
+    }}
+    reachable switched {{ {goal} }}"""
+    faults = f"misconfigure Q in 1..3 at most {budget}; restart R at most 1"
+    assert words(checked(text, faults))["switched"] == "reachable"

@@ -31,7 +31,7 @@ from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.build import apply, assign, conj, lit, me, quantify, read, status_of, up_of
-from dsmc.ir.faults import BYZANTINE, CASCADE, FAULTS, FROM_START, STOPPING, Trait
+from dsmc.ir.faults import BYZANTINE, CASCADE, FAULTS, FROM_START, MISCONFIGURE, STOPPING, Trait
 from dsmc.ir.fresh import Fresh, code_of
 from dsmc.ir.history import RECOVERED
 from dsmc.ir.names import CUT_BY, SELF, TO, own
@@ -175,7 +175,7 @@ class _Crashing:
         return step.origin.role == self._role.name and step.origin.node == SELF
 
     def _guarded(self, step: Step) -> Step:
-        if not self._is_ours(step):
+        if not self._is_ours(step) or step.origin.fault == MISCONFIGURE:
             return step
         return restrict(step, read(self._up, me(self._role)), self._program)
 

@@ -89,14 +89,13 @@ def _misconfigure(program: Program, fault: Fault, budget: Budget) -> Program:
     assert role is not None
     name = f"{role.name}.{CONFIGURED}.{fault.label}"
     variable = next(v for v in program.variables if v.name == name)
-    assert variable.start.value is not None
     now = read(variable, me(role))
     value = x.Local(own("value"), now.type)
     step = Step(
         unique(f"{role.name}.{own(MISCONFIGURE)}", names_of(program.steps)),
         (all_nodes(role), Param(value.name, value.type, fault.argument)),
         None,
-        conj(budget.left, x.equal(now, variable.start.value), apply(Op.NE, value, now), fault.when),
+        conj(budget.left, apply(Op.NE, value, now), fault.when),
         (
             *budget.spend,
             assign(variable, value, me(role)),

@@ -11,7 +11,7 @@ from dsmc.frontend.lower.faults.slow import add_flag_faults
 from dsmc.ir import expr as x
 from dsmc.ir import types as t
 from dsmc.ir.build import assign, me, read, status_of
-from dsmc.ir.faults import PAUSE
+from dsmc.ir.faults import MISCONFIGURE, PAUSE
 from dsmc.ir.names import SELF, own
 from dsmc.ir.protocol import Fault, Program, Step
 from dsmc.ir.system import Fairness, Kind, Origin, Storage
@@ -29,7 +29,9 @@ def _pause_role(program: Program, role: t.Role, faults: list[Fault]) -> Program:
     paused = replace(status_of(role, "paused"), storage=Storage.CONTROL)
     is_paused, nodes = read(paused, me(role)), (all_nodes(role),)
     steps = tuple(
-        restrict(st, x.negation(is_paused), program) if st.origin.role == role.name else st
+        restrict(st, x.negation(is_paused), program)
+        if st.origin.role == role.name and st.origin.fault != MISCONFIGURE
+        else st
         for st in program.steps
     )
     program = add_flag_faults(replace(program, steps=steps), paused, faults, PAUSE)
