@@ -246,8 +246,8 @@ guarantee causal(h)
 
 def test_private_choices_do_not_merge_without_bound():
     picks = "; ".join(f"pick v{n} in 0..1" for n in range(15))
-    system = system_of(threads(f"{picks}; total := 1", nodes=1))
-    reduced = reduce_whole(system, MOVERS)
-    found = explore(PythonMachine(reduced.system), frozenset())
+    reduced = reduce_whole(system_of(threads(f"{picks}; total := 1")), MOVERS)
+    found = explore(PythonMachine(reduced.system), frozenset(), to_the_end=True)
     assert reduced.applied
-    assert found.statistics.transitions < 600
+    assert found.statistics.complete
+    assert found.statistics.transitions < 10_000

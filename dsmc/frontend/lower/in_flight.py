@@ -13,9 +13,11 @@ from dsmc.base.diagnostics import Diagnostic, Mistakes
 from dsmc.base.frozen import replace
 from dsmc.frontend.lower.build import as_node, node_type
 from dsmc.frontend.lower.faults.copies import is_copied
+from dsmc.frontend.lower.network.wire import record_of
 from dsmc.ir import expr as x
 from dsmc.ir import types as t
-from dsmc.ir.build import conj, read
+from dsmc.ir.access import of_property
+from dsmc.ir.build import conj, internal, read
 from dsmc.ir.names import NETWORK, own
 from dsmc.ir.ops import Op
 from dsmc.ir.protocol import Channel, MessageDecl, NetworkKind, Program
@@ -40,6 +42,16 @@ def in_flight(program: Program) -> Program:
     return replace(
         program, properties=properties, within=within, channels=channels, watched=watched
     )
+
+
+def is_observed(program: Program, decl: MessageDecl) -> bool:
+    """Before there are channels: does a property or the state constraint read messages of a kind?"""
+    bag = internal(own("probe"), t.Bag(record_of(decl), None))
+    channel = Channel(bag.name, (decl,), NetworkKind.UNORDERED)
+    rewriter = _Rewriter(replace(program, variables=(bag,), channels=(channel,), faults=()))
+    for e in (program.within, *(e for prop in program.properties for e in of_property(prop))):
+        rewriter.rewrite(e)
+    return bool(rewriter.observed)
 
 
 def _find_envelope(e: x.Expr) -> x.Binder | None:

@@ -15,6 +15,7 @@ from dsmc.frontend.lower.faults.tried import may_block
 from dsmc.frontend.lower.flow import loops, mutexes
 from dsmc.frontend.lower.flow.graph import DONE, THROWN, Edge, Graph, Point
 from dsmc.frontend.lower.flow.titles import classify, title, unlabelled
+from dsmc.frontend.lower.in_flight import is_observed
 from dsmc.frontend.lower.procs import atomic
 from dsmc.frontend.lower.quorums import (
     Collection,
@@ -26,11 +27,11 @@ from dsmc.frontend.lower.quorums import (
 )
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
-from dsmc.ir.access import of_property, reads_state, variables_in
+from dsmc.ir.access import reads_state
 from dsmc.ir.build import conj, default
 from dsmc.ir.faults import FAULTS
 from dsmc.ir.fresh import local_names
-from dsmc.ir.names import NETWORK, SELF, is_own, numbered, own
+from dsmc.ir.names import SELF, is_own, numbered, own
 from dsmc.ir.protocol import NetworkKind, Program
 from dsmc.ir.simplify import simplify
 from dsmc.ir.system import Construct, Purpose
@@ -492,9 +493,8 @@ def _continues_arm(first: s.Statement, arm: s.Arm | s.Collect, program: Program)
     if arm.pattern is None:
         return True
     message = program.message(arm.pattern.kind)
-    read = variables_in((program.within, *(e for p in program.properties for e in of_property(p))))
-    is_observed = any(name.startswith(NETWORK) for name in read)
-    return message.network is NetworkKind.UNORDERED and not (message.delay or is_observed)
+    can_wait = message.network is NetworkKind.UNORDERED and not message.delay
+    return can_wait and not is_observed(program, message)
 
 
 def _is_within(lock: s.Lock, context: _Context) -> bool:
