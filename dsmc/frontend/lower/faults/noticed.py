@@ -18,8 +18,8 @@ from dsmc.ir.temporal import conditions, has_next
 
 
 def noticed(program: Program) -> set[str]:
-    """The variables whose values on the way properties of runs and of steps, or `explore while`, depend on; all, where steps are
-    counted or `enabled` is used.
+    """The variables whose values on the way `explore while` and properties of runs and of steps depend on;
+    all, where steps are counted or `enabled` is used.
     """
     asked = [e for prop in program.properties for e in _asked(prop)]
     counts_steps = any(
