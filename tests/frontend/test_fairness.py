@@ -2,6 +2,7 @@
 
 import pytest
 
+from dsmc.checker.api import Options, check, load
 from tests.support.common import words
 
 
@@ -147,3 +148,25 @@ def test_a_forged_or_copied_message_is_a_step_of_its_thread(checked, faults, exp
     eventually p { Monitor.1.finished }
     """
     assert verdict(checked, text, faults) == expected
+
+
+@pytest.mark.slow
+def test_the_c_engine_numbers_shared_constraints(spec):
+    """The actions of one constraint have keys of different names."""
+    text = MONITOR.format(options="synchronous", sender=f"timeout beat {BEAT}", threads=2)
+    text += """
+    message Try
+    message Stop fifo
+    role R {
+      var phase: bool = false
+      var stopped: bool = false
+      start { send Try to self }
+      on Try { phase := not phase; send Try to self }
+      on Stop { stopped := true }
+    }
+    role Other { start { send Stop to R.1 } }
+    eventually stops { R.1.stopped }
+    """
+    (job,) = load(spec(text))
+    found = words(check(job, Options(engine="c", threads=1, handler_coverage=False)))
+    assert (found["p"], found["other"], found["stops"]) == ("violated", "holds", "holds")

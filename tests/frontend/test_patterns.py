@@ -48,7 +48,9 @@ def test_an_arm_of_match_compares_a_repeated_name_and_an_enum_member(checked):
     text = """
     enum Color { red, green }
     enum Cmd { pair(a: 0..1, b: 0..1) }
-    law repeated(i in 0..1, j in 0..1) { match pair(i, j) { pair(k, k) => k == i and k == j, pair(_, _) => i != j } }
+    law repeated(i in 0..1, j in 0..1) {
+      match pair(i, j) { pair(k, k) => k == i and k == j, pair(_, _) => i != j }
+    }
     law member(c in Color) { match some(c) { some(red) => c == red, else => c == green } }
     """
     assert words(checked(text)) == {"repeated": "holds", "member": "holds"}
@@ -91,9 +93,10 @@ def test_a_value_outside_the_type_of_its_field_matches_nothing(checked, head, op
       var node: Node in Node
       var wide: option<0..3> in {{some(1), some(3)}}
       var got: bool = false
+      fun fits(): bool = node == S.1 and wide == some(1)
       {head} M(node, wide) {{ got := true }}
-      invariant pending {{ M(node, wide) in network iff node == S.1 and wide == some(1) and network.len == 1 }}
-      quiescent matched {{ got iff node == S.1 and wide == some(1) }}
+      invariant pending {{ M(node, wide) in network iff fits() and network.len == 1 }}
+      quiescent matched {{ got iff fits() }}
     }}
     """
     found = words(checked(text))
