@@ -61,6 +61,23 @@ def test_one_sender_cannot_starve_another(checked, threads, options):
     assert verdict(checked, text) == "holds"
 
 
+@pytest.mark.parametrize("faults", ["duplicate", "restart R at most 1"])
+def test_a_lasso_with_senders_of_several_types_is_replayed(checked, faults):
+    text = """
+    message Add
+    message Note
+    role Client { start { send Add to R.1; send Note to R.1 } }
+    role R {
+      stable total: 0..2 = 0
+      start { send Note to self }
+      on Add from c when total < 2 and c == Client.1 { total += 1 }
+      on Note { skip }
+    }
+    eventually always p { R.1.total == 1 }
+    """
+    assert verdict(checked, text, faults) == "violated"
+
+
 @pytest.mark.parametrize(
     ("beat", "stop", "expected"),
     [("", "", "violated"), ("fair", "", "violated"), ("", "fair", "holds")],

@@ -28,9 +28,8 @@ from dsmc.ir.build import any_of, assign, conj, internal, picks, ranging, read
 from dsmc.ir.fresh import Fresh
 from dsmc.ir.names import FROM, SELF, own
 from dsmc.ir.protocol import Program
-from dsmc.ir.system import Action, Fairness, Purpose, Temporal, Variable
+from dsmc.ir.system import Action, Fairness, Purpose, Temporal, Variable, map_action
 
-_SENDER = own("sending_node")
 #: Set within a step once a certain thread has received a message; false between steps.
 _RECEIVED = internal(own("received"), t.BOOL, x.FALSE)
 
@@ -55,13 +54,20 @@ def _join_handlers(program: Program, role: str) -> Program:
     is_mixed = len({sender.type for sender in senders.values()}) > 1
 
     def join(action: Action) -> Action:
-        if is_mixed:
-            node = (_SENDER, as_node(program, senders[action.name]))
-            action = replace(action, names=(*action.names, node), key=(SELF, _SENDER))
-        return replace(action, owed=f"{role}.{own('handlers')}")
+        if is_mixed and action.origin.role == role and action.names:
+            action = _widen_sender(action, program)  # also in faults, which replay matches by label
+        return (
+            replace(action, owed=f"{role}.{own('handlers')}") if action.name in senders else action
+        )
 
-    actions = tuple(join(a) if a.name in senders else a for a in program.actions)
-    return replace(program, actions=actions)
+    return replace(program, actions=tuple(map(join, program.actions)))
+
+
+def _widen_sender(action: Action, program: Program) -> Action:
+    """Label an unordered message's sender as a `Node`: the keys of one constraint have one type."""
+    receiver, (name, sender), *fields = action.names
+    inlined = map_action(action, lambda e: x.substitute(e, {name: sender}))
+    return replace(inlined, names=(receiver, (name, as_node(program, sender)), *fields))
 
 
 def _find_sender(action: Action) -> x.Expr | None:
