@@ -1,21 +1,14 @@
-"""From the code of a process to its graph.
-
-A binding or a test without a place belongs to the step before it: they are parts of one statement of the
-spec. So does the end of an operation, which nobody in the system sees. Its beginning is a step: others
-may do something between two operations of a client.
-"""
+"""From the code of a process to its graph."""
 
 from __future__ import annotations
 
 from typing import NamedTuple
 
 from dsmc.base.frozen import Frozen, replace
-from dsmc.base.source import NOWHERE
-from dsmc.frontend.lower.faults.tried import may_block
 from dsmc.frontend.lower.flow import loops, mutexes
 from dsmc.frontend.lower.flow.graph import DONE, THROWN, Edge, Graph, Point
+from dsmc.frontend.lower.flow.merging import Constants, continues_arm, continues_step
 from dsmc.frontend.lower.flow.titles import classify, title, unlabelled
-from dsmc.frontend.lower.in_flight import is_observed
 from dsmc.frontend.lower.procs import atomic
 from dsmc.frontend.lower.quorums import (
     Collection,
@@ -27,21 +20,13 @@ from dsmc.frontend.lower.quorums import (
 )
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
-from dsmc.ir.access import reads_state
 from dsmc.ir.build import conj, default
 from dsmc.ir.faults import FAULTS
-from dsmc.ir.fresh import local_names
-from dsmc.ir.names import SELF, is_own, numbered, own
-from dsmc.ir.protocol import NetworkKind, Program
+from dsmc.ir.names import is_own, numbered, own
+from dsmc.ir.protocol import Program
 from dsmc.ir.simplify import simplify
 from dsmc.ir.system import Construct, Purpose
-from dsmc.ir.total import total
 from dsmc.ir.types import BOOL, Type
-
-#: Events that belong to the step before them.
-_ENDS = ("end", "refused", "unknown")
-#: Statements that belong to the step before them if they have no place.
-_PARTS = (s.Let, s.If, s.SetLocal, s.Pick, s.Await)
 
 
 class _Target(Frozen):
@@ -93,7 +78,7 @@ class Builder:
         self.graph = Graph()
         self._program = program
         self._holder = holder
-        self._fixed_names = {SELF, thread}
+        self._constants = Constants(thread, program)
         self._count = 0
 
     def whole(self, body: s.Block) -> Graph:
@@ -102,40 +87,11 @@ class Builder:
         self.graph.opening, self.graph.entry = self.graph.pass_emits(entry)
         return self.graph.pruned()
 
-    def _is_constant(self, e: x.Expr) -> bool:
-        """Does an expression depend on nothing that changes?"""
-        return not reads_state(e) and x.free_names(e) <= self._fixed_names
-
-    def _can_fold(self, let: s.Let, rest: s.Block) -> bool:
-        functions = {function.name: function for function in self._program.functions}
-        return self._is_constant(let.value) and (
-            let.name in local_names(rest) or total(simplify(let.value), functions)
-        )
-
-    def _without_constants(self, block: s.Block) -> s.Block:
-        """Replace each `let` of a constant by its value.
-
-        One that may be undefined stays unless a later statement uses it. If a `let` began a step, as
-        the first argument of a call does, the next `let` of that step begins it.
-        """
-        kept: list[s.Statement] = []
-        known: dict[str, x.Expr] = {}
-        vacant = NOWHERE
-        for number, statement in enumerate(block, 1):
-            (made,) = s.substitute_in((statement,), known)
-            place = made.span if made.span.source.name else vacant
-            if isinstance(made, s.Let) and self._can_fold(made, block[number:]):
-                known[made.name], vacant = made.value, place
-            else:
-                kept.append(replace(made).at(place) if isinstance(made, s.Let) else made)
-                vacant = NOWHERE
-        return tuple(kept)
-
     # ------------------------------------------------------------ points and steps
 
     def _block(self, block: s.Block, after: int, context: _Context) -> int:
         """The point where a block begins. Other marks than emits concern the code of a single step."""
-        for statement in reversed(self._without_constants(block)):
+        for statement in reversed(self._constants.fold(block)):
             if isinstance(statement, s.Mark) and statement.kind in (s.EMIT, s.DESCRIBE):
                 after = self._emit(statement, after)
             elif not isinstance(statement, s.Mark):
@@ -157,11 +113,8 @@ class Builder:
         return len(self.graph.points) - 1
 
     def _point(self, statement: s.Statement) -> int:
-        written = bool(statement.span.source.name)
-        line = statement.span.line if written else 0
-        ends = isinstance(statement, s.Event) and statement.kind in _ENDS
-        silent = ends or (not written and isinstance(statement, _PARTS))
-        self.graph.points.append(Point(line, silent=silent))
+        line = statement.span.line if statement.span.source.name else 0
+        self.graph.points.append(Point(line, silent=continues_step(statement)))
         return len(self.graph.points) - 1
 
     def _edge(self, at: int, statement: s.Statement | s.Arm | s.Collect, edge: Edge) -> None:
@@ -390,7 +343,7 @@ class Builder:
         keys: list[s.Let] = []
         path: list[s.Step] = []
         for step in place.path:
-            if isinstance(step, s.Key) and not self._is_constant(step.key):
+            if isinstance(step, s.Key) and not self._constants.is_constant(step.key):
                 kept = self._keep_own("locked", step.key.type, Purpose.LOCK)
                 keys.append(s.Let(kept.name, step.key))
                 step = s.Key(kept)
@@ -406,7 +359,7 @@ class Builder:
         for arm in statement.arms:
             entry = self._block(arm.body, after, context)
             first = next((st for st in arm.body if not isinstance(st, s.Mark)), None)
-            if first and _continues_arm(first, arm, self._program):
+            if first and continues_arm(first, arm, self._program):
                 _, setting = self.graph.pass_emits(entry)
                 self.graph.points[setting].silent = True  # so that returning a reply takes no step
             if isinstance(arm, s.Collect):
@@ -476,25 +429,6 @@ class Builder:
 def _receiving(pattern: s.Pattern, edge: Edge) -> Edge:
     kind = pattern.kind
     return replace(edge, title=f"receive {kind}", construct=Construct.RECEIVE, receives=kind)
-
-
-def _continues_arm(first: s.Statement, arm: s.Arm | s.Collect, program: Program) -> bool:
-    """Does the first statement of an arm belong to the step that takes the arm?
-
-    An `atomic` in a hidden operation does if nothing can tell that the arm is taken later instead.
-    """
-    if isinstance(first, s.SetLocal):
-        return not reads_state(first.value)
-    if not isinstance(first, s.Atomic) or first.span != arm.span:
-        return False
-    tests = s.exprs_of(s.Receive((replace(arm, body=()),)))
-    if any(map(reads_state, tests)) or may_block(first.body):
-        return False
-    if arm.pattern is None:
-        return True
-    message = program.message(arm.pattern.kind)
-    can_wait = message.network is NetworkKind.UNORDERED and not message.delay
-    return can_wait and not is_observed(program, message)
 
 
 def _is_within(lock: s.Lock, context: _Context) -> bool:
