@@ -106,7 +106,8 @@ class Process(Node):
     """Sequential code of a node, run by `count` threads; `thread` is bound to the thread's number.
 
     A handler or action that runs as a thread `is_task`: its body is repeated, and it is idle before
-    the first step, which `is_request` if it need never be taken.
+    the first step. That step has the parameters and the fairness of the `action`, if there is one.
+    Each of the `mutations` takes it although its guard is false. In a handler, it also runs `on_receipt`.
     """
 
     name: str
@@ -114,7 +115,14 @@ class Process(Node):
     thread: str
     body: Block
     is_task: bool = False
-    is_request: bool = False
+    action: RoleAction | None = None
+    mutations: tuple[Hook, ...] = ()
+    on_receipt: Block = ()
+
+    @property
+    def is_handler(self) -> bool:
+        """Is it a handler that runs as a thread? Then its body is one `Receive` with one arm."""
+        return self.is_task and self.action is None
 
 
 class Clock(Node):
@@ -284,6 +292,8 @@ class Program(Frozen):
     cuts_at_emits: bool = False
     instances: tuple[ComponentInstance, ...] = ()
     abstractions: tuple[Abstraction, ...] = ()
+    #: The names of the declared properties, chosen or not. No generated property may have one.
+    declared: frozenset[str] = frozenset()
 
     def message(self, kind: str) -> MessageDecl:
         """The declaration of a kind of message."""

@@ -236,3 +236,130 @@ def test_more_than_there_are(checked: Checked) -> None:
     report = checked(text.replace("message", "const NEED: 1..4 = 4\nmessage", 1))
     assert words(report)["counted"] == "unreachable"
     assert "no_range_error" not in words(report)
+
+
+@pytest.mark.parametrize("options", ["", "fifo", "synchronous", "counted"])
+@pytest.mark.parametrize("form", ["on {}", "process {{ receive {} }}"])
+def test_each_message_matches_the_value_of_its_own_sender(checked, form, options):
+    code = form.format("2 of Ack(sent[f]) from f { committed := true }")
+    text = f"""
+    message Ack(n: 0..1) {options}
+    role Follower[2] {{ on start {{ send Ack(self.index) to Leader.1 }} }}
+    role Leader {{
+      var sent: map<Follower, 0..1> = [f: f.index for f in Follower]
+      var committed: bool = false
+      {code}
+    }}
+    quiescent commits {{ Leader.1.committed }}
+    """
+    assert set(words(checked(text)).values()) == {"holds"}
+
+
+def test_a_message_that_matches_again_completes_its_quorum(checked):
+    text = """
+    message Ack(n: 0..1)
+    role Follower[2] { on start { send Ack(0) to Leader.1 } }
+    role Leader {
+      var sent: partial_map<Follower, 0..1> = [f: 0 for f in Follower]
+      var committed: bool = false
+      timeout toggle when Follower.1 in sent and sent[Follower.1] == 1 { sent[Follower.1] := 0 }
+      action bump { sent[Follower.1] := 1 }
+      on 2 of Ack(sent[f]) from f { committed := true }
+    }
+    quiescent commits { Leader.1.committed }
+    """
+    assert words(checked(text)) == {"commits": "holds"}
+    leaving = text.replace("from f", "from f in sent").replace(
+        "sent[Follower.1] := 1", "sent -= Follower.1"
+    )
+    assert words(checked(leaving)) == {"commits": "violated"}
+
+
+SENDERS = """
+message Ping
+message Vote signed
+message Pong {options}
+{outer}
+role Voter[2] {{ start {{ send Vote to Leader.1 }} }}
+role Client[2] {{ {code} }}
+role Leader {{
+  var elected: bool = false
+  on Ping {{ skip }}
+  on Pong {{ skip }}
+  on all of Vote {{ elected := true; assert signed(Vote, Voter) }}
+}}
+reachable elected {{ Leader.1.elected }}
+"""
+
+
+@pytest.mark.parametrize(
+    ("outer", "code", "options"),
+    [
+        ("", "start { send (if self == Client.1 then Ping else Pong) to Leader.1 }", "fifo"),
+        ("", "start { let m = Pong; broadcast m to Leader }", "synchronous"),
+        ("proc post(m: message) { send m to Leader.1 }", "start { post(Pong) }", ""),
+        ("fun Next(b: bool): message = Pong", "start { send Next(true) to Leader.1 }", ""),
+        ("", "var m: message; start { send m to Leader.1 }", ""),
+        ("var m: message = Pong", "start { send m to Leader.1 }", ""),
+    ],
+)
+def test_a_computed_message_makes_its_role_a_sender_of_no_other(checked, outer, code, options):
+    report = checked(SENDERS.format(outer=outer, code=code, options=options))
+    assert set(words(report).values()) == {"reachable", "holds"}
+
+
+@pytest.mark.parametrize(
+    ("outer", "code"),
+    [
+        ("fun Next(b: bool): message = Vote", "start { send true.Next() to Leader.1 }"),
+        ("const M = Vote", "start { send M to Leader.1 }"),
+        ("var m: message = Ping\ninit { m := Vote }", "start { send m to Leader.1 }"),
+        ("type Any = message", "start { pick m in Any; send m to Leader.1 }"),
+    ],
+)
+def test_a_computed_message_counts_for_a_quorum(checked, outer, code):
+    text = SENDERS.format(outer=outer, code=code, options="").replace("all of", "4 of")
+    assert set(words(checked(text)).values()) == {"reachable", "holds"}
+
+
+@pytest.mark.parametrize("options", ["", "fifo", "synchronous", "fair"])
+@pytest.mark.parametrize("threads", [1, 2])
+def test_a_handler_that_waits_also_counts_its_message(checked, threads, options):
+    text = f"""
+    message Echo(n: 0..2, spare: bool) counted {options}
+    role Peer[3] {{ on start {{ send Echo(self.index, true) to Learner.1 }} }}
+    role Learner {{
+      var seen: set<0..2> = {{}}
+      var accepted: bool = false
+      on[{threads}] Echo(n, _) when n > 0 {{ seen += n }}
+      on 3 of Echo(_, true) {{ accepted := true }}
+    }}
+    quiescent both {{ Learner.1.seen == {{1, 2}} and Learner.1.accepted }}
+    """
+    assert set(words(checked(text)).values()) == {"holds"}
+
+
+def test_a_guard_protects_the_pattern_of_a_counted_message(checked):
+    text = """
+    message Echo(n: 0..1) counted
+    role Peer[2] { start { send Echo(0) to Learner.1 } }
+    role Learner {
+      var wanted: option<0..1> = none
+      var accepted: bool = false
+      on Echo(wanted?) when wanted != none { skip }
+      on 2 of Echo { accepted := true }
+    }
+    quiescent accepts { Learner.1.accepted }
+    """
+    assert words(checked(text)) == {"accepts": "holds"}
+
+
+def test_an_event_may_have_the_name_of_an_agreed_field(checked):
+    text = """
+    event value(n: 0..1)
+    message Echo(value: 0..1)
+    role Peer[2] { start { send Echo(self.index) to Learner.1 } }
+    role Learner { var done: bool = false; on 2 of Echo(value) { emit value(value); done := true } }
+    invariant disagree { not Learner.1.done }
+    """
+    assert words(checked(text)) == {"disagree": "holds"}

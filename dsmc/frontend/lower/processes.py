@@ -18,10 +18,10 @@ from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.build import apply, assign, conj, default, me, of_role, read, up_of
-from dsmc.ir.faults import STOPPING
+from dsmc.ir.faults import MUTATE, STOPPING
 from dsmc.ir.names import AT, FINISHED, PC, SELF, THREAD, own, was_own, written
 from dsmc.ir.ops import Op
-from dsmc.ir.protocol import Hook, Process, Program, Step
+from dsmc.ir.protocol import Hook, NetworkKind, Process, Program, RoleAction, Step
 from dsmc.ir.system import (
     Fairness,
     Kind,
@@ -32,6 +32,8 @@ from dsmc.ir.system import (
     Purpose,
     Storage,
     Variable,
+    Variant,
+    map_action,
     map_property,
 )
 
@@ -39,12 +41,13 @@ from dsmc.ir.system import (
 def processes(program: Program) -> Program:
     """Make steps of the processes."""
     taken = {step.name for step in program.steps}
+    constraints = set(taken)
     labels: dict[str, x.Expr] = {}
     stopped: list[x.Expr] = []
     for code in program.codes:
         first = 0
         for process in code.processes:
-            lowered = _Lowered(program, code.role, process, first, taken)
+            lowered = _Lowered(program, code.role, process, first, taken, constraints)
             program = lowered.added_to(program)
             labels = lowered.with_labels(labels)
             stopped.append(lowered.all_content())
@@ -80,7 +83,7 @@ def _at_labels(program: Program, labels: dict[str, x.Expr]) -> Program:
         for st in program.steps
     )
     faults = tuple(replace(fault, when=expression(fault.when)) for fault in program.faults)
-    actions = tuple(replace(a, guard=expression(a.guard)) for a in program.actions)
+    actions = tuple(map_action(a, expression) for a in program.actions)
     program = replace(program, faults=faults, actions=actions)
     properties = tuple(map_property(p, expression) for p in program.properties)
     return replace(program, steps=steps, properties=properties, within=expression(program.within))
@@ -105,15 +108,25 @@ class _Lowered:
     """One process of one role as variables and steps."""
 
     def __init__(
-        self, program: Program, role: t.Role, process: Process, first: int, taken: set[str]
+        self,
+        program: Program,
+        role: t.Role,
+        process: Process,
+        first: int,
+        taken: set[str],
+        constraints: set[str],
     ) -> None:
         self._role = role
         self._process = process
         self._taken = taken
         self._may_stop = any(f.role == role and f.name in STOPPING for f in program.faults)
         self._names = {v.name for v in program.variables}
+        self._synchronous = {
+            m.kind.name for m in program.messages if m.network is NetworkKind.SYNCHRONOUS
+        }
         self._threads = t.Int(0, process.count - 1)
         self._prefix = f"{role.name}.{process.name}." if process.name else f"{role.name}."
+        self._constraint = unique(f"{self._prefix}step", constraints)
         thread = x.Local(process.thread, self._threads)
         self.thread: x.Expr = thread if process.count > 1 else x.Lit(0, self._threads)
         who = x.Apply(
@@ -128,8 +141,8 @@ class _Lowered:
             if process.count > 1
             else s.substitute_in(process.body, {process.thread: self.thread})
         )
-        if process.is_task:  # returning or throwing ends only one run
-            once = s.Scoped(THREAD, redirect_returns(body, THREAD))
+        if process.is_task:  # returning, throwing or stopping ends only one run
+            once = s.Scoped(THREAD, redirect_returns(body, THREAD, (s.Return, s.Stop)))
             body = (s.Loop((s.Try((once,), ()),)).at(process.span),)
         self._graph: Graph = flow(body, holder, process.thread, program)
         self._idle = self._graph.entry if process.is_task else DONE
@@ -173,6 +186,7 @@ class _Lowered:
             for number in range(len(self._graph.points))
             for edge in self._graph.edges(number)
         )
+        steps += tuple(self._list_mutated())
         program = self._with_opening(program) if self._graph.opening else program
         return replace(
             program, variables=(*program.variables, *added), steps=(*program.steps, *steps)
@@ -241,31 +255,53 @@ class _Lowered:
 
     def _step(self, number: int, edge: Edge) -> Step:
         point, target = self._graph.points[number], self._graph.points[edge.target]
+        action = self._process.action
         reads: dict[str, x.Expr] = {n: self._stores[n].value for n in point.live}
         sets = {
             name: x.substitute(value, reads) for name, value in edge.sets if name in target.live
         }
         named = [n for n in sets if n not in self._graph.hidden and not was_own(n)]
-        if self._process.is_task and edge.receive and number == self._idle:
-            named = []  # as for a handler, the title has the message
+        if number == self._idle and (edge.receive or (action and action.params)):
+            named = []  # the title has the message or the parameters
         ending = (
             *(self._stores[name].set(value) for name, value in sets.items()),
             *(s.Mark("set", (self._stores[n].value,), written(n)) for n in named),
             *self._to(edge.target, point),
         )
         body = self._body(edge, point, reads, ending)
+        if number == self._idle:
+            body = (*self._process.on_receipt, *body)
+        if self._may_answer_itself(number, edge):
+            body = (self.pc.set(x.Lit(DONE, self._locations)), *body)
         guard = conj(*self._guards(number, point, edge))
         receive = edge.receive and _reading(edge.receive, reads)
         name = unique(f"{self._prefix}{self._locations.members[number]}", self._taken)
         origin = self._origin(point, edge)
-        if self._process.is_request and number == self._idle:
-            origin = replace(origin, kind=Kind.REQUEST)
         fairness = Fairness.WEAK if origin.kind.is_work else Fairness.NONE
         params = self._params()
-        return Step(
+        step = Step(
             name, params, receive, guard, body, fairness, origin,
-            key=tuple(param.name for param in params), owed=f"{self._prefix}step",
+            key=tuple(param.name for param in params), owed=self._constraint,
         ).at(edge.span)  # fmt: skip
+        if receive and number == self._idle and self._process.is_handler:
+            return replace(step, key=(SELF, receive.sender), owed="")
+        return _start_action(step, action) if action and number == self._idle else step
+
+    def _may_answer_itself(self, number: int, edge: Edge) -> bool:
+        """Could a synchronous reply to this branch be taken by a `receive` in another branch?"""
+        kinds = {other.receive.kind for other in self._graph.edges(number) if other.receive}
+        sends = (isinstance(st, s.Send | s.Broadcast) for st in s.walk(edge.body))
+        return not edge.receive and not kinds.isdisjoint(self._synchronous) and any(sends)
+
+    def _list_mutated(self) -> Iterator[Step]:
+        """Yield the first steps of a task that `mutate` takes although their guard is false."""
+        for fault in self._process.mutations:
+            for edge in self._graph.edges(self._idle):
+                guard = conj(x.negation(edge.guard), fault.when)
+                step = self._step(self._idle, replace(edge, guard=guard))
+                origin = step.origin.vary(Variant.UNGUARDED, MUTATE)
+                body = (*fault.body, *step.body)
+                yield replace(step, body=body, fairness=Fairness.NONE, origin=origin)
 
     def _guards(self, number: int, point: Point, edge: Edge) -> tuple[x.Expr, ...]:
         """A thread is there, and what the step waits for."""
@@ -284,7 +320,7 @@ class _Lowered:
         body = s.substitute_in(s.map_local_writes(edge.body, self._set_local), reads)
         if edge.caught is None:
             return (*body, *ending)
-        caught = (*s.substitute_in(edge.unwind, reads), *self._to(edge.caught, point))
+        caught = self._to(edge.caught, point)
         if edge.sets:  # the ending reads names that the body binds
             return (s.Scoped(THROWN, (*body, *ending, s.Leave())), *caught)
         thrown = s.Scoped(THROWN, (*body, s.Leave("done")))
@@ -312,13 +348,28 @@ class _Lowered:
             edge.receives,
             edge.labels,
         )
-        return replace(origin, point=next(iter(point.labels), "")).at(edge.span)
+        return replace(origin, starts_at=tuple(dict.fromkeys((*point.labels, *edge.starts_at)))).at(
+            edge.span
+        )
 
     def _params(self) -> tuple[Param, ...]:
         params: tuple[Param, ...] = (all_nodes(self._role),)
         if self._process.count > 1:
             params = (*params, Param(self._process.thread, self._threads, x.whole(self._threads)))
         return params
+
+
+def _start_action(step: Step, action: RoleAction) -> Step:
+    """Give the first step of a thread the parameters of its action, and its declared fairness."""
+    node, *thread = step.params
+    origin = replace(step.origin, starts=action.name)
+    step = replace(step, params=(node, *action.params, *thread), origin=origin, doc=action.doc)
+    if action.timeout:
+        return step
+    if action.fairness is Fairness.NONE:
+        return replace(step, fairness=Fairness.NONE, origin=replace(origin, kind=Kind.REQUEST))
+    key = tuple(param.name for param in (node, *action.params))
+    return replace(step, fairness=action.fairness, key=key, owed=f"{origin.role}.{action.name}")
 
 
 def _only_tells(body: s.Block) -> bool:

@@ -20,10 +20,18 @@ from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.access import reads_state
-from dsmc.ir.build import apply, assign, conj, default, disj, me, of_role, read
+from dsmc.ir.build import apply, assign, conj, default, disj, exists, me, of_role, read
 from dsmc.ir.names import SELF, own
 from dsmc.ir.ops import Op
-from dsmc.ir.protocol import MessageDecl, NetworkKind, Program, QuorumHandler, Step
+from dsmc.ir.protocol import (
+    MessageDecl,
+    NetworkKind,
+    Process,
+    Program,
+    QuorumHandler,
+    RoleCode,
+    Step,
+)
 from dsmc.ir.simplify import simplify
 from dsmc.ir.system import Construct, Fairness, Kind, Origin, Param, Purpose, Storage
 
@@ -46,15 +54,15 @@ class Collection:
         self._entry = self.said.value.of
         self._matched = _changing(pattern)
         self._sender = pattern.sender
+        self._is_per_sender = any(pattern.sender in x.free_names(e) for e in self._matched)
         self._membership = pattern.senders if reads_state(pattern.senders) else x.TRUE
 
     def _counts(self, sender: x.Expr) -> x.Expr:
         """Has this sender said something that counts now?"""
         entry = apply(Op.GET, self.held, sender, type=self.said.value)
         kept = x.Field(entry, 1, 0, self._entry)
-        still = (
-            x.equal(x.Field(kept, 0, i, e.type), e) for i, e in enumerate(self._matched, start=1)
-        )
+        values = (x.substitute(e, {self._sender: sender}) for e in self._matched)
+        still = (x.equal(x.Field(kept, 0, i, e.type), e) for i, e in enumerate(values, start=1))
         return conj(x.IsCase(entry, 1), *still)
 
     def new_from(self, sender: x.Expr) -> x.Expr:
@@ -67,7 +75,12 @@ class Collection:
         """Those who said something, and what each said."""
         voter = x.Local(_VOTER, self.said.key)
         entry = apply(Op.GET, self.held, voter, type=self.said.value)
-        counts = conj(self._counts(voter), x.substitute(self._membership, {self._sender: voter}))
+        matches, is_member = (
+            self._counts(voter),
+            x.substitute(self._membership, {self._sender: voter}),
+        )
+        # A sender's own value may be defined only for members.
+        counts = conj(is_member, matches) if self._is_per_sender else conj(matches, is_member)
         binder = x.Binder(_VOTER, self.said.key, x.whole(self.said.key), counts)
         kept = x.Field(entry, 1, 0, self._entry)
         if not self._matched:
@@ -87,9 +100,10 @@ class Collection:
         return apply(Op.GE, self.number(more), count)
 
     def may_complete_silently(self, count: x.Expr) -> bool:
-        """Can `count` be reached without a message: is it zero, or can it or the membership change?"""
+        """Can `count` be reached without a message: is it zero, or can it or the counted senders change?"""
         number = simplify(count)
-        return self._membership != x.TRUE or not (isinstance(number, x.Lit) and number.value > 0)
+        is_fixed = isinstance(number, x.Lit) and number.value > 0
+        return self._membership != x.TRUE or self._is_per_sender or not is_fixed
 
     def entry(self, element: x.Expr) -> x.Expr:
         """What is kept of a sender that says `element`."""
@@ -153,6 +167,7 @@ def quorums(program: Program) -> Program:
     steps = list(program.steps)
     variables = list(program.variables)
     timely: list[tuple[str, x.Expr]] = []
+    codes: list[RoleCode] = []
     for code in program.codes:
         counting: dict[MessageDecl, list[_Quorum]] = {}
         for handler in code.quorum_handlers:
@@ -167,12 +182,18 @@ def quorums(program: Program) -> Program:
                 steps.append(quorum.late_step())
                 if decl.delay or decl.network is NetworkKind.SYNCHRONOUS:
                     timely.append((steps[-1].name, quorum.collection.enough(x.number(1), 0)))
+        processes = list(code.processes)
         for decl, group in counting.items():
-            steps = _count_on_arrival(steps, decl, group)
-    codes = tuple(replace(code, quorum_handlers=()) for code in program.codes)
+            arrival = _Arrival(decl, group)
+            steps, processes = (
+                list(map(arrival.add_to_step, steps)),
+                list(map(arrival.add_to_thread, processes)),
+            )
+            steps.append(arrival.build_step())
+        codes.append(replace(code, quorum_handlers=(), processes=tuple(processes)))
     return replace(
         program,
-        codes=codes,
+        codes=tuple(codes),
         steps=tuple(steps),
         variables=tuple(variables),
         timely_quorums=tuple(timely),
@@ -232,25 +253,48 @@ class _Quorum:
         return s.If(accepts(pattern, message, self._is_new), add)
 
 
-def _count_on_arrival(steps: list[Step], decl: MessageDecl, group: list[_Quorum]) -> list[Step]:
-    """Make the role's plain handlers count a message, and add a step for when none accepts it."""
-    first, message = group[0], wildcard(decl)
-    guard = disj(*(accepts(quorum.handler.pattern, message) for quorum in group))
-    result = []
-    for step in steps:
-        pattern = step.receive
-        if pattern and pattern.kind == message.kind and step.origin.role == first.role.name:
-            guard = conj(guard, x.negation(accepts(pattern, message, step.guard)))
-            pattern = bind_all(pattern, decl)
-            step = replace(
-                step, receive=pattern, body=(*(q.count(pattern) for q in group), *step.body)
-            )
-        result.append(step)
-    body = tuple(quorum.count(message) for quorum in group)
-    return [
-        *result,
-        _step(first.role, replace(first.handler, pattern=message), first.name, guard, body),
-    ]
+class _Arrival:
+    """Makes a role count one kind of message in whichever step receives it."""
+
+    def __init__(self, decl: MessageDecl, group: list[_Quorum]) -> None:
+        self._decl, self._group, self._message = decl, group, wildcard(decl)
+        self._unhandled = disj(*(accepts(one.handler.pattern, self._message) for one in group))
+
+    def add_to_step(self, step: Step) -> Step:
+        """Make a plain handler count the message."""
+        pattern, role = step.receive, self._group[0].role
+        if not pattern or (pattern.kind, step.origin.role) != (self._message.kind, role.name):
+            return step
+        self._exclude(accepts(pattern, self._message, step.guard))
+        pattern = bind_all(pattern, self._decl)
+        return replace(step, receive=pattern, body=(*self._count(pattern), *step.body))
+
+    def add_to_thread(self, process: Process) -> Process:
+        """Make a handler that waits count the message, which stays in flight while it is busy."""
+        match process.is_handler and process.body:
+            case (s.Receive((s.Arm(s.Pattern() as pattern) as arm,)) as receive,) if (
+                pattern.kind == self._message.kind
+            ):
+                thread = x.Local(process.thread, t.Int(0, process.count - 1))
+                self._exclude(
+                    exists(thread, x.whole(thread.type), accepts(pattern, self._message, arm.when))
+                )
+                pattern = bind_all(pattern, self._decl)
+                body = (replace(receive, arms=(replace(arm, pattern=pattern),)),)
+                return replace(process, body=body, on_receipt=self._count(pattern))
+        return process
+
+    def build_step(self) -> Step:
+        """The step that only counts a message, because none of the added handlers accepts it."""
+        first, message = self._group[0], self._message
+        handler = replace(first.handler, pattern=message)
+        return _step(first.role, handler, first.name, self._unhandled, self._count(message))
+
+    def _exclude(self, is_handled: x.Expr) -> None:
+        self._unhandled = conj(self._unhandled, x.negation(is_handled))
+
+    def _count(self, pattern: s.Pattern) -> s.Block:
+        return tuple(quorum.count(pattern) for quorum in self._group)
 
 
 def guard_quorum(handler: QuorumHandler | s.Collect, enough: x.Expr, everything: x.Expr) -> x.Expr:

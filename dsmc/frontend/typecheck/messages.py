@@ -14,7 +14,7 @@ from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.ops import Op
-from dsmc.ir.signatures import UNBOUNDED
+from dsmc.ir.signatures import UNBOUNDED, join
 from dsmc.ir.types import Type
 
 if TYPE_CHECKING:
@@ -49,13 +49,25 @@ def sending(
             _expect(scope, node, (t.Role, t.NodeId), to.span, "a node", _one_of(node.type))
             return (s.Send(message, env.me, node),)
         case ast.Broadcast(_, to):
-            nodes = binding.domain(scope, to, env)
-            of = nodes.type.of if isinstance(nodes.type, t.Set) else t.UNKNOWN
-            if not isinstance(of, t.Role | t.NodeId | t.Unknown):
-                scope.problems.add(
-                    "D301", to.span, f"expected a set of nodes, found `{t.show(nodes.type)}`"
-                )
-            return (s.Broadcast(message, env.me, nodes),)
+            return (s.Broadcast(message, env.me, _check_node_set(scope, to, env, env.me.type)),)
+
+
+def _check_node_set(scope: Scope, written: ast.Expr, env: Env, default: Type) -> x.Expr:
+    """The set of the nodes in a collection. `{}` has elements of the type `default`."""
+    nodes = binding.domain(scope, written, env)
+    match nodes.type:
+        case t.Unknown() | t.Set(t.Role() | t.NodeId()):
+            return nodes
+        case t.Set(t.Empty()):
+            return convert(scope, nodes, t.Set(default), written.span)
+        case t.Seq(t.Role() | t.NodeId() as of) | t.Bag(t.Role() | t.NodeId() as of):
+            one = x.Local(scope.fresh("node"), of)
+            return x.Fold(
+                x.Quantifier.SET, (x.Binder(one.name, of, nodes, x.TRUE),), one, t.Set(of)
+            )
+    message = f"expected a set of nodes, found `{t.show(nodes.type)}`"
+    scope.problems.add("D301", written.span, message)
+    return POISON
 
 
 def _one_of(nodes: t.Type) -> str:
@@ -149,11 +161,10 @@ def _sender(
     value: x.Expr = raw
     condition: x.Expr = x.TRUE
     if written is not None:
-        domain = binding.domain(scope, written, env)
-        of = domain.type.of if isinstance(domain.type, t.Set) else t.UNKNOWN
-        if isinstance(of, t.Role | t.NodeId):
+        domain = _check_node_set(scope, written, env, raw.type)
+        if isinstance(domain.type, t.Set):
             condition = _among(scope, raw, domain, written.span)
-            value = convert(scope, raw, of, written.span)
+            value = convert(scope, raw, domain.type.of, written.span)
     bound.append(value)
     return env.bind(name.text, value), condition
 
@@ -203,6 +214,8 @@ def _fields(
         match argument:
             case None | ast.Name(ast.Ident("_")):
                 pass
+            case ast.Name(ident) if ident.text in env.names:  # perhaps bound by an earlier field
+                value = check_compared(scope, argument, env, of)
             case ast.Name(ident) if (
                 not traffic.is_capitalised(ident.text)
                 and names.find(scope, ident, outer, of) is None
@@ -220,11 +233,13 @@ def _fields(
 def check_compared(
     scope: Scope, written: ast.Expr, env: Env, of: Type, what: str = "the field"
 ) -> x.Expr:
-    """What a field must be equal to: to a number outside its range no field is."""
+    """What a field must be equal to. A value of a wider type that does not fit equals no field."""
     value = expressions.infer(scope, written, env, of)
-    ranges = isinstance(value.type, t.Int) and isinstance(of, t.Int)
-    if ranges and not isinstance(written, ast.Number | ast.Negative):
-        return value
+    if not isinstance(written, ast.Number | ast.Negative):
+        if isinstance(value.type, t.Int) and isinstance(of, t.Int):
+            return value
+        if (common := join(value.type, of)) not in (None, of):
+            return convert(scope, value, common, written.span)
     return expressions.check(scope, written, env, of, what)
 
 
@@ -244,9 +259,14 @@ def order_arguments(
                 )
                 continue
             place = fields.index(argument.name.text)
-            given[place] = _asked(scope, argument, kind.fields[place][1])
-        elif place < len(fields):
-            given[place] = argument
+            value = _asked(scope, argument, kind.fields[place][1])
+        else:
+            value = argument
+        if place < len(fields):
+            if given[place] not in (None, ast.Name(ast.Ident("_"))):
+                text = f"`{fields[place]}` is given more than once"
+                scope.problems.add("D202", argument.span, text)
+            given[place] = value
     if len(written.arguments) > len(fields) or (
         len(written.arguments) < len(fields)
         and not any(isinstance(a, ast.NamedArgument) for a in written.arguments)
@@ -361,8 +381,9 @@ def _agree(
 
 def _restrict_to_senders(scope: Scope, pattern: s.Pattern, sender: ast.Sender | None) -> s.Pattern:
     """Unless `from` names its voters, count only the roles whose code sends the message."""
-    named = sender and (sender.domain or sender.name)
-    if pattern.senders != x.TRUE or (named and named.span.text == "Node"):
+    name = sender and sender.name
+    is_type = name and isinstance(types.lookup(scope, name.text, name.span), t.Role | t.NodeId)
+    if pattern.senders != x.TRUE or is_type or (sender and sender.domain):
         return pattern
     sending = scope.sending_roles[pattern.kind]
     if not 1 < len(sending) < len(scope.roles):

@@ -22,7 +22,7 @@ from dsmc.frontend.lower.build import (
     unique,
 )
 from dsmc.frontend.lower.faults.byzantine import lies_of, track_powers
-from dsmc.frontend.lower.faults.cuts import Cutter, stops_in
+from dsmc.frontend.lower.faults.cuts import Cutter, find_nested, stops_in
 from dsmc.frontend.lower.faults.disk import Disk
 from dsmc.frontend.lower.faults.noticed import noticed
 from dsmc.frontend.lower.faults.tried import Tried, refused_later, stopped, without_asserts
@@ -31,7 +31,7 @@ from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.build import apply, assign, conj, lit, me, quantify, read, status_of, up_of
-from dsmc.ir.faults import BYZANTINE, CASCADE, FAULTS, FROM_START, STOPPING, Trait
+from dsmc.ir.faults import BYZANTINE, CASCADE, FAULTS, FROM_START, MISCONFIGURE, STOPPING, Trait
 from dsmc.ir.fresh import Fresh, code_of
 from dsmc.ir.history import RECOVERED
 from dsmc.ir.names import CUT_BY, SELF, TO, own
@@ -124,7 +124,8 @@ class _Crashing:
         others = tuple(v for v in program.variables if v.name != self._up.name)
         steps: list[Step] = []
         for step in map(self._guarded, program.steps):
-            steps += [step, *self._cut_steps(step)]
+            marked = replace(step, body=self._disk.mark_overwrites(step.body))
+            steps += [marked, *self._cut_steps(marked)]
         steps += [self._fault_step(f) for f in self._faults if FROM_START not in f.fault.flags]
         if self._passing:
             restart = self._restart_step()
@@ -135,7 +136,7 @@ class _Crashing:
                        *self._tried.variables,
                        *(v for f in self._faults for v in f.budget.variables)),
             steps=tuple(replace(step, body=self._disk.syncing(step.body)) for step in steps),
-            init=self._disk.syncing(self._turn_at_start(program.init)),
+            init=self._disk.syncing(self._turn_at_start(self._disk.mark_overwrites(program.init))),
             awake=conj(program.awake, self._of_this_role(read(self._up, self._there), True)),
             gone=self._or_gone(program.gone),
         )  # fmt: skip
@@ -174,7 +175,7 @@ class _Crashing:
         return step.origin.role == self._role.name and step.origin.node == SELF
 
     def _guarded(self, step: Step) -> Step:
-        if not self._is_ours(step):
+        if not self._is_ours(step) or step.origin.fault == MISCONFIGURE:
             return step
         return restrict(step, read(self._up, me(self._role)), self._program)
 
@@ -182,9 +183,12 @@ class _Crashing:
 
     def _hooks(self, node: x.Expr, fault: _Fault) -> s.Block:
         """What is done as a node stops. Who says anything may seem to have stopped, or not."""
-        hooks = [h for hook in self._code.on_crash for h in self._fresh.apart(_hooked(hook))]
-        done = s.substitute_in(tuple(hooks), {SELF: node})
+        done = s.substitute_in(self._join(self._code.on_crash), {SELF: node})
         return (s.Choose(((), done)),) if done and fault.fault.name == BYZANTINE else done
+
+    def _join(self, hooks: tuple[Hook, ...]) -> s.Block:
+        code = tuple(st for hook in hooks for st in self._fresh.apart(_hooked(hook)))
+        return self._disk.mark_overwrites(code)
 
     def _stops(self, node: x.Expr, fault: _Fault) -> s.Block:
         """A node stops."""
@@ -272,7 +276,7 @@ class _Crashing:
         node = me(self._role)
         down = x.negation(read(self._up, node))
         gone = (x.negation(self._is_gone(node)),) if self._gone_variable() else ()
-        hooks = (st for hook in self._code.on_restart for st in self._fresh.apart(_hooked(hook)))
+        hooks = self._join(self._code.on_restart)
         observed = any(RECOVERED in promise.words for promise in self._program.promises)
         events = (_event(RECOVERED, node),) if observed else ()
         body = (assign(self._up, x.TRUE, node), *events, *hooks)
@@ -296,6 +300,10 @@ class _Crashing:
         return found
 
     @cached_property
+    def _nested(self) -> set[str]:
+        return find_nested(self._program)
+
+    @cached_property
     def _told(self) -> set[str]:
         """The variables of which something is left after a crash, that its hooks or condition read, or whose
         values on the way somebody notices. That a node is up is none: a restart that a crash cuts is none.
@@ -308,17 +316,36 @@ class _Crashing:
         conditions = (fault.fault.when for fault in self._faults)
         parts = (part for e in (*s.all_exprs(hooks), *conditions) for part in x.walk(e))
         seen = {part.name for part in parts if isinstance(part, x.Global)}
-        return lasting | seen | (lost & noticed(self._program))
+        followed = noticed(self._program)
+        ours = [v for v in self._program.variables if v.owner == self._role]
+        volatile = {v.name for v in ours if v.storage is Storage.VOLATILE}
+        # A property that sees the crash can tell one in a step from one right after it.
+        erased = {v.name for v in ours if v.storage in (*LOST, Storage.BUFFERED)}
+        sees_crash = followed & {self._up.name, *erased, *s.assigned(hooks)}
+        return lasting | seen | (lost & followed) | (volatile if sees_crash else set())
+
+    def _is_once(self, step: Step, fault: _Fault) -> bool:
+        """Can a crash in the step be told from one before it, even if the step has had no effect?
+
+        `on start` is not repeated. A crash in `on restart` runs the hooks again, and may be final.
+        """
+        if step.origin.construct is Construct.RESTART:
+            return bool(self._code.on_crash) or (fault.lasts and fault.fault.when != x.TRUE)
+        return step.origin.construct is Construct.START and not fault.lasts
 
     def _cut_step(self, step: Step, fault: _Fault) -> Step | None:
         """The step with a crash in the middle; None if a crash there is one before or after it."""
         told = s.Mark(fault.fault.name, (me(self._role),), step.origin.title)
         allowed = s.Require(conj(fault.budget.left, fault.fault.when))
         failing = (allowed, told.at(step.origin.span), *self._fails(fault))
-        # A message that was taken and forgotten matters only to a node that comes back.
-        taken = step.receive is not None and not fault.lasts
-        cutter = Cutter(self._told, self._fresh, at_emits=self._program.cuts_at_emits)
-        cut, _ = cutter.cut(without_asserts(step.body), taken)
+        # Losing the message differs from an earlier crash if the node comes back, or cannot crash earlier.
+        taken = step.receive is not None and (not fault.lasts or step.receive.kind in self._nested)
+        is_once, body = self._is_once(step, fault), without_asserts(step.body)
+        cutter = Cutter(
+            self._told, self._fresh, at_emits=self._program.cuts_at_emits, is_once=is_once
+        )
+        begun = body[:is_once]  # the assignment that records it
+        cut = (*begun, *cutter.cut(body[len(begun) :], taken)[0])
         if not stops_in(cut):
             return None
         body = self._tried.stopped(cut, failing) if refused_later(cut) else stopped(cut, failing)

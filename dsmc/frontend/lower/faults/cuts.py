@@ -9,12 +9,14 @@ place the crash is one before the step or after it. When logs are checked, an `e
 from __future__ import annotations
 
 from dsmc.base.frozen import replace
+from dsmc.frontend.lower.network.wire import list_sends
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.build import apply, conj, lit
 from dsmc.ir.fresh import Fresh
 from dsmc.ir.ops import Op
+from dsmc.ir.protocol import NetworkKind, Program
 
 #: Here the node stops.
 STOP = s.Mark("stop", ())
@@ -25,10 +27,36 @@ def stops_in(block: s.Block) -> bool:
     return any(st == STOP for st in s.walk(block))
 
 
-class Cutter:
-    """Puts stops into code: before each effect but the first, and into broadcasts."""
+def find_nested(program: Program) -> set[str]:
+    """The synchronous messages whose handler may run after another one in the same step."""
+    kinds = {m.kind.name for m in program.messages if m.network is NetworkKind.SYNCHRONOUS}
+    nested: set[str] = set()
 
-    def __init__(self, told: set[str], fresh: Fresh, *, at_emits: bool) -> None:
+    def visit(block: s.Block, after: bool) -> None:
+        for statement in block:
+            sent = kinds & {kind for kind, _ in list_sends((statement,), program)}
+            if sent and (after or isinstance(statement, s.For | s.While)):
+                nested.update(sent)
+            elif sent:
+                for inner in s.blocks_of(statement):
+                    visit(inner, False)
+            after = after or bool(sent)
+
+    for step in program.steps:
+        visit(step.body, step.receive is not None and step.receive.kind in kinds)
+    return nested
+
+
+class Cutter:
+    """Puts stops into code: before each effect but the first, and into broadcasts.
+
+    If the code `is_once`, it matters that it has begun: any statement then counts as a first effect.
+    """
+
+    def __init__(
+        self, told: set[str], fresh: Fresh, *, at_emits: bool, is_once: bool = False
+    ) -> None:
+        self._is_once = is_once
         self._at_emits = at_emits
         self._told = told
         self._fresh = fresh
@@ -39,6 +67,7 @@ class Cutter:
         for statement in block:
             pieces, after = self._statement(statement, after)
             made += pieces
+            after = after or (self._is_once and not isinstance(statement, s.Mark))
         return tuple(made), after
 
     def _statement(self, statement: s.Statement, after: bool) -> tuple[s.Block, bool]:

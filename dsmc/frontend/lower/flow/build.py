@@ -1,15 +1,13 @@
-"""From the code of a process to its graph.
-
-A binding or a test without a place belongs to the step before it: they are parts of one statement of the
-spec. So does the end of an operation, which nobody in the system sees. Its beginning is a step: others
-may do something between two operations of a client.
-"""
+"""From the code of a process to its graph."""
 
 from __future__ import annotations
+
+from typing import NamedTuple
 
 from dsmc.base.frozen import Frozen, replace
 from dsmc.frontend.lower.flow import loops, mutexes
 from dsmc.frontend.lower.flow.graph import DONE, THROWN, Edge, Graph, Point
+from dsmc.frontend.lower.flow.merging import Constants, continues_arm, continues_step
 from dsmc.frontend.lower.flow.titles import classify, title, unlabelled
 from dsmc.frontend.lower.procs import atomic
 from dsmc.frontend.lower.quorums import (
@@ -22,19 +20,13 @@ from dsmc.frontend.lower.quorums import (
 )
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
-from dsmc.ir.access import reads_state
 from dsmc.ir.build import conj, default
 from dsmc.ir.faults import FAULTS
-from dsmc.ir.names import SELF, is_own, numbered, own
+from dsmc.ir.names import is_own, numbered, own
 from dsmc.ir.protocol import Program
 from dsmc.ir.simplify import simplify
 from dsmc.ir.system import Construct, Purpose
 from dsmc.ir.types import BOOL, Type
-
-#: Events that belong to the step before them.
-_ENDS = ("end", "refused", "unknown")
-#: Statements that belong to the step before them if they have no place.
-_PARTS = (s.Let, s.If, s.SetLocal, s.Pick, s.Await)
 
 
 class _Target(Frozen):
@@ -42,6 +34,18 @@ class _Target(Frozen):
 
     point: int
     locks: int
+
+
+class _Entry(NamedTuple):
+    """How a block begins: at `start`, with some `emits` that lead to the point `first`.
+
+    Without a step of its own, the block only jumps or ends, and `first` lies outside it.
+    """
+
+    start: int
+    emits: s.Block
+    first: int
+    has_step: bool
 
 
 class _Held(Frozen):
@@ -74,7 +78,7 @@ class Builder:
         self.graph = Graph()
         self._program = program
         self._holder = holder
-        self._fixed_names = {SELF, thread}
+        self._constants = Constants(thread, program)
         self._count = 0
 
     def whole(self, body: s.Block) -> Graph:
@@ -83,20 +87,23 @@ class Builder:
         self.graph.opening, self.graph.entry = self.graph.pass_emits(entry)
         return self.graph.pruned()
 
-    def _is_constant(self, e: x.Expr) -> bool:
-        """Does an expression depend on nothing that changes?"""
-        return not reads_state(e) and x.free_names(e) <= self._fixed_names
-
     # ------------------------------------------------------------ points and steps
 
     def _block(self, block: s.Block, after: int, context: _Context) -> int:
         """The point where a block begins. Other marks than emits concern the code of a single step."""
-        for statement in reversed(s.substitute_constants(block, self._is_constant, {})):
+        for statement in reversed(self._constants.fold(block)):
             if isinstance(statement, s.Mark) and statement.kind in (s.EMIT, s.DESCRIBE):
                 after = self._emit(statement, after)
             elif not isinstance(statement, s.Mark):
                 after = self._statement(statement, after, context)
         return after
+
+    def _enter(self, block: s.Block, after: int, context: _Context) -> _Entry:
+        """Build a block, and find its first step. Points outside the block are older than its own."""
+        outside = len(self.graph.points)
+        start = self._block(block, after, context)
+        emits, first = self.graph.pass_emits(start, outside)
+        return _Entry(start, emits, first, first >= outside)
 
     def _emit(self, mark: s.Mark, after: int) -> int:
         """An `emit` ends the step that leads to it, so that it adds no control point."""
@@ -106,11 +113,8 @@ class Builder:
         return len(self.graph.points) - 1
 
     def _point(self, statement: s.Statement) -> int:
-        written = bool(statement.span.source.name)
-        line = statement.span.line if written else 0
-        ends = isinstance(statement, s.Event) and statement.kind in _ENDS
-        silent = ends or (not written and isinstance(statement, _PARTS))
-        self.graph.points.append(Point(line, silent=silent))
+        line = statement.span.line if statement.span.source.name else 0
+        self.graph.points.append(Point(line, silent=continues_step(statement)))
         return len(self.graph.points) - 1
 
     def _edge(self, at: int, statement: s.Statement | s.Arm | s.Collect, edge: Edge) -> None:
@@ -184,18 +188,16 @@ class Builder:
         edge = Edge(after, body=(s.Atomic(code),), fault=_fault(body))
         if any(isinstance(st, s.Leave) and st.name == THROWN for st in s.walk(code)):
             catch = context.catch or _Target(DONE, 0)
-            unwind = self._given_back(catch, context)
-            edge = replace(edge, caught=catch.point, unwind=unwind)
+            edge = replace(edge, caught=self._jump(statement, catch, context))
         return self._one(statement, edge)
 
     def _labelled(self, statement: s.Labelled, after: int, context: _Context) -> int:
-        entry = self._block(statement.body, after, context)
-        emits, first = self.graph.pass_emits(entry, after)
-        if self.graph.resolve(first) == self.graph.resolve(after):
-            entry = first = self._one(
-                statement, Edge(after, body=emits, title=unlabelled(statement))
-            )
-        point = self.graph.points[self.graph.resolve(first)]
+        entry, emits, first, has_step = self._enter(statement.body, after, context)
+        if not has_step:
+            edge = Edge(first, body=emits, title=unlabelled(statement))
+            entry = first = self._one(statement, edge)
+        point = self.graph.points[first]
+        point.silent = False
         point.labels.append(statement.label)
         point.steps = [replace(e, labels=(statement.label, *e.labels)) for e in point.steps]
         return entry
@@ -221,19 +223,14 @@ class Builder:
                 return self._jump(statement, stop, context)
 
     def _jump(self, statement: s.Statement, target: _Target, context: _Context) -> int:
-        """The point from which a jump is made; the locks that it leaves are released in one step."""
-        release = self._given_back(target, context)
-        if not release:
-            return target.point
-        named = (
-            "" if statement.span.source.name else "unlock"
-        )  # what a fault makes throw has no text
-        return self._one(statement, Edge(target.point, body=release, title=named))
-
-    def _given_back(self, target: _Target, context: _Context) -> s.Block:
-        """The locks that a jump leaves are released, the last one first."""
-        left = context.locks[target.locks :]
-        return tuple(held.release for held in reversed(left))
+        """The point from which a jump is made. Each lock that it leaves takes a step, the last first."""
+        # A throw out of `atomic`, or by a fault, has no text of its own.
+        is_written = statement.span.source.name and not isinstance(statement, s.Atomic)
+        point = target.point
+        for held in context.locks[target.locks :]:
+            edge = Edge(point, body=(held.release,), title="" if is_written else "unlock")
+            point = self._one(statement if is_written else s.Throw().at(statement.span), edge)
+        return point
 
     # ------------------------------------------------------------ branches and loops
 
@@ -260,8 +257,7 @@ class Builder:
 
     def _loop(self, statement: s.Loop | s.While, after: int, context: _Context) -> int:
         again = self._point(statement)
-        start = self._block(statement.body, again, context.looping(after))
-        emits, first = self.graph.pass_emits(start, after)
+        start, emits, first, _ = self._enter(statement.body, again, context.looping(after))
         if self.graph.resolve(first) == again:
             self._edge(again, statement, Edge(again, body=emits))
             return again
@@ -296,12 +292,30 @@ class Builder:
     ) -> int:
         at = self._point(statement)
         for branch in branches:
-            emits, entry = self.graph.pass_emits(self._block(branch, after, context), after)
-            if entry == after or not branch:
+            _, emits, entry, has_step = self._enter(branch, after, context)
+            if not has_step:
                 self._edge(at, statement, Edge(entry, body=emits, title="skip"))
             else:
                 self.graph.points[at].choices.append((emits, entry))
+        if _is_strike(branches[-1]):
+            self._share_labels(at, branches)
         return at
+
+    def _share_labels(self, at: int, branches: tuple[s.Block, ...]) -> None:
+        """Make the choice of a fault invisible to `at`.
+
+        The thread has the same labels before the choice, at the start of the statement, and after a
+        strike that the statement's steps follow.
+        """
+        points = self.graph.points
+        *plain, strike = (entry for _, entry in points[at].choices)
+        _, later = self.graph.pass_emits(points[strike].steps[0].target)
+        for number in plain:
+            points[at].labels = points[number].labels
+        if later > at and not isinstance(branches[-1][1], s.Throw):
+            copied = points[later].labels
+            for point in (p for p in points[at:] if p.labels is copied):
+                point.labels = points[at].labels
 
     # ------------------------------------------------------------ locks
 
@@ -329,7 +343,7 @@ class Builder:
         keys: list[s.Let] = []
         path: list[s.Step] = []
         for step in place.path:
-            if isinstance(step, s.Key) and not self._is_constant(step.key):
+            if isinstance(step, s.Key) and not self._constants.is_constant(step.key):
                 kept = self._keep_own("locked", step.key.type, Purpose.LOCK)
                 keys.append(s.Let(kept.name, step.key))
                 step = s.Key(kept)
@@ -345,8 +359,7 @@ class Builder:
         for arm in statement.arms:
             entry = self._block(arm.body, after, context)
             first = next((st for st in arm.body if not isinstance(st, s.Mark)), None)
-            is_hidden = isinstance(first, s.Atomic) and first.span == arm.span  # in one operation
-            if is_hidden or (isinstance(first, s.SetLocal) and not reads_state(first.value)):
+            if first and continues_arm(first, arm, self._program):
                 _, setting = self.graph.pass_emits(entry)
                 self.graph.points[setting].silent = True  # so that returning a reply takes no step
             if isinstance(arm, s.Collect):
@@ -422,6 +435,11 @@ def _is_within(lock: s.Lock, context: _Context) -> bool:
     """May a thread that takes the read side have it already? Then the inner block leaves it."""
     same = (held for held in context.locks if held.place.base == lock.mutex.base)
     return lock.shared and any(held.shared for held in same)
+
+
+def _is_strike(branch: s.Block) -> bool:
+    """Does a branch begin with a fault?"""
+    return any(isinstance(st, s.Atomic) and _fault(st.body) for st in branch[:1])
 
 
 def _fault(body: s.Block) -> str:

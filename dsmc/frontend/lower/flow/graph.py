@@ -20,7 +20,7 @@ THROWN = "thrown"
 class Edge(Node):
     """One step: what it waits for, what it does, what it keeps for later, where it leads.
 
-    A jump out of `body` to `THROWN` does `unwind` and leads to `caught` instead.
+    A jump out of `body` to `THROWN` leads to `caught` instead.
     """
 
     target: int
@@ -32,11 +32,11 @@ class Edge(Node):
     fault: str = ""
     timeout: bool = False
     caught: int | None = None
-    unwind: s.Block = ()
     #: See `Origin`.
     construct: Construct = Construct.OTHER
     receives: str = ""
     labels: tuple[str, ...] = ()
+    starts_at: tuple[str, ...] = ()
 
     def moved(self, place: Callable[[int], int]) -> Edge:
         """The step between other points."""
@@ -89,10 +89,10 @@ class Graph:
             number = other
         return number
 
-    def pass_emits(self, number: int, end: int | None = None) -> tuple[s.Block, int]:
-        """The consecutive emits from a point, at most up to `end`, and the point after them."""
+    def pass_emits(self, number: int, least: int = 0) -> tuple[s.Block, int]:
+        """The consecutive emits from a point, and the point after them or the first one below `least`."""
         marks: list[s.Mark] = []
-        while number != end and (point := self.points[self.resolve(number)]).emit:
+        while number >= least and (point := self.points[self.resolve(number)]).emit:
             marks.append(point.emit)
             number = point.steps[0].target
         return tuple(marks), number
@@ -103,7 +103,11 @@ class Graph:
         own = [e.moved(self.resolve) for e in point.steps]
         found = [whole for edge in own for whole in self._to_a_stop(edge)]
         for emits, choice in point.choices:
-            found += [replace(edge, body=(*emits, *edge.body)) for edge in self.edges(choice)]
+            labels = self.points[choice].labels
+            found += [
+                replace(edge, body=(*emits, *edge.body), starts_at=(*labels, *edge.starts_at))
+                for edge in self.edges(choice)
+            ]
         return found
 
     def _to_a_stop(self, edge: Edge) -> list[Edge]:
@@ -155,11 +159,7 @@ class Graph:
         """The names whose values before a step matter."""
         target = self.points[edge.target]
         kept = [value for name, value in edge.sets if name in target.live]
-        read = {
-            n
-            for e in (edge.guard, *kept, *s.all_exprs((*edge.body, *edge.unwind)))
-            for n in x.free_names(e)
-        }
+        read = {n for e in (edge.guard, *kept, *s.all_exprs(edge.body)) for n in x.free_names(e)}
         made = {name for statement in s.walk(edge.body) for name in s.binds(statement)}
         if edge.receive is not None:
             pattern = edge.receive
@@ -196,7 +196,7 @@ def _composed(first: Edge, end: Edge) -> Edge:
         if isinstance(statement, s.Let):
             known[statement.name] = x.substitute(statement.value, known)
     if end.caught is not None:
-        first = replace(first, caught=end.caught, unwind=end.unwind)
+        first = replace(first, caught=end.caught)
     told = isinstance(next((st for st in end.body if not s.is_emit(st)), None), s.Event)
     rivals = (first, end) if told or first.receive or first.timeout else (end, first)
     named = next((edge for edge in rivals if edge.title or edge.labels), first)

@@ -1,0 +1,141 @@
+"""Where a crash or an outage may interrupt code, and what it leaves behind."""
+
+from __future__ import annotations
+
+import pytest
+
+from tests.support.common import words
+
+GREETING = """message Hello
+role A {{ var ready: bool = false; on start {{ {code} }} }}
+role B {{ var got: bool = false; on Hello {{ got := true }} }}
+quiescent greeted {{ B.1.got }}"""
+
+
+@pytest.mark.parametrize(
+    ("code", "verdict"),
+    [
+        ("send Hello to B.1", "holds"),
+        ("atomic { ready := true; send Hello to B.1 }", "holds"),
+        ("ready := true; send Hello to B.1", "violated"),
+        ("let b = B.1; send Hello to b", "violated"),
+        ("if not ready { ready := true; send Hello to B.1 }", "violated"),
+        ("broadcast Hello to B", "holds"),
+    ],
+)
+@pytest.mark.parametrize("fault", ["restart", "outage"])
+def test_an_interrupted_start_is_not_repeated(checked, code, verdict, fault):
+    report = checked(GREETING.format(code=code), f"{fault} A at most 1")
+    assert words(report)["greeted"] == verdict
+
+
+def test_a_restart_is_interrupted_before_its_first_effect(checked):
+    text = """role R {
+      var ready: bool = false
+      stable crashes: 0..2 = 0
+      stable recovered: bool = false
+      on crash { crashes += 1 }
+      on restart { ready := true; recovered := true }
+    }
+    invariant recovers { R.1.crashes == 2 implies R.1.recovered }"""
+    assert words(checked(text, "restart R at most 2"))["recovers"] == "violated"
+
+
+@pytest.mark.parametrize(
+    ("code", "kept"),
+    [
+        ("log += 1; log := []", "[1]"),
+        ("log += 1; log += 0; log := log[1..]", "[1, 0]"),
+        ("log += 1; log := [0]", "[1]"),
+        ("log += 1; log := []; log += 0", "[0]"),
+        ("log += 0; sync; log += 1; log := []", "[0, 1]"),
+    ],
+)
+@pytest.mark.parametrize("synced", [False, True])
+def test_an_append_may_survive_an_unsynced_removal(checked, code, kept, synced):
+    text = f"""role R {{
+      buffered log: seq<0..1, 2> = []
+      stable done: bool = false
+      action work when not done {{ {code}; {"log := []; sync" if synced else "skip"}; done := true }}
+    }}
+    reachable survives {{ R.1.done and not R.1.up and R.1.log == {kept} }}"""
+    found = words(checked(text, "crash R at most 1"))["survives"]
+    assert found == ("unreachable" if synced else "reachable")
+
+
+@pytest.mark.parametrize(
+    ("prop", "verdict"),
+    [
+        ("transition p { R.1.saved and not old(R.1.saved) implies R.1.up }", "violated"),
+        ("p: R.1.saved leads to R.1.saved and R.1.up", "violated"),
+        ("explore while not R.1.dirty; reachable p { R.1.saved }", "reachable"),
+    ],
+)
+def test_a_crash_after_the_last_effect_can_be_observed(checked, prop, verdict):
+    text = f"""role R {{
+      stable saved: bool = false
+      var dirty: bool = false
+      action save {{ saved := true; dirty := true }}
+    }}
+    {prop}"""
+    assert words(checked(text, "crash R at most 1"))["p"] == verdict
+
+
+def test_a_receiver_crashes_between_two_synchronous_messages(checked):
+    text = """network synchronous
+    message M
+    role A { on start { send M to B.1; send M to B.1 } }
+    role B { stable count: 0..2 = 0; on M { count += 1 } }
+    invariant even { B.1.count != 1 }"""
+    assert words(checked(text, "crash B at most 1"))["even"] == "violated"
+
+
+@pytest.mark.parametrize(
+    ("trigger", "sender"),
+    [("on start", ""), ("on Write", "start { broadcast Write to Disk }"), ("action write", "")],
+)
+@pytest.mark.parametrize(
+    ("faults", "verdict"),
+    [("outage Disk at most 1", "violated"), ("outage Disk at most 1 between steps", "holds")],
+)
+def test_an_outage_interrupts_every_node(checked, trigger, sender, faults, verdict):
+    text = f"""message Write
+    role Client {{ {sender} }}
+    role Disk[3] {{
+      stable data: bool = false
+      stable checksum: bool = false
+      {trigger} {{ data := true; checksum := true }}
+    }}
+    invariant intact {{ exists d in Disk: d.data == d.checksum }}
+    transition together {{ (exists d in Disk: old(d.up) and not d.up) implies forall d in Disk: not d.up }}"""
+    found = words(checked(text, faults))
+    assert (found["intact"], found["together"]) == (verdict, "holds")
+
+
+def test_an_outage_interrupts_one_step_of_each_node(checked):
+    text = """role R[2] {
+      stable begun: 0..3 = 0
+      stable ended: 0..3 = 0
+      action work when begun < 3 { begun += 1; ended += 1 }
+    }
+    invariant one_each { forall r in R: r.begun <= r.ended + 1 }
+    reachable both { forall r in R: r.begun > r.ended }"""
+    found = words(checked(text, "outage R at most 1"))
+    assert (found["one_each"], found["both"]) == ("holds", "reachable")
+
+
+@pytest.mark.parametrize(
+    ("budget", "goal"),
+    [(2, "R.1.before == 2 and R.1.after == 3"), (1, "R.1.before == 1 and R.1.after == 2")],
+)
+def test_a_node_is_misconfigured_at_any_time(checked, budget, goal):
+    text = f"""const Q = 1
+    role R {{
+      stable before: 0..3 = 0
+      stable after: 0..3 = 0
+      on crash {{ before := Q }}
+      on restart {{ after := Q }}
+    }}
+    reachable switched {{ {goal} }}"""
+    faults = f"misconfigure Q in 1..3 at most {budget}; restart R at most 1"
+    assert words(checked(text, faults))["switched"] == "reachable"
