@@ -71,7 +71,7 @@ class Context(NamedTuple):
 
 
 class Deferred(NamedTuple):
-    """A `let` that is evaluated where it is used. Without a state, it reads the state of its use."""
+    """A `let` that abbreviates an expression, which is evaluated in the state of each use."""
 
     node: Any
     context: Context
@@ -130,8 +130,7 @@ def evaluate_name(node, context):
     if name in context.locals:
         value = context.locals[name]
         if isinstance(value, Deferred):
-            state = value.context.state or context.state
-            return evaluate(value.node, value.context._replace(state=state))
+            return evaluate(value.node, value.context._replace(state=context.state))
         return value
     found = context.scope.find(name, context.role)
     if found is None and name == "network":
@@ -422,8 +421,10 @@ def evaluate_conditional(node, context):
 @EXPRESSIONS(ast.ValueWithLocals)
 def evaluate_with_locals(node, context):
     for local in node.locals:
-        is_lazy = context.before is not None
-        value = Deferred(local.value, context) if is_lazy else evaluate(local.value, context)
+        if context.before is None:
+            value = evaluate(local.value, context)
+        else:
+            value = Deferred(local.value, context)
         context = context.bind({local.name.text: value})
     return evaluate(node.value, context)
 

@@ -147,8 +147,7 @@ def list_steps(spec, state):
         except RangeError:
             yield Step(None, FAULT)
     for position, letter in enumerate(state.network):
-        is_disowned = state.of(letter.sender).status == "byzantine"
-        if "lossy" in letter.message.form.options or is_disowned:
+        if "lossy" in letter.message.form.options:
             yield make_fault_step(state.splice(position), *describe("lose", letter))
     for node in spec.nodes:
         if state.of(node).status == "down":
@@ -234,6 +233,8 @@ def stop(run, node, kind, has_hook=True):
         state = state._replace(nodes=put(state.nodes, node.position, new))
         if new.is_gone:
             state = state.set_network(one for one in state.network if one.receiver is not node)
+        if kind == "byzantine":  # it can send them again at any time
+            state = state.set_network(one for one in state.network if one.sender is not node)
         runs += [after.fork(state=one) for one in lose_memory(state, node)]
     return runs
 
@@ -470,9 +471,8 @@ def is_duplicated_freely(spec, letter):
 @strike_messages("reorder")
 def reorder(clause, state, position, letter):
     rest = [*state.network[:position], *state.network[position + 1 :]]
-    for earlier in range(position):
-        if letter.shares_queue(rest[earlier]):
-            yield state.set_network([*rest[:earlier], letter, *rest[earlier:]])
+    if any(letter.shares_queue(earlier) for earlier in rest[:position]):
+        yield state.set_network([letter, *rest])
 
 
 @strike_messages("delay")

@@ -297,7 +297,7 @@ def converges(recorder, record, correct):
 
 
 def replay_saga(recorder, events, variants):
-    """Return (is legal, steps in effect, steps compensated, has ended) for one saga."""
+    """Return (is legal, steps in effect, has ended) for one saga."""
     active, compensated, has_ended, is_legal = [], set(), False, True
     has_members = recorder.types and isinstance(recorder.types[0], datatypes.Enum)
     for name, *step in events:
@@ -309,13 +309,14 @@ def replay_saga(recorder, events, variants):
             is_complete = not has_members or set(active) == set(recorder.types[0].values)
             is_legal &= not active or (not compensated and is_complete)
         else:
+            is_legal &= not (has_ended and active)  # nothing is compensated after success
             compensated.update(step)
             if step[0] in active:
                 is_legal &= "any_order" in variants or active[-1] == step[0]
                 active.remove(step[0])
             elif not recorder.has_indices:
                 is_legal = False
-    return is_legal, active, compensated, has_ended
+    return is_legal, active, has_ended
 
 
 @ALWAYS(("saga", "all_or_compensated"))
@@ -326,7 +327,7 @@ def is_legal_saga(recorder, record, variants):
 @AT_REST(("saga", "all_or_compensated"))
 def is_settled_saga(recorder, record, correct):
     sagas = [replay_saga(recorder, events, ()) for _, events in record.logs]
-    return all(not active or (has_ended and not undone) for _, active, undone, has_ended in sagas)
+    return all(not active or has_ended for _, active, has_ended in sagas)
 
 
 # ---------------------------------------------------------------- transactions

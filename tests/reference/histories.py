@@ -4,11 +4,11 @@ from typing import Any, NamedTuple
 
 from dsmc.frontend.syntax import ast
 from dsmc.ir.ops import RangeError
-from tests.reference import datatypes, expressions, scopes
+from tests.reference import datatypes, scopes
 from tests.reference.dispatch import Table, Unsupported
 from tests.reference.expressions import Context, evaluate
 from tests.reference.state import put
-from tests.reference.values import Individual, Map, Seq, Some, as_node, rank
+from tests.reference.values import Individual, Map, Some, as_node, rank
 
 #: The guarantees on operations that are decided without a log of them.
 _WITHOUT_LOG = {"linearizable", "available", "convergent"}

@@ -1,6 +1,7 @@
 """Sending and receiving, quorums and networks (language.md, "Roles and messages")."""
 
 from collections import defaultdict
+from functools import cache
 
 from dsmc.frontend.syntax import ast
 from dsmc.ir.ops import RangeError
@@ -39,7 +40,7 @@ def run_broadcast(run, node, context):
         return runs
 
     if run.can_be_cut:
-        partial = [s for s in expressions.list_subsets(receivers) if s != receivers]
+        partial = [s for s in expressions.list_subsets(receivers) if s and s != receivers]
         for cut in [cut for subset in partial for cut in send_to_all(subset)]:
             run.add_cut(cut)
     return send_to_all(receivers)
@@ -107,16 +108,14 @@ def list_arrivals(run, forms):
             continue
         yield take(run.fork(state=run.state.splice(position), letter=letter), letter), letter
         if faults.is_duplicated_freely(run.spec, letter):
-            yield run.fork(kind=FAULT, satisfies=frozenset()), letter
+            yield run.fork(kind=FAULT), letter
     for letter in faults.list_forgeries(run.spec, run.state, run.node, forms):
         yield run.fork(kind=FAULT), letter
 
 
 def take(run, letter):
-    delivery = Fairness(run.node, letter.sender)
-    run.satisfies |= {delivery}
     if run.thread is None:
-        run.oblige(delivery)
+        run.oblige(Fairness(run.node, letter.sender))
     if "fair" in letter.message.form.options:
         run.oblige(Fairness(run.node, (letter.sender, letter.message), is_strong=True))
     return run
@@ -189,7 +188,7 @@ def note_receipt(run, letter):
 
 def handle(run, letter):
     """Yield the runs in which a handler or a quorum handler takes a message that has arrived."""
-    note_receipt(run, letter)
+    note_receipt(run, letter).has_begun = True  # a crash from now on loses the message
     role, form = run.node.group, letter.message.form
     quorums = [one for one in role.list_routines(ast.QuorumHandler) if listens(one, form)]
     is_counted = "counted" in form.options
@@ -197,7 +196,9 @@ def handle(run, letter):
         if is_counted:
             counting = [after for quorum in quorums if (after := collect(run, quorum, letter))]
         else:
-            yield from filter(None, (collect(run.fork(), quorum, letter) for quorum in quorums))
+            for quorum in quorums:
+                if after := collect(run.fork(), quorum, letter):
+                    yield from list(fire_quorum(after, quorum, letter)) or [after]
         accepted, is_busy = [], False
         for handler in role.list_routines(ast.Handler):
             context = run.make_context(handler.scope)
@@ -235,15 +236,40 @@ def collect(run, quorum, letter):
 # ---------------------------------------------------------------- quorums
 
 
+def split_fields(arm, bound, context):
+    """Return the bound fields in which a quorum must agree, with their names, and the other values."""
+    used, skipped = list_used_names(arm), (find_sender_name(arm, context), SENDER)
+    fields = [(name, value) for name, value in bound.items() if name not in skipped]
+    agreed = tuple(field for field in fields if field[0] in used)
+    return agreed, tuple(value for name, value in fields if name not in used)
+
+
+@cache
+def list_used_names(arm):
+    return scopes.list_names((arm.when, arm.body))
+
+
+def find_agreement(arm, sender, message, context):
+    """Return the values for which a message counts, or None if it does not match."""
+    bound = match(arm, sender, message, context)
+    return None if bound is None else split_fields(arm, bound, context)[0]
+
+
 def add_to_quorum(held, key, arm, letter, context):
     """Return the collected messages after an arrival, or None if the message stays in flight."""
-    if match(arm, letter.sender, letter.message, context) is None:
+    agreed = find_agreement(arm, letter.sender, letter.message, context)
+    if agreed is None:
         return None
-    earlier = {one for one in held if one[:2] == (key, letter.sender)}
-    if any(match(arm, sender, message, context) is not None for _, sender, message in earlier):
+    own = {
+        one: find_agreement(arm, *one[1:], context)
+        for one in held
+        if one[:2] == (key, letter.sender)
+    }
+    if agreed in own.values():
         form = letter.message.form
         return held if form.network != "unordered" or "counted" in form.options else None
-    return held - earlier | {(key, letter.sender, letter.message)}
+    stale = {one for one, values in own.items() if values is None}
+    return held - stale | {(key, letter.sender, letter.message)}
 
 
 def count_needed(arm, context):
@@ -261,48 +287,50 @@ def count_needed(arm, context):
     return len(nodes) if word == "all" else len(nodes) // 2 + 1
 
 
-def list_quorums(held, key, arm, context):
-    """Yield the names that the body sees, for each complete quorum whose guard is true."""
-    used = scopes.list_names((arm.when, arm.body))
+def list_quorums(held, key, arm, context, letter=None):
+    """Yield (agreed values, names for the body) for each complete quorum whose guard is true.
+
+    If a letter has just arrived, only a quorum for which it counts is meant.
+    """
     groups = defaultdict(list)
-    sender_name = find_sender_name(arm, context)
     for owner, sender, message in held:
         bound = match(arm, sender, message, context) if owner == key else None
         if bound is not None:
-            fields = {n: value for n, value in bound.items() if n not in (sender_name, SENDER)}
-            agreed = tuple((name, value) for name, value in fields.items() if name in used)
-            rest = tuple(value for name, value in fields.items() if name not in used)
+            agreed, rest = split_fields(arm, bound, context)
             groups[agreed].append(sender if not rest else rest[0] if len(rest) == 1 else rest)
     needed = count_needed(arm, context)
-    if needed <= 0:
-        for agreed in list_agreements(arm, used, context):
-            groups.setdefault(agreed, [])
+    for agreed in list_agreements(arm, context) if needed <= 0 else ():
+        groups.setdefault(agreed, [])
     for agreed, acks in groups.items():
+        if letter and agreed != find_agreement(arm, letter.sender, letter.message, context):
+            continue
         bound = dict(agreed) | ({arm.bound.text: make_bag(acks)} if arm.bound else {})
         if len(acks) >= needed and passes(arm.when, context, bound):
-            yield bound
+            yield agreed, bound
 
 
-def list_agreements(arm, used, context):
+def list_agreements(arm, context):
     """Return the values in which the messages of an empty quorum agree: any at all."""
     fields, choices = find_form(arm, context.scope).fields, [()]
     for field, argument in fields.name_arguments(arm.pattern.arguments).items():
         name = scopes.spell(argument)
-        if name in used and name != "_" and is_new_name(name, context):
+        if name in list_used_names(arm) and name != "_" and is_new_name(name, context):
             values = fields.types[fields.names.index(field)].values
             choices = [(*choice, (name, value)) for choice in choices for value in values]
     return choices
 
 
-def fire_quorum(run, quorum):
+def fire_quorum(run, quorum, letter=None):
     """Yield the runs of a quorum handler whose quorum is complete."""
     held = run.state.of(run.node).collected
     rest = frozenset(one for one in held if one[0] is not quorum)
     form = find_form(quorum.node, quorum.scope)
-    for bound in list_quorums(held, quorum, quorum.node, run.make_context(quorum.scope)):
+    context = run.make_context(quorum.scope)
+    for agreed, bound in list_quorums(held, quorum, quorum.node, context, letter):
         after = run.fork(state=run.state.change(run.node, collected=rest))
         after.is_urgent = rest != held and (form.bound is not None or form.network == "synchronous")
-        after.note(Event("quorum", run.node, form)).oblige(Fairness(run.node, quorum))
+        if letter is None:
+            after.note(Event("quorum", run.node, form)).oblige(Fairness(run.node, (quorum, agreed)))
         yield from roles.start_routine(after, quorum, bound)
 
 
@@ -315,7 +343,7 @@ def run_receive(run, node, context, collected):
     held, scope, runs = collected[0] if collected else frozenset(), context.scope, []
 
     def choose(run, arm, bound):
-        runs.append(run.act().push("arm").enter(arm.body, scope, bound))
+        runs.append(run.act().push("arm", scope.locate(arm)).enter(arm.body, scope, bound))
 
     for number, arm in enumerate(node.arms):
         if isinstance(arm, ast.TimeoutArm):
@@ -329,9 +357,13 @@ def run_receive(run, node, context, collected):
                 if bound is not None and passes(arm.when, context, bound):
                     choose(after, arm, bound)
             elif (more := add_to_quorum(held, number, arm, letter, context)) is not None:
-                runs.append(wait_for_more(after, scope.locate(node), more))
+                complete = list(list_quorums(more, number, arm, context, letter))
+                for _, bound in complete:
+                    choose(after.fork(), arm, bound)
+                if not complete:
+                    runs.append(wait_for_more(after, scope.locate(node), more))
         if isinstance(arm, ast.Collect) and not run.offer:
-            for bound in list_quorums(held, number, arm, context):
+            for _, bound in list_quorums(held, number, arm, context):
                 choose(run.fork(), arm, bound)
     return runs
 

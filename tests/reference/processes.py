@@ -4,6 +4,7 @@ A continuation is a stack of frames and the local variables. `advance` works on 
 stack is empty or, in a thread outside `atomic`, until a second step would begin.
 """
 
+from functools import cache
 from typing import Any, NamedTuple
 
 from dsmc.frontend.syntax import ast
@@ -229,7 +230,9 @@ _FREE = ast.Skip | ast.Emit | ast.Describe | ast.Loop | ast.TryStatement | ast.L
 _JUMPS = ast.BreakStatement | ast.StopStatement | ast.ThrowStatement
 #: The statements that bind or test the result of a call.
 _BINDING = ast.Let | ast.LocalVariable | ast.Assign | ast.ReturnStatement
-_TESTING = ast.IfStatement | ast.WhileStatement | ast.MatchStatement | ast.Require
+_TESTING = (
+    ast.IfStatement | ast.WhileStatement | ast.MatchStatement | ast.Require | ast.AssertStatement
+)
 
 
 def takes_step(run, frame):
@@ -242,16 +245,17 @@ def takes_step(run, frame):
 
 
 def is_step(run, code, results):
-    node, calls = code.node, list_calls(code, run.node)
+    node, calls, is_hidden = code.node, list_calls(code, run.node), scopes.has_hide_line(code.scope)
     if isinstance(node, ast.Receive):
         return True
     if len(results) < len(calls):
         call, procedure = calls[len(results)]
-        return procedure.is_atomic or not is_fixed(run, code, results, *call.arguments)
-    if calls and (
-        (isinstance(node, ast.CallStatement) and node.call is calls[-1][0])
-        or (calls[-1][1].is_atomic and isinstance(node, _BINDING | _TESTING | ast.AssertStatement))
-    ):
+        if procedure.is_atomic:
+            return not (is_hidden and not results and joins_arm(run, code, procedure.body))
+        return not is_fixed(run, code, results, *call.arguments, is_local=is_hidden)
+    if calls and isinstance(node, ast.CallStatement) and node.call is calls[-1][0]:
+        return False
+    if calls and (is_hidden or calls[-1][1].is_atomic) and isinstance(node, _BINDING | _TESTING):
         return False
     match node:
         case ast.Let(_, value) | ast.MatchStatement(value):
@@ -264,8 +268,8 @@ def is_step(run, code, results):
             return condition != ast.Truth(True)
         case ast.ReturnStatement(None):
             return False
-        case ast.ReturnStatement(value) if scopes.has_hide_line(code.scope):
-            return not is_fixed(run, code, results, value)  # an operation is one step
+        case ast.Atomic(body):
+            return not (is_hidden and joins_arm(run, code, code.scope.locate(body)))
         case ast.ReturnStatement(value):
             return not (begins_arm(run) and is_fixed(run, code, results, value, is_local=True))
         case ast.Assign(target, _, value) if find_root(target) in (one.name for one in run.locals):
@@ -286,6 +290,37 @@ def begins_arm(run):
     return (
         outer.kind == "arm" and block.data[0] == 1 and not list_calls(run.stack[-1].code, run.node)
     )
+
+
+def joins_arm(run, code, body):
+    """Is atomic code of a component with `hide` part of the step of the `receive` arm that it begins?"""
+    if len(run.stack) < 3 or run.stack[-3].kind != "arm" or run.stack[-2].data[0] != 1:
+        return False
+    arm, scope = run.stack[-3].code.node, code.scope
+    heading = (arm.when, getattr(arm, "pattern", None), getattr(arm, "sender", None))
+    if any(isinstance(scope.find(name), scopes.Variable) for name in scopes.list_names(heading)):
+        return False
+    if any(
+        isinstance(part, ast.Require | ast.Pick | ast.AwaitStatement) for part in walk(body.node)
+    ):
+        return False
+    if isinstance(arm, ast.TimeoutArm):
+        return True
+    form = scope.find(arm.pattern.message)
+    return form.network == "unordered" and form.bound is None and not is_observed(form)
+
+
+@cache
+def is_observed(form):
+    """Can a property read messages of this type through `network`?"""
+    spec, uses = form.scope.spec, 0
+    for part in walk(tuple(spec.files)):
+        uses += isinstance(part, ast.Name) and part.ident.text == "network"
+        if isinstance(part, ast.Binary) and part.op in ("in", "not in"):
+            left, right = (scopes.spell(getattr(s, "function", s)) for s in (part.left, part.right))
+            other = left and spec.scope.find(left)
+            uses -= right == "network" and isinstance(other, scopes.Message) and other is not form
+    return uses > 0
 
 
 def is_fixed(run, code, results, *nodes, is_local=False):

@@ -16,7 +16,7 @@ REACHABLE, UNREACHABLE = "reachable", "unreachable"
 
 def decide(graph):
     """Return the verdict of every property, by its name."""
-    spec, verdicts = graph.spec, {}
+    spec, verdicts, implicit = graph.spec, {}, {}
     owners = defaultdict(set)
     for code in spec.properties:
         owners[name_property(code)].add(code.scope.role)
@@ -25,17 +25,24 @@ def decide(graph):
         if len(owners[name]) > 1 and code.scope.role:
             name = f"{code.scope.role.name}.{name.removeprefix(code.scope.role.scope.prefix)}"
         found = PROPERTIES[type(code.node)](graph, code)
-        verdicts |= found if isinstance(found, dict) else {name: found}
+        if isinstance(code.node, ast.Guarantee | ast.NoAnomaly):
+            implicit |= found
+        elif not isinstance(code.node, ast.NoDeadlock):
+            verdicts[name] = found
+        else:
+            implicit["no_deadlock"] = found
     if any(role.threads for role in spec.roles) or spec.finals:
-        verdicts.setdefault("no_deadlock", check_deadlock(graph, None))
+        implicit["no_deadlock"] = check_deadlock(graph, None)
     for name in spec.assertions | list_written_assertions(spec):
-        verdicts[name] = VIOLATED if name in graph.failures else HOLDS
+        implicit[name] = VIOLATED if name in graph.failures else HOLDS
+    implicit["no_range_error"] = VIOLATED if graph.has_range_error else HOLDS
+    verdicts |= {name + "'" * (name in verdicts): verdict for name, verdict in implicit.items()}
     if graph.has_range_error:  # part of the state space may be missing
         laws = {name_property(code) for code in spec.properties if isinstance(code.node, ast.Law)}
         for name, verdict in verdicts.items():
             if verdict in (HOLDS, UNREACHABLE) and name not in laws:
                 verdicts[name] = UNKNOWN
-    return verdicts | {"no_range_error": VIOLATED if graph.has_range_error else HOLDS}
+    return verdicts
 
 
 def name_property(code):
@@ -44,13 +51,16 @@ def name_property(code):
 
 
 def list_written_assertions(spec):
-    parts = [part for role in spec.roles for routine in role.routines for part in routine.parts]
-    for routine in (*spec.actions, *spec.inits):
-        parts += [part for body in roles.list_reached(routine, None)[0] for part in walk(body.node)]
+    """Return the names of the assertions in the code, whether a run reaches them or not."""
+    routines = [(one, None) for one in (*spec.actions, *spec.inits)]
+    routines += [(one, role) for role in spec.roles for one in role.routines]
     return {
         f"assert_line_{part.span.line}"
-        for part in parts
-        if isinstance(part, ast.AssertStatement) and not roles.declarations.is_standard(part)
+        for routine, role in routines
+        for body in roles.list_reached(routine, role)[0]
+        if not scopes.has_hide_line(body.scope)
+        for part in walk(body.node)
+        if isinstance(part, ast.AssertStatement)
     }
 
 
@@ -239,7 +249,7 @@ def is_enabled(arguments, context):
             continue
         names = [name.text for binder in action.node.binders for name in binder.names]
         for run in roles.list_action_runs(processes.Run(context.scope.spec, state, node), action):
-            if run.kind != FAULT and run.events:
-                if expressions.fits(names, run.events[0].detail, wanted, context):
-                    return True
+            is_own = run.kind != FAULT and run.events
+            if is_own and expressions.fits(names, run.events[0].detail, wanted, context):
+                return True
     return False

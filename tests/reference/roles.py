@@ -177,7 +177,7 @@ def start_routine(run, routine, bound):
     if not routine.threads:
         return begin(run, routine, None, bound)
     node = routine.node
-    has_trigger = isinstance(node, ast.Handler | ast.QuorumHandler) or node.when is not None
+    has_trigger = not isinstance(node, ast.Timeout) or bool(node.when or node.binders)
     return [
         after
         for thread in list_idle(run, routine)

@@ -167,9 +167,11 @@ class Script:
             is_ahead = number + 1 < len(step.parts)
             for start in sorted(reached) if is_ahead else ():
                 for later in self.skip(start, step.state):
-                    if later < len(self.lines):
-                        if self.matches(self.lines[later], step.parts[number + 1], before):
-                            reached.add(later + 1)
+                    following = step.parts[number + 1]
+                    if later < len(self.lines) and self.matches(
+                        self.lines[later], following, before
+                    ):
+                        reached.add(later + 1)
         return reached
 
 

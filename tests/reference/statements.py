@@ -6,7 +6,7 @@ Each function gets the run, the statement and its context, and returns the runs 
 from typing import Any, NamedTuple
 
 from dsmc.frontend.syntax import ast
-from tests.reference import datatypes, declarations, expressions, faults, histories, scopes
+from tests.reference import datatypes, expressions, faults, histories, scopes
 from tests.reference.dispatch import STATEMENTS, Unsupported
 from tests.reference.expressions import evaluate
 from tests.reference.processes import FRAMES, Local, Mark
@@ -263,16 +263,16 @@ def run_require(run, node, context):
     return [run] if evaluate(node.condition, context) else []
 
 
-def name_assertion(node, stack):
-    """An assertion of a standard component belongs to the line of the user's call."""
-    callers = (frame.code.node for frame in reversed(stack) if frame.kind == "statement")
-    own = next((one for one in (node, *callers) if not declarations.is_standard(one)), node)
-    return f"assert_line_{own.span.line}"
+def name_assertion(code, stack):
+    """An assertion of a component with a `hide` line belongs to the line of the user's call."""
+    callers = (frame.code for frame in reversed(stack) if frame.kind == "statement")
+    own = next((one for one in (code, *callers) if not scopes.has_hide_line(one.scope)), code)
+    return f"assert_line_{own.node.span.line}"
 
 
 @STATEMENTS(ast.AssertStatement)
 def run_assert(run, node, context):
-    name = name_assertion(node, run.stack)
+    name = name_assertion(context.scope.locate(node), run.stack)
     run.spec.assertions.add(name)
     if not evaluate(node.condition, context._replace(is_code=False)):
         run.failures |= {name}
@@ -314,7 +314,7 @@ def run_lock(run, node, context):
     if lock[0] is not None or (isinstance(lock, RwLock) and lock[1] and not node.shared):
         return []
     if node.shared:
-        assign(run, place, RwLock([None, lock[1] + 1]))
+        assign(run, place, RwLock([None, expressions.add(lock[1], me)]))
     else:
         assign(run, place, replace_part(lock, lock.names[:1], Some([me])))
     return [run.push("lock", None, (place, node.shared)).enter(node.body, context.scope)]
@@ -326,4 +326,7 @@ def release(run, frame):
     lock = load(run, place)
     if isinstance(lock, Mutex):
         return assign(run, place, Mutex([None]))
-    return assign(run, place, RwLock([lock[0], lock[1] - 1] if is_shared else [None, lock[1]]))
+    if is_shared:
+        readers = expressions.remove(lock[1], (run.node, run.thread or 0))
+        return assign(run, place, RwLock([lock[0], readers]))
+    return assign(run, place, RwLock([None, lock[1]]))

@@ -23,6 +23,12 @@ def prepare(spec):
     spec.has_time = bool(
         spec.timers or spec.clocks or any(m.bound is not None for m in spec.messages)
     )
+    quorums = [one for role in spec.roles for one in role.list_routines(ast.QuorumHandler)]
+    spec.time_waits = (
+        any(role.list_routines(ast.Deadline) for role in spec.roles)
+        or any(form.bound is not None for form in spec.messages)
+        or any(messages.find_form(q.node, q.scope).network == "synchronous" for q in quorums)
+    )
     spec.monitors = [node for node in spec.nodes if has_detector(spec, node.group)]
     if spec.detector not in DETECTORS:
         raise Unsupported(f"the detector {spec.detector}")
@@ -49,9 +55,9 @@ def name_deadline(deadline):
 
 def check_deadline(run, action, context):
     """A deadline must make its own guard false."""
-    if isinstance(action.node, ast.Deadline) and not run.has_failed and run.kind != FAULT:
-        if evaluate(action.node.when, context._replace(state=run.state)):
-            run.failures |= {name_deadline(action)}
+    is_checked = isinstance(action.node, ast.Deadline) and not run.has_failed and run.kind != FAULT
+    if is_checked and evaluate(action.node.when, context._replace(state=run.state)):
+        run.failures |= {name_deadline(action)}
     return run
 
 
@@ -150,7 +156,7 @@ def list_ticks(spec, state, waiting):
     for clock, node in spec.clocks:
         later = advance_clock(later, clock, node)
     ticked = run_timers(spec, later, owners, True)
-    yield make_fair_step(ticked, Event("tick"), Fairness(None, "time"))
+    yield make_fair_step(ticked, Event("tick"), Fairness(None, "time", spec.time_waits))
     running = {n for n in owners if run_timers(spec, state, {n}, False) != state}
     for clause in drifts:
         for late in filter(None, expressions.list_subsets(running)):
@@ -169,7 +175,9 @@ def list_drifting_ticks(spec, state, waiting):
     for (clock, node), time in moving.items():
         if node not in waiting and time + 1 - min(moving.values()) <= spec.drift:
             after = advance_clock(state, clock, node)
-            step = make_fair_step(after, Event("tick", node), Fairness(None, (clock, node)))
+            step = make_fair_step(
+                after, Event("tick", node), Fairness(None, (clock, node), spec.time_waits)
+            )
             yield step._replace(parts=((Event("tick", node), Event("drift", node)),))
 
 
