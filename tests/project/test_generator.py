@@ -1,6 +1,8 @@
 """The generator covers the language, and the comparisons built on it can fail."""
 
+import re
 from contextlib import suppress
+from itertools import combinations_with_replacement
 from random import Random
 
 import pytest
@@ -13,7 +15,7 @@ from dsmc.checker.api import program_of
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck.traffic import inside
 from dsmc.ir.faults import FAULTS
-from tests.support.common import is_evening
+from tests.support.common import ROOT, is_evening
 from tests.support.fuzz import __main__ as command
 from tests.support.fuzz.compare import Comparison, Way
 from tests.support.fuzz.coverage import find_constructs, find_reductions, list_constructs
@@ -29,6 +31,8 @@ from tests.support.generator.mutations import MUTATIONS
 from tests.support.generator.properties import MIXES
 from tests.support.generator.rewrites import REWRITES, count_in_loops, hold_field, hold_variables
 from tests.support.generator.shapes import SHAPES
+from tests.support.meaning import tiny
+from tests.support.meaning.sample import open_text
 
 HOST = """spec host
 message M(v: 0..2)
@@ -257,3 +261,39 @@ def test_handlers_and_timeouts_with_several_threads_are_generated():
     texts = {apply_edit(Random(seed), HOST, [add_service]) for seed in range(12)}
     assert any("on[2]" in text for text in texts)
     assert any("timeout[2]" in text for text in texts)
+
+
+def accept_tiny(spec):
+    """Return the job of a tiny spec, or None if it does not type-check."""
+    with open_text(spec.text) as sample, suppress(Mistakes):
+        program_of(job := sample.load())
+        return job
+    return None
+
+
+@pytest.mark.slow
+def test_tiny_specs_use_the_whole_language():
+    """Models, imports and scenarios are included."""
+    grammar = (ROOT / "dsmc/frontend/syntax/grammar.lark").read_text()
+    missing = list_constructs(exempt=("Many", "Broken")) | set(re.findall(r'"([a-z]+)"', grammar))
+    for seed in range(3_000):
+        spec = tiny.generate(seed)
+        with open_text(spec.text) as sample:
+            found = find_constructs(sample.load(), imports=True)
+        found = missing & found.union(re.findall(r"\w+", spec.text))
+        if found and accept_tiny(spec):
+            missing -= found
+        if not missing:
+            break
+    assert not missing
+
+
+@pytest.mark.slow
+def test_tiny_specs_pair_every_two_constructs():
+    missing = {frozenset(pair): pair for pair in tiny.list_pairs()}
+    for key, pair in list(missing.items()):
+        for seed in range(40):
+            if key in missing and accept_tiny(spec := tiny.generate(f"{pair} {seed}", pair)):
+                for both in combinations_with_replacement(spec.constructs, 2):
+                    missing.pop(frozenset(both), None)
+    assert not missing

@@ -35,10 +35,10 @@ _PHRASES = {
 REDUCTIONS = (*SWITCHES, *_PHRASES)
 
 
-def list_constructs():
+def list_constructs(exempt=_NOT_PROTOCOL):
     """Return everything that the generator must produce, from the syntax tree, grammar and tables."""
     classes = (of for of in vars(ast).values() if isinstance(of, type) and issubclass(of, Node))
-    found = {of.__name__ for of in classes if of is not Node}.difference(_NOT_PROTOCOL)
+    found = {of.__name__ for of in classes if of is not Node}.difference(exempt)
     grammar = (ROOT / "dsmc/frontend/syntax/grammar.lark").read_text()
     for rule in _KEYWORDS:
         choices = re.search(rf"^!{rule}:(.*(\n +\|.*)*)", grammar, re.MULTILINE)[1].split("|")
@@ -54,10 +54,11 @@ def list_constructs():
     return found | {"fair action", "strong fair action"}
 
 
-def find_constructs(job):
-    """Return the constructs in a spec."""
+def find_constructs(job, *, imports=False):
+    """Return the constructs in a spec, and perhaps in the files that it imports, except the prelude."""
     found = set()
-    for node in inside(job.files[-1].file):
+    files = [one for one in job.files if not one.source.name.startswith("prelude")]
+    for node in (node for one in files[0 if imports else -1 :] for node in inside(one.file)):
         found.add(type(node).__name__)
         found |= {
             f"{r} {getattr(node, f)}" for r, (of, f) in _KEYWORDS.items() if isinstance(node, of)

@@ -1,0 +1,73 @@
+"""A small instance of every shipped spec."""
+
+from __future__ import annotations
+
+from contextlib import nullcontext
+
+from tests.support.common import ROOT, SPECS, jobs_of, stated
+from tests.support.meaning.sample import Sample, open_text
+
+NAMES = [str(path.relative_to(ROOT / "specs").with_suffix("")) for path in SPECS]
+_NONE = "faults {}"
+#: The lines of a model, for specs whose own models are large or do not state their size.
+SIZES = {
+    "async_paxos": _NONE,
+    "async_raft": "const TERMS = 1",
+    "byzantine_vote": _NONE,
+    "causal_peers": "const N = 2",
+    "causal_store": "const OPERATIONS = 1",
+    "coffee_can": "const BEANS = 10",
+    "commit_wait": "const UNCERTAINTY = 1",
+    "concurrent_sagas": "const SAGAS = 1; const STEPS = 2",
+    "dedup_before_persist": "",
+    "etcd_election": "const SERVERS = 2; const TERMS = 1",
+    "etcd_read_index": "const SERVERS = 2; const TERMS = 1",
+    "full_raft": _NONE,
+    "guide/order_saga": "",
+    "guide/outbox": "",
+    "guide/quorum_reads": "const N = 2",
+    "guide/trip_saga": "",
+    "isolation": "const KEYS = 1",
+    "kafka_truncation": "const RECORDS = 1",
+    "lease_renew_forever": "",
+    "multi_paxos": "const BALLOTS = 1",
+    "op_based_set": "const OPERATIONS = 1",
+    "op_based_set_reliable": "const OPERATIONS = 1",
+    "ordered_messaging": "const PEERS = 2; const MESSAGES = 1",
+    "outbox_sequence_gap": "",
+    "paxos_refinement": "const PROPOSERS = 1",
+    "pbft": _NONE,
+    "pbft_view_change": _NONE,
+    "percolator": "",
+    "polling_commit": "const N = 2",
+    "quorum_register": _NONE,
+    "quorum_store": "const N = 2",
+    "raft": "const SERVERS = 2; const TERMS = 1",
+    "redlock": "const NODES = 1; const TTL = 1",
+    "retry_behind_queue": "",
+    "saga_late_compensation": "",
+    "saga_publish_before_save": "",
+    "semaphore_lost_wakeup": "",
+    "sequential_store": "const READS = 1",
+    "session_guarantees": "const OPERATIONS = 2",
+    "std_causal_broadcast": "const N = 2",
+    "std_database": "",
+    "std_queue": "",
+    "std_reliable_broadcast": "const N = 2",
+    "std_retry": "",
+    "std_rpc": "",
+    "tcc_fence_deadlock": "",
+    "tendermint": _NONE,
+    "transaction_manager": "const TRANSACTIONS = 1; const SHARDS = 1",
+    "treiber_stack": "const CALLS = 1",
+    "tunable_register": "const REPLICAS = 1; const CLIENTS = 1",
+    "viewstamped": _NONE,
+}
+
+
+def open_shipped(name):
+    """Return a context with the sample of a spec: its row of `SIZES`, or else its smallest model."""
+    if name in SIZES:
+        return open_text(f'model small of "{ROOT}/specs/{name}.dsm" {{ {SIZES[name]} }}\n')
+    path = ROOT / "models" / f"{name}.dsm"
+    return nullcontext(Sample(path, min(jobs_of(path), key=stated).name))
