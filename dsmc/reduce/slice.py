@@ -70,7 +70,7 @@ def group_properties(
     """
     failures = [p for p in system.properties if isinstance(p, _FAILURES)]
     others = [p for p in system.properties if not isinstance(p, (*_FAILURES, *y.APART))]
-    if len(others) < 2 or any(isinstance(p, y.AT_REST) for p in others):
+    if len(others) < 2 or system.observers or any(isinstance(p, y.AT_REST) for p in others):
         return []
     left_out = {p.name: sliced(replace(system, properties=(p, *failures))).left_out for p in others}
     groups: dict[tuple[str, ...], set[str]] = {}

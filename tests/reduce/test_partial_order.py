@@ -238,5 +238,5 @@ def test_a_violation_under_symmetry_has_a_shortest_trace(spec):
 def test_paxos_with_consumed_messages_is_decided_by_default(spec):
     text = (ROOT / "bench/reductions/synod.dsm").read_text(encoding="utf-8")
     (job,) = load(spec(f"{text}model three {{ const BALLOTS = 3 }}"))
-    report = check(job, Options(limits=Limits(states=200_000), compiler="tcc", threads=1))
+    report = check(job, Options(limits=Limits(states=2_000_000), threads=1))
     assert words(report) == {"agreement": "holds"}

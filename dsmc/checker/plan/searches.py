@@ -160,17 +160,21 @@ def _check_safety(query: Query) -> Plan:
         for doubt in divided.doubts:
             yield Incident(doubt)
         groups = divided.groups
-    if not groups:
-        return (yield from _reduce_safety(query, found))
-    needed = (
-        query.wanted - query.limits.aside - found.ledger.decided - frozenset.intersection(*groups)
+    return (
+        yield from _check_groups(query, found, groups) if groups else _reduce_safety(query, found)
     )
+
+
+def _check_groups(query: Query, found: Outcome, groups: Sequence[frozenset[int]]) -> Plan:
+    """Search the slice of each group with an open property. Any slice decides those that all share."""
+    shared = frozenset.intersection(*groups)
+    needed = query.wanted - query.limits.aside - found.ledger.decided - shared
     slices: list[Outcome] = []
     for group in [group for group in groups if group & needed] or groups[:1]:
         part = replace(query, wanted=query.wanted & group, group=group)
         slices.append((yield from _reduce_safety(part, found)))
         if not query.limits.enough.isdisjoint(slices[-1].ledger.runs) and needed - group:
-            return totals.join_slices(slices).with_stop(FIRST_FOUND)
+            return totals.join_slices(slices, stopped=FIRST_FOUND)
         if slices[-1].statistics.cause in (Cause.TIME_LIMIT, Cause.INTERRUPTED):
             break
         needed -= group
@@ -187,10 +191,15 @@ def _reduce_safety(query: Query, found: Outcome) -> Plan:
     if query.config.depth_first or query.supervisors or not (can_go_on and query.shorten):
         return found
     long, reductions = found.ledger.not_shortest, replace(last.reductions, keep_lengths=True)
+    if "partial_order" in found.statistics.applied:  # its analysis is not repeated
+        reductions = replace(reductions, patience=0)
     exact = replace(last, config=query.config, reductions=reductions, reason=None)
     found = yield from _shorten(replace(exact, wanted=long & query.shortest), found)
     quick = replace(
-        exact, wanted=long - query.shortest - slow.found, supervisors=(Deadline(SHORTEN_WORK),)
+        exact,
+        wanted=long - query.shortest - slow.found,
+        reductions=replace(reductions, partial_order=reductions.solves),
+        supervisors=(Deadline(SHORTEN_WORK),),
     )
     return (yield from _shorten(quick, found))
 

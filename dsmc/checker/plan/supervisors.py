@@ -38,11 +38,9 @@ from dsmc.reduce.interface import Reduced, list_switches
 _FORECASTS = ((1.5, 8), (1.2, 4), (1.0, 2))
 #: The static analysis continues only after this many states.
 REANALYSIS_STATES = 50_000
-#: While levels grow fast, the solver looks for stubborn sets after this many states. The threshold is
-#: lower with symmetry, because canonicalising a state costs several times as much as finding it.
-GROWING_STATES, GROWING_SYMMETRIC_STATES = 500_000, 50_000
-#: Its first allowance, which is enough for most systems.
-SOLVER_WORK = 3.0
+#: The first allowance for finding stubborn sets, which is enough for most systems. Even a search with
+#: few states asks for them if it is expected to take the second amount.
+SOLVER_WORK, _LONG_WORK = 3.0, 12.0
 #: The first allowance of the static reductions. They get more while that is at most their share.
 ANALYSIS_WORK, ANALYSIS_SHARE = 4.0, 0.12
 #: The share of bug hunts.
@@ -110,9 +108,9 @@ class OrderFinder:
 
     def advise(self, attempt: Attempt, now: Snapshot) -> Advice:
         """See `Supervisor`."""
-        early = GROWING_SYMMETRIC_STATES if self._part.hints.symmetric else GROWING_STATES
-        is_exploding = now.states >= early and now.growth > _FORECASTS[0][0]
-        is_large = is_exploding or (now.states >= self._patience and now.growth >= 1)
+        patience = self._patience // 2 if now.growth > _FORECASTS[0][0] else self._patience
+        is_long = now.states >= REANALYSIS_STATES and _forecast(now) >= _LONG_WORK
+        is_large = is_long or (now.states >= patience and now.growth >= 1)
         if not (self._is_open and is_large and self._spent <= ANALYSIS_SHARE * _forecast(now)):
             return False
         work, undecided = max(SOLVER_WORK, self._spent), attempt.properties - now.decided

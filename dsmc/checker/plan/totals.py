@@ -33,9 +33,12 @@ def join_attempts(earlier: Sequence[Outcome], last: Outcome, notes: Sequence[str
     )
 
 
-def join_slices(slices: Sequence[Outcome]) -> Outcome:
-    """Add up the counts of separate slices, and report the first stop and the largest one's reductions."""
-    if len(slices) == 1:
+def join_slices(slices: Sequence[Outcome], stopped: str = "") -> Outcome:
+    """Add up the counts of separate slices, and report the first stop and the largest one's reductions.
+
+    `stopped` says why further slices were not searched.
+    """
+    if len(slices) == 1 and not stopped:
         return slices[0]
     each = [one.statistics for one in slices]
     largest = max(each, key=attrgetter("states"))
@@ -48,11 +51,13 @@ def join_slices(slices: Sequence[Outcome]) -> Outcome:
             (s.complete_depth for s in each if s.stopped), default=largest.complete_depth
         ),
         seconds=sum(s.seconds for s in each),
-        complete=all(s.complete for s in each),
-        stopped=next((s.stopped for s in each if s.stopped), ""),
+        complete=not stopped and all(s.complete for s in each),
+        stopped=next((s.stopped for s in each if s.stopped), stopped),
         unreduced=0,
         earlier=sum(s.earlier for s in each),
-        reductions=largest.reductions.attribute_to(f"{len(each)} slices, the largest"),
+        reductions=largest.reductions.attribute_to(
+            f"{len(each)} slices, the largest" if each[1:] else ""
+        ),
         applied=tuple(dict.fromkeys(switch for s in each for switch in s.applied)),
     )
     notes = tuple(dict.fromkeys(note for one in slices for note in one.notes))

@@ -188,14 +188,9 @@ def _split_cases(
         if not isinstance(st, s.If):
             continue
         test, before = simplify(x.substitute(st.condition, values)), body[:place]
-        is_known = x.free_names(test) <= picked and s.assigned(before).isdisjoint(
-            variables_in([test])
-        )
-        if (
-            is_known
-            and total(test, functions)
-            and not (s.assigned(st.then) and s.assigned(st.orelse))
-        ):
+        is_known = x.free_names(test) <= picked and total(test, functions)
+        has_idle_case = not (s.assigned(st.then) and s.assigned(st.orelse))
+        if is_known and has_idle_case and s.assigned(before).isdisjoint(variables_in([test])):
             for case, branch in ((test, st.then), (x.negation(test), st.orelse)):
                 yield (*head, s.Require(case)), (*before, *branch, *body[place + 1 :])
             return

@@ -14,7 +14,7 @@ from dsmc.engine.sampling import list_nearest, repeat_walks, sample_successors
 from dsmc.engine.splitmix import SplitMix
 from dsmc.ir.expr import TRUE
 from dsmc.reduce.declined import decline
-from dsmc.reduce.interface import Applied, Disable, Fallback, Goal, Identity, Reduced
+from dsmc.reduce.interface import Applied, Disable, Fallback, Goal, Identity, Reduced, list_switches
 from dsmc.reduce.partial_order.analysis import find_stubborn_sets
 from dsmc.reduce.partial_order.sets import StubbornSets
 
@@ -29,7 +29,8 @@ _STABLE_SAVING = 0.2
 def add_partial_order(part: Reduced, goal: Goal) -> Reduced:
     """Return the part with stubborn sets, or as it is."""
     system, required = part.system, goal.list_required(part.system)
-    if part.is_rewritten or system.observers or part.within != TRUE:
+    is_saturated = "saturation" in list_switches(part.applied)
+    if part.is_rewritten or is_saturated or system.observers or part.within != TRUE:
         return part
     full = PythonMachine(system)
     expand = partial(sample_successors, full)
