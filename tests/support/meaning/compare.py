@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 from dsmc.base.diagnostics import Mistakes
 from tests import reference
 from tests.support.common import TooLarge
@@ -23,7 +25,7 @@ _REFERENCE_FACTOR = 6
 def compare(sample, max_states=MAX_STATES):
     try:
         lowered = Lowered(sample.load(), max_states)
-        found, verdicts = lowered.graph, lowered.verdicts
+        found = replace(lowered.graph, verdicts=lowered.verdicts)
     except Mistakes as mistakes:
         return Outcome(skipped=describe_rejection(mistakes))
     except TooLarge:
@@ -50,7 +52,7 @@ def compare(sample, max_states=MAX_STATES):
         rules += [rule.name] * (adjusted != (expected, found))
         expected, found = adjusted
     differences = (
-        *_compare_verdicts(behaviour.verdicts, verdicts),
+        *_compare_verdicts(expected.verdicts, found.verdicts),
         *compare_graphs({"the interpreter": expected, "dsmc": found}),
     )
     return Outcome(differences, rules=tuple(rules))

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import functools
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
@@ -45,13 +45,14 @@ _DUE = (".on.start.is_due", ".on.restart.is_due")
 
 @dataclass(frozen=True)
 class Graph:
-    """The valuations of a spec, and the pairs of different ones that a step connects."""
+    """The valuations of a spec, the pairs of different ones that a step connects, and perhaps its verdicts."""
 
     initial: frozenset
     reachable: frozenset
     quiescent: frozenset
     steps: frozenset
     state_count: int
+    verdicts: dict = field(default_factory=dict)
 
 
 class Lowered:

@@ -6,6 +6,7 @@ from collections.abc import Callable
 from dataclasses import dataclass, replace
 
 from dsmc.frontend.lower.faults.copies import is_copied
+from dsmc.ir.system import Purpose
 
 
 @dataclass(frozen=True)
@@ -30,16 +31,46 @@ def map_valuations(graph, change):
     )
 
 
+def _filter_values(graphs, suffix, is_kept):
+    """Return the graphs with only some elements of the sets whose names end with a suffix."""
+
+    def change(valuation):
+        return frozenset(
+            (name, frozenset(one for one in value if is_kept(name, one)))
+            if f".{name}".endswith(suffix)
+            else (name, value)
+            for name, value in valuation
+        )
+
+    return tuple(map_valuations(graph, change) for graph in graphs)
+
+
 def _hide_copied_messages(lowered, *graphs):
     program = lowered.program
     copied = {decl.kind.name for decl in program.messages if is_copied(program, decl)}
+    if not copied:
+        return graphs
+    return _filter_values(graphs, ".network", lambda _, entry: entry[0][2][0] not in copied)
 
-    def hide(valuation):
-        values = dict(valuation)
-        kept = (entry for entry in values["network"] if entry[0][2][0] not in copied)
-        return frozenset((values | {"network": frozenset(kept)}).items())
 
-    return tuple(map_valuations(graph, hide) for graph in graphs) if copied else graphs
+def _hide_unread_suspicions(lowered, *graphs):
+    tables = Purpose.DETECTOR.select(lowered.system.variables).values()
+    read = {(table.owner.name, table.subject) for table in tables if table.owner}
+
+    def is_read(name, node):
+        return (name.rsplit(".", 2)[0], node.rpartition(".")[0]) in read
+
+    return _filter_values(graphs, ".suspects", is_read) if read else graphs
+
+
+def _allow_missing_states(lowered, expected, found):
+    """dsmc may lack what follows a range error. It may add nothing, and decide nothing differently."""
+    if not lowered.has_range_error:
+        return expected, found
+    parts = ("initial", "reachable", "quiescent", "steps")
+    common = {part: getattr(expected, part) & getattr(found, part) for part in parts}
+    unknown = {name: word for name, word in found.verdicts.items() if word == "unknown"}
+    return replace(expected, **common, verdicts=expected.verdicts | unknown), found
 
 
 RULES = (
@@ -48,5 +79,17 @@ RULES = (
         "design/semantics",
         "dsmc merges a newly sent message with an identical one in flight",
         _hide_copied_messages,
+    ),
+    Rule(
+        "unread suspicions",
+        "design/semantics",
+        "A detector watches only the roles that the spec passes to `suspects`",
+        _hide_unread_suspicions,
+    ),
+    Rule(
+        "range error",
+        "properties",
+        "part of the state space may be missing, and properties that were not violated become *unknown*",
+        _allow_missing_states,
     ),
 )
