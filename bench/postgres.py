@@ -25,7 +25,7 @@ from pathlib import Path
 from bench.hermitage import POSTGRESQL, SCHEDULES, SETUP, Answers, Schedule
 
 PROGRAMS = ("initdb", "postgres", "psql")
-PATIENCE = 20.0  # seconds for the server to start, or to answer
+PATIENCE = 180.0  # seconds for the server to start, or to answer; only a failure takes that long
 END = ":: answered"
 
 

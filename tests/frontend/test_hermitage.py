@@ -9,7 +9,7 @@ import pytest
 
 from bench.hermitage import POSTGRESQL, SCHEDULES
 from tests.support.common import ROOT
-from tests.support.sql_sessions import LEVELS, Run
+from tests.support.sql_sessions import LEVELS, list_answers
 
 _LINES = (ROOT / "tests/data/hermitage/postgresql_15.jsonl").read_text().splitlines()
 RECORDED = {(name, level): rest for name, level, *rest in map(json.loads, _LINES)}
@@ -19,12 +19,11 @@ RECORDED = {(name, level): rest for name, level, *rest in map(json.loads, _LINES
 @pytest.mark.parametrize("level", LEVELS)
 @pytest.mark.parametrize("schedule", SCHEDULES, ids=lambda schedule: schedule.name)
 def test_anomalies_and_answers_are_those_of_postgresql(schedule, level):
-    found = Run(level).answer(schedule.steps)
-    assert schedule.occurred(schedule.steps, found) == (schedule.anomaly in POSTGRESQL[level])
+    runs = list_answers(level, schedule.steps)
+    is_allowed = schedule.anomaly in POSTGRESQL[level]
+    assert {schedule.occurred(schedule.steps, run) for run in runs} == {is_allowed}
     answers, rows = RECORDED[schedule.name, level]
-    if (schedule.name, level) == ("G2 with a reader", "serializable"):
-        # The server rejects the update, and the component the commit that follows it.
-        assert answers[-2:] == ["ERROR:  40001", "ROLLBACK"]
-        answers = [*answers[:-2], "UPDATE 1", "ERROR:  40001"]
-    assert [found.at(step) for step in range(len(answers))] == answers
-    assert list(found.left) == rows
+    found = [([run.at(step) for step in range(len(answers))], list(run.left)) for run in runs]
+    assert (answers, rows) in found
+    # Only the moment of a serialization failure is left open.
+    assert level == "serializable" or len(found) == 1

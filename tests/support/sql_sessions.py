@@ -23,10 +23,27 @@ def _build_machine():
     return PythonMachine(compile_job(job))
 
 
-class Run:
-    """One schedule at one level. As on a server, a session that waits lets the next one go on."""
+def list_answers(level, steps):
+    """Return the answers to a schedule for each way in which the component can choose."""
+    found, scripts = [], [()]
+    while scripts:
+        script = scripts.pop()
+        run = Run(level, script)
+        found.append(run.answer(steps))
+        for index, count in list(enumerate(run.options))[len(script) :]:
+            padding = (0,) * (index - len(script))
+            scripts += [(*script, *padding, choice) for choice in range(1, count)]
+    return found
 
-    def __init__(self, level):
+
+class Run:
+    """One schedule at one level. As on a server, a session that waits lets the next one go on.
+
+    Each step takes the successor that `script` gives, or else the first. `options` has their numbers.
+    """
+
+    def __init__(self, level, script):
+        self._script, self.options = iter(script), []
         self._machine, self._level = _build_machine(), LEVELS.index(level)
         statement = self._machine.system.variable("Session.statement").type.value.of
         self._kinds = [kind.name for kind in statement.kinds]
@@ -110,8 +127,8 @@ class Run:
             steps = self._machine.steps_from(self._machine.encode(self._state))
             own = {step.target for step in steps if step.labels[0][1] == session}
             if own:
-                (target,) = own
-                self._state = self._machine.decode(target)
+                self.options.append(len(own))
+                self._state = self._machine.decode(sorted(own)[next(self._script, 0)])
                 errors |= self._state["db.errors"]
             else:
                 yield

@@ -1,0 +1,1 @@
+"""Compares the standard components with the real servers that they stand for."""
