@@ -235,9 +235,10 @@ def declare_role(node, scope):
 @DECLARATIONS(ast.Action, ast.Timeout, ast.Deadline, ast.Handler, ast.QuorumHandler)
 @DECLARATIONS(ast.Hook, ast.StartCode, ast.Process)
 def declare_routine(node, scope):
-    if not scope.role and not isinstance(node, ast.Action):
-        raise Unsupported("a process outside a role")
-    (scope.role.routines if scope.role else scope.spec.actions).append(scopes.Routine(node, scope))
+    if scope.role:
+        scope.role.routines.append(scopes.Routine(node, scope))
+    elif isinstance(node, ast.Action):  # a process outside a role never runs (warning D817)
+        scope.spec.actions.append(scopes.Routine(node, scope))
 
 
 @DECLARATIONS(ast.Network)

@@ -421,10 +421,7 @@ def evaluate_conditional(node, context):
 @EXPRESSIONS(ast.ValueWithLocals)
 def evaluate_with_locals(node, context):
     for local in node.locals:
-        if context.before is None:
-            value = evaluate(local.value, context)
-        else:
-            value = Deferred(local.value, context)
+        value = (evaluate if context.before is None else Deferred)(local.value, context)
         context = context.bind({local.name.text: value})
     return evaluate(node.value, context)
 

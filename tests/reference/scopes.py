@@ -8,7 +8,7 @@ from typing import Any
 from dsmc.frontend.syntax import ast
 from tests.reference import datatypes, expressions
 from tests.reference.dispatch import TYPES, Unsupported, walk
-from tests.reference.values import Bag, Mutex, RwLock
+from tests.reference.values import Mutex, RwLock
 
 
 class Scope:
@@ -333,7 +333,7 @@ class Routine:
 _BUILT_IN = {
     "bool": datatypes.Boolean(),
     "mutex": datatypes.LockType(Mutex([None])),
-    "rwlock": datatypes.LockType(RwLock([None, Bag()])),
+    "rwlock": datatypes.LockType(RwLock([None, frozenset()])),
 }
 _GENERIC = {
     "option": datatypes.Option,

@@ -314,7 +314,7 @@ def run_lock(run, node, context):
     if lock[0] is not None or (isinstance(lock, RwLock) and lock[1] and not node.shared):
         return []
     if node.shared:
-        assign(run, place, RwLock([None, expressions.add(lock[1], me)]))
+        assign(run, place, RwLock([None, lock[1] | {me}]))
     else:
         assign(run, place, replace_part(lock, lock.names[:1], Some([me])))
     return [run.push("lock", None, (place, node.shared)).enter(node.body, context.scope)]
@@ -326,7 +326,8 @@ def release(run, frame):
     lock = load(run, place)
     if isinstance(lock, Mutex):
         return assign(run, place, Mutex([None]))
+    if is_shared and frame in run.stack:  # an outer block still holds it
+        return [run]
     if is_shared:
-        readers = expressions.remove(lock[1], (run.node, run.thread or 0))
-        return assign(run, place, RwLock([lock[0], readers]))
+        return assign(run, place, RwLock([lock[0], lock[1] - {(run.node, run.thread or 0)}]))
     return assign(run, place, RwLock([None, lock[1]]))
