@@ -99,12 +99,12 @@ def translate(node, context, wanted):
 
 def negate_leads_to(graph, node, context):
     """Return the negation of `p leads to q`, for each value of the variables that they share."""
-    trigger, binders, mentioned = node.trigger, (), scopes.list_names(node.goal)
+    trigger, binders, mentioned = node.trigger, (), scopes.list_free_names(node.goal)
     inner, outer = trigger, ()
     while isinstance(inner, ast.Quantified) and inner.word == "forall":
         outer, inner = outer + inner.binders, inner.body
         own = {name.text for binder in outer[len(binders) :] for name in binder.names}
-        if own & list_free_names(node.goal, mentioned):
+        if own & mentioned:
             trigger, binders = inner, outer
 
     @cache
@@ -125,11 +125,6 @@ def negate_leads_to(graph, node, context):
     except RangeError as error:
         raise Unsupported("the domain of a `leads to` is undefined") from error
     return [negate_for(choice) for choice in choices]
-
-
-def list_free_names(node, names):
-    bound = (part.names for part in walk(node) if isinstance(part, ast.Binder))
-    return names - {name.text for group in bound for name in group}
 
 
 # ---------------------------------------------------------------- the product

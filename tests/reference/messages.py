@@ -246,7 +246,7 @@ def split_fields(arm, bound, context):
 
 @cache
 def list_used_names(arm):
-    return scopes.list_names((arm.when, arm.body))
+    return scopes.list_free_names((arm.when, arm.body))
 
 
 def find_agreement(arm, sender, message, context):

@@ -12,7 +12,7 @@ from dsmc.ir.ops import RangeError
 from tests.reference import datatypes, faults, scopes
 from tests.reference.dispatch import STATEMENTS, Table, Unsupported, list_children, walk
 from tests.reference.expressions import Context, evaluate
-from tests.reference.state import FAULT, WORK, Event, Step, put
+from tests.reference.state import FAULT, REQUEST, WORK, Event, Step, put
 
 #: The local that holds the sender of the message being handled.
 SENDER = "<sender>"
@@ -135,7 +135,7 @@ class Run:
         is_slow = self.is_unfair or (self.node and self.state.of(self.node).is_slow)
         return Step(
             None if self.has_failed else self.state,
-            self.kind,
+            REQUEST if is_slow and self.kind == WORK else self.kind,
             (self.events, *self.later),
             frozenset() if is_slow or self.kind == FAULT else self.enables,
             frozenset(self.satisfies),

@@ -207,8 +207,10 @@ def is_at(node, arguments, context):
 @expressions.NODE_METHODS("finished")
 def has_finished(node, arguments, context):
     own = context.get_state().of(node)
-    names = qualify_on(node, arguments[0], context) if arguments else None
-    return own.status == "up" and not any(own.threads[t] for t in list_processes(node, names))
+    if not arguments:  # the threads of handlers must be idle too
+        return own.status == "up" and not any(own.threads)
+    threads = list_processes(node, qualify_on(node, arguments[0], context))
+    return own.status == "up" and not any(own.threads[thread] for thread in threads)
 
 
 def find_actions(target, context):

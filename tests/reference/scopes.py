@@ -126,6 +126,20 @@ def list_names(node):
     return names
 
 
+def list_free_names(node):
+    """Return the names that a piece of syntax reads and does not bind itself."""
+    bound = []
+    for part in walk(node):
+        match part:
+            case ast.Binder(names) | ast.Let(names) | ast.NamePattern(_, names):
+                bound += names
+            case ast.LocalValue(name) | ast.LocalVariable(name) | ast.SomethingPattern(name):
+                bound.append(name)
+            case ast.ForStatement(name) | ast.Pick(name):
+                bound.append(name)
+    return list_names(node) - {name.text for name in bound}
+
+
 @dataclass(eq=False)
 class Namespace:
     """A named import or a component instance. `scopes` has an instance's members for each role."""

@@ -111,7 +111,8 @@ class Fairness(NamedTuple):
     is_strong: bool = False
 
 
-#: Kinds of step. Only WORK prevents quiescence, and WORK and REQUEST prevent a deadlock.
+#: Kinds of step. A plain role action, and any step of a slow node, is a REQUEST: it need not happen.
+#: Only WORK prevents quiescence, and WORK and REQUEST prevent a deadlock.
 WORK, REQUEST, FAULT = "work", "request", "fault"
 
 
@@ -135,7 +136,7 @@ class Step(NamedTuple):
 def make_fair_step(state, event, fairness):
     is_slow = fairness.node and state.of(fairness.node).is_slow
     constraints = frozenset([] if is_slow else [fairness])
-    return Step(state, WORK, ((event,),), constraints, constraints)
+    return Step(state, REQUEST if is_slow else WORK, ((event,),), constraints, constraints)
 
 
 def make_fault_step(state, *events):

@@ -247,7 +247,7 @@ def list_detector_steps(spec, state, node):
         is_right = is_suspected == (status == "up")
         if other is node:
             continue
-        if status == "byzantine" or (may_err and status == "up"):
+        if status == "byzantine" or (may_err and (status == "up" or (status == "down" and is_suspected))):
             yield make_fault_step(after, event)
         elif is_right:
             yield make_fair_step(after, event, Fairness(None, (node, other)))
