@@ -130,7 +130,7 @@ class Fusion:
 
     def _limit_paths(self, order: list[int]) -> list[int]:
         """Drop the points at which a transaction would have too many paths; it ends there instead."""
-        process, kept = self._process, []
+        process, kept = self._process, list[int]()
         paths = dict.fromkeys(order, 1)
         for point in order:
             steps = process.points[point]

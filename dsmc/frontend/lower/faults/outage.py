@@ -60,7 +60,7 @@ def _interrupt_nodes(role: t.Role, cuts: list[Action], fresh: Fresh) -> s.Block:
 
 def _begin(action: Action, role: t.Role, busy: x.Local, suffix: str) -> s.Block:
     """The code of an interrupted action, without the outage, for a node that is not yet `busy`."""
-    head = (
+    head: s.Block = (
         *(s.Pick(p.name, p.type, p.domain, p.where) for p in action.params),
         *(s.Let(name, value) for name, value in action.names),
         s.Require(x.negation(apply(Op.IN, me(role), busy))),
