@@ -189,3 +189,13 @@ def test_hiding_merges_no_steps_that_can_be_told_apart(checked, hide, network, a
     role S {{ on start {{ send M to R.1; x := 1 }} }}
     reachable between {{ {bad} }}"""
     assert words(checked(text))["between"] == "reachable"
+
+
+def test_an_emit_after_a_throw_takes_no_step(checked):
+    text = """event failed(n: 0..1)
+    var x: 0..1 = 0
+    role R {
+      process { let n = x; try { atomic { x := 1; throw } } catch { emit failed(n); undo: x := 0 } }
+    }
+    invariant caught { x == 1 implies R.1.at(undo) }"""
+    assert words(checked(text))["caught"] == "holds"

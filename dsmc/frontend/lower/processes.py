@@ -320,7 +320,7 @@ class _Lowered:
         body = s.substitute_in(s.map_local_writes(edge.body, self._set_local), reads)
         if edge.caught is None:
             return (*body, *ending)
-        caught = self._to(edge.caught, point)
+        caught = (*s.substitute_in(edge.unwind, reads), *self._to(edge.caught, point))
         if edge.sets:  # the ending reads names that the body binds
             return (s.Scoped(THROWN, (*body, *ending, s.Leave())), *caught)
         thrown = s.Scoped(THROWN, (*body, s.Leave("done")))

@@ -20,7 +20,7 @@ THROWN = "thrown"
 class Edge(Node):
     """One step: what it waits for, what it does, what it keeps for later, where it leads.
 
-    A jump out of `body` to `THROWN` leads to `caught` instead.
+    A jump out of `body` to `THROWN` runs the emits of `unwind` and leads to `caught` instead.
     """
 
     target: int
@@ -32,6 +32,7 @@ class Edge(Node):
     fault: str = ""
     timeout: bool = False
     caught: int | None = None
+    unwind: s.Block = ()
     #: See `Origin`.
     construct: Construct = Construct.OTHER
     receives: str = ""
@@ -100,7 +101,7 @@ class Graph:
     def edges(self, number: int) -> list[Edge]:
         """The steps from a point, each to where it next stops."""
         point = self.points[self.resolve(number)]
-        own = [e.moved(self.resolve) for e in point.steps]
+        own = [self._pass_caught_emits(e).moved(self.resolve) for e in point.steps]
         found = [whole for edge in own for whole in self._to_a_stop(edge)]
         for emits, choice in point.choices:
             labels = self.points[choice].labels
@@ -109,6 +110,12 @@ class Graph:
                 for edge in self.edges(choice)
             ]
         return found
+
+    def _pass_caught_emits(self, edge: Edge) -> Edge:
+        if edge.caught is None:
+            return edge
+        emits, caught = self.pass_emits(edge.caught)
+        return replace(edge, caught=caught, unwind=(*edge.unwind, *emits))
 
     def _to_a_stop(self, edge: Edge) -> list[Edge]:
         if not self.points[edge.target].silent or edge.target == self.resolve(self.entry):
@@ -159,7 +166,11 @@ class Graph:
         """The names whose values before a step matter."""
         target = self.points[edge.target]
         kept = [value for name, value in edge.sets if name in target.live]
-        read = {n for e in (edge.guard, *kept, *s.all_exprs(edge.body)) for n in x.free_names(e)}
+        read = {
+            n
+            for e in (edge.guard, *kept, *s.all_exprs((*edge.body, *edge.unwind)))
+            for n in x.free_names(e)
+        }
         made = {name for statement in s.walk(edge.body) for name in s.binds(statement)}
         if edge.receive is not None:
             pattern = edge.receive
@@ -196,7 +207,7 @@ def _composed(first: Edge, end: Edge) -> Edge:
         if isinstance(statement, s.Let):
             known[statement.name] = x.substitute(statement.value, known)
     if end.caught is not None:
-        first = replace(first, caught=end.caught)
+        first = replace(first, caught=end.caught, unwind=end.unwind)
     told = isinstance(next((st for st in end.body if not s.is_emit(st)), None), s.Event)
     rivals = (first, end) if told or first.receive or first.timeout else (end, first)
     named = next((edge for edge in rivals if edge.title or edge.labels), first)
