@@ -46,7 +46,7 @@ def compile_program(program: Program, properties: tuple[str, ...]) -> System:
 def warnings(job: Job) -> tuple[Diagnostic, ...]:
     """What is no mistake in the spec of a job, but seldom meant."""
     program = check_spec(job.files, job.instance).program
-    found = list(warnings_of(job.files))
+    found = list(warnings_of(job.files, job.instance))
     if program:
         found += (*find_pitfalls(program), *warn_of_comments(job.files, job.instance))
         found += warn_of_interference(job.files, job.instance)

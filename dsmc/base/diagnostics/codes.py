@@ -1019,6 +1019,29 @@ CODES: dict[str, Page] = {
         "var a: bool\nvar b: bool\ninvariant differ {\n  a # b\n}",
         "var a: bool\nvar b: bool\ninvariant differ {\n  a != b\n}",
     ),
+    "D840": Page(
+        "a declaration or modifier has no effect",
+        "The spec is checked as if this part were missing, so its verdicts may not cover the behaviour"
+        " that you meant. The message says why.",
+        "role A { var open: bool\n  on crash { open := true } }\nfaults { restart A }",
+        "role A { stable open: bool\n  on crash { open := true } }\nfaults { restart A }",
+    ),
+    "D841": Page(
+        "a guarantee on an empty history",
+        "A history holds only the operations and events that the code records. Without any, every"
+        " guarantee holds.",
+        "history h: register<bool>\nrole A { var v: bool\n  action put { v := true } }\n"
+        "guarantee linearizable(h)",
+        "history h: register<bool>\nrole A { var v: bool\n  action put when not v {\n"
+        "    begin h.write(true); v := true; end h.write } }\nguarantee linearizable(h)",
+    ),
+    "D842": Page(
+        "a label at which no thread pauses",
+        "`p.at(label)` and a scenario's `step label` refer to the point before a step. There is none"
+        " inside `atomic`, in a handler that runs as one step, or at the beginning of an `either` branch.",
+        "role A { var v: bool\n  process { atomic { here: v := true } } }\ninvariant i { not A.1.at(here) }",
+        "role A { var v: bool\n  process { here: atomic { v := true } } }\ninvariant i { not A.1.at(here) }",
+    ),
 }
 
 

@@ -53,7 +53,7 @@ def _generate(
     )
     from dsmc.checker.review.hazards.searches import Searches
 
-    yield from warnings_of(job.files)
+    yield from warnings_of(job.files, job.instance)
     searches = Searches(job, options or Options())
     with suppress(Mistakes):  # the command reports the errors of a model itself
         program = unchosen(job)

@@ -11,7 +11,7 @@ from collections.abc import Iterator
 from dsmc.base.diagnostics import Diagnostic
 from dsmc.base.frozen import replace
 from dsmc.frontend.lower.procs import map_all, procs
-from dsmc.frontend.pitfalls import faults, liveness, quorums, sagas, scenarios
+from dsmc.frontend.pitfalls import effects, faults, liveness, quorums, sagas, scenarios
 from dsmc.frontend.pitfalls.suspect import Repeat, Suspect
 from dsmc.ir.protocol import Program
 from dsmc.ir.simplify import simplify_block
@@ -19,7 +19,11 @@ from dsmc.ir.simplify import simplify_block
 
 def list_suspects(written: Program) -> Iterator[Suspect]:
     """Yield the possible pitfalls of a type-checked program."""
-    program = map_all(procs(written), simplify_block)
+    inlined = procs(written)
+    yield from map(Suspect, (*effects.check_histories(inlined), *effects.check_labels(inlined)))
+    for code in inlined.codes:
+        yield from map(Suspect, effects.check_crash_writes(inlined, code))
+    program = map_all(inlined, simplify_block)
     program = replace(program, faults=tuple(f for f in program.faults if f.limit != 0))
     for code in program.codes:
         yield from quorums.check_competition(program, code)

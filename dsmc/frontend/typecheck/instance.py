@@ -18,3 +18,5 @@ class Instance(Frozen):
     network: ast.Network | None = None
     explore: tuple[ast.Explore, ...] = ()
     detector: ast.Detector | None = None
+    #: The lines that set a constant and also give it a type.
+    typed: tuple[ast.Const, ...] = ()

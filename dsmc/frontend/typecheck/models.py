@@ -146,7 +146,8 @@ def _with(instance: Instance, item: ast.ModelItem, problems: Problems) -> Instan
         case ast.Const(name, _, value):
             if name.text in {given.text for given, _ in instance.constants}:
                 problems.add("D202", name.span, f"`{name.text}` is set more than once")
-            return replace(instance, constants=(*instance.constants, (name, value)))
+            typed = (*instance.typed, item) if item.type else instance.typed
+            return replace(instance, constants=(*instance.constants, (name, value)), typed=typed)
         case ast.Faults(clauses):
             before = instance.faults.clauses if instance.faults is not None else ()
             return replace(instance, faults=ast.Faults((*before, *clauses)).at(item.span))

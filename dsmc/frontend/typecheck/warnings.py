@@ -9,16 +9,22 @@ from dsmc.base.frozen import Node
 from dsmc.base.source import Span
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.parser import Parsed
+from dsmc.frontend.typecheck.comparisons import find_comparisons
 from dsmc.frontend.typecheck.expansion import list_items
+from dsmc.frontend.typecheck.ineffective import find_ineffective
+from dsmc.frontend.typecheck.instance import Instance
 from dsmc.frontend.typecheck.traffic import ANY, inside, kind_of
 
 #: Where a kind of message is first mentioned so.
 Places = dict[str, Span]
 
 
-def warnings_of(files: tuple[Parsed, ...]) -> tuple[Diagnostic, ...]:
+def warnings_of(
+    files: tuple[Parsed, ...],
+    instance: Instance = Instance(),  # noqa: B008
+) -> tuple[Diagnostic, ...]:
     """The warnings of a spec without mistakes, given as its files; in the order of the text."""
-    items = list_items(files)
+    items = list_items(files, instance)
     code = [item for item in items if isinstance(item, ast.Role | ast.Procedure)]
     sent: Places = {}
     handled: Places = {}
@@ -32,10 +38,11 @@ def warnings_of(files: tuple[Parsed, ...]) -> tuple[Diagnostic, ...]:
         *_untaken(sent, handled),
         *_unsent(sent, handled),
         *_uncalled(items),
-        *_captured(code),
+        *find_comparisons(items),
+        *find_ineffective(files, items, instance),
         *_find_stray_processes(items),
     )
-    return tuple(sorted(found, key=lambda d: d.order))
+    return tuple(sorted(dict.fromkeys(found), key=lambda d: d.order))
 
 
 def _untaken(sent: Places, handled: Places) -> Iterator[Diagnostic]:
@@ -79,38 +86,3 @@ def _find_stray_processes(items: Sequence[Node]) -> Iterator[Diagnostic]:
                 "this code never runs, so no verdict covers it",
                 "move it into a role: `role R { process { … } }`",
             )
-
-
-def _captured(code: Sequence[Node]) -> Iterator[Diagnostic]:
-    """A handler that writes `x` in its pattern and `self.x` elsewhere takes them for two values."""
-    for role in (part for part in code if isinstance(part, ast.Role)):
-        variables = {m.name.text for m in role.members if isinstance(m, ast.Variable)}
-        for handler in inside(role):
-            if not isinstance(
-                handler, ast.Handler | ast.QuorumHandler | ast.MessageArm | ast.Collect
-            ):
-                continue
-            for argument in handler.pattern.arguments:
-                value = argument.value if isinstance(argument, ast.NamedArgument) else argument
-                name = value.ident.text if isinstance(value, ast.Name) else ""
-                if name in variables and _uses_as_two(handler, name):
-                    yield Diagnostic(
-                        "D809",
-                        f"`{name}` in this pattern compares the field with the variable `{name}`",
-                        value.span,
-                        "messages with any other value are not received",
-                        f"to bind the field, use another name; to compare, write `self.{name}`",
-                    )
-
-
-def _uses_as_two(handler: Node, name: str) -> bool:
-    bare, qualified = 0, False
-    for node in inside(handler):
-        match node:
-            case ast.Name(ident) if ident.text == name:
-                bare += 1
-            case ast.Member(ast.OwnNode(), ident) if ident.text == name:
-                qualified = True
-            case ast.Assign(ast.Name(a), ":=", ast.Name(b)) if a.text == b.text == name:
-                return True
-    return qualified and bare > 1  # once is the pattern itself

@@ -50,8 +50,12 @@ def get_imported_network(message: ast.Message, chosen: ast.Network | None) -> as
     return message.network if isinstance(message, ImportedMessage) and not chosen else None
 
 
+def list_networks(message: ast.Message) -> list[ast.Ident]:
+    """Return the options of a message that name a network. The last one applies."""
+    return [option for option in message.options if option.text in _KINDS]
+
+
 def resolve_network(message: ast.Message, network: ast.Network) -> tuple[str, ast.Delay | None]:
     """Return the kind and the delay bound that a message has on a network, given its own options."""
-    own = (option.text for option in message.options if option.text in _KINDS)
-    kind = (network.kind.text, *own)[-1]
+    kind = (network.kind, *list_networks(message))[-1].text
     return kind, None if kind == NetworkKind.SYNCHRONOUS.value else message.delay or network.delay

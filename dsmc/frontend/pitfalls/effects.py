@@ -1,0 +1,103 @@
+"""Code and properties that are valid, but that cannot have the effect they seem to have."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from dsmc.base.diagnostics import Diagnostic
+from dsmc.frontend.pitfalls.traffic import blocks
+from dsmc.frontend.typecheck.ineffective import report_ineffective
+from dsmc.ir import expr as x
+from dsmc.ir import stmt as s
+from dsmc.ir import types as t
+from dsmc.ir.access import looked_at
+from dsmc.ir.fresh import code_of
+from dsmc.ir.names import AT, FINISHED
+from dsmc.ir.protocol import Program, RoleCode
+from dsmc.ir.system import Scenario, Storage, Take, map_property
+
+
+def check_crash_writes(program: Program, code: RoleCode) -> Iterator[Diagnostic]:
+    """The crash undoes what `on crash` writes to a variable that it resets.
+
+    The write still matters if the hook reads it, or if it is in a procedure that other code calls.
+    """
+    lost = {
+        v.name: v.storage.value
+        for v in program.variables
+        if v.storage is Storage.VOLATILE
+        or (v.storage is Storage.BUFFERED and not isinstance(t.parts(v.type)[1], t.Seq))
+    }
+    functions = {function.name: function for function in program.functions}
+    others = (*code.start, *blocks(code), *(hook.body for hook in code.on_restart))
+    read: set[str] = set()
+    for statement in reversed([st for hook in code.on_crash for st in s.walk(hook.body)]):
+        name = statement.place.base.name if isinstance(statement, s.Assign) else ""
+        if name not in lost or name in read:
+            read.update(looked_at(s.exprs_of(statement), functions))
+        elif all(st.span != statement.span for block in others for st in s.walk(block)):
+            reason = f"the crash then resets this {lost[name]} variable"
+            help = "declare it `stable`, or assign it in `on restart`"
+            yield report_ineffective("this assignment in `on crash`", statement.span, reason, help)
+
+
+def check_histories(program: Program) -> Iterator[Diagnostic]:
+    """Every guarantee holds of an empty history."""
+    code = (st for block in code_of(program) for st in s.walk(block)) if program.promises else ()
+    recorded = {st.history for st in code if isinstance(st, s.Event)}
+    for promise in (promise for promise in program.promises if promise.history not in recorded):
+        (history,) = (one for one in program.histories if one.name == promise.history)
+        methods = ", ".join(f"`{method.name}`" for method in history.methods)
+        yield Diagnostic(
+            "D841",
+            f"no operation or event is ever recorded in `{history.name}`",
+            promise.span,
+            "holds of an empty history, whatever the protocol does",
+            f"record them where they happen: {methods}",
+        )
+
+
+def check_labels(program: Program) -> Iterator[Diagnostic]:
+    """Properties see only the labels at which a thread pauses."""
+    pauses = {
+        f"{code.role.name}.{AT}.{label}"
+        for code in program.codes
+        for process in code.processes
+        for label in _list_pauses(process.body)
+    }
+    asked: list[tuple[str, x.Expr | Take]] = []
+
+    def visit(e: x.Expr) -> x.Expr:
+        for part in x.walk(e):
+            match part:
+                case x.Apply(_, (x.Global(name), _)) if f".{AT}." in name and FINISHED not in name:
+                    asked.append((name, part))
+        return e
+
+    for e in (program.within, *(fault.when for fault in program.faults)):
+        visit(e)
+    for prop in program.properties:
+        map_property(prop, visit)
+        for line in prop.steps if isinstance(prop, Scenario) else ():
+            if isinstance(line, Take) and line.sort == "process" and line.name:
+                asked.append((f"{line.role}.{AT}.{line.name}", line))
+    for name, place in (pair for pair in asked if pair[0] not in pauses):
+        yield Diagnostic(
+            "D842",
+            f"no thread ever pauses at `{name.partition(f'.{AT}.')[2]}`",
+            place.span,
+            "never true",
+            "label a statement of a process, outside `atomic` and not first in an `either` branch",
+        )
+
+
+def _list_pauses(block: s.Block) -> Iterator[str]:
+    for statement in block:
+        if isinstance(statement, s.Labelled):
+            yield statement.label
+        for inner in () if isinstance(statement, s.Atomic) else s.blocks_of(statement):
+            match statement, inner:
+                case s.Choose(), (s.Labelled(_, (s.Assign() | s.Send() | s.Atomic(),)), *rest):
+                    yield from _list_pauses(tuple(rest))
+                case _:
+                    yield from _list_pauses(inner)

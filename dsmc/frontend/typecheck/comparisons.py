@@ -1,0 +1,94 @@
+"""Warns of patterns that compare a field with a variable, where they seem meant to bind it."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+
+from dsmc.base.diagnostics import Diagnostic
+from dsmc.base.frozen import Node, replace
+from dsmc.frontend.syntax import ast
+from dsmc.frontend.typecheck.expansion.threads import Task
+from dsmc.frontend.typecheck.traffic import ANY, handled_by, inside, kind_of, sent_by
+
+_Receiver = ast.Handler | ast.QuorumHandler | ast.MessageArm | ast.Collect
+
+
+def find_comparisons(items: Sequence[Node]) -> Iterator[Diagnostic]:
+    """Yield the warnings for the expanded declarations of a spec."""
+    fields = {
+        item.name.text: [field.name.text for field in item.fields]
+        for item in items
+        if isinstance(item, ast.Message)
+    }
+    shared = {item.name.text for item in items if isinstance(item, ast.Variable)}
+    for role in (item for item in items if isinstance(item, ast.Role)):
+        own = {m.name.text for m in role.members if isinstance(m, ast.Variable)}
+        receivers = list(_list_receivers(role))
+        kinds = [pattern.message for pattern, _ in receivers]
+        for pattern, code in receivers:
+            for field, value in zip(
+                fields.get(pattern.message, ()), pattern.arguments, strict=False
+            ):
+                if isinstance(value, ast.NamedArgument):
+                    field, value = value.name.text, value.value
+                name = value.ident.text if isinstance(value, ast.Name) else ""
+                if name not in own | shared:
+                    continue
+                is_only = field == value.span.text and kinds.count(pattern.message) == 1
+                if _uses_as_two(code, name) or (
+                    is_only
+                    and _only_reads(code, name)
+                    and pattern.message not in _list_echoes(items, role, name)
+                ):
+                    yield _report(value, is_own=name in own)
+
+
+def _report(value: Node, *, is_own: bool) -> Diagnostic:
+    name = value.span.text
+    comparison = f"write `self.{name}`" if is_own else "test it in the guard"
+    return Diagnostic(
+        "D809",
+        f"`{name}` in this pattern compares the field with the variable `{name}`",
+        value.span,
+        "messages with any other value are not received",
+        f"to bind the field, use another name; to compare, {comparison}",
+    )
+
+
+def _list_receivers(role: ast.Role) -> Iterator[tuple[ast.Pattern, list[Node]]]:
+    """Yield each pattern of a role with all nodes of its guard and body."""
+    members = (replace(m.trigger, body=m.body) if isinstance(m, Task) else m for m in role.members)
+    for node in (node for member in members for node in inside(member)):
+        if isinstance(node, _Receiver):
+            yield node.pattern, [n for part in (node.when, node.body) if part for n in inside(part)]
+
+
+def _uses_as_two(code: list[Node], name: str) -> bool:
+    """Code that writes both `x` and `self.x`, or `x := x`, takes them for two values."""
+    bare, own = ast.Name(ast.Ident(name)), ast.Member(ast.OwnNode(), ast.Ident(name))
+    return ast.Assign(bare, ":=", bare) in code or (bare in code and own in code)
+
+
+def _only_reads(code: list[Node], name: str) -> bool:
+    """Does the code use the value, and not advance it as it would a sequence number?"""
+    bare = ast.Name(ast.Ident(name))
+    return bare in code and not any(isinstance(n, ast.Assign) and n.target == bare for n in code)
+
+
+def _list_echoes(items: Sequence[Node], role: ast.Role, name: str) -> set[str]:
+    """Return the messages in which a role sends a variable, and those that may answer them."""
+    bare, own = ast.Name(ast.Ident(name)), ast.Member(ast.OwnNode(), ast.Ident(name))
+    outer = [item for item in items if isinstance(item, ast.Procedure)]
+    sends = (n for part in (role, *outer) for n in inside(part))
+    messages = (n.message for n in sends if isinstance(n, ast.Send | ast.Broadcast | ast.Reply))
+    found = {kind_of(m) for m in messages if any(n in (bare, own) for n in inside(m))}
+    members = [m for item in items if isinstance(item, ast.Role) for m in item.members]
+    procedures = {m.name.text: m for m in (*outer, *members) if isinstance(m, ast.Procedure)}
+    steps = [(handled_by((m,)), sent_by((m,), procedures)) for m in members] if found else []
+    while new := {kind for taken, sent in steps if taken & found for kind in sent} - found:
+        found |= new
+    return (
+        {item.name.text for item in items if isinstance(item, ast.Message)}
+        if ANY in found
+        else found
+    )

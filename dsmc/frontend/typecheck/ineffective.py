@@ -1,0 +1,99 @@
+"""Warns of declarations and modifiers that have no effect where they are written."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+
+from dsmc.base.diagnostics import Diagnostic
+from dsmc.base.frozen import Node
+from dsmc.base.source import Span
+from dsmc.frontend.syntax import ast
+from dsmc.frontend.syntax.parser import Parsed
+from dsmc.frontend.typecheck.expansion.networks import get_imported_network, list_networks
+from dsmc.frontend.typecheck.expansion.threads import Task
+from dsmc.frontend.typecheck.instance import Instance
+from dsmc.frontend.typecheck.traffic import inside
+
+
+def report_ineffective(what: str, span: Span, reason: str, help: str = "") -> Diagnostic:
+    """Return the warning that something has no effect."""
+    return Diagnostic("D840", f"{what} has no effect", span, reason, help)
+
+
+def find_ineffective(
+    files: tuple[Parsed, ...], items: Sequence[Node], instance: Instance
+) -> Iterator[Diagnostic]:
+    """Yield the warnings for a spec, given as written and as expanded `items`, and for its model."""
+    model = filter(None, (instance.faults, instance.network, instance.detector))
+    nodes = [node for item in (*items, *model) for node in inside(item)]
+    yield from _check_given_types(files, instance)
+    yield from _check_messages(nodes, instance)
+    yield from _check_assumptions(nodes)
+    for item in items:
+        match item:
+            case ast.Variable("volatile" | "buffered" as storage, name):
+                reason, help = "no crash affects a shared variable", "declare it in a role"
+                yield report_ineffective(f"`{storage}`", name.span, reason, help)
+            case ast.Role(members=members):
+                yield from _check_counts(members)
+
+
+def _check_given_types(files: tuple[Parsed, ...], instance: Instance) -> Iterator[Diagnostic]:
+    given: list[Node] = list(instance.typed)
+    for node in (node for parsed in files for node in inside(parsed.file)):
+        if isinstance(node, ast.Use | ast.ImportFile | ast.Refines):
+            given += node.items if isinstance(node, ast.Refines) else node.constants
+    for const in given:
+        if isinstance(const, ast.Const) and const.type:
+            reason = f"`{const.name.text}` keeps the type of its declaration"
+            yield report_ineffective("this type", const.type.span, reason)
+
+
+def _check_messages(nodes: Sequence[Node], instance: Instance) -> Iterator[Diagnostic]:
+    messages = [node for node in nodes if isinstance(node, ast.Message)]
+    collected = {n.pattern.message for n in nodes if isinstance(n, ast.QuorumHandler | ast.Collect)}
+    for message in messages:
+        *overridden, last = list_networks(message) or [message.name]
+        for option in (option for option in overridden if option != last):
+            reason = f"`{last.text}` replaces it"
+            yield report_ineffective(f"`{option.text}`", option.span, reason)
+        for option in message.options if message.name.text not in collected else ():
+            if option.text == "counted":
+                reason = f"no quorum collects `{message.name.span.text}`"
+                help = "each message runs one plain handler; a quorum is `on 2 of M { … }`"
+                yield report_ineffective("`counted`", option.span, reason, help)
+    shared = [m for m in messages if not get_imported_network(m, instance.network)]
+    for network in [node for node in nodes if isinstance(node, ast.Network)][-1:]:
+        if all(list_networks(m) and (m.delay or not network.delay) for m in shared):
+            reason = "every message has a network of its own" if messages else "there is no message"
+            yield report_ineffective("this network", network.span, reason)
+
+
+def _check_assumptions(nodes: Sequence[Node]) -> Iterator[Diagnostic]:
+    checks_deadlock = any(isinstance(node, ast.NoDeadlock | ast.Process) for node in nodes)
+    for node in nodes:
+        match node:
+            case ast.Final() if not checks_deadlock:
+                reason, help = "this spec is not checked for deadlock", "add `no deadlock`"
+                yield report_ineffective("`final`", node.span, reason, help)
+            case ast.Detector() if ast.Ident("suspects") not in nodes:
+                yield report_ineffective("this detector", node.span, "nothing calls `suspects`")
+            case ast.FaultClause(parts):
+                for groups in [part for part in parts if isinstance(part, ast.Groups)][1:]:
+                    reason, help = "only the first counts", "write one line for each partition"
+                    yield report_ineffective("this list of groups", groups.span, reason, help)
+
+
+def _check_counts(members: Sequence[Node]) -> Iterator[Diagnostic]:
+    """The count on a callback's handler replaces those of the handlers that call it."""
+    tasks = [member for member in members if isinstance(member, Task)]
+    for task in tasks:
+        own = getattr(task.trigger, "threads", None)
+        if own and task.count and own is not task.count:
+            what = f"the count `{own.ident.text}`" if isinstance(own, ast.Name) else "another count"
+            yield report_ineffective(what, task.count.span, "this one replaces it")
+    for member in members:
+        count = member.threads if isinstance(member, ast.Procedure) else None
+        if count and not any(task.count is count for task in tasks):
+            reason = "no handler, timeout or action takes its threads from this callback"
+            yield report_ineffective("this count", count.span, reason)
