@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import argparse
 import math
+import os
 from collections.abc import Iterable
 from contextlib import AbstractContextManager, suppress
 from pathlib import Path
@@ -20,6 +21,8 @@ if TYPE_CHECKING:
 
 #: The names under which an item records its configuration and warnings. They also reach `--junitxml`.
 _CONFIGURATION, _WARNING = "dsmc configuration", "dsmc warning"
+#: The collected files without models, and the real paths of those that some model uses.
+_UNMODELLED, _USED = pytest.StashKey[list[Path]](), pytest.StashKey[set[str]]()
 
 
 def _parse_seconds(text: str) -> float:
@@ -56,23 +59,39 @@ def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> None:
         for node, name, text in recorded
         if name == _CONFIGURATION and not is_quiet
     ]
-    lines += dict.fromkeys(text for _, name, text in recorded if name == _WARNING)
+    warnings = (text for _, name, text in recorded if name == _WARNING)
+    lines += dict.fromkeys((*warnings, *_list_unchecked(terminalreporter.config)))
     if lines:
         terminalreporter.section("dsmc")
         terminalreporter.line(_escape("\n".join(lines)))
 
 
+def pytest_collection_finish(session: pytest.Session) -> None:
+    """Let a model carry the list of unchecked files, since with xdist only the workers collect."""
+    for item in [item for item in session.items if isinstance(item, ModelItem)][:1]:
+        item.user_properties += [(_WARNING, line) for line in _list_unchecked(session.config)]
+
+
+def _list_unchecked(config: pytest.Config) -> list[str]:
+    used = config.stash.get(_USED, set())
+    return [
+        f"{_shown(path, config).as_posix()}: not checked: it declares no model, and no model uses it"
+        for path in config.stash.get(_UNMODELLED, [])
+        if os.path.realpath(path) not in used
+    ]
+
+
 def pytest_collect_file(file_path: Path, parent: pytest.Collector) -> pytest.Collector | None:
-    """Collect the `.dsm` files that declare models."""
+    """Collect the `.dsm` files."""
     if file_path.suffix != ".dsm":
         return None
     from dsmc.base.limits import LimitReached
     from dsmc.frontend.project import has_models
 
+    kind: type[pytest.File] = ModelFile
     with suppress(LimitReached, MemoryError), _enforce_limits(parent.config):  # see `collect`
-        if not has_models(file_path):
-            return None
-    collector: pytest.Collector = ModelFile.from_parent(parent, path=file_path)
+        kind = ModelFile if has_models(file_path) else _SpecFile
+    collector: pytest.Collector = kind.from_parent(parent, path=file_path)
     return collector
 
 
@@ -93,6 +112,14 @@ class NotAsExpected(Exception):
     """A model does not meet its expectations. The text is its report."""
 
 
+class _SpecFile(pytest.File):
+    """A file without models. The summary names it, unless a model uses it."""
+
+    def collect(self) -> Iterable[pytest.Item]:
+        self.config.stash.setdefault(_UNMODELLED, []).append(self.path)
+        return ()
+
+
 class ModelFile(pytest.File):
     """A file with models."""
 
@@ -111,6 +138,8 @@ class ModelFile(pytest.File):
             raise self.CollectError(f"unknown: not loaded ({stop_of(error)})") from None
         except Mistakes as mistakes:
             raise self.CollectError(_escape(render_all(mistakes.diagnostics))) from None
+        used = (os.path.realpath(one.source.name) for job in jobs for one in job.all_files)
+        self.config.stash.setdefault(_USED, set()).update(used)
         for job in jobs:
             yield ModelItem.from_parent(self, name=job.name, job=job)
 

@@ -150,6 +150,16 @@ model m { faults { crash A at most 1 }; expect initial 1; expect states 2 }"""
     ])  # fmt: skip
 
 
+def test_the_summary_names_a_spec_that_no_model_checks(models):
+    (models.path / "broken.dsm").write_text("invariant never { false }", encoding="utf-8")
+    text = 'model m of "counter.dsm" { expect states 4 }'
+    result = run(models, text, "-q")
+    result.assert_outcomes(passed=1)
+    named = [line.partition(":")[0] for line in result.outlines if "not checked" in line]
+    assert named == ["broken.dsm"]
+    run(models, text, "models.dsm").stdout.no_fnmatch_line("*not checked*")
+
+
 def test_a_failing_model_is_searched_once_and_ctrl_c_stops_pytest(models, monkeypatch):
     reports = []
 
