@@ -95,7 +95,8 @@ def find_urgent(program: Program) -> Iterator[Urgent]:
         if _may_block(simplify_block(action.body)):
             message = "time waits for this step, so only its `when` guard may disable it"
             help = (
-                "use `when` or `if` in place of `require` and `pick`, and no synchronous messages"
+                "move a `require` into the guard, choose with a parameter or `either` in place of"
+                " `pick`, and send no synchronous messages"
             )
             raise Mistakes((Diagnostic("D521", message, action.origin.span, "", help),))
 

@@ -114,7 +114,7 @@ _HABITS = (
     (rf"{_START}\w+ *(,) *\w+ *:?=", "assign one variable per statement; `let` keeps an old value"),
     (
         rf"{_START}(raise|throw) +\w",
-        "write `assert false` for an error, or `require false` to disable the step",
+        "write `throw` without a value, or `assert false` for an error",
     ),
     (rf"{_START}(del) +\w", "write `s -= x` for a set, or assign a new value"),
     (

@@ -32,9 +32,8 @@ _FUNCTIONS = {
     **dict.fromkeys(
         ("print", "println", "printf", "log"), "remove it: traces already show every state change"
     ),
-    **dict.fromkeys(
-        ("sleep", "wait", "delay"), "remove it: any step can already be delayed arbitrarily"
-    ),
+    **dict.fromkeys(("sleep", "delay"), "remove it: any step can already be delayed arbitrarily"),
+    "wait": "write `await c` to wait for a condition; any step can already be delayed arbitrarily",
     "subset": "write `subsets(S)`",
     "enabled": "write `enabled(action)`",
     "isfiniteset": "remove it: every set is finite",
