@@ -14,16 +14,14 @@ from pathlib import Path
 from dsmc.base.diagnostics import Mistakes, Problems, did_you_mean
 from dsmc.base.files import write_file
 from dsmc.base.source import NOWHERE
+from dsmc.frontend.prelude.library import SHIPPED
 
-_HERE = Path(__file__).resolve().parent
-#: Contains specs/ and models/: the copy that setup.py puts in a wheel, or else the checkout.
-_ROOT = _HERE / "shipped" if (_HERE / "shipped").is_dir() else _HERE.parent.parent
 _NAMED_MODELS = 5
 
 
 def read_groups() -> dict[str, list[str]]:
     """Return the names of the examples under each heading."""
-    return tomllib.loads((_ROOT / "specs" / "groups.toml").read_text(encoding="utf-8"))
+    return tomllib.loads((SHIPPED / "specs" / "groups.toml").read_text(encoding="utf-8"))
 
 
 def list_names() -> list[str]:
@@ -46,7 +44,7 @@ def render_list() -> str:
 
 def find_file(folder: str, name: str) -> Path:
     """Return an example's file in `specs` or `models`."""
-    (path,) = (_ROOT / folder).rglob(f"{name}.dsm")
+    (path,) = (SHIPPED / folder).rglob(f"{name}.dsm")
     return path
 
 
@@ -63,7 +61,7 @@ def copy_examples(names: Iterable[str], folder: Path) -> dict[Path, bool]:
     copies: dict[Path, bytes] = {}
     for name in (name.removeprefix("guide/").removesuffix(".dsm") for name in names):
         if name in known:
-            copies |= {folder / f.relative_to(_ROOT): f.read_bytes() for f in _list_files(name)}
+            copies |= {folder / f.relative_to(SHIPPED): f.read_bytes() for f in _list_files(name)}
         else:
             help = did_you_mean(name, known) or "`dsmc examples` lists them"
             problems.add("D730", NOWHERE, f"there is no example `{name}`", help=help)
@@ -84,7 +82,7 @@ def list_commands(files: Iterable[Path], folder: Path) -> list[str]:
     """Return commands that try the copied models and recordings, when run in `folder`."""
     names = [path.relative_to(folder) for path in files]
     models = [name.as_posix() for name in names if name.parts[0] == "models"]
-    notes = (_ROOT / name for name in names if name.name == "README.md")
+    notes = (SHIPPED / name for name in names if name.name == "README.md")
     commands = [f"dsmc test {' '.join(models) if len(models) <= _NAMED_MODELS else 'models'}"]
     for note in notes:
         commands += re.findall(r"(?m)^    (dsmc .*)", note.read_text(encoding="utf-8"))
@@ -97,7 +95,7 @@ def _list_files(name: str) -> list[Path]:
 
     models = find_file("models", name)
     sources = {Path(parsed.source.name) for job in load(models) for parsed in job.all_files}
-    specs = sorted(path for path in sources if path.is_relative_to(_ROOT))
+    specs = sorted(path for path in sources if path.is_relative_to(SHIPPED))
     rules = (path.with_suffix(".toml") for path in specs)
-    recordings = sorted((_ROOT / "specs" / "recordings" / name).glob("*"))
+    recordings = sorted((SHIPPED / "specs" / "recordings" / name).glob("*"))
     return [*specs, *filter(Path.exists, rules), *recordings, models]

@@ -6,6 +6,7 @@ from typing import TypeAlias
 
 from dsmc.base.frozen import replace
 from dsmc.base.source import Span
+from dsmc.frontend.prelude.library import is_library
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck import (
     assumptions,
@@ -80,6 +81,9 @@ def _named(scope: Scope, ident: ast.Ident, e: ast.Call, env: Env, hint: Type | N
         return _call_built_in(scope, name, e, env)
     declared = scope.declared.get(name)
     node = declared.node if declared else None
+    is_function = node and functions.candidates(scope, name, env)
+    if node and is_function and is_library(node.span.source) and not is_library(e.span.source):
+        node = None  # the user's function wins
     match node:
         case ast.Message():
             return message(scope, name, e.arguments, env, e.span)
@@ -238,7 +242,8 @@ def match_arguments(
 
 
 def _method(scope: Scope, of: ast.Expr, ident: ast.Ident, e: ast.Call, env: Env) -> x.Expr:
-    is_free = bool(functions.candidates(scope, ident.text, env))
+    free = (one.node.name for one in functions.candidates(scope, ident.text, env))
+    is_free = any(names.is_in_prelude(name) or not names.is_in_prelude(ident) for name in free)
     if is_free and not functions.is_in_a_role(scope, ident.text):
         return functions.call(scope, ident.text, (of, *e.arguments), env, e.span)
     receiver = expressions.infer(scope, of, env)

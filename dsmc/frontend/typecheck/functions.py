@@ -8,6 +8,7 @@ from typing import TypeAlias
 
 from dsmc.base.frozen import Frozen, replace
 from dsmc.base.source import Span
+from dsmc.frontend.prelude.library import is_prelude
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck import expressions, types
 from dsmc.frontend.typecheck.conversion import POISON, convert
@@ -29,13 +30,14 @@ class Candidate(Frozen):
 
 
 def candidates(scope: Scope, name: str, env: Env) -> list[Candidate]:
-    """The functions of a name that can be called here."""
+    """The functions of a name that can be called here; the user's come before the prelude's."""
     found = []
     if env.role is not None:
         declared = scope.role_members.get(env.role.name, {}).get(name)
         if declared is not None and isinstance(declared.node, ast.Function):
             found.append(Candidate(declared.node, env.role.name))
-    return found + [Candidate(node, "") for node in scope.functions_named.get(name, [])]
+    outer = sorted(scope.functions_named.get(name, []), key=lambda f: is_prelude(f.span.source))
+    return found + [Candidate(node, "") for node in outer]
 
 
 def of_node(

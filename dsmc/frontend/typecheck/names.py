@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dsmc.base.source import Span
+from dsmc.frontend.prelude.library import is_library, is_prelude
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck import calls, in_flight, misconfigured, types, variables
 from dsmc.frontend.typecheck.conversion import POISON, as_only_node
@@ -62,6 +63,9 @@ def find(scope: Scope, ident: ast.Ident, env: Env, hint: Type | None = None) -> 
 def _declared(scope: Scope, ident: ast.Ident, env: Env, hint: Type | None) -> x.Expr | None:
     name = ident.text
     declared = scope.declared.get(name)
+    is_value = declared and isinstance(declared.node, ast.Const | ast.Variable)
+    if is_value and not _is_alike(scope, name, ident) and is_library(ident.span.source):
+        declared = None  # a shipped spec does not see the importer's values
     match declared.node if declared else None:
         case ast.Const():
             return misconfigured.read(scope, ident, env)
@@ -69,7 +73,9 @@ def _declared(scope: Scope, ident: ast.Ident, env: Env, hint: Type | None) -> x.
             return _shared(scope, name, env, ident.span)
         case ast.Message():
             return calls.message(scope, name, (), env, ident.span)
-        case ast.Procedure() | None if declared or name in scope.functions_named:
+        case ast.Procedure() | None if declared or (
+            name in scope.functions_named and name not in scope.members
+        ):
             scope.problems.add("D207", ident.span, f"`{name}` needs its arguments: `{name}(…)`")
             return POISON
         case ast.History():
@@ -144,6 +150,10 @@ def find_enum(scope: Scope, ident: ast.Ident, hint: Type | None) -> Type | None:
     chosen = [e for e in enums if shown(e[0]) == name and scope.types.get(e[0], wanted) == wanted]
     enums = [pair for pair in enums if not is_own(pair[0])] or enums
     if not chosen and len(enums) > 1:
+        enums = [
+            e for e in enums if e[0] in scope.declared and _is_alike(scope, e[0], ident)
+        ] or enums
+    if not chosen and len(enums) > 1:
         listed = " or ".join(f"`{enum}.{ident.text}`" for enum, _ in enums)
         scope.problems.add(
             "D205",
@@ -186,13 +196,21 @@ def is_taken(scope: Scope, name: str, env: Env) -> bool:
 
 def is_in_prelude(ident: ast.Ident) -> bool:
     """Is the name written in dsmc's own library, which the user's declarations must not affect?"""
-    return ident.span.source.name.startswith("prelude/")
+    return is_prelude(ident.span.source)
+
+
+def _is_alike(scope: Scope, declared: str, ident: ast.Ident) -> bool:
+    """Are a declaration and a name both the user's, or both the library's?"""
+    one, other = scope.declared[declared].node.span.source, ident.span.source
+    return one is other or is_library(one) == is_library(other)
 
 
 def check_unused(scope: Scope, ident: ast.Ident, env: Env) -> None:
     """Report a local name that hides something."""
     name = ident.text
-    if is_taken(scope, name, env) and name not in scope.forgiven and not is_in_prelude(ident):
+    if not is_taken(scope, name, env) or name in scope.forgiven or is_in_prelude(ident):
+        return
+    if name in env.names or name not in scope.declared or _is_alike(scope, name, ident):
         scope.problems.add(
             "D203",
             ident.span,

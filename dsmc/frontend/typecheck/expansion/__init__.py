@@ -15,6 +15,7 @@ from typing import Any
 from dsmc.base.diagnostics import Diagnostic, Mistakes, Note, Problems
 from dsmc.base.frozen import Node, replace
 from dsmc.base.source import Span
+from dsmc.frontend.prelude.library import is_library
 from dsmc.frontend.sizes import limit_size
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.parser import Parsed
@@ -26,6 +27,7 @@ from dsmc.frontend.typecheck.expansion.networks import (
     find_network,
     has_code,
 )
+from dsmc.frontend.typecheck.expansion.precedence import list_overridden
 from dsmc.frontend.typecheck.expansion.renaming import Renamer
 from dsmc.frontend.typecheck.expansion.threads import make_threads
 from dsmc.frontend.typecheck.instance import Instance
@@ -49,8 +51,9 @@ def expand(
     instance: Instance = Instance(),  # noqa: B008
 ) -> tuple[tuple[Parsed, ...], Instance, tuple[Diagnostic, ...]]:
     """Return the expanded files and instance, and the errors in the use of imports and components."""
-    if not any(_needs_expansion(item) for parsed in files for item in parsed.file.items):
-        made = iter(make_threads([item for one in files for item in one.file.items], instance))
+    written = [item for parsed in files for item in parsed.file.items]
+    if not any(map(_needs_expansion, written)) and not list_overridden(written):
+        made = iter(make_threads(written, instance))
         parts = (replace(one.file, items=tuple(islice(made, len(one.file.items)))) for one in files)
         return (
             tuple(replace(one, file=p) for one, p in zip(files, parts, strict=True)),
@@ -115,15 +118,17 @@ def _needs_expansion(item: ast.Declaration) -> bool:
 
 
 def _expand_items(project: Project, roles: RoleExpander, space: Namespace) -> list[Any]:
-    renamer, items = Renamer(project, space), project.items[space]
+    items = project.items[space]
     members = tuple(m for item in items if isinstance(item, ast.Role) for m in item.members)
     common = _assign_instances(items)
     found: list[Any] = []
     for item in items:
+        is_restored = space.overridden and is_library(item.span.source)
+        renamer = Renamer(project, space, space.restore_overridden() if is_restored else None)
         match item:
             case ast.ImportFile(_, name, constants) if name:
                 inner = space.find_namespace(name.text)
-                if inner in project.items and space.entries[name.text][-1].node is item:
+                if inner in project.items and any(e.node is item for e in space.entries[name.text]):
                     imported = _expand_items(project, roles, inner)
                     found += set_constants(project, constants, renamer, inner, imported)
             case ast.ImportFile() | ast.Component() | ast.Model() | ast.Use():

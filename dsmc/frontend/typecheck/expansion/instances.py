@@ -8,6 +8,7 @@ from typing import Any
 from dsmc.base.diagnostics import Note, did_you_mean
 from dsmc.base.frozen import Node, replace
 from dsmc.base.source import Span
+from dsmc.frontend.prelude.library import is_library
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck.expansion.namespaces import PER_NODE, SHARED, Namespace, Project, kinds
 from dsmc.frontend.typecheck.expansion.networks import assign_network, find_network
@@ -16,6 +17,7 @@ from dsmc.frontend.typecheck.expansion.threads import calls
 from dsmc.ir.names import ON_START, numbered
 
 _CALLBACKS = kinds(ast.Callback)
+_VALUES = kinds(ast.Variable | ast.Clock | ast.Const | ast.Variant)
 #: Traces attribute these members of a hidden component to the callback that they call, or to the `use`.
 _STEPS = ast.Handler | ast.Action | ast.Timeout | ast.Hook
 
@@ -66,7 +68,8 @@ class RoleExpander:
         The `common` instances are declared outside the roles.
         """
         self._common = common
-        self._host, self._shared = outer.space.prefix + role.name.text, []
+        entry = outer.scope.find(role.name.text, lambda node: node is role)
+        self._host, self._shared = entry.name if entry else role.name.text, []
         self._own = Namespace().enclose(role.members)
         for hook in _list_starts(role.members)[1:]:
             self._problems.add("D202", hook.span, "a role can have only one `on start`")
@@ -240,7 +243,8 @@ class RoleExpander:
             self._problems.add("D214", handler.pattern.span, message, help=help)
             return default.at(callback.span)
         for one in names:
-            if user.scope.find(one.text, kinds(ast.Variable | ast.Clock | ast.Const | ast.Variant)):
+            rival = user.scope.find(one.text, _VALUES)
+            if rival and is_library(rival.node.span.source) == is_library(one.span.source):
                 message = f"`{one.text}` shadows an existing name"
                 self._problems.add("D203", one.span, message, help="choose another name")
         renamed = (replace(p, name=user.rewrite(n)) for p, n in zip(parameters, names, strict=True))

@@ -9,8 +9,10 @@ from typing import Any
 from dsmc.base.diagnostics import Note, Problems, did_you_mean
 from dsmc.base.frozen import Node
 from dsmc.base.source import Source
+from dsmc.frontend.prelude.library import is_prelude
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.parser import Parsed
+from dsmc.frontend.typecheck.expansion.precedence import drop_overridden, list_overridden
 from dsmc.frontend.typecheck.traffic import inside
 
 Filter = Callable[[Node], bool]
@@ -56,6 +58,8 @@ class Namespace:
     visible: frozenset[Source] | None = None
     component: ast.Component | None = None
     entries: dict[str, list[Entry]] = field(default_factory=dict)
+    #: The ids of the library's declarations whose names the user has taken.
+    overridden: set[int] = field(default_factory=set)
 
     @property
     def shared(self) -> list[ast.Variable | ast.Function]:
@@ -67,7 +71,18 @@ class Namespace:
         """Declare a name."""
         is_per_node = self.component is not None and isinstance(node, PER_NODE)
         prefix = self.member_prefix if is_per_node and node not in self.shared else self.prefix
-        self.entries.setdefault(name, []).append(Entry(prefix + name, node, self, inner))
+        prefix += "import." * (id(node) in self.overridden)  # a reserved word names no instance
+        entries = self.entries.setdefault(name, [])
+        entries.append(Entry(prefix + name, node, self, inner))
+        entries.sort(key=lambda entry: id(entry.node) in self.overridden)
+
+    def restore_overridden(self) -> Namespace:
+        """Return the scope of the library's code, which still sees its own declarations."""
+        entries = {
+            name: [entry for entry in every if id(entry.node) in self.overridden]
+            for name, every in self.entries.items()
+        }
+        return Namespace(outer=self, entries=entries)
 
     def enclose(self, members: Iterable[Node]) -> Namespace:
         """Return the scope of a role or an object, whose members keep their names."""
@@ -100,6 +115,11 @@ class Namespace:
         for entry in self.outer.list_visible(name) if self.outer else ():
             if self.visible is None or entry.node.span.source in self.visible:
                 yield entry
+
+    def list_rivals(self, name: str, accepts: Filter) -> list[Entry]:
+        """Return the declarations of a name with which a further one would clash."""
+        entries = self.entries.get(name, ())
+        return [e for e in entries if accepts(e.node) and id(e.node) not in self.overridden]
 
     def list_names(self, accepts: Filter) -> list[str]:
         """Return the names declared in this namespace itself."""
@@ -137,9 +157,7 @@ class Project:
         included = {
             one.source for parsed in outermost for one in list_included(parsed, self._files)
         }
-        self._prelude = frozenset(
-            p.source for p in outermost if p.source.name.startswith("prelude/")
-        )
+        self._prelude = frozenset(p.source for p in outermost if is_prelude(p.source))
         #: The declarations of the root and of each named import.
         self.items: dict[Namespace, list[ast.Declaration]] = {}
         #: The expanded names of what instances add to their nodes.
@@ -147,8 +165,8 @@ class Project:
         self._declare_files(self.root, [parsed for parsed in files if parsed.source in included])
 
     def _declare_files(self, space: Namespace, files: list[Parsed]) -> None:
-        items = [item for parsed in files for item in parsed.file.items]
-        self.items[space] = items
+        items: list[Any] = drop_overridden([item for one in files for item in one.file.items])
+        self.items[space], space.overridden = items, set(map(id, list_overridden(items)))
         roles = [item for item in items if isinstance(item, ast.Role)]
         members = [member for role in roles for member in role.members]
         self._declare(space, [*items, *(m for m in members if isinstance(m, ast.Formula))])
@@ -163,7 +181,7 @@ class Project:
         for item in items:
             name = getattr(item, "name", None)
             if isinstance(name, ast.Ident) and not NAMESPACES(item):
-                if isinstance(item, ast.Component) and name.text in space.list_names(_COMPONENTS):
+                if isinstance(item, ast.Component) and space.list_rivals(name.text, _COMPONENTS):
                     self.problems.add("D202", name.span, f"`{name.text}` is declared twice")
                 space.add(name.text, item)
             for variant in item.members if isinstance(item, ast.Enum) else ():
@@ -174,7 +192,7 @@ class Project:
 
     def _is_free(self, space: Namespace, name: ast.Ident) -> bool:
         """Report an import or instance whose name means something else too."""
-        for entry in space.entries.get(name.text, ()):
+        for entry in space.list_rivals(name.text, kinds(Node)):
             if not isinstance(entry.node, ast.SpecName | ast.Model | ast.Component | ast.Labelled):
                 place = getattr(entry.node, "name", entry.node).span
                 notes = (Note(place, "also declared here"),)

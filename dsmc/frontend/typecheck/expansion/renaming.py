@@ -13,6 +13,7 @@ from typing import Any
 from dsmc.base.diagnostics import Note, did_you_mean
 from dsmc.base.frozen import Node, replace
 from dsmc.base.source import Span
+from dsmc.frontend.prelude.library import is_prelude
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck.expansion.namespaces import (
     NAMESPACES,
@@ -85,7 +86,7 @@ class Renamer:
 
     def enter(self, members: tuple[Node, ...]) -> Renamer:
         """Return the renamer for the code of a role or an object."""
-        return Renamer(self._project, self.space, self.space.enclose(members))
+        return Renamer(self._project, self.space, self.scope.enclose(members))
 
     def rewrite(self, node: Any) -> Any:
         """Return a node, or a tuple of nodes, with expanded names."""
@@ -179,6 +180,8 @@ class Renamer:
         """Return the expanded name, or else the written one."""
         entry, root = self.scope.find(name, accepts), self._project.root
         rival = self._host.find(name, accepts)
+        if entry is None and "." not in name and is_prelude(span.source):
+            return name  # the type checker gives the library's code the built-in
         if (
             entry is None
             and name in _OPERATORS
@@ -212,7 +215,7 @@ class Renamer:
             what = "an import" if isinstance(entry.node, ast.ImportFile) else "a component instance"
             help = f"write `{text}.` before one of its members, and give other things other names"
             self._project.problems.add("D213", name.span, f"`{text}` names {what}", help=help)
-        if text == written(THREAD_TYPE) and self._lacks(text):
+        if text == written(THREAD_TYPE) and accepts is _VALUES and self._lacks(text):
             return replace(name, text=THREAD_TYPE)
         is_built_in = accepts is not _VALUES and text in _OPERATORS
         is_taken = text in root.entries or text in self._host.entries
@@ -235,10 +238,12 @@ class Renamer:
             whole = ast.Ident(f"{qualifier}.{name.text}").at(e.span)
             return ast.Name(self._qualify(whole, accepts)).at(e.span)
         if (enum := self.scope.find(qualifier, _VALUES)) and isinstance(enum.node, ast.Enum):
-            return replace(
-                e, of=self.rewrite(of), name=replace(name, text=enum.home.prefix + name.text)
-            )
-        if isinstance(of, ast.OwnNode) and name.text == written(THREAD) and self._lacks(name.text):
+            own = set(map(id, enum.node.members))
+            members = (m for m in enum.home.entries.get(name.text, ()) if id(m.node) in own)
+            text = next((member.name for member in members), enum.home.prefix + name.text)
+            return replace(e, of=self.rewrite(of), name=replace(name, text=text))
+        is_thread = isinstance(of, ast.OwnNode) and name.text == written(THREAD)
+        if is_thread and accepts is _VALUES and self._lacks(name.text):
             return replace(e, name=replace(name, text=THREAD))
         if found := self._find_node_member(e):
             of, name = found

@@ -8,6 +8,7 @@ from typing import Any
 
 from dsmc.base.frozen import Node, replace
 from dsmc.base.source import Span
+from dsmc.frontend.prelude.library import is_prelude
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck.instance import Instance
 from dsmc.frontend.typecheck.traffic import inside
@@ -29,11 +30,7 @@ def make_threads(items: Sequence[Any], instance: Instance) -> list[Any]:
     outer = {item.name.text: item for item in items if isinstance(item, ast.Procedure)}
     values = {item.name.text: item.value for item in items if isinstance(item, ast.Const)}
     values |= {name.text: value for name, value in instance.constants}
-    defaults = {
-        name
-        for name, value in values.items()
-        if value and value.span.source.name.startswith("prelude/")
-    }
+    defaults = {name for name, value in values.items() if value and is_prelude(value.span.source)}
     return [
         _convert_role(item, outer, defaults) if isinstance(item, ast.Role) else item
         for item in items

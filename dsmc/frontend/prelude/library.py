@@ -1,0 +1,29 @@
+"""Tells the files that come with dsmc from the user's own."""
+
+from __future__ import annotations
+
+import functools
+from pathlib import Path, PurePath
+
+from dsmc.base.source import Source
+
+_PACKAGE = Path(__file__).resolve().parents[2]
+_COPY = _PACKAGE / "cli" / "shipped"
+#: Contains specs/ and models/: the copy that setup.py puts in a wheel, or else the checkout.
+SHIPPED = _COPY if _COPY.is_dir() else _PACKAGE.parent
+
+
+def is_prelude(source: Source) -> bool:
+    """Is it the library of clocks, or a standard component?"""
+    return source.name.startswith("prelude/")
+
+
+def is_library(source: Source) -> bool:
+    """Is it part of the prelude, or an unchanged copy of a shipped spec?"""
+    return is_prelude(source) or source.text in _read_shipped(PurePath(source.name).name)
+
+
+@functools.cache
+def _read_shipped(name: str) -> tuple[str, ...]:
+    paths = (SHIPPED / "specs").rglob("*.dsm")
+    return tuple(Source.read(path).text for path in paths if path.name == name)
