@@ -9,7 +9,7 @@ from dsmc.base.frozen import Node
 from dsmc.base.source import Span
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.parser import Parsed
-from dsmc.frontend.typecheck.expansion.networks import get_imported_network, list_networks
+from dsmc.frontend.typecheck.expansion.networks import list_networks
 from dsmc.frontend.typecheck.expansion.threads import Task
 from dsmc.frontend.typecheck.instance import Instance
 from dsmc.frontend.typecheck.traffic import inside
@@ -27,7 +27,8 @@ def find_ineffective(
     model = filter(None, (instance.faults, instance.network, instance.detector))
     nodes = [node for item in (*items, *model) for node in inside(item)]
     yield from _check_given_types(files, instance)
-    yield from _check_messages(nodes, instance)
+    network = next((item for item in reversed(items) if isinstance(item, ast.Network)), None)
+    yield from _check_messages(nodes, instance.network or network)
     yield from _check_assumptions(nodes)
     for item in items:
         match item:
@@ -49,7 +50,7 @@ def _check_given_types(files: tuple[Parsed, ...], instance: Instance) -> Iterato
             yield report_ineffective("this type", const.type.span, reason)
 
 
-def _check_messages(nodes: Sequence[Node], instance: Instance) -> Iterator[Diagnostic]:
+def _check_messages(nodes: Sequence[Node], network: ast.Network | None) -> Iterator[Diagnostic]:
     messages = [node for node in nodes if isinstance(node, ast.Message)]
     collected = {n.pattern.message for n in nodes if isinstance(n, ast.QuorumHandler | ast.Collect)}
     for message in messages:
@@ -62,11 +63,9 @@ def _check_messages(nodes: Sequence[Node], instance: Instance) -> Iterator[Diagn
                 reason = f"no quorum collects `{message.name.span.text}`"
                 help = "each message runs one plain handler; a quorum is `on 2 of M { … }`"
                 yield report_ineffective("`counted`", option.span, reason, help)
-    shared = [m for m in messages if not get_imported_network(m, instance.network)]
-    for network in [node for node in nodes if isinstance(node, ast.Network)][-1:]:
-        if all(list_networks(m) and (m.delay or not network.delay) for m in shared):
-            reason = "every message has a network of its own" if messages else "there is no message"
-            yield report_ineffective("this network", network.span, reason)
+    if network and all(list_networks(m) and (m.delay or not network.delay) for m in messages):
+        reason = "every message has a network of its own" if messages else "there is no message"
+        yield report_ineffective("this network", network.span, reason)
 
 
 def _check_assumptions(nodes: Sequence[Node]) -> Iterator[Diagnostic]:
