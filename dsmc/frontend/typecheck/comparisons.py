@@ -8,7 +8,7 @@ from dsmc.base.diagnostics import Diagnostic
 from dsmc.base.frozen import Node, replace
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck.expansion.threads import Task
-from dsmc.frontend.typecheck.traffic import ANY, handled_by, inside, kind_of, sent_by
+from dsmc.frontend.typecheck.traffic import ANY, Senders, handled_by, inside, kind_of
 
 _Receiver = ast.Handler | ast.QuorumHandler | ast.MessageArm | ast.Collect
 
@@ -82,13 +82,8 @@ def _list_echoes(items: Sequence[Node], role: ast.Role, name: str) -> set[str]:
     sends = (n for part in (role, *outer) for n in inside(part))
     messages = (n.message for n in sends if isinstance(n, ast.Send | ast.Broadcast | ast.Reply))
     found = {kind_of(m) for m in messages if any(n in (bare, own) for n in inside(m))}
-    members = [m for item in items if isinstance(item, ast.Role) for m in item.members]
-    procedures = {m.name.text: m for m in (*outer, *members) if isinstance(m, ast.Procedure)}
-    steps = [(handled_by((m,)), sent_by((m,), procedures)) for m in members] if found else []
-    while new := {kind for taken, sent in steps if taken & found for kind in sent} - found:
+    senders, roles = Senders(items, {}), (item for item in items if isinstance(item, ast.Role))
+    steps = [(handled_by((one, *outer)), senders.find_sent(one)) for one in roles if found]
+    while new := {kind for taken, sent in steps if found & {ANY, *taken} for kind in sent} - found:
         found |= new
-    return (
-        {item.name.text for item in items if isinstance(item, ast.Message)}
-        if ANY in found
-        else found
-    )
+    return found
