@@ -1,0 +1,110 @@
+"""The comparison and the laws can fail, and say why."""
+
+import pytest
+
+from dsmc.base.frozen import replace
+from dsmc.ir.system import Fairness
+from tests.support.manual import read_page
+from tests.support.meaning import __main__ as command
+from tests.support.meaning import lowered
+from tests.support.meaning.compare import compare
+from tests.support.meaning.laws import LAWS, apply_laws
+from tests.support.meaning.rules import RULES
+from tests.support.meaning.sample import open_text
+from tests.support.meaning.tiny import generate
+
+COUNTER = """var n: 0..2 = 0
+fair action step when n < 2 { n += 1 }
+action leap when n == 0 { n := 2 }
+eventually full { n == 2 }
+"""
+#: Every law finds a place in it.
+ECHO = """message Note(v: 0..2)
+role A {
+  var n: 0..2 = 0
+  proc keep(v: 0..2, w: 0..2) { if v == w { return }; n := v }
+  start { send Note(2) to self }
+  on Note(k) { n := 1; keep(k, 0) }
+}
+invariant small { A.1.n < 2 }
+"""
+
+
+def compare_text(text, max_states=100):
+    with open_text(text) as sample:
+        return compare(sample, max_states)
+
+
+def change_actions(monkeypatch, change):
+    """Plant a fault in the translation."""
+    lower = lowered.lower
+
+    def lower_wrongly(*arguments):
+        system = lower(*arguments)
+        return replace(system, actions=tuple(change(system.actions)))
+
+    monkeypatch.setattr(lowered, "lower", lower_wrongly)
+
+
+def test_a_lost_step_shows_although_states_and_verdicts_agree(monkeypatch):
+    assert compare_text(COUNTER).agrees
+    change_actions(monkeypatch, lambda actions: (a for a in actions if a.name != "leap"))
+    assert str(compare_text(COUNTER)).splitlines() == [
+        "steps only for the interpreter: 1, for example at the end of",
+        "    n = 0, network = {}",
+        "    1. n := 2",
+    ]
+
+
+def test_lost_fairness_shows_in_a_verdict(monkeypatch):
+    change_actions(monkeypatch, lambda actions: (replace(a, fairness=Fairness.NONE) for a in actions))
+    assert str(compare_text(COUNTER)) == "holds for the interpreter, violated for dsmc: full"
+
+
+@pytest.mark.parametrize(
+    ("text", "reason"),
+    [("var n: 0..2 = true", "rejected with D3"), ("var n: 0..999 in 0..999", "too large")],
+)
+def test_a_spec_that_is_not_compared_does_not_agree(text, reason):
+    outcome = compare_text(text)
+    assert outcome.skipped.startswith(reason)
+    assert not outcome.agrees
+
+
+def test_an_internal_error_is_saved_and_shrunk(monkeypatch, tmp_path, capsys):
+    arguments = ["--seed", "0", "--specs", "1", "--laws", "0", "--processes", "1"]
+    with monkeypatch.context() as patch:
+        change_actions(patch, lambda _: 1 / 0)
+        assert command.main([*arguments, "--out", str(tmp_path)]) == 1
+    assert "ZeroDivisionError of dsmc" in capsys.readouterr().out
+    assert len((tmp_path / "0.dsm").read_text().partition("# ")[0]) < len(generate(0).text) / 4
+    assert command.main([str(tmp_path / "0.dsm")]) == 0
+
+
+@pytest.mark.parametrize("rule", RULES, ids=lambda rule: rule.name)
+def test_the_manual_states_each_rule(rule):
+    assert rule.quotation in " ".join(read_page(rule.page).split())
+
+
+@pytest.mark.sampled
+@pytest.mark.parametrize("law", LAWS, ids=lambda law: law.name)
+def test_each_law_holds_and_can_fail(law, monkeypatch):
+    ((_, outcome),) = apply_laws(ECHO, [law], 0, 100)
+    assert outcome.agrees, str(outcome)
+
+    rewrite = law.rewrite
+
+    def rewrite_and_break(*arguments):
+        text = rewrite(*arguments)
+        change_actions(monkeypatch, lambda actions: (replace(a, body=()) for a in actions))
+        monkeypatch.setattr(lowered, "compile_program", lambda p, _: lowered.lower(p))
+        return text
+
+    broken = type(law)(law.name, rewrite_and_break, law.compare)
+    ((_, outcome),) = apply_laws(ECHO, [broken], 0, 100)
+    assert outcome.differences
+    assert "Error" not in str(outcome)
+
+
+def test_a_seed_gives_the_same_spec():
+    assert generate(3) == generate(3) != generate(4)

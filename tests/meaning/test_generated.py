@@ -1,0 +1,39 @@
+"""Tiny generated specs agree with the reference interpreter, and obey the laws."""
+
+from collections import Counter
+
+import pytest
+
+from tests.support.common import is_evening
+from tests.support.meaning.__main__ import COMMAND
+from tests.support.meaning.trial import INTERPRETER, run_trial
+
+_BATCH = 10
+
+
+def list_batches(quick, slow):
+    """Return the first seed of each batch. Up to `quick` seeds are in the quick tier."""
+    return [
+        pytest.param(first, marks=[pytest.mark.smoke if first < quick else pytest.mark.slow])
+        for first in range(0, slow * (15 if is_evening() else 1), _BATCH)
+    ]
+
+
+def run_batch(first, **options):
+    """Return the outcomes of a batch in which nothing differs."""
+    trials = [run_trial(seed, **options) for seed in range(first, first + _BATCH)]
+    for trial in trials:
+        differences = "\n".join(str(difference) for _, difference in trial.failures)
+        assert not differences, f"{trial.text}\n{COMMAND} --seed {trial.seed} --specs 1"
+    return sum((trial.counts for trial in trials), Counter())
+
+
+@pytest.mark.parametrize("first", list_batches(50, 400))
+def test_the_interpreter_agrees(first):
+    assert run_batch(first, laws=0)[INTERPRETER, "agree"] > _BATCH / 2
+
+
+@pytest.mark.parametrize("first", list_batches(10, 90))
+def test_the_laws_hold(first):
+    counts = run_batch(first, laws=1, interprets=False)
+    assert any(word == "agree" for _, word in counts)
