@@ -260,8 +260,6 @@ def is_step(run, code, results):
     match node:
         case ast.Let(_, value) | ast.MatchStatement(value):
             return not is_fixed(run, code, results, value)
-        case ast.ForStatement(_, domain, where):
-            return where is not None or not is_fixed(run, code, results, domain)
         case ast.IfStatement(condition):
             return bool(calls) or not is_constant(run, code, condition)
         case ast.WhileStatement(condition):

@@ -4,7 +4,7 @@ from collections import defaultdict
 
 from dsmc.frontend.syntax import ast
 from dsmc.ir.ops import RangeError
-from tests.reference import expressions, liveness, processes, roles, scopes
+from tests.reference import expressions, liveness, processes, roles, scopes, timing
 from tests.reference.dispatch import PROPERTIES, Table, Unsupported, walk
 from tests.reference.expressions import Context, evaluate
 from tests.reference.state import FAULT
@@ -33,14 +33,16 @@ def decide(graph):
             implicit["no_deadlock"] = found
     if any(role.threads for role in spec.roles) or spec.finals:
         implicit["no_deadlock"] = check_deadlock(graph, None)
-    for name in spec.assertions | list_written_assertions(spec):
-        implicit[name] = VIOLATED if name in graph.failures else HOLDS
+    for name, key in name_assertions(spec).items():
+        implicit[name] = VIOLATED if key in graph.failures else HOLDS
     implicit["no_range_error"] = VIOLATED if graph.has_range_error else HOLDS
     verdicts |= {name + "'" * (name in verdicts): verdict for name, verdict in implicit.items()}
     if graph.has_range_error:  # part of the state space may be missing
-        laws = {name_property(code) for code in spec.properties if isinstance(code.node, ast.Law)}
+        exempt = {
+            name_property(c) for c in spec.properties if isinstance(c.node, ast.Law | ast.Scenario)
+        }
         for name, verdict in verdicts.items():
-            if verdict in (HOLDS, UNREACHABLE) and name not in laws:
+            if verdict in (HOLDS, UNREACHABLE) and name not in exempt:
                 verdicts[name] = UNKNOWN
     return verdicts
 
@@ -50,18 +52,36 @@ def name_property(code):
     return name if isinstance(name, str) else code.scope.prefix + name.text
 
 
-def list_written_assertions(spec):
-    """Return the names of the assertions in the code, whether a run reaches them or not."""
+def name_assertions(spec):
+    """Map the name of each assertion to what the steps that violate it report."""
     routines = [(one, None) for one in (*spec.actions, *spec.inits)]
     routines += [(one, role) for role in spec.roles for one in role.routines]
-    return {
-        f"assert_line_{part.span.line}"
-        for routine, role in routines
-        for body in roles.list_reached(routine, role)[0]
-        if not scopes.has_hide_line(body.scope)
-        for part in walk(body.node)
-        if isinstance(part, ast.AssertStatement)
-    }
+    found, named = set(), {}
+    for routine, role in routines:
+        for body in roles.list_reached(routine, role)[0]:
+            if scopes.has_hide_line(routine.scope) or not scopes.has_hide_line(body.scope):
+                found.update(list_assertions(body, role))
+        if isinstance(routine.node, ast.Deadline):
+            named[timing.name_deadline(routine)] = timing.name_deadline(routine)
+    for key in sorted(found, key=lambda spans: [span.start for span in spans]):
+        name = f"assert_line_{key[0].line}"
+        while name in named:
+            name += "'"
+        named[name] = key
+    return named
+
+
+def list_assertions(body, role):
+    """Yield the place in the body, and that of the `assert`, for each of its assertions."""
+    for part in walk(body.node):
+        if isinstance(part, ast.AssertStatement):
+            yield part.span, part.span
+        callee = isinstance(part, ast.Call) and body.scope.resolve(part.function, role)
+        is_entry = isinstance(callee, scopes.Procedure) and not scopes.has_hide_line(body.scope)
+        if is_entry and callee.body and scopes.has_hide_line(callee.body.scope):
+            for inner in roles.list_reached(callee, role)[0]:
+                if scopes.has_hide_line(inner.scope):
+                    yield from ((part.span, span) for _, span in list_assertions(inner, role))
 
 
 def list_contexts(code):

@@ -20,8 +20,7 @@ from tests.reference.values import list_elements
 
 def prepare(spec):
     """Work out everything about a spec that does not depend on the state."""
-    spec.senders, spec.replying, spec.assertions = defaultdict(set), set(), set()
-    spec.misconfigured = set()
+    spec.senders, spec.replying, spec.misconfigured = defaultdict(set), set(), set()
     slots = count()
     for variable in spec.variables:
         variable.slots[None] = next(slots)

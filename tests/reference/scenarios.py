@@ -177,7 +177,7 @@ class Script:
 
 @PROPERTIES(ast.Scenario)
 def check_scenario(graph, code):
-    script = Script(code)
+    script, is_cut_short = Script(code), False
     pending, seen = [(number, 0) for number in graph.initial], set()
     while pending:
         number, start = pending.pop()
@@ -188,8 +188,13 @@ def check_scenario(graph, code):
             if (number, position) not in seen:
                 seen.add((number, position))
                 for step, target in graph.steps[number]:
-                    if target is not None:
-                        pending += [(target, line) for line in script.follow(position, step, state)]
+                    lines = script.follow(position, step._replace(state=step.state or state), state)
+                    if target is None:
+                        is_cut_short |= bool(lines)
+                    else:
+                        pending += [(target, line) for line in lines]
+    if is_cut_short or not graph.initial:  # by a range error
+        return "unknown"
     if not code.node.impossible:
         return "unreachable"
     return "unknown" if script.undefined - script.defined else "holds"

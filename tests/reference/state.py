@@ -125,7 +125,7 @@ class Step(NamedTuple):
     #: The fairness constraints that count this step as enabled, and those that taking it satisfies.
     enables: frozenset = frozenset()
     satisfies: frozenset = frozenset()
-    #: The names of the assertions that fail.
+    #: The assertions that fail.
     failures: frozenset = frozenset()
     #: Whether the step counts as a change even if it leads to the same state.
     throws: bool = False

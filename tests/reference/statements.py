@@ -9,7 +9,7 @@ from dsmc.frontend.syntax import ast
 from tests.reference import datatypes, expressions, faults, histories, scopes
 from tests.reference.dispatch import STATEMENTS, Unsupported
 from tests.reference.expressions import evaluate
-from tests.reference.processes import FRAMES, Local, Mark
+from tests.reference.processes import FRAMES, Local, Mark, list_calls
 from tests.reference.state import put
 from tests.reference.values import (
     Map,
@@ -263,19 +263,16 @@ def run_require(run, node, context):
     return [run] if evaluate(node.condition, context) else []
 
 
-def name_assertion(code, stack):
-    """An assertion of a component with a `hide` line belongs to the line of the user's call."""
-    callers = (frame.code for frame in reversed(stack) if frame.kind == "statement")
-    own = next((one for one in (code, *callers) if not scopes.has_hide_line(one.scope)), code)
-    return f"assert_line_{own.node.span.line}"
-
-
 @STATEMENTS(ast.AssertStatement)
 def run_assert(run, node, context):
-    name = name_assertion(context.scope.locate(node), run.stack)
-    run.spec.assertions.add(name)
+    """An assertion of a component with a `hide` line is a property for each call by the user."""
     if not evaluate(node.condition, context._replace(is_code=False)):
-        run.failures |= {name}
+        callers = [frame for frame in run.stack if frame.kind == "statement"]
+        callers = [frame for frame in callers if not scopes.has_hide_line(frame.code.scope)]
+        place = node
+        if callers and scopes.has_hide_line(context.scope):
+            place, _ = list_calls(callers[-1].code, run.node)[len(callers[-1].data)]
+        run.failures |= {(place.span, node.span)}
     return [run]
 
 

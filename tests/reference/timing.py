@@ -32,8 +32,6 @@ def prepare(spec):
     spec.monitors = [node for node in spec.nodes if has_detector(spec, node.group)]
     if spec.detector not in DETECTORS:
         raise Unsupported(f"the detector {spec.detector}")
-    for role in spec.roles:
-        spec.assertions |= {name_deadline(one) for one in role.list_routines(ast.Deadline)}
 
 
 def list_steps(spec, state, runs):
@@ -247,7 +245,9 @@ def list_detector_steps(spec, state, node):
         is_right = is_suspected == (status == "up")
         if other is node:
             continue
-        if status == "byzantine" or (may_err and (status == "up" or (status == "down" and is_suspected))):
+        if status == "byzantine" or (
+            may_err and (status == "up" or (status == "down" and is_suspected))
+        ):
             yield make_fault_step(after, event)
         elif is_right:
             yield make_fair_step(after, event, Fairness(None, (node, other)))
