@@ -169,6 +169,10 @@ class Proc(Node):
     is_atomic: bool = False
     is_hidden: bool = False
     is_callback: bool = False
+    #: The callback of which it is the user's handler, such as `jobs.deliver`.
+    handles: str = ""
+    #: Its last parameter is not declared: it is the sender, for `reply`.
+    takes_sender: bool = False
 
 
 class ComponentInstance(Node):

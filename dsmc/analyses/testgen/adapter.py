@@ -6,9 +6,13 @@ import dataclasses
 import enum
 import inspect
 import re
-from collections.abc import Callable, Collection, Coroutine, Mapping, Sequence
+from collections.abc import Callable, Collection, Coroutine, Iterator, Mapping, Sequence
+from contextlib import suppress
+from functools import partial
 from typing import Any, NamedTuple, TypeAlias
 
+from dsmc.analyses.testgen.activations import Activation, Tracker, locate
+from dsmc.analyses.testgen.probes import THROW, Probe, Routine
 from dsmc.analyses.testgen.steps import (
     EITHER,
     describe_events,
@@ -24,11 +28,12 @@ from dsmc.ir import types as t
 from dsmc.ir.faults import STOPPING
 from dsmc.ir.names import written
 from dsmc.ir.show import show
-from dsmc.ir.stmt import EMIT
+from dsmc.ir.stmt import EMIT, assigned
 from dsmc.traces.steps.values import HashableDict, decode_value
 
 #: The name of a method or attribute, or a function whose first argument is the object.
 Member: TypeAlias = str | Callable[..., Any]
+_Method: TypeAlias = Callable[..., Any]
 #: The name of the role, and of its node, that has the actions and variables outside roles.
 _TOP_LEVEL = "spec"
 _START, _CRASH, _RESTART = _HOOKS = "start", "crash", "restart"
@@ -51,6 +56,9 @@ class Adapter(NamedTuple):
     ignore: Collection[str]
     #: The names of the fields of each message.
     messages: Mapping[str, Sequence[str]]
+    #: The names of the instances of components, and the probes in the spec.
+    instances: Collection[str] = ()
+    probes: Mapping[str, Probe] = {}
 
 
 class _Effect(NamedTuple):
@@ -104,9 +112,12 @@ class Cluster:
         machine: PythonMachine,
         adapter: Adapter,
         wait: Callable[[Coroutine[Any, Any, Any]], object],
+        driven: Collection[Routine] = (),
     ) -> None:
         self._machine, self._adapter, self._wait = machine, adapter, wait
         system = machine.system
+        self.tracker = Tracker(machine, adapter.probes, driven)
+        self._counters = y.Purpose.COUNTER.select(system.variables).keys()
         #: By ordinal. The last is the top level.
         self.nodes = [Node(show(r, n), r.name, self) for r in system.roles for n in range(r.size)]
         self.nodes.append(Node(_TOP_LEVEL, _TOP_LEVEL, self))
@@ -137,31 +148,98 @@ class Cluster:
             self._build(node, self._initial)
         for node in self.nodes:
             if node.name in starting or (node.role not in later and self._find_step(node, _START)):
-                self._call(node, _START)
+                self._call(node, _START, is_optional=True)
         self._compare(events, state)
+
+    def select_driven(self) -> set[Routine]:
+        """Return the routines that have a method, unless one of their labels has."""
+        for state in self._machine.initial()[0][:1]:
+            for node in self.nodes:
+                self._build(node, self._machine.decode(state))
+        nodes = {node.role: node for node in self._objects}
+        routines = (probe.routine for probe in self._adapter.probes.values() if probe.routine)
+        return {
+            routine
+            for routine in routines
+            if (node := nodes.get(routine.role))
+            and self._find_routine(node, routine)
+            and not any(self._find_method(node, label) for label in routine.labels)
+        }
 
     def perform(self, before: State, step: TracedStep) -> None:
         """Perform a step, and compare its effects and the resulting state."""
         origin, system = step.action.origin, self._machine.system
-        self._choices = list_choices(step.events, decode_value)
+        is_continued = self.tracker.find_running(before, step.target)
+        events, ended = self.tracker.split(before, step)
+        compared = [*events, *(event for one in ended for event in one.events)]
+        self._choices = list_choices(compared, decode_value)
         acting = [
             self.nodes[n] for n in list_acting(system, step.action, [v for _, v, _ in step.labels])
         ]
+        passed = [(self._adapter.probes.get(event.text), event) for event in events]
+        labels = {probe: event for probe, event in passed if probe and probe.label}
         if origin.fault in STOPPING and not origin.is_forgery:
             for node in acting:
-                self._call(node, _CRASH)
+                self._call(node, _CRASH, is_optional=True)
                 self._objects.pop(node, None)
         elif origin.construct is y.Construct.RESTART:
             self._build(acting[0], self._machine.decode(before))
-            self._call(acting[0], _RESTART)
-        elif not origin.fault and not origin.receives and (name := _name_step(step.action)):
-            self._call(
-                (acting or self.nodes)[-1], name, list_arguments(step, decode_value).values()
-            )
-        for one in describe_events(step.events, system, decode_value):
-            if one["kind"] == "receive":
+            self._call(acting[0], _RESTART, is_optional=True)
+        elif not (origin.fault or origin.receives or is_continued):
+            self._call_step((acting or self.nodes)[-1], step, labels)
+        for probe, event in labels.items():
+            if probe.waits:
+                scope = _name_values(probe, event)
+                self._call(self.nodes[locate(event)], probe.label, scope=scope, is_optional=True)
+        for one in self._describe(events):
+            if one["kind"] == "receive" and not self._is_played(
+                self._named[one["to"]], one["name"]
+            ):
                 self._call(self._named[one["to"]], one["name"], one["fields"].values(), one["from"])
-        self._compare(step.events, step.target)
+        for activation in ended:
+            self._call_routine(activation)
+        self._compare(compared, step.target)
+
+    def _call_step(self, node: Node, step: TracedStep, labels: dict[Probe, Event]) -> None:
+        """Call the method of an action, or of a labelled statement that does not wait."""
+        name = _name_step(step.action)
+        probes = (probe for probe in self._adapter.probes.values() if probe.label == name)
+        if not name or self._is_played(node, name) or any(probe.waits for probe in probes):
+            return
+        scope = next((_name_values(p, e) for p, e in labels.items() if p.label == name), {})
+        is_in_thread = not self._counters.isdisjoint(assigned(step.action.body))
+        is_optional = name == _START or (is_in_thread and not step.action.origin.labels)
+        arguments = list_arguments(step, decode_value).values()
+        self._call(node, name, arguments, scope=scope, is_optional=is_optional)
+
+    def _call_routine(self, activation: Activation) -> None:
+        """Call the method of a routine that has ended, and compare how the two end."""
+        node, routine, probes = (
+            self.nodes[activation.node],
+            activation.routine,
+            self._adapter.probes,
+        )
+        method, end = self._find_routine(node, routine), activation.end
+        assert method is not None
+        assert end is not None
+        arguments, scope = _name_values(probes[activation.begin.text], activation.begin), {}
+        if routine.is_handler:
+            receipt = next(self._describe(activation.events))
+            arguments, scope = receipt["fields"], {"sender": receipt["from"]}
+        self.calls += 1
+        run = partial(self._invoke, method, arguments.values(), scope)
+        if probes[end.text].kind == THROW:
+            with suppress(Exception):
+                run()
+                if routine.is_callback:
+                    self._keep_mismatch(f"spec: `{routine.name}` throws\ncode: it returns")
+            return
+        found = _normalise(run())
+        for wanted in _name_values(probes[end.text], end).values():
+            if found != wanted:
+                raise Mismatch(
+                    f"spec: `{routine.name}` returns {wanted!r}\ncode: it returns {found!r}"
+                )
 
     def record(
         self, node: Node, to: str, name: str, values: Sequence[Any], fields: dict[str, Any]
@@ -200,42 +278,78 @@ class Cluster:
     def _find_step(self, node: Node, name: str) -> Member | None:
         return self._adapter.steps.get(f"{node.role}.{name}", self._adapter.steps.get(name))
 
+    def _find_method(self, node: Node, name: str, *, is_message: bool = False) -> _Method | None:
+        target, member = self._objects[node], self._find_step(node, name)
+        if callable(member):
+            return partial(member, target)
+        names = [member] if member else _list_method_names(name, is_message=is_message)
+        found = next((getattr(target, one) for one in names if hasattr(target, one)), None)
+        if member and not callable(found):
+            raise _report_missing(node, name, member)
+        return found if callable(found) else None
+
+    def _find_routine(self, node: Node, routine: Routine) -> _Method | None:
+        if not routine.is_callback or self._find_step(node, routine.name):
+            return self._find_method(node, routine.name, is_message=routine.is_handler)
+        if not self._is_played(node, routine.name):
+            return None  # the code's own version of the component calls it
+        short = routine.name.rpartition(".")[2]
+        return self._find_method(node, routine.name) or self._find_method(node, short)
+
+    def _is_played(self, node: Node, name: str) -> bool:
+        """Is it a member of a component for whose messages and actions the object has no method?"""
+        instance = next((one for one in self._adapter.instances if name.startswith(f"{one}.")), "")
+        if not instance or node not in self._objects:
+            return False
+        messages = self._adapter.messages
+        steps = (*messages, *map(_name_step, self._machine.system.actions))
+        return not any(
+            self._find_method(node, step, is_message=step in messages)
+            for step in steps
+            if step.startswith(f"{instance}.")
+        )
+
     def _call(
-        self, node: Node, name: str, arguments: Collection[Any] = (), sender: str = ""
+        self,
+        node: Node,
+        name: str,
+        arguments: Collection[Any] = (),
+        sender: str = "",
+        *,
+        scope: Mapping[str, Any] | None = None,
+        is_optional: bool = False,
     ) -> None:
         if node not in self._objects:
             return
-        target, member = self._objects[node], self._find_step(node, name)
-        if callable(member):
-            method, arguments = member, (target, *arguments)
-        else:
-            snake = re.sub(r"(?<=[a-z\d])(?=[A-Z])|\.", "_", name).lower()
-            names = (
-                [member] if member else [f"on_{snake}", f"on_{name}"] if sender else [name, snake]
-            )
-            found = next((getattr(target, one) for one in names if hasattr(target, one)), None)
-            if found is None and not member and name in _HOOKS:
-                return
-            if not callable(found):
-                advice = f'define it, or give `steps={{"{name}": …}}`'
-                raise AdapterError(
-                    f"the object of {node.name} has no method `{names[0]}`; {advice}"
-                )
-            method = found
-        self.calls += name not in _HOOKS
-        wants_sender = sender and "sender" in inspect.signature(method).parameters
-        result = method(*arguments, sender=sender) if wants_sender else method(*arguments)
-        if inspect.iscoroutine(result):
-            self._wait(result)
+        if method := self._find_method(node, name, is_message=bool(sender)):
+            self.calls += name not in _HOOKS
+            self._invoke(method, arguments, {"sender": sender} if sender else scope or {})
+        elif not is_optional:
+            raise _report_missing(node, name, _list_method_names(name, is_message=bool(sender))[0])
+
+    def _invoke(self, method: _Method, arguments: Collection[Any], scope: Mapping[str, Any]) -> Any:
+        """Call a method. Parameters beyond the `arguments` get the values of their names in `scope`."""
+        further = list(inspect.signature(method).parameters)[len(arguments) :] if scope else ()
+        result = method(*arguments, **{name: scope[name] for name in further if name in scope})
+        return self._wait(result) if inspect.iscoroutine(result) else result
+
+    def _describe(self, events: Sequence[Event]) -> Iterator[dict[str, Any]]:
+        real = [event for event in events if event.text not in self._adapter.probes]
+        return describe_events(real, self._machine.system, decode_value)
 
     def _list_effects(self, events: Sequence[Event]) -> list[_Effect]:
         """Return what the spec does at the nodes that have code."""
         effects = (
             _Effect(one.get("node") or one["from"], one.get("to", ""), one["name"], one["fields"])
-            for one in describe_events(events, self._machine.system, decode_value)
+            for one in self._describe(events)
             if one["kind"] in ("send", EMIT) and one["name"] not in self._adapter.ignore
         )
-        return [one for one in effects if self._named[one.node].role in self._adapter.roles]
+        return [
+            one
+            for one in effects
+            if (node := self._named[one.node]).role in self._adapter.roles
+            and not (one.to and self._is_played(node, one.name))
+        ]
 
     def _compare(self, events: Sequence[Event], state: State) -> None:
         if self._mismatch:
@@ -251,10 +365,11 @@ class Cluster:
             spec, code = ("; ".join(map(str, one)) or "nothing" for one in (expected, actual))
             raise Mismatch(f"spec: {spec}\ncode: {code}")
         values = self._machine.decode(state) if self._adapter.state else {}
+        busy = {self.nodes[activation.node] for activation in self.tracker.running}
         for name, member in self._adapter.state.items():
             variable = self._variables[name]
             for node, target in self._objects.items():
-                if node.role == _find_role(variable):
+                if node.role == _find_role(variable) and node not in busy:
                     found = member(target) if callable(member) else getattr(target, member)
                     self._compare_variable(variable, node, values, _normalise(found))
 
@@ -281,6 +396,7 @@ def check_names(system: y.System, adapter: Adapter) -> None:
     roles = [*(role.name for role in system.roles), _TOP_LEVEL]
     messages = adapter.messages
     steps = [*_HOOKS, *messages, *filter(None, map(_name_step, system.actions))]
+    steps += (p.routine.name if p.routine else p.label for p in adapter.probes.values())
     variables = [
         name
         for name, variable in y.Purpose.DECLARED.select(system.variables).items()
@@ -296,6 +412,21 @@ def check_names(system: y.System, adapter: Adapter) -> None:
         for name in (name for name in given if name not in known):
             hint = did_you_mean(name, known)
             raise AdapterError(f"the spec has no {what} `{name}`" + (hint and f"; {hint}"))
+
+
+def _list_method_names(name: str, *, is_message: bool) -> list[str]:
+    snake = re.sub(r"(?<=[a-z\d])(?=[A-Z])|\.", "_", name).lower()
+    return [f"on_{snake}", f"on_{name}"] if is_message else [name, snake]
+
+
+def _report_missing(node: Node, step: str, method: str) -> AdapterError:
+    advice = f'define it, or give `steps={{"{step}": …}}`'
+    return AdapterError(f"the object of {node.name} has no method `{method}`; {advice}")
+
+
+def _name_values(probe: Probe, event: Event) -> dict[str, Any]:
+    values = map(decode_value, event.types[1:], event.values[1:])
+    return dict(zip(probe.names, values, strict=True))
 
 
 def _find_role(variable: y.Variable) -> str:

@@ -8,9 +8,11 @@ without a restart in between. Goals find bugs in what a step leaves behind, such
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import NamedTuple, TypeAlias
 
+from dsmc.analyses.testgen.activations import Tracker
+from dsmc.analyses.testgen.probes import Probe, Routine
 from dsmc.analyses.testgen.steps import list_acting, mark_choices
 from dsmc.backends.python.machine import PythonMachine, RawStep, TracedStep
 from dsmc.base.frozen import Frozen, replace
@@ -119,15 +121,18 @@ class Walker:
         """Return the points that no run has passed so far."""
         return tuple(point for point in self.points if point in self._uncovered)
 
-    def generate_runs(self) -> Iterator[tuple[PassingRun, bool]]:
-        """Yield each run, and whether it covers a new goal."""
+    def generate_runs(
+        self, probes: Mapping[str, Probe] | None = None, driven: Collection[Routine] = ()
+    ) -> Iterator[tuple[PassingRun, bool]]:
+        """Yield each run, and whether it covers a new goal. The `driven` routines are not interrupted."""
         initial, idle = [state for state in self.machine.initial()[0] if self._may_start(state)], 0
         while initial and self.tried < self._plan.runs and (self._uncovered or idle < _PATIENCE):
             if self.bounds.met():
                 return
             random, known = SplitMix(self._plan.seed, self.tried), self._count_goals()
             first = random.choice(initial)
-            run = PassingRun(first, list(self._walk(first, random)))
+            tracker = Tracker(self.machine, probes or {}, driven)
+            run = PassingRun(first, list(self._walk(first, random, tracker)))
             is_new = self._count_goals() > known
             self.tried, idle = self.tried + 1, 0 if is_new else idle + 1
             yield run, is_new
@@ -139,7 +144,7 @@ class Walker:
         failed = any(event.kind == "assert" for event in self.machine.starts[state])
         return not failed and self._is_good(state)
 
-    def _walk(self, state: State, random: SplitMix) -> Iterator[TracedStep]:
+    def _walk(self, state: State, random: SplitMix, tracker: Tracker) -> Iterator[TracedStep]:
         """Yield the steps of one run. Steps that lead to a new goal go first."""
         schedule = SCHEDULERS[self._plan.scheduler](random, self._plan.depth)
         interval, actions = (
@@ -152,6 +157,8 @@ class Walker:
         for number in range(self._plan.depth):
             poll()
             options = self._list_options(state)
+            if tracker.running:
+                options = self._continue_routines(state, options, tracker)
             is_calm = interval > 1 and random.below(interval) > 0
             while options and not self.bounds.met():
                 preferred = [o for o in options if self._is_new(o) or self._list_aims(o)] or [
@@ -163,9 +170,23 @@ class Walker:
                     break
             else:
                 return
+            step = self.machine.decode_step(option.step)
+            tracker.split(state, step)
             state, before, values = chosen.target, values, self.machine.decode(chosen.target)
             self._record(option, before, values)
-            yield self.machine.decode_step(option.step)
+            yield step
+
+    def _continue_routines(
+        self, state: State, options: list[_Option], tracker: Tracker
+    ) -> list[_Option]:
+        """Keep the steps of the running routines. While these wait, other nodes may move too."""
+        options = [option for option in options if not option.victims]
+        own = [option for option in options if tracker.find_running(state, option.choice.target)]
+        kinds = (self.machine.system.actions[option.step[0]].origin.kind for option in own)
+        if y.Kind.STEP in kinds:
+            return own
+        busy = {activation.node for activation in tracker.running}
+        return [*own, *(option for option in options if option.actor not in busy)]
 
     def _list_options(self, state: State) -> list[_Option]:
         """The steps that fail no assertion. One that changes nothing must cover a new goal."""

@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Collection, Mapping, Sequence
-from contextlib import closing
+from collections.abc import Callable, Collection, Container, Coroutine, Iterator, Mapping, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager, nullcontext, suppress
 from functools import partial
 from pathlib import Path
 from tempfile import NamedTemporaryFile
@@ -20,6 +21,7 @@ from dsmc.analyses.testgen.adapter import (
     check_names,
 )
 from dsmc.analyses.testgen.choose import PassingRun, Walker
+from dsmc.analyses.testgen.probes import Prober
 from dsmc.analyses.testgen.steps import CHOICE
 from dsmc.backends.python.machine import PythonMachine, TracedStep
 from dsmc.base.frozen import Frozen, replace
@@ -53,12 +55,12 @@ class CodeReport(Frozen):
 class CodeMismatch(AssertionError):
     """The code differs from the spec in the last step of `trace`, which the file `diagram` draws."""
 
-    def __init__(self, trace: Trace, diagram: Path) -> None:
+    def __init__(self, trace: Trace, diagram: Path | None) -> None:
         super().__init__(trace, diagram)
         self.trace, self.diagram = trace, diagram
 
     def __str__(self) -> str:
-        return f"{self.trace}\ndiagram: {self.diagram}"
+        return f"{self.trace}\ndiagram: {self.diagram or 'could not be written'}"
 
 
 class _Failure(NamedTuple):
@@ -66,6 +68,8 @@ class _Failure(NamedTuple):
 
     run: PassingRun
     error: Exception
+    #: How many routines were still running. A shorter run may not leave more of them unfinished.
+    running: int
 
 
 @raised_limits()
@@ -85,8 +89,8 @@ def check_code(
     """Replay runs of a spec on Python objects. Raises `CodeMismatch` if they behave differently.
 
     `roles` builds the object of each node; the spec plays the other roles. `steps` gives the methods of
-    actions and messages, and `state` the attributes that equal variables. Runs have only the spec's
-    `faults` of the given names. The messages and events in `ignore` are not compared.
+    actions, messages, callbacks and labels, and `state` the attributes that equal variables. Runs have
+    only the spec's `faults` of the given names. The messages and events in `ignore` are not compared.
     The diagram of a failure goes to the folder `out`, or to the temporary folder.
     Raises `SpecError` for a bad spec, and `ValueError` for arguments that do not fit it.
     """
@@ -97,25 +101,54 @@ def check_code(
             f"`{spec}` has {len(jobs)} models; pass one of those that `load` returns"
         )
     program = _keep_faults(unchosen(jobs[0]), faults)
-    walker, count = Walker(program, Plan(runs, depth, seed)), 0
+    prober = Prober(program)
+    walker, count = Walker(prober.program, Plan(runs, depth, seed)), 0
     kinds = (message.kind for message in program.messages)
     messages = {kind.name: [name for name, _ in kind.fields if name != DUE] for kind in kinds}
-    machine, adapter = walker.machine, Adapter(roles, steps or {}, state or {}, ignore, messages)
+    machine, instances = walker.machine, [instance.name for instance in program.instances]
+    adapter = Adapter(roles, steps or {}, state or {}, ignore, messages, instances, prober.probes)
     check_names(machine.system, adapter)
-    with closing(asyncio.Runner()) as runner:  # it creates no event loop unless a method is `async`
-        make_cluster = partial(Cluster, machine, adapter, runner.run)
-        for run, _ in walker.generate_runs():
+    with _open_event_loop() as wait:
+        has_routines = any(probe.routine for probe in prober.probes.values())
+        driven = Cluster(machine, adapter, wait).select_driven() if has_routines else set()
+        make_cluster = partial(Cluster, machine, adapter, wait, driven)
+        for run, _ in walker.generate_runs(prober.probes, driven):
             cluster = make_cluster()
             if failure := _replay(cluster, run):
                 failure = _minimise(machine, failure, make_cluster)
                 cause = None if isinstance(failure.error, Mismatch) else failure.error
-                trace = _explain(machine, failure)
+                trace = _explain(machine, failure, prober.probes)
                 raise CodeMismatch(trace, _write_diagram(trace, out)) from cause
             count += cluster.calls
     if not count:
         raise AdapterError("nothing was tested: no run has a step that calls the code")
-    uncovered = (f"{point.span}: {point.name}" for point in walker.list_uncovered())
+    written = (point for point in walker.list_uncovered() if point.span.source.name)  # no probes
+    uncovered = (f"{point.span}: {point.name}" for point in written)
     return CodeReport(walker.tried, count, tuple(uncovered))
+
+
+@contextmanager
+def _open_event_loop() -> Iterator[Callable[[Coroutine[Any, Any, Any]], object]]:
+    """Yield a function that runs a coroutine. The loop is created when it is first needed.
+
+    If the caller's thread already runs a loop, this one gets a thread of its own.
+    """
+    runner = asyncio.Runner()
+    try:
+        asyncio.get_running_loop()
+    except RuntimeError:
+        thread = None
+    else:
+        thread = ThreadPoolExecutor(1)
+
+    def call(function: Callable[..., object], *arguments: object) -> object:
+        return thread.submit(function, *arguments).result() if thread else function(*arguments)
+
+    with thread or nullcontext():
+        try:
+            yield partial(call, runner.run)
+        finally:
+            call(runner.close)
 
 
 def _keep_faults(program: Program, names: Collection[str]) -> Program:
@@ -146,7 +179,7 @@ def _replay(cluster: Cluster, run: PassingRun) -> _Failure | None:
     except AdapterError:
         raise
     except Exception as error:  # noqa: BLE001 - whatever the code under test raises
-        return _Failure(PassingRun(run.first, done), error)
+        return _Failure(PassingRun(run.first, done), error, len(cluster.tracker.running))
     return None
 
 
@@ -161,7 +194,8 @@ def _minimise(
             if number < len(steps):
                 state = steps[number - 1].target if number else first
                 shorter = [*steps[:number], *_follow(machine, state, steps[number + 1 :])]
-                failure = _replay(make_cluster(), PassingRun(first, shorter)) or failure
+                found = _replay(make_cluster(), PassingRun(first, shorter))
+                failure = found if found and found.running <= failure.running else failure
         if len(failure.run.steps) == length:
             return failure
 
@@ -178,16 +212,24 @@ def _follow(machine: PythonMachine, state: State, steps: Sequence[TracedStep]) -
     return taken
 
 
-def _write_diagram(trace: Trace, folder: Path | str | None) -> Path:
-    if folder:
-        Path(folder).mkdir(parents=True, exist_ok=True)
-    with NamedTemporaryFile(prefix="dsmc-", suffix=".svg", dir=folder, delete=False) as file:
-        file.write(trace.render("svg").encode())
-    return Path(file.name)
+def _write_diagram(trace: Trace, folder: Path | str | None) -> Path | None:
+    """Write the diagram to the folder or, if that fails, to the temporary folder."""
+    for place in dict.fromkeys((folder, None)):
+        with suppress(OSError):
+            if place:
+                Path(place).mkdir(parents=True, exist_ok=True)
+            with NamedTemporaryFile(prefix="dsmc-", suffix=".svg", dir=place, delete=False) as file:
+                file.write(trace.render("svg").encode())
+            return Path(file.name)
+    return None
 
 
-def _explain(machine: PythonMachine, failure: _Failure) -> Trace:
-    (first, steps), error = failure
+def _explain(machine: PythonMachine, failure: _Failure, probes: Container[str]) -> Trace:
+    (first, probed), error, _ = failure
+    steps = [
+        replace(step, events=tuple(event for event in step.events if event.text not in probes))
+        for step in probed
+    ]
     reason = str(error) if isinstance(error, Mismatch) else f"the code raises {error!r}"
     return replace(
         trace_path(machine, Scenario("", (), False), first, steps),

@@ -51,8 +51,7 @@ class _Inliner:
             kept = (s.Let(call.result, x.Local(result, proc.result)),) if call.result else ()
             return (step.at(call.span), *kept)
         if call.result:
-            target = {result: call.result}
-            body = s.map_local_writes(body, lambda st: (s.rename_binding(st, target),))
+            body = s.rename_in(body, {result: call.result})
         return (*lets, s.Scoped(scope, redirect_returns(body, scope)).at(call.span))
 
 

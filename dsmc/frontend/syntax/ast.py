@@ -649,6 +649,8 @@ class Procedure(Node):
     is_callback: bool = False
     #: Of `on[2] c.f(x)`: the number of threads of the code that calls it.
     threads: Expr | None = None
+    #: It is the user's handler of a callback.
+    is_handler: bool = False
 
     @property
     def needs_thread(self) -> bool:

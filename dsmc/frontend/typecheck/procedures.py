@@ -116,7 +116,8 @@ def _checked(scope: Scope, node: ast.Procedure, name: str, frame: Frame) -> Proc
             inner = replace(inner, sender=x.Local(*parameters[-1]))
         body = statements.block(scope, node.body, inner)
     body = (s.Atomic(body),) if node.is_atomic else body
-    traits = node.is_atomic, node.is_hidden, node.is_callback
+    handles = node.name.text if node.is_handler else ""
+    traits = node.is_atomic, node.is_hidden, node.is_callback, handles, frame.sender is not None
     return Proc(name, tuple(parameters), body, result.type if result else t.UNKNOWN, *traits).at(
         node.span
     )

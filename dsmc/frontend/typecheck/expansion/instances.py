@@ -251,7 +251,7 @@ class RoleExpander:
         name = ast.Ident(name.text).at(handler.pattern.span)
         body, threads = user.rewrite((handler.body, handler.threads))
         made = ast.Procedure(name, tuple(renamed), body, callback.result, threads=threads)
-        return made.at(handler.span)
+        return replace(made, is_handler=True).at(handler.span)
 
     def _restrict_sync(self, node: Any, buffered: list[ast.Ident]) -> Any:
         """A bare `sync` in a component covers its own variables and those of its nested instances."""
