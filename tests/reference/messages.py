@@ -343,6 +343,8 @@ def run_receive(run, node, context, collected):
     held, scope, runs = collected[0] if collected else frozenset(), context.scope, []
 
     def choose(run, arm, bound):
+        if run.letter and scopes.has_hide_line(scope) and run.can_be_cut:
+            run.add_cut(run)  # its first block may be part of this step
         runs.append(run.act().push("arm", scope.locate(arm)).enter(arm.body, scope, bound))
 
     for number, arm in enumerate(node.arms):

@@ -48,7 +48,8 @@ def list_steps(spec, state, runs):
 
 
 def name_deadline(deadline):
-    return f"deadline_{deadline.name}"
+    file = deadline.scope.file.prefix
+    return f"{file}deadline_{deadline.name.removeprefix(file)}"
 
 
 def check_deadline(run, action, context):
@@ -231,23 +232,19 @@ expressions.FUNCTIONS["suspects"] = lambda args, context: read_suspicion(
 
 
 def list_detector_steps(spec, state, node):
+    """Until it stabilises, a detector may trust a node that is down, and suspect one that is up."""
     own = state.of(node)
-    may_err = spec.detector == "unreliable" or (
-        spec.detector == "eventually perfect" and not own.is_stabilised
-    )
-    if spec.detector == "eventually perfect" and not own.is_stabilised:
+    is_early = spec.detector != "perfect" and not own.is_stabilised
+    if is_early:
         after = state.change(node, is_stabilised=True)
         yield make_fair_step(after, Event("stabilise", node), Fairness(None, ("stabilise", node)))
     for other in spec.nodes:
+        if other is node:
+            continue
         status, is_suspected = state.of(other).status, other in own.suspects
         after = state.change(node, suspects=own.suspects ^ {other})
         event = Event("trust" if is_suspected else "suspect", node, other)
-        is_right = is_suspected == (status == "up")
-        if other is node:
-            continue
-        if status == "byzantine" or (
-            may_err and (status == "up" or (status == "down" and is_suspected))
-        ):
+        if is_early or status == "byzantine" or (spec.detector == "unreliable" and status == "up"):
             yield make_fault_step(after, event)
-        elif is_right:
+        elif is_suspected == (status == "up"):
             yield make_fair_step(after, event, Fairness(None, (node, other)))
