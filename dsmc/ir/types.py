@@ -154,7 +154,7 @@ MAX_DOMAIN = 1 << 20
 
 
 def set_of(element: Type) -> Type:
-    """`set<T>`: a bit vector if T is small and packed, otherwise *sparse*: a record around a bag without repeats."""
+    """`set<T>`: a bit vector if T is small and fixed, else *sparse*: a record of a bag without repeats."""
     count = size(element)
     if count is not None and count <= MAX_DENSE and fixed(element):
         return UNKNOWN if element == UNKNOWN else Set(element)

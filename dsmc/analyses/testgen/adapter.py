@@ -161,9 +161,9 @@ class Cluster:
         return {
             routine
             for routine in routines
-            if (node := nodes.get(routine.role))
-            and self._find_routine(node, routine)
-            and not any(self._find_method(node, label) for label in routine.labels)
+            if routine.role in nodes
+            and self._find_routine(nodes[routine.role], routine)
+            and not any(self._find_method(nodes[routine.role], one) for one in routine.labels)
         }
 
     def perform(self, before: State, step: TracedStep) -> None:
