@@ -57,7 +57,7 @@ SIZES = {
     "std_retry": "",
     "std_rpc": "",
     "tcc_fence_deadlock": "",
-    "tendermint": "faults {}; explore while network.len <= 4 and forall v in Validator: v.step != precommit",
+    "tendermint": "faults {}; explore while network.len <= 4 and forall v in Validator: v.index < 3 or v.step == propose",
     "transaction_manager": "const TRANSACTIONS = 1; const SHARDS = 1",
     "treiber_stack": "const CALLS = 1",
     "tunable_register": "const REPLICAS = 1; const CLIENTS = 1",
