@@ -13,7 +13,7 @@ from dsmc.frontend.syntax.parser import parse
 from dsmc.ir.print import print_system
 from dsmc.traces.scenarios.export import export_scenario
 from tests.support.agreement import assert_c_agrees, by_reference
-from tests.support.common import ROOT, is_evening, system_of
+from tests.support.common import ROOT, is_evening, system_of, words
 from tests.support.generator import generate
 from tests.support.generator.shapes import SHAPES
 
@@ -383,3 +383,45 @@ def test_a_refinement_sets_the_constant_of_an_abstract_instance(tmp_path, limit,
 def test_the_lowered_text_can_be_read_again(tmp_path):
     system = compile_job(*jobs_of(tmp_path, 'import "peers.dsm" as all', peers=COMPOSED))
     assert count(system_of(print_system(system))) == count(system)
+
+
+ACTING = "var ran: set<Node>\nrecord P { c: bool }\ntype Other = S\n"
+SIDES = "component C<A, B> { role A { var v: bool }\nrole B { action a { ran += self } } }\n"
+PLAIN = "component C { proc f() { skip }\naction a { ran += self } }\nuse c: C\n"
+
+
+@pytest.mark.parametrize(
+    ("text", "verdict"),
+    [
+        (SIDES + "use c: C<R, Other>\nrole R {}\nrole S {}", "reachable"),
+        (SIDES + "use c: C<R, Node>\nrole R {}\nrole S {}", "reachable"),
+        (SIDES + "use c: C<S, R>\nrole R {}\nrole S {}", "unreachable"),
+        (
+            PLAIN + "role R { start { c.f() } }\nrole S { var p: P\nstart { p.c := true } }",
+            "unreachable",
+        ),
+        (
+            PLAIN
+            + "component D { start { c.f() } }\nrole R { start { c.f() } }\nrole S { use d: D }",
+            "reachable",
+        ),
+    ],
+)
+def test_which_roles_get_an_instance_outside_the_roles(checked, text, verdict):
+    assert words(checked(f"{ACTING}{text}\nreachable runs {{ S.1 in ran }}"))["runs"] == verdict
+
+
+@pytest.mark.parametrize(("body", "faults"), [("throw", None), ("here: v := true", "fail c.here")])
+def test_an_exception_ends_only_its_own_on_start(checked, body, faults):
+    text = f"""component C {{ var v: bool\non start {{ {body} }} }}
+    role R {{ use c: C\nvar v: bool\non start {{ v := true }} }}
+    quiescent started {{ R.1.v }}"""
+    assert words(checked(text, faults))["started"] == "holds"
+
+
+def test_a_component_can_have_two_unnamed_processes(checked):
+    text = """var n: 0..2
+    component C { process { n += 1 }\nprocess { n += 1 } }
+    role R { use c: C }
+    quiescent both { n == 2 }"""
+    assert words(checked(text))["both"] == "holds"

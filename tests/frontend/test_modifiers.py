@@ -184,6 +184,11 @@ def list_diagnosed():
     yield component + "role R { use c: C\non[2] c.f() { v := true } }", "", "[3]", "D840"
     handled = component.replace("@", "") + "role R { use c: C\non c.f() @ { v := true } }"
     yield from ((handled, "", clause, "D214") for clause in ("when w", "from R"))
+    pair = "component C { callback f(a: bool, b: bool)\naction a { f(true, false) } }\n"
+    yield pair + "role R { use c: C\non c.f(k, @) { skip } }", "_", "k", "D840"
+    sides = "component C<A, B> { role A { var v: bool }\nrole B { action a { skip } } }\n"
+    yield sides + "role R { use c: C<R, S> }\nrole S { @ }", "use c: C<R, S>", "", "D840"
+    yield "component C { action a { skip } }\nuse c: C\n@", "role R {}", "", "D840"
     recorded = "history h: register<bool>\nrole R { action a { @ } }\nguarantee linearizable(h)"
     yield recorded, "begin h.write(true); end h.write", "skip", "D841"
     for asked in ("invariant i { not R.1.at(here) }", "scenario s impossible { R step here }"):

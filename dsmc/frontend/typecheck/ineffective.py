@@ -4,11 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
-from dsmc.base.diagnostics import Diagnostic
+from dsmc.base.diagnostics import Diagnostic, Problems
 from dsmc.base.frozen import Node
 from dsmc.base.source import Span
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.parser import Parsed
+from dsmc.frontend.typecheck.expansion.hosts import list_side_roles
+from dsmc.frontend.typecheck.expansion.namespaces import Project
 from dsmc.frontend.typecheck.expansion.networks import list_networks
 from dsmc.frontend.typecheck.expansion.threads import Task
 from dsmc.frontend.typecheck.instance import Instance
@@ -30,6 +32,7 @@ def find_ineffective(
     network = next((item for item in reversed(items) if isinstance(item, ast.Network)), None)
     yield from _check_messages(nodes, instance.network or network)
     yield from _check_assumptions(nodes)
+    yield from _check_instances(files)
     for item in items:
         match item:
             case ast.Variable("volatile" | "buffered" as storage, name):
@@ -77,10 +80,38 @@ def _check_assumptions(nodes: Sequence[Node]) -> Iterator[Diagnostic]:
                 yield report_ineffective("`final`", node.span, reason, help)
             case ast.Detector() if ast.Ident("suspects") not in nodes:
                 yield report_ineffective("this detector", node.span, "nothing calls `suspects`")
+            case ast.Procedure(_, parameters):
+                names = [parameter.name for parameter in parameters]
+                for name in (
+                    n for i, n in enumerate(names) if n in names[i + 1 :] and n.text != "_"
+                ):
+                    reason = "a later parameter has this name, and the two are not compared"
+                    yield report_ineffective("this name", name.span, reason)
             case ast.FaultClause(parts):
                 for groups in [part for part in parts if isinstance(part, ast.Groups)][1:]:
                     reason, help = "only the first counts", "write one line for each partition"
                     yield report_ineffective("this list of groups", groups.span, reason, help)
+
+
+def _check_instances(files: tuple[Parsed, ...]) -> Iterator[Diagnostic]:
+    """Only the roles that have an instance run its code."""
+    if not any(isinstance(item, ast.Component) for one in files for item in one.file.items):
+        return
+    for space, items in Project(files, Problems()).items.items():
+        uses = {
+            role.name.text: {m.name.text: m for m in role.members if isinstance(m, ast.Use)}
+            for role in items
+            if isinstance(role, ast.Role)
+        }
+        for name, use in (pair for own in uses.values() for pair in own.items()):
+            for role in list_side_roles(use, space, uses):
+                if name not in uses[role] and all(a.span.text != "Node" for a in use.arguments):
+                    what, reason = f"the code of `{name}` for `{role}`", f"`{role}` does not use it"
+                    help = "add the same line to that role, or move it outside the roles"
+                    yield report_ineffective(what, use.span, reason, help)
+        for item in () if uses else items:
+            if isinstance(item, ast.Use):
+                yield report_ineffective("this instance", item.span, "there is no role to run it")
 
 
 def _check_counts(members: Sequence[Node]) -> Iterator[Diagnostic]:

@@ -6,7 +6,7 @@ syntax keeps its place in the source. Nothing after this knows of imports or com
 
 from __future__ import annotations
 
-from collections import Counter, defaultdict
+from collections import Counter
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from itertools import islice
@@ -19,6 +19,7 @@ from dsmc.frontend.prelude.library import is_library
 from dsmc.frontend.sizes import limit_size
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.parser import Parsed
+from dsmc.frontend.typecheck.expansion.hosts import assign_instances
 from dsmc.frontend.typecheck.expansion.instances import RoleExpander, set_constants
 from dsmc.frontend.typecheck.expansion.namespaces import PER_NODE, Namespace, Project, kinds
 from dsmc.frontend.typecheck.expansion.networks import (
@@ -31,7 +32,6 @@ from dsmc.frontend.typecheck.expansion.precedence import list_overridden
 from dsmc.frontend.typecheck.expansion.renaming import Renamer
 from dsmc.frontend.typecheck.expansion.threads import make_threads
 from dsmc.frontend.typecheck.instance import Instance
-from dsmc.frontend.typecheck.traffic import inside
 from dsmc.ir.protocol import ComponentInstance
 
 
@@ -120,7 +120,7 @@ def _needs_expansion(item: ast.Declaration) -> bool:
 def _expand_items(project: Project, roles: RoleExpander, space: Namespace) -> list[Any]:
     items = project.items[space]
     members = tuple(m for item in items if isinstance(item, ast.Role) for m in item.members)
-    common = _assign_instances(items)
+    common = assign_instances(items, space)
     found: list[Any] = []
     for item in items:
         is_restored = space.overridden and is_library(item.span.source)
@@ -153,36 +153,6 @@ def _expand_items(project: Project, roles: RoleExpander, space: Namespace) -> li
             found.append(replace(node, name=replace(node.name, text=space.prefix + text)))
     is_spec = space.prefix and has_code(items)
     return assign_network(found, find_network(project, space) or (UNORDERED if is_spec else None))
-
-
-def _assign_instances(items: list[ast.Declaration]) -> dict[str, list[ast.Use]]:
-    """Return the top-level instances of each role: those that it names, or that it is passed to.
-
-    All roles get an instance that a top-level procedure names, or that none of them needs.
-    """
-    uses = [item for item in items if isinstance(item, ast.Use)]
-    roles = [item for item in items if isinstance(item, ast.Role)]
-    found: dict[str, list[ast.Use]] = defaultdict(list)
-    if uses:
-        named = {role.name.text: _list_names((role,)) for role in roles}
-        everywhere = _list_names(item for item in items if isinstance(item, ast.Procedure))
-        for use in uses:
-            passed = _list_names(use.arguments)
-            users = [r for r in named if r in passed or use.name.text in named[r] | everywhere]
-            for role in users or named:
-                found[role].append(use)
-    return found
-
-
-def _list_names(code: Iterable[Node]) -> set[str]:
-    """Return the first part of each name in the code."""
-    nodes = (node for part in code for node in inside(part))
-    texts = (
-        n.text if isinstance(n, ast.Ident) else n.message
-        for n in nodes
-        if isinstance(n, ast.Ident | ast.Pattern)
-    )
-    return {text.partition(".")[0] for text in texts}
 
 
 def _name_properties(items: list[Any]) -> list[Any]:

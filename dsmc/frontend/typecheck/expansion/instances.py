@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
+from itertools import chain, count
 from typing import Any
 
 from dsmc.base.diagnostics import Note, did_you_mean
@@ -14,6 +15,7 @@ from dsmc.frontend.typecheck.expansion.namespaces import PER_NODE, SHARED, Names
 from dsmc.frontend.typecheck.expansion.networks import assign_network, find_network
 from dsmc.frontend.typecheck.expansion.renaming import Renamer
 from dsmc.frontend.typecheck.expansion.threads import calls
+from dsmc.frontend.typecheck.traffic import inside
 from dsmc.ir.names import ON_START, numbered
 
 _CALLBACKS = kinds(ast.Callback)
@@ -74,7 +76,8 @@ class RoleExpander:
         for hook in _list_starts(role.members)[1:]:
             self._problems.add("D202", hook.span, "a role can have only one `on start`")
         members = list(self._expand_members((*common, *role.members), outer.enter(role.members)))
-        return [*self._shared, outer.rewrite_fields(role, members=_merge_starts(members))]
+        merged = _merge_starts(members, self._project.items[outer.space])
+        return [*self._shared, outer.rewrite_fields(role, members=merged)]
 
     def _expand_members(self, members: tuple[Node, ...], user: Renamer) -> Iterator[Any]:
         handlers: dict[str, ast.Handler] = {}
@@ -126,12 +129,14 @@ class RoleExpander:
             )
             places[defined.name.text] = (handler.pattern if handler else use.name).span
             yield replace(defined, is_callback=is_hidden)
+        suffixes = chain([""], (f".{number}" for number in count(2)))
         for member in code:
             if is_hidden and member.span in mine and isinstance(member, _STEPS):
                 called = (span for name, span in places.items() if calls(member, {name}))
                 member = _relocate(member, next(called, self.uses[inner].name.span))
             if isinstance(member, ast.Process) and member.name is None:
-                member = replace(member, name=ast.Ident(inner.member_prefix[:-1]).at(use.name.span))
+                text = inner.member_prefix[:-1] + next(suffixes)
+                member = replace(member, name=ast.Ident(text).at(use.name.span))
             yield self._restrict_sync(member, buffered) if "sync" in source else member
 
     def _declare_once(self, use: ast.Use, user: Renamer, inner: Namespace) -> bool:
@@ -294,16 +299,27 @@ def _list_starts(members: Iterable[Node]) -> list[ast.Hook]:
     return [m for m in members if isinstance(m, ast.Hook) and m.event == "start"]
 
 
-def _merge_starts(members: list[Any]) -> tuple[Any, ...]:
-    """A node has one `on start`. It runs those of the role and its instances in the order of the text."""
+def _merge_starts(members: list[Any], outer: Iterable[Node]) -> tuple[Any, ...]:
+    """A node has one `on start`. It runs those of the role and its instances in the order of the text.
+
+    An exception ends only the block in which it is thrown.
+    """
     hooks = _list_starts(members)
     if len(hooks) < 2:
         return tuple(members)
+    code = (*members, *(item for item in outer if isinstance(item, ast.Procedure)))
+    may_throw = any(
+        isinstance(n, ast.ThrowStatement | ast.Labelled) for m in code for n in inside(m)
+    )
     procedures, calls = [], []
     for number, hook in enumerate(hooks):
         name = ast.Ident(numbered(ON_START, number)).at(hook.span)
         procedures.append(ast.Procedure(name, (), hook.body).at(hook.span))
-        call = ast.CallStatement(ast.Call(ast.Name(name), ()).at(hook.span)).at(hook.span)
+        call: ast.Statement = ast.CallStatement(ast.Call(ast.Name(name), ()).at(hook.span)).at(
+            hook.span
+        )
+        if may_throw and hook is not hooks[-1]:
+            call = ast.TryStatement(ast.Block((call,)), ast.Block(())).at(hook.span)
         guarded = hook.when and ast.IfStatement(hook.when, ast.Block((call,)), None).at(hook.span)
         calls.append(guarded or call)
     merged = ast.Hook("start", None, ast.Block(tuple(calls))).at(hooks[-1].span)
