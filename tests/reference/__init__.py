@@ -4,10 +4,28 @@ It runs the syntax tree directly and shares only the parser, the operator and fa
 history checkers with dsmc, so that comparing the two checks dsmc's translation. It assumes that the spec
 is well typed.
 
-It does not run:
+| Manual | Modules |
+|---|---|
+| Types, expressions | `values`, `datatypes`, `scopes`, `expressions` |
+| Imports, components, models | `declarations` |
+| Actions, roles, processes | `state`, `statements`, `processes`, `roles`, `messages` |
+| Faults and time | `faults`, `timing` |
+| Properties | `graph`, `properties`, `liveness`, `scenarios`, `refinement` |
+| Guarantees | `histories`, `guarantees` |
 
-* histories and guarantees;
-* refinement.
+It raises `Unsupported` for:
+
+* an integer parameter of a generic function that is used as a value, or a type parameter that is
+  enumerated and is not the key type of a map argument;
+* enumerating a type with more than 100,000 values;
+* a quorum inside `atomic`, a callback with a guard, and synchronous sends nested more than 12 deep;
+* the causal models and session guarantees of queues, sets and locks.
+
+It raises `TooLarge` where dsmc abstracts from unbounded growth: channels that retransmissions fill, and
+the logs of clients or transactions that never end. It ignores `expect` lines and search settings.
+
+It leaves out two kinds of run. Between the steps that one outage interrupts, no node takes a whole step.
+A client that repeats history operations for ever is not taken to have terminated.
 """
 
 from collections import Counter

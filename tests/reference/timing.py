@@ -48,8 +48,7 @@ def list_steps(spec, state, runs):
 
 
 def name_deadline(deadline):
-    file = deadline.scope.file.prefix
-    return f"{file}deadline_{deadline.name.removeprefix(file)}"
+    return f"deadline_{deadline.name.removeprefix(deadline.scope.file.prefix)}"
 
 
 def check_deadline(run, action, context):
