@@ -212,14 +212,21 @@ class Labelled(Node):
 
 
 class Try(Node):
-    """The body; where it throws, the handler."""
+    """The body; where it throws one of the `errors`, or anything if there are none, the handler."""
 
     body: Block
     handler: Block
+    errors: tuple[str, ...] = ()
+
+    def catches(self, error: str) -> bool:
+        """Does the handler take this error? An exception without a name has the empty one."""
+        return not self.errors or error in self.errors
 
 
 class Throw(Node):
-    """Leaves the innermost `Try`; without one it ends the code."""
+    """Leaves the innermost `Try` that catches the error; without one it ends the code."""
+
+    error: str = ""
 
 
 class Sync(Node):

@@ -215,8 +215,10 @@ def drop_dead_locals(stack, locals):
             frame, live = frame._replace(data=keep_live(frame.data)), set()
         elif frame.kind == "block":
             live |= frame.code.later_names[frame.data[0]]
-        elif frame.kind in ("statement", "loop", "for", "try"):
+        elif frame.kind in ("statement", "loop", "for"):
             live |= frame.code.names
+        elif frame.kind == "try":
+            live |= frame.code.handler_names
         elif frame.kind == "routine":
             has_reply = frame.code in frame.code.scope.spec.replying
         live |= {SENDER} if has_reply else set()
@@ -460,6 +462,12 @@ def iterate(run, frame):
     return [run]
 
 
+def find_handler(code, error):
+    """Return the block with which a `try` statement catches an error, or None."""
+    arms = (arm for arm in code.node.catches if error in map(code.scope.compute, arm.errors))
+    return next((arm.body for arm in arms), code.node.handler)
+
+
 @FRAMES("jump")
 def unwind(run, jump):
     """Leave one frame because of `break`, `return`, `throw` or `stop`."""
@@ -471,8 +479,8 @@ def unwind(run, jump):
             return [run]
         case "call" if kind == "return":
             return end_call(run, frame, value)
-        case "try" if kind == "throw":
-            return [run.enter(frame.code.node, frame.code.scope)]
+        case "try" if kind == "throw" and (handler := find_handler(frame.code, value)):
+            return [run.enter(handler, frame.code.scope)]
         case "label" if kind != "throw" and frame.data.fate == "loses reply":
             return [run.jump("throw")]
         case "call":

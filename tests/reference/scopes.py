@@ -110,6 +110,11 @@ class Code:
         return list_names(self.node)
 
     @cached_property
+    def handler_names(self):
+        """For a `try` statement: the names that occur in its arms."""
+        return list_names((self.node.catches, self.node.handler))
+
+    @cached_property
     def later_names(self):
         """For a block: the names that occur from each statement on."""
         return [list_names(self.node.items[i:]) for i in range(len(self.node.items) + 1)]

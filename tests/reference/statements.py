@@ -212,7 +212,6 @@ STATEMENTS.update(
         ast.Skip: lambda run, node, context: [run],
         ast.BreakStatement: lambda run, node, context: [run.jump("break")],
         ast.StopStatement: lambda run, node, context: [run.jump("stop")],
-        ast.ThrowStatement: lambda run, node, context: [run.jump("throw")],
         ast.Describe: lambda run, node, context: [run],
     }
 )
@@ -223,9 +222,14 @@ def run_return(run, node, context):
     return [run.jump("return", node.value and evaluate(node.value, context))]
 
 
+@STATEMENTS(ast.ThrowStatement)
+def run_throw(run, node, context):
+    return [run.jump("throw", node.error and evaluate(node.error, context))]
+
+
 @STATEMENTS(ast.TryStatement)
 def run_try(run, node, context):
-    return [run.push("try", context.scope.locate(node.handler)).enter(node.body, context.scope)]
+    return [run.push("try", context.scope.locate(node)).enter(node.body, context.scope)]
 
 
 @STATEMENTS(ast.Atomic)

@@ -35,6 +35,8 @@ class Model:
         kind, *fields = values["Client.answer"][client]
         if self._answers[kind] == "found":
             return [[key, row[1]] for key, row in enumerate(fields[0]) if row[0]]
+        if self._answers[kind] == "failed":
+            return ERRORS[fields[0]]
         return fields[0] if fields else self._answers[kind]
 
     def clear(self, client):
@@ -44,15 +46,8 @@ class Model:
         )
 
     def take_answer(self, client, answer):
-        def observe(values):
-            is_error = answer in (*ERRORS, "lost")
-            if self.get_answer(values, client) != ("failed" if is_error else answer):
-                return None
-            if answer in ERRORS and ERRORS.index(answer) not in values["db.errors"]:
-                return None
-            return self.clear(client)(values)
-
-        return observe
+        clear = self.clear(client)
+        return lambda values: clear(values) if self.get_answer(values, client) == answer else None
 
     def translate(self, run):
         """Return one observation for the initial rows, one for each event, and one for the final table."""

@@ -5,7 +5,7 @@ import random
 
 import pytest
 
-from tests.servers.database_model import build_model
+from tests.servers.database_model import ERRORS, build_model
 from tests.servers.sql_programs import (
     AIMED,
     ARGUMENTS,
@@ -39,12 +39,12 @@ def walk(text, rng):
             statement, answer = running.pop(client), model.get_answer(values, client)
             state = graph.observe(state, model.clear(client))
             logs[client].append((statement, answer))
-            if answer == "failed":
+            if answer in ERRORS:
                 scripts[client].skip_transaction()
                 failures += 1
             elif statement == "commit":
                 committed.append(logs[client][1:-1])
-            if answer == "failed" or statement in ("commit", "rollback"):
+            if answer in ERRORS or statement in ("commit", "rollback"):
                 logs[client] = []
     return committed, failures, {key: row[1] for key, row in enumerate(values["db.rows"]) if row[0]}
 
@@ -57,7 +57,7 @@ def run_alone(statement, table):
     if name == "delete":
         return table.pop(key, None) is not None
     if name in ("write", "insert"):
-        answer = "failed" if name == "insert" and key in table else "done"
+        answer = "duplicate_key" if name == "insert" and key in table else "done"
     else:
         answer = key in table and (name == "update" or table[key] == values[0])
     if answer:

@@ -523,6 +523,13 @@ CODES: dict[str, Page] = {
         "event done\naction finish { emit done }",
         "event done\nrole Worker { action finish { emit done } }",
     ),
+    "D541": Page(
+        "not the name of an error",
+        "`throw` and `catch` name errors, which are enum members without fields. `catch` binds no"
+        " variable: write one arm for each kind of error, and a last plain `catch` for all others.",
+        "enum Error { busy }\naction a { try { throw busy } catch e { skip } }",
+        "enum Error { busy }\naction a { try { throw busy } catch busy { skip } }",
+    ),
     "D530": Page(
         "nothing to replay",
         "A Byzantine node with `replaying` repeats `signed` messages. With `forging`, it can send"

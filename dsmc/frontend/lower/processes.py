@@ -12,7 +12,7 @@ from collections.abc import Iterator
 from dsmc.base.frozen import Frozen, replace
 from dsmc.frontend.lower.build import all_nodes, unique
 from dsmc.frontend.lower.flow import flow
-from dsmc.frontend.lower.flow.graph import DONE, THROWN, Edge, Graph, Point
+from dsmc.frontend.lower.flow.graph import DONE, Edge, Graph, Point
 from dsmc.frontend.lower.procs import map_all, redirect_returns
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
@@ -318,13 +318,14 @@ class _Lowered:
     def _body(self, edge: Edge, point: Point, reads: dict[str, x.Expr], ending: s.Block) -> s.Block:
         """The code of a step with its `ending`, and where it goes on if it throws."""
         body = s.substitute_in(s.map_local_writes(edge.body, self._set_local), reads)
-        if edge.caught is None:
-            return (*body, *ending)
-        caught = (*s.substitute_in(edge.unwind, reads), *self._to(edge.caught, point))
-        if edge.sets:  # the ending reads names that the body binds
-            return (s.Scoped(THROWN, (*body, *ending, s.Leave())), *caught)
-        thrown = s.Scoped(THROWN, (*body, s.Leave("done")))
-        return (s.Scoped("done", (thrown, *caught, s.Leave())), *ending)
+        ends_inside = (
+            bool(edge.sets) or not edge.exits
+        )  # the ending reads names that the body binds
+        body, leave = ((*body, *ending), s.Leave()) if ends_inside else (body, s.Leave("done"))
+        for one in edge.exits:
+            caught = (*s.substitute_in(one.emits, reads), *self._to(one.point, point))
+            body, leave = (s.Scoped(one.scope, (*body, leave)), *caught), s.Leave()
+        return body if ends_inside else (s.Scoped("done", (*body, leave)), *ending)
 
     def _set_local(self, statement: s.SetLocal) -> s.Block:
         """A local that is declared inside an `atomic` block is left to the `scratch` pass."""

@@ -6,6 +6,8 @@ blocks); in processes no `CallProc` (the others are control flow there).
 
 from __future__ import annotations
 
+from collections.abc import Callable
+
 from dsmc.base.frozen import replace
 from dsmc.base.source import Span
 from dsmc.ir import expr as x
@@ -14,6 +16,9 @@ from dsmc.ir.access import reads_state
 from dsmc.ir.fresh import Fresh, code_of, rename_locals
 from dsmc.ir.names import RESULT, own
 from dsmc.ir.protocol import Handler, Process, Program, QuorumHandler, RoleAction, RoleCode
+
+#: Gives the scope that the throw of an error leaves.
+Catcher = Callable[[str], str]
 
 
 class _Inliner:
@@ -105,7 +110,7 @@ class _Jumps:
     def __init__(self) -> None:
         self._count = 0
 
-    def atomic(self, block: s.Block, catch: str = "") -> s.Block:
+    def atomic(self, block: s.Block, catch: Catcher = lambda _: "") -> s.Block:
         return tuple(made for statement in block for made in self._one(statement, catch))
 
     def part(self, block: s.Block) -> s.Block:
@@ -114,19 +119,19 @@ class _Jumps:
             return self.atomic(block)
         self._count += 1
         scope = f"part{self._count}"
-        return (s.Scoped(scope, self.atomic(redirect_returns(block, scope), scope)),)
+        return (s.Scoped(scope, self.atomic(redirect_returns(block, scope), lambda _: scope)),)
 
-    def _one(self, statement: s.Statement, catch: str) -> s.Block:
+    def _one(self, statement: s.Statement, catch: Catcher) -> s.Block:
         match statement:
             case s.Return():
                 return (s.Leave().at(statement.span),)
-            case s.Throw():
-                return (s.Leave(catch).at(statement.span),)
+            case s.Throw(error):
+                return (s.Leave(catch(error)).at(statement.span),)
             case s.Try(body, handler):
                 self._count += 1
                 end, caught = f"try{self._count}", f"catch{self._count}"
-                tried = (*self.atomic(body, caught), s.Leave(end))
-                inner = (s.Scoped(caught, tried), *self.atomic(handler, catch))
+                tried = self.atomic(body, lambda e: caught if statement.catches(e) else catch(e))
+                inner = (s.Scoped(caught, (*tried, s.Leave(end))), *self.atomic(handler, catch))
                 return (s.Scoped(end, inner).at(statement.span),)
             case s.Labelled(_, body):
                 return self.atomic(body, catch)
@@ -136,8 +141,8 @@ class _Jumps:
                 return (s.map_parts(statement, lambda e: e, lambda b: self.atomic(b, catch)),)
 
 
-def atomic(block: s.Block, catch: str) -> s.Block:
-    """The block of an `atomic` statement as code of one step; a throw leaves the scope `catch`."""
+def atomic(block: s.Block, catch: Catcher) -> s.Block:
+    """The block of an `atomic` statement as code of one step."""
     return _Jumps().atomic(block, catch)
 
 

@@ -446,7 +446,7 @@ class Describe(Node):
 
 
 class ThrowStatement(Node):
-    pass
+    error: Expr | None = None
 
 
 class Pattern(Node):
@@ -507,9 +507,19 @@ class Lock(Node):
     body: Block
 
 
-class TryStatement(Node):
+class Catch(Node):
+    """`catch deadlock, serialization_failure { … }`"""
+
+    errors: tuple[Expr, ...]
     body: Block
-    handler: Block
+
+
+class TryStatement(Node):
+    """`handler` is the plain `catch`, which follows those that name errors."""
+
+    body: Block
+    catches: tuple[Catch, ...]
+    handler: Block | None
 
 
 class Sync(Node):

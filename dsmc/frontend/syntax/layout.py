@@ -50,14 +50,14 @@ _MATCHES = ("match code", "match value")
 CONTEXTUAL = frozenset(
     "ALL AS AT BEGIN BY CLOCK CRASH DEADLOCK DRIFT END EXPECT FINAL FROM HEAL HISTORY HOLD LEADS MOST"
     " NO OBJECT OF OVER PARTITION QUORUM REFUSED RESTART SHARED SPEC START STEP STEPS STRONG TO TYPE"
-    " DEADLINE DETECTOR TIMER EVENT EMIT"
+    " DEADLINE DETECTOR TIMER EVENT EMIT THROW"
     " UNKNOWN UNTIL FAIR SYMBOLS EXPLORE INIT MODEL ROLE RECORD NETWORK LAW SCENARIO GUARANTEE ENUM"
     " CONST FUN PROC ASSUME PROCESS TIMEOUT".split()
 )
 #: Keywords only at the beginning of a declaration, a role member or a line of a model.
 _DECLARING = frozenset(("DEADLINE", "DETECTOR", "TIMER"))
 #: Keywords only at the beginning of a declaration or a statement, with a name after them on the same line.
-_NAMING = frozenset(("EVENT", "EMIT"))
+_NAMING = frozenset(("EVENT", "EMIT", "THROW"))
 #: Words that are names where a value or a name is expected, and after which a `{` opens a set else.
 _PERHAPS_NAMES = frozenset(("EXPECT", "PARTITION", "TO", "UNTIL"))
 _NAME_AFTER = (_SET_AFTER - {"_LBRACE", "_SEP"}) | _VALUE_HEADS | {"LOCK", "FROM", "PROCESS", "OR"}
@@ -127,7 +127,7 @@ class Layout:
         return kind in _DECLARING and not self._declares(following)
 
     def _lacks_name(self, token: Token, following: Token) -> bool:
-        """Is it an `event` or `emit` that begins no declaration or statement?"""
+        """Is it an `event`, `emit` or `throw` that is not the keyword before a name?"""
         if token.type not in _NAMING:
             return False
         begins = self._previous in ("_SEP", "_LBRACE", "COLON") and self._open[-1:] in (

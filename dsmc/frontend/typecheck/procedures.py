@@ -96,6 +96,8 @@ def _checked(scope: Scope, node: ast.Procedure, name: str, frame: Frame) -> Proc
     role, frame = frame.env.role, frame.inside_atomic() if node.is_atomic else frame
     with scope.unit():
         names: dict[str, x.Expr] = {} if frame.thread is None else {THREAD: frame.thread}
+        for outer in x.free_names(frame.thread) if frame.thread is not None else ():
+            scope.fresh(outer)  # no local may capture the number of the thread
         parameters: list[tuple[str, t.Type]] = []
         if role is not None and frame.env.me is not None:
             names["self"] = x.Local("self", role)

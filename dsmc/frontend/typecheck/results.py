@@ -124,11 +124,15 @@ def may_fall_through(node: Node | None) -> bool:
             return False
         case ast.Block(items):
             return all(map(may_fall_through, items))
-        case ast.IfStatement(_, one, other) | ast.TryStatement(one, other):
+        case ast.IfStatement(_, one, other):
             return may_fall_through(one) or may_fall_through(other)
+        case ast.TryStatement():
+            return any(map(may_fall_through, traffic.children(node)))
         case ast.Either(parts) | ast.Receive(parts) | ast.MatchStatement(_, parts):
             return any(may_fall_through(getattr(part, "body", part)) for part in parts)
-        case ast.Lock(body=inner) | ast.Atomic(inner) | ast.Labelled(_, inner):
+        case (
+            ast.Lock(body=inner) | ast.Atomic(inner) | ast.Labelled(_, inner) | ast.Catch(_, inner)
+        ):
             return may_fall_through(inner)
         case ast.Loop(body) | ast.WhileStatement(ast.Truth(True), body):
             return _breaks(body)

@@ -13,6 +13,7 @@ from dsmc.frontend.typecheck import (
     binding,
     emits,
     events,
+    exceptions,
     expressions,
     functions,
     matching,
@@ -159,8 +160,8 @@ def _plain(scope: Scope, written: ast.Statement, frame: Frame) -> tuple[s.Statem
             return results.check_return(scope, written, frame) + _return(scope, written.span, frame)
         case ast.Atomic(body):
             return _atomic(scope, body, frame)
-        case ast.TryStatement(body, handler):
-            return (s.Try(block(scope, body, frame), block(scope, handler, frame)),)
+        case ast.TryStatement():
+            return exceptions.check_try(scope, written, frame)
         case ast.Sync(name):
             return _sync(scope, name, written.span, frame.env)
         case ast.Send() | ast.Broadcast() | ast.Reply():
@@ -170,7 +171,7 @@ def _plain(scope: Scope, written: ast.Statement, frame: Frame) -> tuple[s.Statem
         case ast.Describe():
             return emits.check_description(scope, written, frame.env)
         case ast.ThrowStatement():
-            return (s.Throw(),)
+            return exceptions.check_throw(scope, written, frame)
         case ast.Event():
             return events.event(scope, written, frame.env, frame.thread)
         case _:

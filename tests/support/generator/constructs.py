@@ -102,6 +102,17 @@ def break_symmetry(draft):
 
 
 @construct(1)
+def add_errors(draft):
+    """Code that throws one of several errors, and the arms that catch them."""
+    draft.declare("enum Error { too_busy, not_there }")
+    site = draft.choose(draft.sites)
+    risk = "if $bool { throw too_busy }; $step; if $bool { throw not_there }"
+    arms = draft.choose(("catch too_busy, not_there", "catch not_there { $step } catch"))
+    statement = Code(draft, site.owner, site.names).expand(f"try {{ {risk} }} {arms} {{ $step }}")
+    draft.insert(site.node.body.span.start + 1, f" {statement};")
+
+
+@construct(1)
 def add_label(draft):
     """A statement that can throw."""
     label, site = draft.name("call"), draft.choose(draft.sites)

@@ -6,7 +6,7 @@ from typing import NamedTuple
 
 from dsmc.base.frozen import Frozen, replace
 from dsmc.frontend.lower.flow import loops, mutexes
-from dsmc.frontend.lower.flow.graph import DONE, THROWN, Edge, Graph, Point
+from dsmc.frontend.lower.flow.graph import DONE, Edge, Exit, Graph, Point
 from dsmc.frontend.lower.flow.merging import Constants, continues_arm, continues_step
 from dsmc.frontend.lower.flow.titles import classify, title, unlabelled
 from dsmc.frontend.lower.procs import atomic
@@ -61,11 +61,15 @@ class _Context(Frozen):
 
     locks: tuple[_Held, ...] = ()
     loop: _Target | None = None
-    catch: _Target | None = None
+    #: The enclosing `try` statements with their handlers, the innermost first.
+    catches: tuple[tuple[s.Try, _Target], ...] = ()
     scopes: tuple[tuple[str, _Target], ...] = ()
 
     def target(self, point: int) -> _Target:
         return _Target(point, len(self.locks))
+
+    def find_catch(self, error: str) -> _Target:
+        return next((at for tried, at in self.catches if tried.catches(error)), _Target(DONE, 0))
 
     def looping(self, after: int) -> _Context:
         return replace(self, loop=self.target(after))
@@ -184,11 +188,14 @@ class Builder:
 
     def _atomic(self, statement: s.Atomic, body: s.Block, after: int, context: _Context) -> int:
         """One step, from which a throw may lead elsewhere."""
-        code = atomic(body, THROWN)
-        edge = Edge(after, body=(s.Atomic(code),), fault=_fault(body))
-        if any(isinstance(st, s.Leave) and st.name == THROWN for st in s.walk(code)):
-            catch = context.catch or _Target(DONE, 0)
-            edge = replace(edge, caught=self._jump(statement, catch, context))
+        scopes: dict[_Target, str] = {}
+
+        def find_scope(error: str) -> str:
+            return scopes.setdefault(context.find_catch(error), f"thrown{len(scopes) or ''}")
+
+        code = atomic(body, find_scope)
+        exits = tuple(Exit(name, self._jump(statement, at, context)) for at, name in scopes.items())
+        edge = Edge(after, body=(s.Atomic(code),), fault=_fault(body), exits=exits)
         return self._one(statement, edge)
 
     def _labelled(self, statement: s.Labelled, after: int, context: _Context) -> int:
@@ -212,11 +219,12 @@ class Builder:
                 return self._block(body, after, replace(context, scopes=scopes))
             case s.Try(body, handler):
                 caught = context.target(self._block(handler, after, context))
-                return self._block(body, after, replace(context, catch=caught))
+                catches = ((statement, caught), *context.catches)
+                return self._block(body, after, replace(context, catches=catches))
             case s.Leave(name):
                 return self._jump(statement, dict(context.scopes)[name], context)
-            case s.Throw():
-                return self._jump(statement, context.catch or stop, context)
+            case s.Throw(error):
+                return self._jump(statement, context.find_catch(error), context)
             case s.Break():
                 return self._jump(statement, context.loop or stop, context)
             case _:

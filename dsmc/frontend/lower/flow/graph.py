@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from dsmc.base.frozen import Node, replace
+from dsmc.base.frozen import Frozen, Node, replace
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir.build import conj
@@ -13,15 +13,18 @@ from dsmc.ir.types import Type
 
 #: The point where a process has ended.
 DONE = 0
-#: The scope that a throw out of an `atomic` leaves.
-THROWN = "thrown"
+
+
+class Exit(Frozen):
+    """A throw out of a step: it leaves `scope`, runs the `emits` and leads to `point`."""
+
+    scope: str
+    point: int
+    emits: s.Block = ()
 
 
 class Edge(Node):
-    """One step: what it waits for, what it does, what it keeps for later, where it leads.
-
-    A jump out of `body` to `THROWN` runs the emits of `unwind` and leads to `caught` instead.
-    """
+    """One step: what it waits for, what it does, what it keeps for later, where it leads."""
 
     target: int
     guard: x.Expr = x.TRUE
@@ -31,8 +34,7 @@ class Edge(Node):
     title: str = ""
     fault: str = ""
     timeout: bool = False
-    caught: int | None = None
-    unwind: s.Block = ()
+    exits: tuple[Exit, ...] = ()
     #: See `Origin`.
     construct: Construct = Construct.OTHER
     receives: str = ""
@@ -41,13 +43,13 @@ class Edge(Node):
 
     def moved(self, place: Callable[[int], int]) -> Edge:
         """The step between other points."""
-        caught = None if self.caught is None else place(self.caught)
-        return replace(self, target=place(self.target), caught=caught)
+        exits = tuple(replace(one, point=place(one.point)) for one in self.exits)
+        return replace(self, target=place(self.target), exits=exits)
 
     @property
     def targets(self) -> tuple[int, ...]:
         """Where it may lead."""
-        return (self.target,) if self.caught is None else (self.target, self.caught)
+        return (self.target, *(one.point for one in self.exits))
 
 
 class Point:
@@ -112,10 +114,9 @@ class Graph:
         return found
 
     def _pass_caught_emits(self, edge: Edge) -> Edge:
-        if edge.caught is None:
-            return edge
-        emits, caught = self.pass_emits(edge.caught)
-        return replace(edge, caught=caught, unwind=(*edge.unwind, *emits))
+        passed = ((one, *self.pass_emits(one.point)) for one in edge.exits)
+        exits = (Exit(one.scope, point, one.emits + emits) for one, emits, point in passed)
+        return replace(edge, exits=tuple(exits))
 
     def _to_a_stop(self, edge: Edge) -> list[Edge]:
         if not self.points[edge.target].silent or edge.target == self.resolve(self.entry):
@@ -166,11 +167,8 @@ class Graph:
         """The names whose values before a step matter."""
         target = self.points[edge.target]
         kept = [value for name, value in edge.sets if name in target.live]
-        read = {
-            n
-            for e in (edge.guard, *kept, *s.all_exprs((*edge.body, *edge.unwind)))
-            for n in x.free_names(e)
-        }
+        code = (*edge.body, *(emit for one in edge.exits for emit in one.emits))
+        read = {n for e in (edge.guard, *kept, *s.all_exprs(code)) for n in x.free_names(e)}
         made = {name for statement in s.walk(edge.body) for name in s.binds(statement)}
         if edge.receive is not None:
             pattern = edge.receive
@@ -178,8 +176,8 @@ class Graph:
             read |= {name for e in compared for name in x.free_names(e)}
             made |= set(s.pattern_binds(pattern))
         carried = set(target.live - target.fresh - {name for name, _ in edge.sets})
-        if edge.caught is not None:
-            carried |= self.points[edge.caught].live - self.points[edge.caught].fresh
+        for one in edge.exits:
+            carried |= self.points[one.point].live - self.points[one.point].fresh
         # An `atomic` block updates a stored local in place, and perhaps only on some paths.
         updated = {st.name for st in s.walk(edge.body) if isinstance(st, s.SetLocal)}
         return (read - made) | carried | updated
@@ -206,8 +204,8 @@ def _composed(first: Edge, end: Edge) -> Edge:
     for statement in first.body if end.guard != x.TRUE else ():
         if isinstance(statement, s.Let):
             known[statement.name] = x.substitute(statement.value, known)
-    if end.caught is not None:
-        first = replace(first, caught=end.caught, unwind=end.unwind)
+    if end.exits:
+        first = replace(first, exits=end.exits)
     told = isinstance(next((st for st in end.body if not s.is_emit(st)), None), s.Event)
     rivals = (first, end) if told or first.receive or first.timeout else (end, first)
     named = next((edge for edge in rivals if edge.title or edge.labels), first)
