@@ -139,3 +139,11 @@ def test_a_node_is_misconfigured_at_any_time(checked, budget, goal):
     reachable switched {{ {goal} }}"""
     faults = f"misconfigure Q in 1..3 at most {budget}; restart R at most 1"
     assert words(checked(text, faults))["switched"] == "reachable"
+
+
+def test_a_crash_after_a_receipt_can_be_observed(checked):
+    text = """message M
+    role A { start { send M to B.1 } }
+    role B { on M { skip } }
+    transition received { network.len < old(network.len) implies B.1.up }"""
+    assert words(checked(text, "restart B at most 1"))["received"] == "violated"

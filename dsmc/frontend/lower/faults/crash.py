@@ -22,7 +22,7 @@ from dsmc.frontend.lower.build import (
     unique,
 )
 from dsmc.frontend.lower.faults.byzantine import lies_of, track_powers
-from dsmc.frontend.lower.faults.cuts import Cutter, find_nested, stops_in
+from dsmc.frontend.lower.faults.cuts import STOP, Cutter, find_nested, stops_in
 from dsmc.frontend.lower.faults.disk import Disk
 from dsmc.frontend.lower.faults.noticed import noticed
 from dsmc.frontend.lower.faults.tried import Tried, refused_later, stopped, without_asserts
@@ -34,7 +34,7 @@ from dsmc.ir.build import apply, assign, conj, lit, me, quantify, read, status_o
 from dsmc.ir.faults import BYZANTINE, CASCADE, FAULTS, FROM_START, MISCONFIGURE, STOPPING, Trait
 from dsmc.ir.fresh import Fresh, code_of
 from dsmc.ir.history import RECOVERED
-from dsmc.ir.names import CUT_BY, SELF, TO, own
+from dsmc.ir.names import CUT_BY, NETWORK, SELF, TO, own
 from dsmc.ir.ops import Op
 from dsmc.ir.protocol import Fault, Hook, Program, RoleCode, Step
 from dsmc.ir.system import (
@@ -300,6 +300,10 @@ class _Crashing:
         return found
 
     @cached_property
+    def _followed(self) -> set[str]:
+        return noticed(self._program)
+
+    @cached_property
     def _nested(self) -> set[str]:
         return find_nested(self._program)
 
@@ -316,13 +320,12 @@ class _Crashing:
         conditions = (fault.fault.when for fault in self._faults)
         parts = (part for e in (*s.all_exprs(hooks), *conditions) for part in x.walk(e))
         seen = {part.name for part in parts if isinstance(part, x.Global)}
-        followed = noticed(self._program)
         ours = [v for v in self._program.variables if v.owner == self._role]
         volatile = {v.name for v in ours if v.storage is Storage.VOLATILE}
         # A property that sees the crash can tell one in a step from one right after it.
         erased = {v.name for v in ours if v.storage in (*LOST, Storage.BUFFERED)}
-        sees_crash = followed & {self._up.name, *erased, *s.assigned(hooks)}
-        return lasting | seen | (lost & followed) | (volatile if sees_crash else set())
+        sees_crash = self._followed & {self._up.name, *erased, *s.assigned(hooks)}
+        return lasting | seen | (lost & self._followed) | (volatile if sees_crash else set())
 
     def _is_once(self, step: Step, fault: _Fault) -> bool:
         """Can a crash in the step be told from one before it, even if the step has had no effect?
@@ -346,6 +349,8 @@ class _Crashing:
         )
         begun = body[:is_once]  # the assignment that records it
         cut = (*begun, *cutter.cut(body[len(begun) :], taken)[0])
+        if taken and {NETWORK, self._up.name} <= self._followed:
+            cut = (s.Choose(((), (STOP,))), *cut)  # the receipt alone is visible
         if not stops_in(cut):
             return None
         body = self._tried.stopped(cut, failing) if refused_later(cut) else stopped(cut, failing)
