@@ -328,8 +328,9 @@ def fire_quorum(run, quorum, letter=None):
     context = run.make_context(quorum.scope)
     for agreed, bound in list_quorums(held, quorum, quorum.node, context, letter):
         after = run.fork(state=run.state.change(run.node, collected=rest))
-        after.is_urgent = rest != held and (form.bound is not None or form.network == "synchronous")
         if letter is None:
+            is_timely = form.bound is not None or form.network == "synchronous"
+            after.is_urgent = is_timely and rest != held
             after.note(Event("quorum", run.node, form)).oblige(Fairness(run.node, (quorum, agreed)))
         yield from roles.start_routine(after, quorum, bound)
 
