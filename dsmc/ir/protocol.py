@@ -117,6 +117,8 @@ class Process(Node):
     is_task: bool = False
     action: RoleAction | None = None
     mutations: tuple[Hook, ...] = ()
+    #: An idle thread has not finished while this is true, because its hook has run.
+    is_due: Expr = FALSE
     on_receipt: Block = ()
 
     @property

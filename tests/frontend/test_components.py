@@ -394,7 +394,12 @@ PLAIN = "component C { proc f() { skip }\naction a { ran += self } }\nuse c: C\n
     ("text", "verdict"),
     [
         (SIDES + "use c: C<R, Other>\nrole R {}\nrole S {}", "reachable"),
-        (SIDES + "use c: C<R, Node>\nrole R {}\nrole S {}", "reachable"),
+        (SIDES + "use c: C<R, Node>\nrole R {}\nrole S {}", "unreachable"),
+        (
+            PLAIN.replace("C {", "C<A, B> {").replace(": C", ": C<R, set<S>>")
+            + "role R {}\nrole S {}",
+            "unreachable",
+        ),
         (SIDES + "use c: C<S, R>\nrole R {}\nrole S {}", "unreachable"),
         (
             PLAIN + "role R { start { c.f() } }\nrole S { var p: P\nstart { p.c := true } }",

@@ -151,6 +151,15 @@ def test_return_leaves_atomic_with_its_value_in_one_step(checked):
     assert set(words(checked(text)).values()) == {"holds", "reachable"}
 
 
+def test_a_node_has_not_finished_while_the_thread_of_a_hook_is_due(checked):
+    text = """role R { stable crashed: bool
+      var done: bool
+      on crash { crashed := true }
+      on restart { await true; done := true } }
+    invariant recovered { R.1.crashed and R.1.finished implies R.1.done }"""
+    assert words(checked(text, "restart R at most 1"))["recovered"] == "holds"
+
+
 def test_stop_ends_one_run(checked):
     text = write_race(SENT.replace("HEAD", "on[1] M"), "posts += 1; stop")
     found = words(checked(text))

@@ -212,7 +212,8 @@ class _Lowered:
                 key = f"{self._role.name}.{label}"
                 here = conj(*self._running(), self._threads_at(number, x.Quantifier.EXISTS))
                 found[key] = apply(Op.OR, found[key], here) if key in found else here
-        finished = conj(*self._running(), self._threads_at(self._idle, x.Quantifier.FORALL))
+        idle = self._threads_at(self._idle, x.Quantifier.FORALL)
+        finished = conj(*self._running(), idle, x.negation(self._process.is_due))
         every = f"{self._role.name}.{FINISHED}"
         for key in (every, f"{every}.{self._process.name}"):
             found[key] = conj(found.get(key, x.TRUE), finished)

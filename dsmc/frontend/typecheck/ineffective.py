@@ -9,7 +9,7 @@ from dsmc.base.frozen import Node
 from dsmc.base.source import Span
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.parser import Parsed
-from dsmc.frontend.typecheck.expansion.hosts import list_side_roles
+from dsmc.frontend.typecheck.expansion.hosts import list_arguments
 from dsmc.frontend.typecheck.expansion.namespaces import Project
 from dsmc.frontend.typecheck.expansion.networks import list_networks
 from dsmc.frontend.typecheck.expansion.threads import Task
@@ -104,8 +104,14 @@ def _check_instances(files: tuple[Parsed, ...]) -> Iterator[Diagnostic]:
             if isinstance(role, ast.Role)
         }
         for name, use in (pair for own in uses.values() for pair in own.items()):
-            for role in list_side_roles(use, space, uses):
-                if name not in uses[role] and all(a.span.text != "Node" for a in use.arguments):
+            inner = space.find_namespace(name)
+            if not (inner and (component := inner.component)):
+                continue
+            sides = [member.role for member in component.members if isinstance(member, ast.Side)]
+            for side, role in zip(
+                component.type_parameters, list_arguments(use, space), strict=False
+            ):
+                if side in sides and role in uses and name not in uses[role]:
                     what, reason = f"the code of `{name}` for `{role}`", f"`{role}` does not use it"
                     help = "add the same line to that role, or move it outside the roles"
                     yield report_ineffective(what, use.span, reason, help)

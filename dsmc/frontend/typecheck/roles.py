@@ -223,7 +223,8 @@ def _process(scope: Scope, member: ast.Process, env: Env, before: int, doc: str)
     else:
         action = _action(scope, trigger, frame, doc)
         body = _run_action(scope, action, trigger, member.body, frame)
-    return Process(name, count, thread, body, True, action).at(member.span)
+    due = guard(scope, member.is_due, env) if member.is_due else x.FALSE
+    return Process(name, count, thread, body, True, action, is_due=due).at(member.span)
 
 
 def _run_action(

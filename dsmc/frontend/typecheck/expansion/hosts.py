@@ -23,8 +23,7 @@ def assign_instances(items: Sequence[Node], space: Namespace) -> dict[str, list[
     everywhere = _list_names(item for item in items if isinstance(item, ast.Procedure))
     named = {r.name.text: _list_names((r,)) | everywhere for r in items if isinstance(r, ast.Role)}
     for use in uses:
-        passed = _list_names(use.arguments) | set(list_side_roles(use, space, named))
-        for role in passed & named.keys():
+        for role in named.keys() & set(list_arguments(use, space)):
             named[role].add(use.name.text)
     unneeded = {use.name.text for use in uses}
     for names in named.values():
@@ -35,24 +34,15 @@ def assign_instances(items: Sequence[Node], space: Namespace) -> dict[str, list[
     return found
 
 
-def list_side_roles(use: ast.Use, space: Namespace, roles: Iterable[str]) -> Iterator[str]:
-    """Yield the roles for which an instance has a `role` block, following type aliases.
-
-    `Node` stands for all roles, except that a standard component serves only those that call it.
-    """
-    inner = space.find_namespace(use.name.text)
-    component = inner.component if inner else None
-    if component is None:
-        return
-    sides = [member.role for member in component.members if isinstance(member, ast.Side)]
-    for parameter, argument in zip(component.type_parameters, use.arguments, strict=False):
+def list_arguments(use: ast.Use, space: Namespace) -> Iterator[str]:
+    """Yield the type arguments of an instance as text, following type aliases."""
+    for argument in use.arguments:
         name, seen = argument.span.text, set[str]()
         while name not in seen and (alias := space.find(name, kinds(ast.TypeAlias_))):
             assert isinstance(alias.node, ast.TypeAlias_)
             seen.add(name)
             name = alias.node.type.span.text
-        is_all = name == "Node" and not is_prelude(component.span.source)
-        yield from (role for role in roles if parameter in sides and (is_all or role == name))
+        yield name
 
 
 def _add_needed(names: set[str], space: Namespace) -> set[str]:

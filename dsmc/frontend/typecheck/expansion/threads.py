@@ -23,6 +23,8 @@ class Task(ast.Process):
     """
 
     trigger: ast.Handler | ast.Action | ast.Timeout
+    #: Of a hook: true from the hook's step until the thread begins.
+    is_due: ast.Expr | None = None
 
 
 def make_threads(items: Sequence[Any], instance: Instance) -> list[Any]:
@@ -107,6 +109,6 @@ def _convert(member: Node, count: ast.Expr | None, names: Counter[str]) -> Itera
             yield replace(member, body=ast.Block((sets,)))
             begins = ast.Atomic(ast.Block((ast.AwaitStatement(is_due).at(span), clears))).at(span)
             body = ast.Block((begins, *member.body.items))
-            yield Task(name, None, body, ast.Timeout(name, None, nothing)).at(span)
+            yield Task(name, None, body, ast.Timeout(name, None, nothing), is_due).at(span)
         case _:
             yield member
