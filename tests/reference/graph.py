@@ -20,6 +20,7 @@ class Graph:
             self.has_range_error = any(run.has_failed for run in runs)
         except RangeError:
             runs, self.has_range_error = [], True
+        self.lacks_initial = self.has_range_error
         runs = [run for run in runs if not run.has_failed]
         self.failures = {name for run in runs for name in run.failures}
         self.initial = {self.add(run.state) for run in runs}

@@ -167,7 +167,7 @@ def check(graph, negation):
     passes = cache(lambda number, test: test[1](graph.states[number]))
     # A vertex is (state, formulas that must hold from it on, whether the run stutters for ever).
     pending = [(number, frozenset([negation]), False) for number in graph.initial]
-    edges, escapes = {}, False
+    edges, escapes = {}, graph.lacks_initial
     while pending:
         vertex = number, formulas, stutters = pending.pop()
         if vertex in edges:
@@ -180,9 +180,9 @@ def check(graph, negation):
             for step, target in (() if stutters else graph.steps[number])
             if target is not None
         }
-        if number in graph.outside:
-            escapes |= bool(ways)
-        elif not enabled[number]:
+        if number in graph.outside or any(target is None for _, target in graph.steps[number]):
+            escapes |= bool(ways)  # the run may go on beyond a bound or a range error
+        if number not in graph.outside and not enabled[number]:
             moves.add((number, True, frozenset()))
         edges[vertex] = [
             ((target, rest, stays), taken, put_off)

@@ -231,7 +231,7 @@ def drop_dead_locals(stack, locals):
 _FREE = ast.Skip | ast.Emit | ast.Describe | ast.Loop | ast.TryStatement | ast.Labelled
 _JUMPS = ast.BreakStatement | ast.StopStatement | ast.ThrowStatement
 #: The statements that bind or test the result of a call.
-_BINDING = ast.Let | ast.LocalVariable | ast.Assign | ast.ReturnStatement
+_BINDING = ast.Let | ast.LocalVariable | ast.ReturnStatement
 _TESTING = (
     ast.IfStatement | ast.WhileStatement | ast.MatchStatement | ast.Require | ast.AssertStatement
 )
@@ -257,7 +257,10 @@ def is_step(run, code, results):
         return not is_fixed(run, code, results, *call.arguments, is_local=is_hidden)
     if calls and isinstance(node, ast.CallStatement) and node.call is calls[-1][0]:
         return False
-    if calls and (is_hidden or calls[-1][1].is_atomic) and isinstance(node, _BINDING | _TESTING):
+    names = [local.name for local in run.locals]
+    sets_local = isinstance(node, ast.Assign) and find_root(node.target) in names
+    uses_result = calls and (sets_local or isinstance(node, _BINDING | _TESTING))
+    if uses_result and (is_hidden or calls[-1][1].is_atomic):
         return False
     match node:
         case ast.Let(_, value) | ast.MatchStatement(value):
@@ -272,7 +275,7 @@ def is_step(run, code, results):
             return not (is_hidden and joins_arm(run, code, code.scope.locate(body)))
         case ast.ReturnStatement(value):
             return not (begins_arm(run) and is_fixed(run, code, results, value, is_local=True))
-        case ast.Assign(target, _, value) if find_root(target) in (one.name for one in run.locals):
+        case ast.Assign(_, _, value) if sets_local:
             return not (begins_arm(run) and is_fixed(run, code, results, value, is_local=True))
         case ast.Event(kind):
             return kind == "begin" or bool(list_labels(run.stack) - {None})

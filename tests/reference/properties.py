@@ -38,13 +38,18 @@ def decide(graph):
     implicit["no_range_error"] = VIOLATED if graph.has_range_error else HOLDS
     verdicts |= {name + "'" * (name in verdicts): verdict for name, verdict in implicit.items()}
     if graph.has_range_error:  # part of the state space may be missing
-        exempt = {
-            name_property(c) for c in spec.properties if isinstance(c.node, ast.Law | ast.Scenario)
-        }
+        exempt = {name_property(code) for code in spec.properties if allows_for_errors(code.node)}
         for name, verdict in verdicts.items():
             if verdict in (HOLDS, UNREACHABLE) and name not in exempt:
                 verdicts[name] = UNKNOWN
     return verdicts
+
+
+def allows_for_errors(node):
+    """Does the check of this property find out by itself whether a range error matters?"""
+    if isinstance(node, ast.Formula):
+        return FORMULAS[node.kind] is check_temporal
+    return isinstance(node, ast.Law | ast.Scenario | ast.LeadsTo)
 
 
 def name_property(code):

@@ -193,7 +193,7 @@ def check_scenario(graph, code):
                         is_cut_short |= bool(lines)
                     else:
                         pending += [(target, line) for line in lines]
-    if is_cut_short or not graph.initial:  # by a range error
+    if is_cut_short or graph.lacks_initial:  # by a range error
         return "unknown"
     if not code.node.impossible:
         return "unreachable"
