@@ -111,6 +111,11 @@ HIDDEN = {
         require c == 2 }""",
     "transition": "transition calm { b == old(b) or a < 3 }",
     "self-loop at rest": "action idle { a := a }\nquiescent done { c < 3 }",
+    "name used twice": """action last {
+        let some_low = exists k in 0..3: k > a and k < 3
+        pick k in 0..1 where some_low
+        c := 3 * k }
+        invariant small { c < 3 or b < 3 }""",
     "wide parameter": """var x: 0..900
         action put(n in 0..900) when n == x + 1 and n < 3 { x := n }
         invariant low { x + a < 5 }""",
@@ -146,6 +151,7 @@ def test_messages_are_split_by_the_keys_that_they_carry(body, count):
     var sent: set<M> = {{M(n, n) for n in 1..6}}
     action take(m in sent) {{ sent -= m; {body} }}"""
     assert len(split_actions(system_of(text))) == count
+    compare(system_of(f"{text}\nquiescent done {{ x[3] == 0 }}"))
 
 
 @pytest.mark.parametrize(

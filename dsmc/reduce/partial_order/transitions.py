@@ -18,7 +18,7 @@ from dsmc.ir import stmt as s
 from dsmc.ir import system as y
 from dsmc.ir import types as t
 from dsmc.ir.access import variables_in
-from dsmc.ir.build import build_head, conj, defined, quantify
+from dsmc.ir.build import build_head, conj, defined, picks, quantify
 from dsmc.ir.connectives import conjuncts, list_values
 from dsmc.ir.joining import is_in
 from dsmc.ir.names import own
@@ -99,15 +99,15 @@ def _list_choices(action: y.Action, param: y.Param, detail: int) -> list[_Choice
         return [((), x.Lit(value, param.type)) for value in values]
     if not isinstance(param.type, t.Record | t.Tuple) or size > MOST:
         return [None]
-    picks, columns = [], list[list[x.Expr]]()
+    chosen, columns = [], list[list[x.Expr]]()
     for index, (name, of) in enumerate(t.cases(param.type)[0][1]):
         field = x.Field(x.Local(param.name, param.type), 0, index, of)
         if _rank_field(action, field, name) <= detail:
             columns.append([x.Lit(value, of) for value in t.values(of)])
         else:
-            picks.append(s.Pick(own(f"{param.name}.{index}"), of, x.whole(of), x.TRUE))
-            columns.append([x.Local(picks[-1].name, of)])
-    return [(tuple(picks), x.Make(param.type, fields)) for fields in itertools.product(*columns)]
+            chosen.append(s.Pick(own(f"{param.name}.{index}"), of, x.whole(of), x.TRUE))
+            columns.append([x.Local(chosen[-1].name, of)])
+    return [(tuple(chosen), x.Make(param.type, fields)) for fields in itertools.product(*columns)]
 
 
 def _rank_field(action: y.Action, field: x.Field, name: str) -> int:
@@ -133,15 +133,16 @@ def _rank_field(action: y.Action, field: x.Field, name: str) -> int:
 
 def _fix(action: y.Action, chosen: Sequence[_Choice]) -> s.Block:
     """Return the whole step for some choices. It evaluates everything in the original order."""
-    head, values = list[s.Statement](), {}
+    head, values = list[s.Statement](), dict[str, x.Expr]()
     for param, choice in zip(action.params, chosen, strict=True):
         if choice is None:
-            head.append(s.Pick(param.name, param.type, param.domain, param.where))
+            head += s.substitute_in(picks([param]), values)
             continue
-        picks, values[param.name] = choice
-        head += (*picks, s.Require(conj(_test_membership(choice[1], param.domain), param.where)))
+        fields, values[param.name] = choice
+        test = conj(_test_membership(choice[1], param.domain), param.where)
+        head += (*fields, s.Require(x.substitute(test, values)))
     rest = (*build_head(replace(action, params=())), *action.body)
-    return simplify_block(s.substitute_in((*head, *rest), values))
+    return simplify_block((*head, *s.substitute_in(rest, values)))
 
 
 def _test_membership(value: x.Expr, domain: x.Expr) -> x.Expr:
@@ -158,9 +159,10 @@ def _separate(step: s.Block, functions: Functions) -> tuple[s.Block, s.Block]:
     """Return the leading picks and tests of a step, with its names inlined, and the rest."""
     head, skipped, values = list[s.Statement](), list[s.Statement](), dict[str, x.Expr]()
     prefix = list(itertools.takewhile(_fits_head, step))
+    picked = {st.name for st in prefix if isinstance(st, s.Pick)}
     for st in prefix:
         if isinstance(st, s.Let):
-            values[st.name] = value = x.substitute(st.value, values)
+            values[st.name] = value = x.avoid_names(x.substitute(st.value, values), picked)
             head += [] if total(value, functions) else [s.Require(defined(value))]
         if isinstance(st, s.Let | s.Mark):
             skipped.append(st)
@@ -192,7 +194,8 @@ def _split_cases(
         has_idle_case = not (s.assigned(st.then) and s.assigned(st.orelse))
         if is_known and has_idle_case and s.assigned(before).isdisjoint(variables_in([test])):
             for case, branch in ((test, st.then), (x.negation(test), st.orelse)):
-                yield (*head, s.Require(case)), (*before, *branch, *body[place + 1 :])
+                scope = s.If(x.TRUE, branch)
+                yield (*head, s.Require(case)), (*before, scope, *body[place + 1 :])
             return
         break
     yield head, body

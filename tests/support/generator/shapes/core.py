@@ -2,7 +2,10 @@
 
 
 def write_letters(rng):
-    """Messages are records in a set. Their fields are used as keys, compared, or only passed on."""
+    """Messages are records in a set. Their fields are used as keys, compared, or only passed on.
+
+    With several stamps there are too many letters to give each a transition of its own.
+    """
     tests = (
         "letter.what > seen[letter.to]",
         "seen[letter.to] == 0",
@@ -17,7 +20,7 @@ def write_letters(rng):
         "seen[letter.to] += 1",
         "heard += letter.by",
         "heard -= letter.by",
-        "letters += Letter(2, letter.by, letter.what)",
+        "letters += Letter(2, letter.by, letter.what, letter.stamp)",
         "letters := {other for other in letters if other.by != letter.by}",
         "let node = letter.to; seen[3 - node] := 1",
         "either { heard += letter.by } or { seen[letter.to] := 0 }",
@@ -35,10 +38,10 @@ def write_letters(rng):
     first = rng.choice(("n == w", "w == 1", "w == 2 or n == 1"))
     return f"""spec letters
 symbols Writer[2]
-record Letter {{ to: 1..2, by: Writer, what: 1..2 }}
+record Letter {{ to: 1..2, by: Writer, what: 1..2, stamp: 0..{rng.choice("04")} }}
 var seen: map<1..2, 0..2> = [n: 0 for n in 1..2]
 var heard: set<Writer> = {{}}
-var letters: set<Letter> = {{Letter(n, s, w) for n in 1..2, s in Writer, w in 1..2 if {first}}}
+var letters: set<Letter> = {{Letter(n, s, w, 0) for n in 1..2, s in Writer, w in 1..2 if {first}}}
 {write_action("read")}
 {write_action("skim") * (rng.random() < 0.5)}
 """
