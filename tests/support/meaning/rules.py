@@ -63,6 +63,38 @@ def _hide_unread_suspicions(lowered, *graphs):
     return _filter_values(graphs, ".suspects", is_read) if read else graphs
 
 
+def _split_late_crashes(_, *graphs):
+    """Drop a step that ends in a crash if the other graph has that step and that crash in turn."""
+
+    def split(graph, other):
+        targets = {}
+        for source, target in other.steps:
+            targets.setdefault(source, []).append(target)
+        late = {
+            (source, target)
+            for source, target in graph.steps - other.steps
+            if (stopped := _find_stopped(source, target))
+            for between in targets.get(source, ())
+            if (between, target) in other.steps and _find_stopped(between, target) == stopped
+        }
+        return replace(graph, steps=graph.steps - late)
+
+    return split(*graphs), split(*reversed(graphs))
+
+
+def _find_stopped(source, target):
+    return {name for name, value in source - target if name.endswith(".up") and value}
+
+
+def _drop_idle_assertions(_, expected, found):
+    kept = {
+        name: word
+        for name, word in expected.verdicts.items()
+        if name in found.verdicts or not (name.startswith("assert_line_") and word == "holds")
+    }
+    return replace(expected, verdicts=kept), found
+
+
 def _allow_missing_states(lowered, expected, found):
     """dsmc may lack what follows a range error. It may add nothing, and decide nothing differently."""
     if not lowered.has_range_error:
@@ -85,6 +117,18 @@ RULES = (
         "design/semantics",
         "A detector watches only the roles that the spec passes to `suspects`",
         _hide_unread_suspicions,
+    ),
+    Rule(
+        "late crash",
+        "design/semantics",
+        "a crash after the last effect becomes a step of its own",
+        _split_late_crashes,
+    ),
+    Rule(
+        "idle assertion",
+        "design/semantics",
+        "An `assert` that is constantly true, or in code that cannot run, may be missing from the report",
+        _drop_idle_assertions,
     ),
     Rule(
         "range error",
