@@ -158,6 +158,7 @@ def test_the_summary_names_a_spec_that_no_model_checks(models):
     named = [line.partition(":")[0] for line in result.outlines if "not checked" in line]
     assert named == ["broken.dsm"]
     run(models, text, "models.dsm").stdout.no_fnmatch_line("*not checked*")
+    assert run(models, text, "models.dsm", "broken.dsm").ret == pytest.ExitCode.USAGE_ERROR
 
 
 def test_a_failing_model_is_searched_once_and_ctrl_c_stops_pytest(models, monkeypatch):
