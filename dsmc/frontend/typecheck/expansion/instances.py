@@ -319,7 +319,7 @@ def _merge_starts(members: list[Any], outer: Iterable[Node]) -> tuple[Any, ...]:
             hook.span
         )
         if may_throw and hook is not hooks[-1]:
-            call = ast.TryStatement(ast.Block((call,)), ast.Block(())).at(hook.span)
+            call = ast.TryStatement(ast.Block((call,)), (), ast.Block(())).at(hook.span)
         guarded = hook.when and ast.IfStatement(hook.when, ast.Block((call,)), None).at(hook.span)
         calls.append(guarded or call)
     merged = ast.Hook("start", None, ast.Block(tuple(calls))).at(hooks[-1].span)
