@@ -8,6 +8,7 @@ from dsmc.frontend.compile import compile_job
 from dsmc.frontend.project import STANDARD_FILES
 from dsmc.ir.ops import WRITTEN
 from dsmc.ir.text import RESERVED
+from tests.support.agreement import by_reference
 from tests.support.common import ROOT, words
 from tests.support.released_names import list_names
 
@@ -55,12 +56,12 @@ PLACES = [
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("place", "declaration", "claim"), PLACES)
-def test_every_built_in_name_can_be_declared(checked, place, declaration, claim):
+def test_every_built_in_name_can_be_declared(lowered, place, declaration, claim):
     names = [name for name in NAMES if name != "lamport" or "type" not in declaration]
     lines = (f"{declaration}\ninvariant won_NAME {{ {claim} }}".replace("NAME", n) for n in names)
-    found = words(checked(LIBRARY + place.replace("@", "\n".join(lines))))
-    assert len(found) > len(names)
-    assert set(found.values()) == {"holds"}
+    system = lowered(LIBRARY + place.replace("@", "\n".join(lines)))
+    assert len(system.properties) > len(names)
+    assert not by_reference(system).decided
 
 
 def test_a_component_wins_over_a_standard_one(checked):
