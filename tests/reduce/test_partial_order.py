@@ -67,6 +67,7 @@ def compare(system):
     [
         ("invariant small { a <= 3 }", [1, 1]),
         ("invariant small { a < 3 }", [4, 4]),
+        ("invariant small { not (a == 2 and a == b + 3) }", [1, 1]),
         ("quiescent done { a + b + c == 9 }", [10, 10]),
         ("invariant small { a + b + c < 9 }", [64, 10]),
     ],

@@ -10,6 +10,7 @@ from dsmc.base.frozen import replace
 from dsmc.base.limits import no_overtime
 from dsmc.base.work import limit_work
 from dsmc.checker.plan.requests import Preparation, Prepared, Query, Reason
+from dsmc.checker.plan.supervisors import SOLVER_WORK
 from dsmc.checker.run.proved import PendingClaims
 from dsmc.engine.doubts import blame
 from dsmc.engine.growing import some_of
@@ -36,7 +37,7 @@ class Preparer:
         """Reduce the system. Raises `ReductionError`."""
         with self.claims.collect(), limit_work(request.work or MAX_SOLVER_WORK) as allowance:
             prepared = self._reduce(request)
-        return replace(prepared, is_partial=allowance.is_exhausted)
+        return replace(prepared, is_partial=prepared.is_partial or allowance.is_exhausted)
 
     def _reduce(self, request: Preparation) -> Prepared:
         limits, is_temporal = self._query.limits, request.reason is Reason.LIVENESS
@@ -74,8 +75,11 @@ class Preparer:
         if goal.allowed.solves:
             from dsmc.checker.run.reduced.partial_order import add_partial_order
 
-            with blame("partial_order"):
+            # It often does not pay, so even `--always-reduce` starts with one instalment.
+            work = request.work or (SOLVER_WORK if goal.allowed.pays < 1 else MAX_SOLVER_WORK)
+            with blame("partial_order"), limit_work(work) as allowance:
                 parts = tuple(add_partial_order(part, goal) for part in parts)
+            return Prepared(parts, is_partial=allowance.is_exhausted)
         return Prepared(parts)
 
     def _group_properties(self) -> tuple[frozenset[int], ...]:

@@ -109,7 +109,7 @@ class _Analysis:
             case y.Invariant(name, e) | y.Reachable(name, e):
                 is_witness = isinstance(prop, y.Reachable)
                 reached = relations.holds(e) if is_witness else sc.negated(relations.holds(e))
-                is_stable = next(relations.list_enablers(sc.negated(reached), live), None) is None
+                is_stable = not self._can_make(sc.negated(reached))
                 keys = self._select_moving(relations.list_finite(live)) if is_stable else 0
                 # Where such a condition is not false, the state itself decides the property.
                 otherwise = 0 if total(e, self._functions) else self._pack(live)
@@ -130,7 +130,16 @@ class _Analysis:
             split_conjunction(conjuncts(one), self._functions) for one in alternatives(simplify(e))
         )
         distinct = list({frozenset(conditions): conditions for conditions in split}.values())
-        return tuple(map(self._number, distinct if len(distinct) <= _MAX_ALTERNATIVES else [(e,)]))
+        kept = distinct if len(distinct) <= _MAX_ALTERNATIVES else [(e,)]
+        return tuple(self._number(self._join_if_inductive(conditions)) for conditions in kept)
+
+    def _join_if_inductive(self, conditions: tuple[x.Expr, ...]) -> tuple[x.Expr, ...]:
+        """A conjunction that no step makes true needs no transition, although each part may."""
+        whole = x.conjunction([*conditions])
+        return conditions if self._can_make(self._relations.may_hold(whole)) else (whole,)
+
+    def _can_make(self, formula: sc.Truth) -> bool:
+        return next(self._relations.list_enablers(formula, self._live), None) is not None
 
     def _number(self, conditions: Sequence[x.Expr]) -> tuple[int, ...]:
         return tuple(self._conditions.setdefault(e, len(self._conditions)) for e in conditions)
