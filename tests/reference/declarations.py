@@ -78,6 +78,9 @@ class Spec:
         if (path.resolve(), scope) not in self.included:
             self.included.add((path.resolve(), scope))
             self.files.append(read(path, text))
+            if path.is_relative_to(PRELUDE):  # the user's declarations take precedence
+                scope.parent = Scope(self, scope.parent, scope.prefix)
+                scope.parent.file, scope = scope, scope.parent
             declare(self.files[-1].items, scope)
 
     def apply_model(self, items):
@@ -112,10 +115,10 @@ class Spec:
         ]
         for use in outside + inside:
             instantiate(use.node, use.scope)
+        users = find_users([use.scope.find(use.node.name.text) for use in outside], self.roles)
         for role in self.roles:
-            for use in outside:
-                if is_used_by(use, role):
-                    attach(use.scope.find(use.node.name.text), role)
+            for instance in users[role]:
+                attach(instance, role)
             declare(role.node.members, role.scope)
             connect_callbacks(role)
         self.nodes = [node for role in self.roles for node in role.values]
@@ -324,25 +327,37 @@ def attach(instance, role):
         declare([m for m in instance.component.members if not isinstance(m, _COMMON)], scope)
 
 
-def is_used_by(use, role):
-    """Is the role passed to an instance that is declared outside the roles, or does it name it?"""
-    instance = use.scope.find(use.node.name.text)
+def is_used_by(instance, role, others):
+    """Is the role passed to an instance that is declared outside the roles, or does it name it?
+
+    It may do so in a procedure or component, or in one of the `others` that it has.
+    """
     if any(entity is role for entity in instance.scope.names.values()):
         return True
-    pending, seen = [role.scope.parent.locate(role.node)], set()
-    while pending:
-        code = pending.pop()
+    codes = [role.scope.parent.locate(role.node), *(o.scope.locate(o.component) for o in others)]
+    for code in codes:
         for part in walk(code.node):
             name = part.message if isinstance(part, ast.Pattern) else scopes.spell(part)
+            name = part.component.text if isinstance(part, ast.Use) else name
             if not name:
                 continue
             if code.scope.find(name.partition(".")[0]) is instance:
                 return True
             found = code.scope.find(name)
-            if isinstance(found, scopes.Procedure) and found.body and found not in seen:
-                seen.add(found)
-                pending.append(found.body)
+            found = found.body if isinstance(found, scopes.Procedure) else found
+            if isinstance(found, scopes.Code) and found not in codes:
+                codes.append(found)
     return False
+
+
+def find_users(instances, roles):
+    """Map each role to the instances outside the roles that it gets. An unused one goes to all."""
+    found = {role: [] for role in roles}
+    for _ in instances:
+        for role in roles:
+            found[role] = [one for one in instances if is_used_by(one, role, found[role])]
+    unused = [one for one in instances if not any(one in own for own in found.values())]
+    return {role: [one for one in instances if one in found[role] + unused] for role in roles}
 
 
 def connect_callbacks(role):

@@ -19,12 +19,22 @@ from tests.reference.values import Some, export
 ALWAYS, AT_REST = Table(), Table()
 
 
+_GUARANTEE = ast.Guarantee | ast.NoAnomaly
+
+
+def list_words(node):
+    """Return the name of a guarantee and its variants."""
+    word = f"no_{node.name}" if isinstance(node, ast.NoAnomaly) else node.name
+    return [word, *map(scopes.spell, node.arguments[1:])]
+
+
 @PROPERTIES(ast.Guarantee, ast.NoAnomaly)
 def check_guarantee(graph, code):
-    recorder, word = histories.find_recorder(code), code.node.name
-    variants = [scopes.spell(argument) for argument in code.node.arguments[1:]]
-    word = f"no_{word}" if isinstance(code.node, ast.NoAnomaly) else word
-    name = code.scope.prefix + "_".join([word, *variants])
+    recorder, (word, *variants) = histories.find_recorder(code), list_words(code.node)
+    name = "_".join([word, *variants])
+    guarantees = [c.node for c in graph.spec.properties if isinstance(c.node, _GUARANTEE)]
+    if sum(list_words(node) == [word, *variants] for node in guarantees) > 1:
+        name += f"_{recorder.code.scope.prefix}{recorder.code.node.name.text}"
     is_object = isinstance(recorder, histories.Operations)
     if is_object and word in ("available", "convergent"):
         negate = negate_available if word == "available" else negate_convergent

@@ -198,7 +198,8 @@ def handle(run, letter):
         else:
             for quorum in quorums:
                 if after := collect(run.fork(), quorum, letter):
-                    yield from list(fire_quorum(after, quorum, letter)) or [after]
+                    is_complete = any(list_held_quorums(after, quorum, letter))
+                    yield from fire_quorum(after, quorum, letter) if is_complete else [after]
         accepted, is_busy = [], False
         for handler in role.list_routines(ast.Handler):
             context = run.make_context(handler.scope)
@@ -320,13 +321,17 @@ def list_agreements(arm, context):
     return choices
 
 
+def list_held_quorums(run, quorum, letter):
+    held, context = run.state.of(run.node).collected, run.make_context(quorum.scope)
+    return list_quorums(held, quorum, quorum.node, context, letter)
+
+
 def fire_quorum(run, quorum, letter=None):
     """Yield the runs of a quorum handler whose quorum is complete."""
     held = run.state.of(run.node).collected
     rest = frozenset(one for one in held if one[0] is not quorum)
     form = find_form(quorum.node, quorum.scope)
-    context = run.make_context(quorum.scope)
-    for agreed, bound in list_quorums(held, quorum, quorum.node, context, letter):
+    for agreed, bound in list_held_quorums(run, quorum, letter):
         after = run.fork(state=run.state.change(run.node, collected=rest))
         if letter is None:
             is_timely = form.bound is not None or form.network == "synchronous"

@@ -32,6 +32,7 @@ class Local(NamedTuple):
     value: Any
     #: None if the local is immutable.
     type: Any = None
+    is_constant: bool = False
 
 
 class Mark(NamedTuple):
@@ -42,6 +43,8 @@ class Mark(NamedTuple):
     is_fresh: bool = True
     #: None until the faults have had their choice; then "runs", or "loses reply".
     fate: str | None = "runs"
+    #: The loops that begin at the mark.
+    loops: frozenset = frozenset()
 
 
 class Run:
@@ -61,7 +64,7 @@ class Run:
         #: The message in flight that the run has taken.
         self.letter = None
         self.has_acted = self.has_begun = self.has_failed = False
-        self.is_initial = self.throws = False
+        self.is_initial = self.throws = self.has_left_atomic = False
         #: Whether time waits for this step, and whether it involves a slow receiver.
         self.is_urgent = self.is_unfair = False
 
@@ -126,6 +129,11 @@ class Run:
                 self.set_mark(position, is_fresh=False)
         return self
 
+    def begin_loop(self, code):
+        for position, frame in enumerate(self.stack):
+            if frame.kind == "label" and frame.data.is_fresh and frame.data.name:
+                self.set_mark(position, loops=frame.data.loops | {code})
+
     def set_mark(self, position, **changes):
         frame = self.stack[position]
         self.stack = put(self.stack, position, frame._replace(data=frame.data._replace(**changes)))
@@ -168,6 +176,8 @@ def advance(start):
             seen.add(key)
             if len(seen) > MOST_ITERATIONS:
                 raise Unsupported("a loop within one step does not end")
+        if frame.kind == "statement" and isinstance(frame.code.node, ast.Loop | ast.WhileStatement):
+            run.begin_loop(frame.code)
         is_over = run.has_acted and run.can_pause
         try:
             if not is_over and (choices := faults.decide_labels(run)):
@@ -243,6 +253,10 @@ def takes_step(run, frame):
         frame = run.stack[-2]
     elif frame.kind == "statement":
         return is_step(run, frame.code, frame.data)
+    elif frame.kind == "hook":
+        return frame.code.node.when is not None
+    elif frame.kind == "for":  # it tests whether elements remain
+        return True
     return frame.kind == "lock" or (frame.kind == "label" and frame.data.is_fresh)
 
 
@@ -341,10 +355,13 @@ def is_fixed(run, code, results, *nodes, is_local=False):
     return True
 
 
-def is_constant(run, code, condition):
-    has_locals = scopes.list_names(condition) & {local.name for local in run.locals}
-    has_self = any(isinstance(part, ast.OwnNode | ast.OtherNodes) for part in walk(condition))
-    return not has_locals and not has_self and is_fixed(run, code, (), condition)
+def is_constant(run, code, node):
+    """Does an expression read only constants, and locals that are bound to constants?"""
+    varying = {local.name for local in run.locals if not local.is_constant}
+    if scopes.list_names(node) & varying:
+        return False
+    has_self = any(isinstance(part, ast.OwnNode | ast.OtherNodes) for part in walk(node))
+    return not has_self and is_fixed(run, code, (), node)
 
 
 # ---------------------------------------------------------------- procedure calls
@@ -382,12 +399,19 @@ def start_call(run, frame, call, procedure):
         raise Unsupported("a callback is not defined")
     if len(run.stack) > 200:
         raise Unsupported("procedures call each other without end")
+    given = procedure.fields.name_arguments(call.arguments)
+    constants = [
+        run.can_pause and (name not in given or is_constant(run, frame.code, given[name]))
+        for name in procedure.fields.names
+    ]
     run.push(*frame).push("call", procedure, run.locals)
     run.locals = tuple(local for local in run.locals if local.name == SENDER)[-1:]
     if procedure.is_atomic:
         run.push("atomic")
-    bound = dict(zip(procedure.names, values, strict=True))
-    return [run.enter(procedure.body.node, procedure.body.scope, bound)]
+    run.enter(procedure.body.node, procedure.body.scope)
+    parameters = zip(procedure.names, values, constants, strict=True)
+    run.locals += tuple(Local(name, value, None, flag) for name, value, flag in parameters)
+    return [run]
 
 
 def end_call(run, frame, value=None):
@@ -449,10 +473,9 @@ def leave_label(run, frame):
 @FRAMES("loop")
 def repeat(run, frame):
     """Start the next iteration. Control is again at the labels of the loop."""
-    position = len(run.stack) - 1
-    while run.stack[position].kind == "label" and run.stack[position].data.name:
-        run.set_mark(position, is_fresh=True)
-        position -= 1
+    for position, outer in enumerate(run.stack):
+        if outer.kind == "label" and frame.code in outer.data.loops:
+            run.set_mark(position, is_fresh=True)
     return [run.push("statement", frame.code, ())]
 
 
@@ -471,6 +494,15 @@ def find_handler(code, error):
     return next((arm.body for arm in arms), code.node.handler)
 
 
+@FRAMES("hook")
+def start_hook(run, frame):
+    """Go on to the next of the blocks that run on one event."""
+    hook, scope = frame.code.node, frame.code.scope
+    if getattr(hook, "when", None) is None or evaluate(hook.when, run.make_context(scope)):
+        run.push("routine", frame.code).enter(hook.body, scope)
+    return [run]
+
+
 @FRAMES("jump")
 def unwind(run, jump):
     """Leave one frame because of `break`, `return`, `throw` or `stop`."""
@@ -483,6 +515,8 @@ def unwind(run, jump):
         case "call" if kind == "return":
             return end_call(run, frame, value)
         case "try" if kind == "throw" and (handler := find_handler(frame.code, value)):
+            if run.has_left_atomic and handler.items and isinstance(handler.items[0], ast.Event):
+                run.push("label", None, Mark("", run.can_pause))  # this gives the event a step
             return [run.enter(handler, frame.code.scope)]
         case "label" if kind != "throw" and frame.data.fate == "loses reply":
             return [run.jump("throw")]
@@ -490,6 +524,8 @@ def unwind(run, jump):
             run.locals = frame.data
         case "block":
             run.locals = run.locals[: frame.data[1]]
+        case "atomic":
+            run.has_left_atomic = kind == "throw"
         case "lock":
             FRAMES["lock"](run, frame)
     return [run.push(*jump)]

@@ -68,7 +68,7 @@ def name_assertions(spec):
                 found.update(list_assertions(body, role))
         if isinstance(routine.node, ast.Deadline):
             named[timing.name_deadline(routine)] = timing.name_deadline(routine)
-    for key in sorted(found, key=lambda spans: [span.start for span in spans]):
+    for key in sorted(found, key=lambda pair: (pair[0] != pair[1], pair[0].start, pair[1].start)):
         name = f"assert_line_{key[0].line}"
         while name in named:
             name += "'"
@@ -216,7 +216,7 @@ def list_processes(node, names=None):
 
 def list_labels(state, node):
     threads = filter(None, (state.of(node).threads[t] for t in range(len(node.group.threads))))
-    return {label for stack, _ in threads for label in processes.list_labels(stack)} - {None}
+    return {label for stack, _ in threads for label in processes.list_labels(stack) if label}
 
 
 def qualify_on(node, argument, context):

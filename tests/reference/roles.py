@@ -11,7 +11,7 @@ from dsmc.ir.ops import RangeError
 from tests.reference import declarations, expressions, faults, histories, messages, scopes, timing
 from tests.reference.dispatch import Unsupported, walk
 from tests.reference.expressions import UNSET, Context, ReadsState, evaluate
-from tests.reference.processes import RUNNING, Mark, Run, advance, resume
+from tests.reference.processes import RUNNING, Frame, Mark, Run, advance, resume
 from tests.reference.state import REQUEST, WORK, Event, Fairness, NodeState, State
 from tests.reference.values import list_elements
 
@@ -60,6 +60,9 @@ def prepare_routine(spec, role, routine):
                     spec.senders[form].add(role)
     if any(isinstance(part, ast.Reply) for part in routine.parts):
         spec.replying.add(routine.scope.locate(routine.node))
+    hooks = role.list_hooks(getattr(routine.node, "event", None))
+    if any(hook.threads for hook in hooks):  # the hooks of one event share a thread
+        return
     for number in range(count_threads(routine, procedures)):
         routine.threads.append(len(role.threads))
         role.threads.append((routine, number))
@@ -185,21 +188,12 @@ def start_routine(run, routine, bound):
 
 
 def run_hooks(run, hooks):
-    """Run the hooks of one event in one step. One that waits starts its thread."""
-
-    def run_hook(run, hook):
-        guard = getattr(hook.node, "when", None)
-        try:
-            if not messages.passes(guard, run.make_context(hook.scope), {}):
-                return [run]
-        except RangeError:
-            return [run.fork(has_failed=True)]
-        return begin(run.fork(), hook, hook.threads[0] if hook.threads else None, {})
-
-    runs = [run]
-    for hook in hooks:
-        runs = extend(runs, lambda one, hook=hook: run_hook(one, hook))
-    return runs
+    """Run the hooks of one event in one step. If one waits, only start the thread that runs them."""
+    codes = [hook.scope.locate(hook.node) for hook in reversed(hooks)]
+    thread = next((hook.threads[0] for hook in hooks if hook.threads), None)
+    stack = tuple(Frame("hook", code) for code in codes)
+    runs = advance(run.fork(thread=thread, has_acted=True, stack=stack, locals=()))
+    return [one.fork(thread=None, stack=(), locals=()) for one in runs]
 
 
 def list_action_runs(run, action):

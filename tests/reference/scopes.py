@@ -91,6 +91,8 @@ def spell(node):
 def find_member(entity, name, role):
     if isinstance(entity, Namespace):
         scope = entity.scopes.get(role, entity.scope)
+        if entity.component is None:
+            return scope.find(name)
         return scope.names.get(name, entity.scope.names.get(name))
     if isinstance(entity, Alias) and not entity.node.parameters:
         entity = entity.type

@@ -9,7 +9,7 @@ from dsmc.frontend.syntax import ast
 from tests.reference import datatypes, expressions, faults, histories, scopes
 from tests.reference.dispatch import STATEMENTS, Unsupported
 from tests.reference.expressions import evaluate
-from tests.reference.processes import FRAMES, Local, Mark, list_calls
+from tests.reference.processes import FRAMES, Frame, Local, Mark, is_constant, list_calls
 from tests.reference.state import put
 from tests.reference.values import (
     Map,
@@ -157,7 +157,10 @@ def run_call(run, node, context):
 def run_let(run, node, context):
     value = evaluate(node.value, context)
     values = value if len(node.names) > 1 else [value]
-    run.locals += tuple(Local(n.text, v) for n, v in zip(node.names, values, strict=True))
+    flag = run.can_pause and is_constant(run, context.scope.locate(node), node.value)
+    run.locals += tuple(
+        Local(n.text, v, None, flag) for n, v in zip(node.names, values, strict=True)
+    )
     return [run]
 
 
@@ -197,7 +200,7 @@ def list_choices(node, context):
 
 @STATEMENTS(ast.ForStatement)
 def run_for(run, node, context):
-    return [run.push("for", context.scope.locate(node), list_choices(node, context))]
+    return FRAMES["for"](run, Frame("for", context.scope.locate(node), list_choices(node, context)))
 
 
 @STATEMENTS(ast.WhileStatement, ast.Loop)

@@ -60,7 +60,13 @@ def check_deadline(run, action, context):
 
 
 def is_due(letter):
-    return letter is not None and letter.age is not None and letter.age >= letter.message.form.bound
+    return letter.age is not None and letter.age >= letter.message.form.bound
+
+
+def is_awaited(state, letter):
+    """Is a message due, or at the head of a queue that holds one that is?"""
+    queue = (one for one in state.network if letter and (one == letter or one.shares_queue(letter)))
+    return any(map(is_due, queue))
 
 
 def is_overdue(spec, state, node):
@@ -89,7 +95,7 @@ def holds_time(spec, state, node, runs):
             return True
         runs = roles.list_node_runs(spec, state.change(node, has_started=True), node)
     is_pressed = any(
-        run.node is node and run.kind == WORK and (run.is_urgent or is_due(run.letter))
+        run.node is node and run.kind == WORK and (run.is_urgent or is_awaited(state, run.letter))
         for run in runs
     )
     return is_pressed or is_overdue(spec, state, node)
@@ -107,7 +113,7 @@ def awaits_start(spec, state, node, parts):
         tested = (handler.node.when, handler.node.pattern, handler.node.sender)
         if scopes.list_names(tested) & assigned:
             arrivals = messages.list_arrivals(processes.Run(spec, state, node), {form})
-            if any(is_due(run.letter) for run, _ in arrivals):
+            if any(is_awaited(state, run.letter) for run, _ in arrivals):
                 return True
     return False
 
