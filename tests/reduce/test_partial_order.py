@@ -247,3 +247,15 @@ def test_paxos_with_consumed_messages_is_decided_by_default(spec):
     (job,) = load(spec(f"{text}model three {{ const BALLOTS = 3 }}"))
     report = check(job, Options(limits=Limits(states=2_000_000), threads=1))
     assert words(report) == {"agreement": "holds"}
+
+
+def test_sets_that_leave_few_states_are_used_although_they_retain_most_transitions(spec):
+    text = """spec dial
+    var dial: 0..9 = 0
+    var ticks: 0..999999 = 0
+    action turn(n in 1..4) { dial := (dial + 2 * n) mod 10 }
+    action tick when ticks < 999999 { ticks += 1 }
+    invariant even { dial != 5 }"""
+    options = Options(engine="python", reductions=at_once(only("partial_order")))
+    report = check(load(spec(text))[0], options)
+    assert (words(report), report.statistics.states) == ({"even": "holds"}, 5)

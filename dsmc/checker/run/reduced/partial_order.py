@@ -20,6 +20,8 @@ from dsmc.reduce.partial_order.sets import StubbornSets
 
 #: A smaller state space is searched in less time than the analysis takes.
 _SMALL = 3_000
+#: Stubborn sets that leave fewer states pay, whatever share of the transitions they retain.
+_TINY = 300
 #: The steps of random walks, the steps after which they restart, and the states that are sampled.
 _STEPS, _PERIOD, _SAMPLE = 3_000, 100, 100
 #: Keys of stable targets cost time, and the shortest traces. They must save this share of the rest.
@@ -33,8 +35,7 @@ def add_partial_order(part: Reduced, goal: Goal) -> Reduced:
     if part.is_rewritten or is_saturated or system.observers or part.within != TRUE:
         return part
     full = PythonMachine(system)
-    expand = partial(sample_successors, full)
-    if goal.allowed.pays < 1 and len(list_nearest(some_of(full.initial), expand, _SMALL)) < _SMALL:
+    if goal.allowed.pays < 1 and _has_fewer_states(full, _SMALL):
         decline("partial_order", f"there are fewer than {_SMALL:,} states")
         return part
     if (sets := find_stubborn_sets(system, required)) is None:
@@ -53,7 +54,7 @@ def add_partial_order(part: Reduced, goal: Goal) -> Reduced:
         share = lower
     else:
         sets = sets.keep_lengths()
-    if share > goal.allowed.pays:
+    if share > goal.allowed.pays and not _has_fewer_states(StubbornMachine(sets), _TINY):
         decline("partial_order", f"stubborn sets would retain {share:.0%} of the transitions")
         return part
     record = Applied(
@@ -68,6 +69,11 @@ def add_partial_order(part: Reduced, goal: Goal) -> Reduced:
         phrases=(f"partial order (about {share:.0%} of transitions explored)",),
     )
     return part.add(record, stubborn=sets)
+
+
+def _has_fewer_states(machine: PythonMachine, count: int) -> bool:
+    expand = partial(sample_successors, machine)
+    return len(list_nearest(some_of(machine.initial), expand, count)) < count
 
 
 def _sample_states(machine: PythonMachine) -> list[State]:
