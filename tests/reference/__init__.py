@@ -24,8 +24,7 @@ It raises `Unsupported` for:
 It raises `TooLarge` where dsmc abstracts from unbounded growth: channels that retransmissions fill, and
 the logs of clients or transactions that never end. It ignores `expect` lines and search settings.
 
-It leaves out two kinds of run. Between the steps that one outage interrupts, no node takes a whole step.
-A client that repeats history operations for ever is not taken to have terminated.
+It leaves out one kind of run: between the steps that one outage interrupts, no node takes a whole step.
 """
 
 from collections import Counter

@@ -16,6 +16,7 @@ from tests.reference.values import (
     Seq,
     SoleNode,
     Some,
+    Variant,
     are_equal,
     as_node,
     as_nodes,
@@ -429,16 +430,31 @@ def evaluate_with_locals(node, context):
 def select_arm(arms, subject, context):
     """Return the first arm of a `match` that fits, and the names that it binds."""
     for arm in arms:
+        bound = None
         match arm.pattern:
             case ast.ElsePattern():
-                return arm, {}
+                bound = {}
             case ast.NothingPattern() if subject is None:
-                return arm, {}
+                bound = {}
             case ast.SomethingPattern(name) if subject is not None:
-                return arm, {name.text: subject[0]}
-            case ast.NamePattern(name, bound) if has_form(subject, name, context):
-                return arm, {n.text: value for n, value in zip(bound, subject[1:], strict=False)}
+                bound = bind_fields([name], subject, context)
+            case ast.NamePattern(name, names) if has_form(subject, name, context):
+                bound = bind_fields(names, subject[1:], context)
+        if bound is not None:
+            return arm, bound
     raise RangeError("no arm matches")
+
+
+def bind_fields(names, values, context):
+    """Bind the names of an arm. A repeated name or an enum member is compared; None if it differs."""
+    bound = {}
+    for name, value in zip((name.text for name in names), values, strict=False):
+        if isinstance(value, Variant) and isinstance(context.scope.find(name), datatypes.Form):
+            if not has_form(value, name, context):
+                return None
+        elif name != "_" and not are_equal(bound.setdefault(name, value), value):
+            return None
+    return bound
 
 
 def has_form(subject, name, context):

@@ -7,7 +7,7 @@ from dsmc.ir.ops import RangeError
 from tests.reference import datatypes, scopes
 from tests.reference.dispatch import Table, Unsupported
 from tests.reference.expressions import Context, evaluate
-from tests.reference.state import put
+from tests.reference.state import Event, put
 from tests.reference.values import Individual, Map, Some, as_node, rank
 
 #: The guarantees on operations that are decided without a log of them.
@@ -270,6 +270,7 @@ def record_operation(run, node, context):
     recorder = run.spec.recorders[context.scope.find(".".join(path), context.role)]
     record, client = recorder.get(run.state), (run.node, run.thread or 0)
     pending, context = dict(record.pending).get(client), context._replace(is_code=False)
+    run.note(Event("operation", *client))
     if node.kind == "begin":
         if pending:
             raise RangeError("an operation is already pending")

@@ -327,11 +327,15 @@ def list_held_quorums(run, quorum, letter):
 
 
 def fire_quorum(run, quorum, letter=None):
-    """Yield the runs of a quorum handler whose quorum is complete."""
+    """Yield the runs of a quorum handler. It keeps the messages that count for other values."""
     held = run.state.of(run.node).collected
-    rest = frozenset(one for one in held if one[0] is not quorum)
+    context = run.make_context(quorum.scope)
     form = find_form(quorum.node, quorum.scope)
     for agreed, bound in list_held_quorums(run, quorum, letter):
+        own = {one for one in held if one[0] is quorum}
+        rest = held - {
+            o for o in own if find_agreement(quorum.node, *o[1:], context) in (agreed, None)
+        }
         after = run.fork(state=run.state.change(run.node, collected=rest))
         if letter is None:
             is_timely = form.bound is not None or form.network == "synchronous"

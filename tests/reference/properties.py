@@ -191,11 +191,15 @@ def check_law(graph, code):
 def check_deadlock(graph, code):
     spec = graph.spec
     has_threads = any(role.threads for role in spec.roles)
-    for state in (graph.states[number] for number in graph.list_stuck()):
+    for number in graph.list_stuck():
+        state = graph.states[number]
+        # A client that only repeats history operations counts as terminated.
+        steps = (step for step, _ in graph.steps[number] if step.kind != FAULT)
+        repeating = {e[1:3] for step in steps for e in step.parts[0] if e.kind == "operation"}
         is_blocked = any(
-            any(own.threads)
-            or (own.status == "up" and not own.has_started and list_processes(node))
-            for node, own in zip(spec.nodes, state.nodes, strict=True)
+            continuation and (node, thread) not in repeating
+            for node in spec.nodes
+            for thread, continuation in enumerate(state.of(node).threads)
         )
         is_final = any(
             True in list_values(graph, f, f.node.value, [(state, None)]) for f in spec.finals
