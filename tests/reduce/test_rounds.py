@@ -222,3 +222,10 @@ def test_five_generated_specs_to_which_it_applies(batch):
             raise
         if counts["rounds"] == 5:
             break
+
+
+def test_a_system_without_steps(checked):
+    text = """message Note
+    role A { start { send Note to self }; on Note when false { skip } }
+    invariant few { network.len < 2 }"""
+    assert words(checked(text, reductions=Reductions(after=0))) == {"few": "holds"}

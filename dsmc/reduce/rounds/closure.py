@@ -13,6 +13,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING
 
 from dsmc.base.frozen import Frozen
+from dsmc.base.source import NOWHERE
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
@@ -98,7 +99,7 @@ def prove_closure(
     The `quorums` are received in one step. The `unsent` messages may be received without a sender.
     """
     sharing = Sharing(network, prover)
-    span = sharing.steps[0].action.origin.span if sharing.steps else network.steps[0].action.span
+    span = next((step.action.origin.span for step in (*sharing.steps, *network.steps)), NOWHERE)
     if len(sharing.steps) > _MAX_STEPS:
         raise NotClosedError(f"there are more than {_MAX_STEPS} kinds of step", span)
     proof, errors = _Proof(network, prover, sharing, quorums, unsent), []
