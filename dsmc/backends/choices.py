@@ -39,7 +39,10 @@ def check_actions(system: System) -> None:
     """Raise `Mistakes` for a choice that is too wide in every state. Compiled code does not count."""
     for action in (staged(one, system).action for one in system.actions):
         picks = (one for one in s.walk(action.body) if isinstance(one, s.Pick))
-        for domain in (choice.domain for choice in (*action.params, *picks)):
+        for domain in (
+            *(param.domain for param in action.params),
+            *(pick.domain for pick in picks),
+        ):
             check_count(_count_fewest(domain), domain.span)
 
 
