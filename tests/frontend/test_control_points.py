@@ -199,3 +199,24 @@ def test_an_emit_after_a_throw_takes_no_step(checked):
     }
     invariant caught { x == 1 implies R.1.at(undo) }"""
     assert words(checked(text))["caught"] == "holds"
+
+
+def test_a_match_can_be_labelled(checked):
+    report = checked("""role A {
+      var y: 0..1 = 0
+      process { here: match some(y) { some(k) => { y := k + 1 } none => { skip } } }
+    }
+    invariant before { A.1.at(here) implies A.1.y == 0 }
+    quiescent after { A.1.y == 1 }""")
+    assert set(words(report).values()) == {"holds"}
+
+
+def test_a_call_in_the_target_of_an_assignment_runs_first(checked):
+    report = checked("""role A {
+      var y: 0..1 = 0
+      var t: map<0..1, 0..2>
+      proc get(): 0..1 { y := 1; return 1 }
+      process { t[get()] := y + 1 }
+    }
+    quiescent stored { A.1.t[1] == 2 }""")
+    assert set(words(report).values()) == {"holds"}

@@ -87,6 +87,7 @@ class Layout:
         self._open: list[str] = []  # the kinds of the brackets that are open
         self._thens: list[int] = [0]  # for each of them, `then`s that wait for their `else`
         self._head = ""  # type of the first token of the current statement
+        self._length = 0  # its tokens so far, without labels
         self._previous = "_SEP"
         self._matches = 0  # `match`es whose braces are still to come
         self._pending: Token | None = None
@@ -172,8 +173,10 @@ class Layout:
         if self._doc:
             self.docs[token.start_pos or 0] = "\n".join(self._doc)
             self._doc = []
-        if self._previous in ("_SEP", "_LBRACE"):
-            self._head = token.type
+        is_labelled = (self._previous, self._length, self._open[-1:]) == ("COLON", 2, ["code"])
+        if self._previous in ("_SEP", "_LBRACE") or is_labelled:
+            self._head, self._length = token.type, 0
+        self._length += 1
         kind = self._kind(token)
         is_field = self._previous == "DOT"
         is_name = is_field or (kind in _PERHAPS_NAMES and self._previous in _NAME_AFTER)

@@ -18,7 +18,8 @@ if TYPE_CHECKING:
 
 #: The parts of statements and expressions that are evaluated exactly once, in order.
 _EAGER: dict[Any, tuple[str, ...]] = {
-    ast.Let | ast.LocalVariable | ast.Assign | ast.ReturnStatement: ("value",),
+    ast.Let | ast.LocalVariable | ast.ReturnStatement: ("value",),
+    ast.Assign: ("target", "value"),
     ast.Negated | ast.Negative | ast.Something | ast.Opened | ast.NamedArgument: ("value",),
     ast.IfStatement | ast.AssertStatement | ast.Conditional: ("condition",),
     ast.MatchStatement | ast.MatchValue: ("subject",),
