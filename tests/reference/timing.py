@@ -195,7 +195,9 @@ def has_detector(spec, role):
         part for routine in role.routines for part in routine.parts if isinstance(part, ast.Call)
     ]
     own += [one.node for routine in role.routines for one in list_functions(routine.scope)]
-    is_asked = "suspects" in scopes.list_names(tuple(own))
+    calls = (part for part in walk(tuple(own)) if isinstance(part, ast.Call))
+    is_asked = any(scopes.spell(call.function) == "suspects" for call in calls)
+    is_asked &= not isinstance(role.scope.find("suspects"), scopes.Functions)
     return is_asked or any(may_ask(file, role) for file in spec.files)
 
 
@@ -209,7 +211,7 @@ def may_ask(file, role):
     """Is there a `q.suspects(…)` in which `q` may be a node of the role?"""
     others = {other.node.name.text for other in role.scope.spec.roles if other is not role}
     for item in file.items:
-        for part in walk(item):
+        for part in (call.function for call in walk(item) if isinstance(call, ast.Call)):
             if isinstance(part, ast.Member) and part.name.text == "suspects":
                 names = scopes.list_names(part.of)
                 for binder in walk(item):
