@@ -268,13 +268,14 @@ def is_step(run, code, results):
         call, procedure = calls[len(results)]
         if procedure.is_atomic:
             return not (is_hidden and not results and joins_arm(run, code, procedure.body))
-        return not is_fixed(run, code, results, *call.arguments, is_local=is_hidden)
+        is_local = scopes.has_hide_line(procedure.scope)
+        return not is_fixed(run, code, results, *call.arguments, is_local=is_local)
     if calls and isinstance(node, ast.CallStatement) and node.call is calls[-1][0]:
         return False
     names = [local.name for local in run.locals]
     sets_local = isinstance(node, ast.Assign) and find_root(node.target) in names
     uses_result = calls and (sets_local or isinstance(node, _BINDING | _TESTING))
-    if uses_result and (is_hidden or calls[-1][1].is_atomic):
+    if uses_result and (calls[-1][1].is_atomic or scopes.has_hide_line(calls[-1][1].scope)):
         return False
     match node:
         case ast.Let(_, value) | ast.MatchStatement(value):
