@@ -147,3 +147,11 @@ def test_a_crash_after_a_receipt_can_be_observed(checked):
     role B { on M { skip } }
     transition received { network.len < old(network.len) implies B.1.up }"""
     assert words(checked(text, "restart B at most 1"))["received"] == "violated"
+
+
+def test_a_crash_does_not_separate_a_statement_from_its_program_counter(checked):
+    text = """role A { stable x: bool; process { before: x := true; after: await false } }
+    invariant early { A.1.x implies A.1.up }"""
+    assert words(checked(text, "crash A when self.at(before)"))["early"] == "holds"
+    text += "\ntransition together { A.1.x != old(A.1.x) implies A.1.at(after) }"
+    assert words(checked(text, "crash A"))["together"] == "holds"

@@ -44,6 +44,7 @@ from dsmc.ir.system import (
     Kind,
     Origin,
     Param,
+    Purpose,
     Storage,
     Variable,
     Variant,
@@ -336,6 +337,14 @@ class _Crashing:
             return bool(self._code.on_crash) or (fault.lasts and fault.fault.when != x.TRUE)
         return step.origin.construct is Construct.START and not fault.lasts
 
+    def _find_thread_state(self, body: s.Block) -> set[str]:
+        """The program counter and locals of a thread, which change together with its statement."""
+        assigned = s.assigned(body)
+        changed = [v for v in self._program.variables if v.name in assigned]
+        if not Purpose.COUNTER.select(changed):
+            return set()
+        return {v.name for v in changed if v.storage in (Storage.CONTROL, Storage.LOCAL)}
+
     def _cut_step(self, step: Step, fault: _Fault) -> Step | None:
         """The step with a crash in the middle; None if a crash there is one before or after it."""
         told = s.Mark(fault.fault.name, (me(self._role),), step.origin.title)
@@ -344,12 +353,13 @@ class _Crashing:
         # Losing the message differs from an earlier crash if the node comes back, or cannot crash earlier.
         taken = step.receive is not None and (not fault.lasts or step.receive.kind in self._nested)
         is_once, body = self._is_once(step, fault), without_asserts(step.body)
+        moved = self._find_thread_state(body) & self._told
         cutter = Cutter(
-            self._told, self._fresh, at_emits=self._program.cuts_at_emits, is_once=is_once
+            self._told - moved, self._fresh, at_emits=self._program.cuts_at_emits, is_once=is_once
         )
         begun = body[:is_once]  # the assignment that records it
         cut = (*begun, *cutter.cut(body[len(begun) :], taken)[0])
-        if taken and {NETWORK, self._up.name} <= self._followed:
+        if taken and (moved or {NETWORK, self._up.name} <= self._followed):
             cut = (s.Choose(((), (STOP,))), *cut)  # the receipt alone is visible
         if not stops_in(cut):
             return None
