@@ -181,3 +181,11 @@ def test_errors_do_not_recommend_require(spec, text, code):
         compile_job(*load(spec(write_race(text))))
     assert {one.code for one in raised.value.diagnostics} == {code}
     assert not any("require" in one.help for one in raised.value.diagnostics)
+
+
+@pytest.mark.parametrize("jump", ["stop", "throw", "return", "halt()"])
+def test_a_jump_ends_only_its_own_start_block(checked, jump):
+    text = f"""component C {{ proc halt() {{ stop }}; on start {{ await true; {jump} }} }}
+    role A {{ use c: C; var ready: bool; on start {{ ready := true }} }}
+    quiescent started {{ A.1.ready }}"""
+    assert words(checked(text))["started"] == "holds"

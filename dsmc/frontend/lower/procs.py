@@ -14,7 +14,7 @@ from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir.access import reads_state
 from dsmc.ir.fresh import Fresh, code_of, rename_locals
-from dsmc.ir.names import RESULT, own
+from dsmc.ir.names import ON_START, RESULT, own
 from dsmc.ir.protocol import Handler, Process, Program, QuorumHandler, RoleAction, RoleCode
 
 #: Gives the scope that the throw of an error leaves.
@@ -57,7 +57,8 @@ class _Inliner:
             return (step.at(call.span), *kept)
         if call.result:
             body = s.rename_in(body, {result: call.result})
-        return (*lets, s.Scoped(scope, redirect_returns(body, scope)).at(call.span))
+        exits = (s.Return, s.Stop) if ON_START in proc.name else (s.Return,)
+        return (*lets, s.Scoped(scope, redirect_returns(body, scope, exits)).at(call.span))
 
 
 def _relocate(block: s.Block, span: Span) -> s.Block:

@@ -302,7 +302,7 @@ def _list_starts(members: Iterable[Node]) -> list[ast.Hook]:
 def _merge_starts(members: list[Any], outer: Iterable[Node]) -> tuple[Any, ...]:
     """A node has one `on start`. It runs those of the role and its instances in the order of the text.
 
-    An exception ends only the block in which it is thrown.
+    An exception ends only the block in which it is thrown. The inliner does the same for `stop`.
     """
     hooks = _list_starts(members)
     if len(hooks) < 2:
