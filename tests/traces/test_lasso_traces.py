@@ -142,6 +142,15 @@ def test_strong_fairness_that_is_not_asked_for(spec: Write) -> None:
     assert why in RENDERERS["txt"](trace)
 
 
+def test_a_process_that_could_run_does_not_wait(spec: Write) -> None:
+    text = """role A { var x: bool; process { x := true } }
+    role B { process { await false } }
+    eventually done { A.1.x }"""
+    shown = RENDERERS["txt"](report_of(spec(text), Options(fair=False)).result("done").trace)
+    assert "B is blocked forever" in shown
+    assert "A waits" not in shown
+
+
 NO_VALUE = """spec no_value
 var o: option<0..2> = none
 var x: 0..1 = 0

@@ -83,7 +83,9 @@ def _stuck(machine: PythonMachine, run: Run, last: dict[str, Value]) -> list[str
     if run.start != len(run.states) - 1:
         return []
     functions = {function.name: function for function in machine.system.functions}
-    return waiting(machine.system, World(functions, last))
+    moves = (step for step in _possible(machine, run) if step.target not in (None, run.states[-1]))
+    enabled = {(step.action.name, _node(step)) for step in moves}
+    return waiting(machine.system, World(functions, last), enabled)
 
 
 # ---------------------------------------------------------------- what is not done

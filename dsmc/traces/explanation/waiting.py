@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterable
+from collections.abc import Container, Iterable
 
 from dsmc.base.frozen import Frozen
 from dsmc.ir import expr as x
@@ -36,15 +36,21 @@ class Wait(Frozen):
     who: str
     text: str
     holders: tuple[str, ...]
+    #: The names of its next actions, each with that of its node.
+    steps: tuple[tuple[str, str], ...] = ()
 
 
-def waiting(system: System, world: World) -> list[str]:
-    """A sentence for each process that has not stopped, and one for a circle of locks."""
+def waiting(system: System, world: World, enabled: Container[tuple[str, str]] = ()) -> list[str]:
+    """A sentence for each process that has not stopped, and one for a circle of locks.
+
+    A process does not wait if one of its next actions is `enabled`, by its name and that of the node.
+    """
     counters = _counters(system)
     numbered = _has_locks(system) and any(first + _threads(pc) > 1 for pc, first in counters)
     waits = [
         w for pc, first in counters for w in _waits(system, world, pc, first if numbered else None)
     ]
+    waits = [w for w in waits if not any(step in enabled for step in w.steps)]
     circle = _circle({w.who: w.holders for w in waits})
     told = [*(w.text for w in waits), *_list_blocked_queues(system, world)]
     if len(circle) == 2:
@@ -148,7 +154,8 @@ class _Process:
         # What is collected is told where it is known.
         reasons = [r for r in reasons if not any(o != r and o.startswith(r) for o in reasons)]
         text = "; ".join(map(str.strip, reasons)).replace(":; ", ": ")
-        return Wait(who, f"{told}: {text}" if reasons else told, holders)
+        named = tuple((action.name, who.partition(" ")[0]) for action, _ in steps)
+        return Wait(who, f"{told}: {text}" if reasons else told, holders, named)
 
     def _point(self) -> str:
         """The name of the point where it stands: a label, or the line."""
