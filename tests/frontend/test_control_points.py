@@ -220,3 +220,11 @@ def test_a_call_in_the_target_of_an_assignment_runs_first(checked):
     }
     quiescent stored { A.1.t[1] == 2 }""")
     assert set(words(report).values()) == {"holds"}
+
+
+@pytest.mark.parametrize("fairness", ["", "fair"])
+@pytest.mark.parametrize("fault", ["fail call", "lose reply of call at most 1"])
+def test_a_fault_does_not_enable_an_action(checked, fairness, fault):
+    text = f"""role A {{ var x: bool; {fairness} action a {{ call: x := true; require false }} }}
+    invariant ready {{ A.1.x or enabled(A.a) }}"""
+    assert words(checked(text, fault))["ready"] == "violated"

@@ -1,7 +1,7 @@
 """`enabled(action)` in properties becomes a condition on the state.
 
 Needs: actions with all their guards, and with core statements only. Leaves: no `enabled`. An action is
-enabled if its guard holds and some path through its body passes every `require` and `pick`. That
+enabled if its guard holds and some path without a fault passes every `require` and `pick`. That
 condition is a weakest precondition, so engines and reductions see an ordinary expression.
 
 Earlier passes may have split an action. Both `enabled` and a property that names it cover all its parts.
@@ -21,6 +21,7 @@ from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.access import is_partitioned, variables_in
 from dsmc.ir.build import apply, conj, disj, quantify, replace_part
+from dsmc.ir.faults import STOPPING, THROWING
 from dsmc.ir.names import ENABLED, is_own, numbered, written
 from dsmc.ir.ops import Op
 from dsmc.ir.protocol import Program
@@ -51,7 +52,8 @@ def enabled(program: Program) -> Program:
         if action.names:
             message = f"`enabled` cannot name `{action.origin.starts}`, which begins with `receive`"
             raise Mistakes((Diagnostic("D606", message, span, help="give it a guard"),))
-        condition = Precondition(span, numbers).of_action(action)
+        free = replace(action, body=block_faults(action.body))
+        condition = Precondition(span, numbers).of_action(free)
         return _select(x.before(condition) if old else condition, choice)
 
     def rewrite(e: x.Expr) -> x.Expr:
@@ -72,6 +74,18 @@ def enabled(program: Program) -> Program:
 
     properties = tuple(map(expand, program.properties))
     return replace(program, properties=properties, within=rewrite(program.within))
+
+
+def is_fault(statement: s.Statement) -> bool:
+    """Does it mark a fault inside a step?"""
+    return isinstance(statement, s.Mark) and statement.kind in (*THROWING, *STOPPING)
+
+
+def block_faults(block: s.Block) -> s.Block:
+    """The block without the paths on which a fault occurs."""
+    if any(map(is_fault, block)):
+        return (s.Require(x.FALSE),)
+    return tuple(s.map_parts(statement, lambda e: e, block_faults) for statement in block)
 
 
 def _is_part(action: Action, declared: Action) -> bool:

@@ -16,14 +16,13 @@ from itertools import count
 from dsmc.base.diagnostics import Mistakes
 from dsmc.base.frozen import replace
 from dsmc.frontend.lower.build import make_unfair, names_of, unique
-from dsmc.frontend.lower.enabled import Precondition
+from dsmc.frontend.lower.enabled import Precondition, block_faults, is_fault
 from dsmc.frontend.lower.procs import append_to_exits
 from dsmc.frontend.lower.stuttering import always_changes
 from dsmc.frontend.lower.trial import PASSED, build_trial, declare_passed
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir.build import assign, conj, read
-from dsmc.ir.faults import STOPPING, THROWING
 from dsmc.ir.fresh import Fresh
 from dsmc.ir.names import own
 from dsmc.ir.protocol import Program
@@ -39,8 +38,6 @@ from dsmc.ir.system import (
     Purpose,
     Temporal,
 )
-
-_FAULTS = (*THROWING, *STOPPING)
 
 
 def unforce_faults(program: Program) -> Program:
@@ -74,10 +71,10 @@ def _split(action: Action, program: Program, taken: set[str]) -> Iterator[Action
     kind = action.origin.kind
     observers = (*AT_REST, Temporal) if kind.is_work else (NoDeadlock,)
     is_observed = kind.is_own and any(isinstance(prop, observers) for prop in program.properties)
-    if not ((kind.is_work or is_observed) and any(map(_is_fault, s.walk(action.body)))):
+    if not ((kind.is_work or is_observed) and any(map(is_fault, s.walk(action.body)))):
         yield action
         return
-    free = replace(action, body=simplify_block(_block_faults(action.body)))
+    free = replace(action, body=simplify_block(block_faults(action.body)))
     is_free = _find_fault_free_condition(action, free.body)
     if is_observed and (is_free is None or not always_changes(free, program)):
         yield from _split_by_path(action, free, program, taken)
@@ -124,22 +121,12 @@ def _split_by_path(
     yield make_unfair(faulty, "blocked", taken, Kind.FAULT)
 
 
-def _is_fault(statement: s.Statement) -> bool:
-    return isinstance(statement, s.Mark) and statement.kind in _FAULTS
-
-
 def _has_unlimited_fault(block: s.Block, budgets: Container[str]) -> bool:
-    if any(map(_is_fault, block)) and not spends_budget(block, budgets):
+    if any(map(is_fault, block)) and not spends_budget(block, budgets):
         return True
     return any(_has_unlimited_fault(inner, budgets) for st in block for inner in s.blocks_of(st))
 
 
-def _block_faults(block: s.Block) -> s.Block:
-    if any(map(_is_fault, block)):
-        return (s.Require(x.FALSE),)
-    return tuple(s.map_parts(statement, lambda e: e, _block_faults) for statement in block)
-
-
 def _record_faults(block: s.Block) -> s.Block:
     mapped = tuple(s.map_parts(statement, lambda e: e, _record_faults) for statement in block)
-    return (assign(PASSED, x.TRUE), *mapped) if any(map(_is_fault, block)) else mapped
+    return (assign(PASSED, x.TRUE), *mapped) if any(map(is_fault, block)) else mapped
