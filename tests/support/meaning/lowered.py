@@ -149,7 +149,7 @@ class _Observer:
             for variable in system.variables
             if variable.purpose is y.Purpose.DECLARED
             and variable.storage not in (y.Storage.LOCAL, y.Storage.CONTROL)
-            and not variable.name.endswith(_DUE)
+            and not any(flag in variable.name for flag in _DUE)
         ]
         self._channels = list(y.Purpose.CHANNEL.select(system.variables).values())
         self._detectors = [
