@@ -224,8 +224,9 @@ def test_five_generated_specs_to_which_it_applies(batch):
             break
 
 
-def test_a_system_without_steps(checked):
+def test_a_system_without_steps(spec):
     text = """message Note
     role A { start { send Note to self }; on Note when false { skip } }
     invariant few { network.len < 2 }"""
-    assert words(checked(text, reductions=Reductions(after=0))) == {"few": "holds"}
+    (job,) = load(spec(text))
+    assert words(check(job, Options(reductions=Reductions(after=0)))) == {"few": "holds"}
