@@ -12,7 +12,10 @@ from pathlib import Path
 from random import Random
 
 from dsmc.analyses.conformance.api import LogChecker
+from dsmc.analyses.conformance.moves import Moves
 from dsmc.analyses.conformance.reading import read_logs
+from dsmc.analyses.conformance.search import Search
+from dsmc.analyses.conformance.timeline import Timeline
 from dsmc.analyses.conformance.whole import SystemChecker
 from tests.support.generator import load_text
 from tests.support.log_trials import mutate, simulate, write_log
@@ -103,6 +106,19 @@ def scramble(lines, rng):
     return [*lines[:at], changed, *lines[at + 1 :]]
 
 
+def can_finish(whole, paths, skew):
+    """Does a short search of the whole system find a run for the logs that ends without work?"""
+
+    def is_quiescent(point):
+        steps = whole.machine.list_raw_steps(point.state)
+        return not any(whole.system.actions[step[0]].origin.kind.is_work for step in steps)
+
+    timeline = Timeline(whole.system, read_logs(paths, whole.system), skew)
+    search = Search(Moves(whole.machine, timeline, accepts=is_quiescent, keeps_messages=True))
+    search.resume(MOST_STATES, MOST_STATES)
+    return search.found is not None
+
+
 def run_trial(seed, folder):
     """Check the logs of one spec both ways. Returns how often each pair of verdicts occurred."""
     rng, counts = Random(seed), Counter()
@@ -130,13 +146,16 @@ def run_trial(seed, folder):
             verdict = (
                 "skipped" if found.ids and found.ids.skipped and found.conforms else found.verdict
             )
+            if found.unexplained and found.unexplained[0].is_missing:
+                assert found.verdict == "unknown" or not can_finish(whole, paths, skew), context
+                verdict = "conforms"  # but for the work that is left
             verdict = "skipped" if any("late" in text for text in found.assumptions) else verdict
             pair = str(verdict), "limit" if "limit" in expected.reason else str(expected.verdict)
             agreeing = {"skipped": ("conforms", "unknown")}.get(pair[0], (pair[0],))
             assert pair[0] == "unknown" or pair[1] in (*agreeing, "limit"), f"{context}\n{expected}"
-            assert number or (verdict != "skipped" and (found.conforms or not expected.conforms)), (
-                context
-            )
+            assert number or (
+                verdict != "skipped" and (verdict == "conforms" or not expected.conforms)
+            ), context
             counts[pair] += 1
     return counts
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Container, Iterator, Sequence
+from collections.abc import Callable, Container, Iterator, Sequence
 from typing import Any, NamedTuple, TypeAlias
 
 from dsmc.analyses.conformance.guide import Guide, weigh
@@ -66,6 +66,7 @@ class Moves:
     A `guide` omits what it finds useless, so the moves prove nothing. Without one, they include every
     run. To be finite more often they then treat `many` copies of a message as unlimited, which adds runs.
     The actions whose numbers are in `omitted` are never taken, and `starts` replace the initial states.
+    A run ends only at a point that it `accepts`. If it `keeps_messages`, the bags are exact.
     """
 
     def __init__(
@@ -79,12 +80,15 @@ class Moves:
         goal: Positions | None = None,
         omitted: Container[int] = (),
         starts: Sequence[Start] | None = None,
+        accepts: Callable[[Point], bool] = lambda _: True,
+        keeps_messages: bool = False,
     ) -> None:
+        self.accepts = accepts
         self._starts = machine.raw_starts if starts is None else starts
         self._machine, self._timeline, self._guide = machine, timeline, guide
         self.many, self._may_overrun, self.goal = many, may_overrun, goal or timeline.ends
         self._ranks = guide.ranks if guide else timeline.ranks
-        self._bags = find_plain_bags(machine)
+        self._bags = {} if keeps_messages else find_plain_bags(machine)
         self._actions = machine.system.actions
         self._actors = [locate_actor(action) for action in self._actions]
         self._runs: dict[bool, list[Any]] = {False: [], True: []}
@@ -120,7 +124,7 @@ class Moves:
         """Return either the faults of the network, which are many and seldom needed, or all other moves."""
         before = point.positions
         pending = (node for node, end in enumerate(self.goal) if before[node] < end)
-        due = min(pending, key=lambda node: self._ranks[node][before[node]])
+        due = min(pending, key=lambda node: self._ranks[node][before[node]], default=0)
         rated, senders = [], set()
         for step in self._list_steps(point, self._runs[network_faults]):
             number, values, marks, target = step

@@ -5,6 +5,7 @@ from __future__ import annotations
 import enum
 import json
 import textwrap
+from collections.abc import Sequence
 from typing import Any
 
 from dsmc.analyses.conformance.reading import LogFile
@@ -36,6 +37,8 @@ class Unexplained(Frozen):
     event: str
     text: str
     reasons: tuple[str, ...] = ()
+    #: Whether the line is the last of an unfinished id, and `event` is one that would follow it.
+    is_missing: bool = False
 
     @property
     def place(self) -> str:
@@ -64,6 +67,8 @@ class IdCounts(Frozen):
     undecided: int = 0
     #: The id in the logs for each name that the unexplained lines and the trace use.
     names: dict[str, str] = {}  # noqa: RUF012 - never changed
+    #: The place of the last line of each unfinished id, the oldest id first.
+    last_lines: dict[str, str] = {}  # noqa: RUF012 - never changed
 
     def __str__(self) -> str:
         counts = {
@@ -103,6 +108,8 @@ class LogReport(Frozen):
     sharing: str = ""
     #: What "conforms" rests on that no line shows.
     assumptions: tuple[str, ...] = ()
+    #: Whether any event has a time. If none does, `skew` has no effect.
+    has_times: bool = True
 
     @property
     def conforms(self) -> bool:
@@ -132,8 +139,10 @@ class LogReport(Frozen):
 
     def describe_scope(self) -> list[str]:
         """Return what became of the ids, and what the verdict assumes."""
-        lines = [str(self.ids or ""), self.sharing, *(f"assumed: {a}" for a in self.assumptions)]
-        return list(filter(None, lines))
+        places = self.ids.last_lines if self.ids else {}
+        names = _join_first([f"{id} (last at {place})" for id, place in places.items()])
+        lines = [str(self.ids or ""), names and f"unfinished: {names}", self.sharing]
+        return [*filter(None, lines), *(f"assumed: {a}" for a in self.assumptions)]
 
     def describe_lines(self) -> list[str]:
         """Return the first unexplained line with its reasons, and the places of the others."""
@@ -141,6 +150,7 @@ class LogReport(Frozen):
             return []
         first, *others = self.unexplained
         verb = "cannot emit" if self.verdict is LogVerdict.DIVERGES else "is not yet shown to emit"
+        verb = "has yet to emit" if first.is_missing else verb
         lines = [f"{first.place}: {first.node} {verb} {first.event}", f"  | {first.text}"]
         lines += (f"  {name} is {id}" for name, id in (self.ids.names if self.ids else {}).items())
         lines += (f"  {reason}" for reason in first.reasons)
@@ -151,17 +161,18 @@ class LogReport(Frozen):
         """Return what was read, and what the logs leave untested."""
         lines = []
         for file in self.files:
-            names = ", ".join(file.undeclared[:_PRINTED_NAMES])
-            if len(file.undeclared) > _PRINTED_NAMES:
-                names += f" and {len(file.undeclared) - _PRINTED_NAMES:,} more"
+            names = _join_first(file.undeclared)
             names = names and f" (not events of the spec: {names})"
             lines.append(
                 f"{file.name}: {_count(file.matched, 'line')} matched, {file.skipped:,} skipped{names}"
             )
             lines += (f"{file.name}: {note}" for note in file.notes)
+        clocks = "ignored" if self.skew is None else f"within {self.skew:g} s of each other"
+        if self.skew is not None and not self.has_times:
+            clocks = "ignored, because no event has a time"
         lists = {
             "nodes": [f"{node} = {name}" for node, name in self.nodes.items() if node != name],
-            "clocks": ["ignored" if self.skew is None else f"within {self.skew:g} s of each other"],
+            "clocks": [clocks],
             "events never logged": self.unseen_events,
             "never exercised": self.unexercised,
         }
@@ -202,8 +213,9 @@ class LogReport(Frozen):
             ],
             "nodes": self.nodes,
             "skew": self.skew,
+            "has_times": self.has_times,
             "unexplained": [
-                _pick(u, "file", "line", "node", "event", "text", "reasons")
+                _pick(u, "file", "line", "node", "event", "text", "reasons", "is_missing")
                 for u in self.unexplained
             ],
             "trace": self.trace and _load_trace(self.trace),
@@ -221,6 +233,11 @@ class LogReport(Frozen):
 
 def _count(number: int, noun: str) -> str:
     return f"{number:,} {noun}{'s' * (number != 1)}"
+
+
+def _join_first(names: Sequence[str]) -> str:
+    others = len(names) - _PRINTED_NAMES
+    return ", ".join(names[:_PRINTED_NAMES]) + f" and {others:,} more" * (others > 0)
 
 
 def _pick(source: object, *names: str) -> dict[str, Any]:

@@ -77,7 +77,7 @@ class Search:
         level = sum(point.positions)
         if self.best is None or level > sum(self.best.positions):
             self.best, self._stalled = point, 0
-        if all(map(operator.ge, point.positions, self.moves.goal)):
+        if all(map(operator.ge, point.positions, self.moves.goal)) and self.moves.accepts(point):
             self.found = point
             return None
         if self.moves.has_network_faults:

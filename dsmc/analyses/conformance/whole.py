@@ -168,6 +168,7 @@ class SystemChecker:
             "" if logged else "no line of the logs is an event of the spec",
             files=logs.files,
             skew=timeline.skew,
+            has_times=any(line.time is not None for lines in timeline.lines for line in lines),
             nodes={self.names[node]: name for node, name in sorted(logs.ids.items())},
             unseen_events=tuple(e.name for e in self.system.events if e.name not in logged),
         )

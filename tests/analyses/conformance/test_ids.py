@@ -96,6 +96,57 @@ def test_any_number_of_ids_is_counted_and_the_first_divergence_is_drawn(check, t
     assert report.as_data()["ids"]["diverging"] == 2
 
 
+def test_a_lost_order_is_named_and_fails_complete_logs(check):
+    lines = f"{orders(1)}, Shop ordered 2 5, {orders(3)}"
+    report = check(SHOP, lines)
+    assert report.conforms and "unfinished: 2 (last at " in str(report)
+    assert report.as_data()["ids"]["last_lines"]["2"].endswith("log:4")
+    report = check(SHOP, lines, complete=True)
+    assert (report.verdict, report.unexplained[0].line) == ("diverges", 4)
+    assert "Bank has yet to emit charged(Order.1, 5)" in str(report)
+    assert check(SHOP + "faults { lose }", lines, complete=True).verdict == "unknown"
+    report = check(RESTARTS, f"{lines}, Bank up", complete=True)
+    assert report.reason == "2 never finishes, unless a fault lost it"
+
+
+def test_complete_logs_need_no_optional_action(check):
+    refund = "action refund(o in paid) { paid -= o; emit charged(o, 0) }"
+    assert check(
+        SHOP.replace("on Charge", f"{refund}\non Charge"), orders(1), complete=True
+    ).conforms
+
+
+def test_skew_without_times_is_reported(tmp_path):
+    line = {"node": "Shop", "event": "ordered", "o": 1, "a": 1, "timestamp": 5}
+    (tmp_path / "log").write_text(json.dumps(line))
+    report = compile_spec(SHOP).check([tmp_path / "log"], None, 1)
+    assert "clocks: ignored, because" in str(report)
+    assert "--skew does not order its events without a time" in str(report)
+
+
+def test_resent_and_dropped_spans_do_not_diverge(tmp_path):
+    def judge(*batches, signal=("resourceSpans", "scopeSpans", "spans")):
+        resource = {"attributes": [{"key": "service.name", "value": {"stringValue": "C"}}]}
+        paths = [tmp_path / f"log.{number}" for number in range(len(batches))]
+        for path, items in zip(paths, batches, strict=True):
+            scopes = {"resource": resource, signal[1]: [{signal[2]: items}]}
+            path.write_text(json.dumps({signal[0]: [scopes]}))
+        return compile_spec(COUNTER, True).check(paths).verdict
+
+    def span(n, **more):
+        pairs = [{"key": "o", "value": {"intValue": n}}]
+        return {"name": "at", "timeUnixNano": n, "spanId": f"0{n}", "attributes": pairs} | more
+
+    logs = "resourceLogs", "scopeLogs", "logRecords"
+    assert judge([span(1), span(2)], [span(1), span(2), span(3), span(3)]) == "conforms"
+    assert judge([span(1)], [span(1, spanId="99")]) == "diverges"
+    assert judge([span(1)], [span(1), span(2)], signal=logs) == "conforms"
+    assert judge([span(1), span(1)], signal=logs) == "diverges"
+    assert judge([span(1), span(3)]) == "diverges"
+    assert judge([span(1), span(3), span(4, name="x", droppedEventsCount=1)]) == "unknown"
+    assert judge([span(1), span(2, attributes=[], droppedAttributesCount=1)]) == "conforms"
+
+
 JOBS = """spec jobs
 event queued
 event ran(o: Job)

@@ -9,7 +9,8 @@ from contextlib import suppress
 from itertools import islice
 from typing import NamedTuple, cast
 
-from dsmc.analyses.conformance.gaps import find_lost_batches, find_lost_lines
+from dsmc.analyses.conformance.explain import show_event
+from dsmc.analyses.conformance.gaps import find_lost_batches, find_lost_lines, make_line
 from dsmc.analyses.conformance.ids.beginning import Beginning, add_start_lines
 from dsmc.analyses.conformance.ids.merging import Merger
 from dsmc.analyses.conformance.ids.resizing import IdType, resize
@@ -18,7 +19,7 @@ from dsmc.analyses.conformance.ids.splitting import COMMON, Split, widen
 from dsmc.analyses.conformance.late import ADVICE, LATE, find_late_nodes
 from dsmc.analyses.conformance.reading import Entry, Logs
 from dsmc.analyses.conformance.replay import find_violations
-from dsmc.analyses.conformance.report import IdCounts, LogReport, LogVerdict, Violation
+from dsmc.analyses.conformance.report import IdCounts, LogReport, LogVerdict, Unexplained, Violation
 from dsmc.analyses.conformance.timeline import Timeline
 from dsmc.analyses.conformance.whole import STATES_PER_EVENT, Result, SystemChecker, blame_clocks
 from dsmc.base.caching import cached_property
@@ -172,7 +173,33 @@ class _Check:
         if self._report.skew is not None and not report.conforms and self._fits_without_clocks():
             self._has_verdicts = False
             return blame_clocks(report)
-        return report
+        return (
+            self._blame_unfinished(report) if report.conforms and self._single.complete else report
+        )
+
+    def _blame_unfinished(self, report: LogReport) -> LogReport:
+        """Complete logs fail if an id has work left that is not optional."""
+        finisher, split = self._scripter.finisher, self._split
+        ends = (
+            (id, self._scripts[id].run.states[-1]) for id in split.ids if id in self._unfinished
+        )
+        pending = {id: mark for id, end in ends if (mark := finisher.find_next(end))}
+        if not pending:
+            return report
+        suspects = islice(pending, _MOST_SUSPECTS)
+        proved = next((id for id in suspects if finisher.cannot_finish(split.select(id))), None)
+        id = next(iter(pending)) if proved is None else proved
+        last, (_, (node, *_), (role, *_), _) = split.find_last_line(id), pending[id]
+        line = make_line(pending[id], last, None)
+        event = show_event(self._single.system, line.event, line.values)
+        why = f"this is the last line of {self._name_id(id)}, although the logs are complete"
+        name = self._single.names[role.first + node]
+        missing = Unexplained(last.file, last.line, name, event, last.text, (why,), is_missing=True)
+        ids = IdCounts("", names=self._name_ids([id]))
+        report = replace(report, unexplained=(missing,), ids=ids, assumptions=(), unexercised=())
+        if proved is None:
+            return report.retract(f"{self._name_id(id)} never finishes, unless a fault lost it")
+        return replace(report, verdict=LogVerdict.DIVERGES)
 
     def _decide_each(self) -> None:
         single, split = self._single, self._split
@@ -185,7 +212,7 @@ class _Check:
             poll()
             if script := scripter.find(id) or self._decide(id):
                 self._scripts[id] = script
-                if id != COMMON and scripter.is_unfinished(script.run):
+                if id != COMMON and scripter.finisher.is_unfinished(script.run.states[-1]):
                     self._unfinished.add(id)
             elif self._is_common_at_fault:
                 return
@@ -238,8 +265,12 @@ class _Check:
                 most = self._most or 2 * _FEW_STATES
                 self._most = min(most, max(most // 2, _FEWEST_STATES), _FEW_STATES)
         if result.run:
-            ordered = self._single.find_run(timeline.constrain())
-            return Script(ordered or result.run, self._split.select_lines(id), is_whole=True)
+            run = self._single.find_run(timeline.constrain()) or result.run
+            return Script(
+                self._scripter.finish(run, timeline, None, set()),
+                self._split.select_lines(id),
+                is_whole=True,
+            )
         self._failures[id] = _Failure(_find_rank(result.report, other, timeline), [id], result)
         return None
 
@@ -406,10 +437,18 @@ class _Check:
     def _count(self) -> IdCounts:
         failures = [failure for id, failure in self._failures.items() if id != COMMON]
         diverging = sum(one.diverges for one in failures) * self._has_verdicts
-        unfinished = len(self._unfinished) + sum(one.result.ends_early for one in failures)
+        unfinished = self._unfinished | {
+            id for id, one in self._failures.items() if id != COMMON and one.result.ends_early
+        }
         conforming = len(self._scripts.keys() - self._unfinished - {COMMON})
-        counts = conforming, diverging, unfinished, len(self._skipped)
-        return IdCounts(self._spec.declaration.title, *counts, len(self._split.ids) - sum(counts))
+        counts = conforming, diverging, len(unfinished), len(self._skipped)
+        lasts = ((id, self._split.find_last_line(id)) for id in self._split.ids if id in unfinished)
+        return IdCounts(
+            self._spec.declaration.title,
+            *counts,
+            len(self._split.ids) - sum(counts),
+            last_lines={self._name_id(id): f"{last.file}:{last.line}" for id, last in lasts},
+        )
 
 
 def _find_rank(report: LogReport, checked: Timeline, alike: Timeline) -> float:

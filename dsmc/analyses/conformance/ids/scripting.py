@@ -4,28 +4,27 @@ from __future__ import annotations
 
 import math
 import operator
-import random
 from bisect import bisect_left
-from collections.abc import Hashable, Sequence
+from collections.abc import Callable, Hashable, Sequence
 from itertools import compress
 from typing import NamedTuple
 
 from dsmc.analyses.conformance.choices import is_wide
+from dsmc.analyses.conformance.ids.finishing import Finisher
 from dsmc.analyses.conformance.ids.sharing import Sharing
 from dsmc.analyses.conformance.ids.splitting import COMMON, Split
-from dsmc.analyses.conformance.moves import Moves, Start, find_plain_bags
-from dsmc.analyses.conformance.replay import Replay, list_steps, replay, without_bags
+from dsmc.analyses.conformance.moves import Moves, Point, Start
+from dsmc.analyses.conformance.replay import Replay, list_steps, replay
 from dsmc.analyses.conformance.search import Search
 from dsmc.analyses.conformance.timeline import Selection, Timeline
 from dsmc.analyses.conformance.whole import SystemChecker
 from dsmc.engine.machine import State
 from dsmc.ir import types as t
-from dsmc.ir.faults import Trait, list_faults
 from dsmc.ir.stmt import EMIT
 from dsmc.ir.system import Kind
 
-#: The states without progress after which a search gives up, and the steps that an id may have left.
-_PATIENCE, _STEPS_LEFT = 200, 300
+#: The states without progress after which a search gives up.
+_PATIENCE = 200
 
 
 class Script(NamedTuple):
@@ -48,16 +47,12 @@ class Scripter:
         self.sharing, actions = Sharing(system, of), list(enumerate(system.actions))
         self.own_actions = {n for n, action in actions if self.sharing.is_for_one_id(action)}
         self._interrupted = {n for n, action in actions if action.origin.is_interrupted}
-        self._work = sorted(
-            n for n in self.own_actions if system.actions[n].origin.kind is not Kind.FAULT
-        )
+        self._faults = {n for n, action in actions if action.origin.kind is Kind.FAULT}
+        self.finisher = Finisher(checker, self.own_actions)
         self._is_narrow = {e.name: [not is_wide(f) for _, f in e.fields] for e in system.events}
-        self._is_lossy = any(a.origin.fault in list_faults(Trait.REMOVES) for _, a in actions)
-        self._bags = find_plain_bags(self._machine)
         self._common: Replay | None = None
         #: By the shape of its lines, the run of the first id and its values.
         self._known: dict[Hashable, tuple[Replay | None, object]] = {}
-        self._unfinished: dict[Hashable, bool] = {}
 
     def _find_common(self) -> Script | None:
         """Return a run of common steps that emits the common lines. Later searches start within it."""
@@ -95,6 +90,7 @@ class Scripter:
                 # Runs that keep to the order of the ranks are the easiest to interleave.
                 run = self._search(timeline.constrain(), [start], self._interrupted)
                 run = run or self._search(timeline, [start], self._interrupted)
+                run = run and self.finish(run, timeline, [start], self._interrupted)
                 self._known[shape] = run or known, values if run or not known else same
         return run and Script(run, parts, is_whole=False)
 
@@ -109,29 +105,20 @@ class Scripter:
         run = self._search(timeline.constrain(first), [(state, ())], self._interrupted)
         return run and Script(run, parts, is_whole=False)
 
-    def is_unfinished(self, run: Replay) -> bool:
-        """Would the id emit more if it went on without faults, and then stop? Some ids never stop.
+    def finish(
+        self, run: Replay, timeline: Timeline, starts: Sequence[Start] | None, omitted: set[int]
+    ) -> Replay:
+        """If a run leaves its id unfinished, prefer one that does not, and that has no more faults."""
+        if not self.finisher.is_unfinished(run.states[-1]):
+            return run
+        most = sum(step[0] in self._faults for step in run.steps)
 
-        Messages that are left but would change no variable count as lost, if the spec loses any.
-        """
-        key = run.states[-1]
-        if key not in self._unfinished:
-            self._unfinished[key] = self._walk(run.states[-1])
-        return self._unfinished[key]
+        def accepts(last: Point) -> bool:
+            faults = sum(point.step[0] in self._faults for point in last.list_path())
+            return faults <= most and not self.finisher.is_unfinished(last.state)
 
-    def _walk(self, state: State) -> bool:
-        rng, has_emitted = random.Random(0), False  # noqa: S311
-        variables = without_bags(state, self._bags)
-        for _ in range(_STEPS_LEFT):
-            steps = [step for n in self._work for step in list_steps(self._machine, n, state)]
-            if not steps:
-                is_idle = self._is_lossy and without_bags(state, self._bags) == variables
-                return has_emitted and not is_idle
-            # Receiving first keeps retries from filling the network.
-            handlers = [s for s in steps if self.checker.system.actions[s[0]].origin.receives]
-            _, _, marks, state = rng.choice(handlers or steps)
-            has_emitted |= any(mark[0] == EMIT for mark in marks)
-        return False
+        omitted = omitted if most else self._faults
+        return self._search(timeline, starts, omitted, accepts) or run
 
     def _find_start(self, before: tuple[int, ...]) -> State:
         """Return the state of the common run once it has emitted so many lines."""
@@ -153,10 +140,15 @@ class Scripter:
         return shape
 
     def _search(
-        self, timeline: Timeline, starts: Sequence[Start], omitted: set[int]
+        self,
+        timeline: Timeline,
+        starts: Sequence[Start] | None,
+        omitted: set[int],
+        accepts: Callable[[Point], bool] = lambda _: True,
     ) -> Replay | None:
         self.checker.offer(timeline)
-        search = Search(Moves(self._machine, timeline, omitted=omitted, starts=starts))
+        moves = Moves(self._machine, timeline, omitted=omitted, starts=starts, accepts=accepts)
+        search = Search(moves)
         search.resume(_PATIENCE, math.inf)
         self.states += search.states
         return search.found and replay(self._machine, timeline, search.found)

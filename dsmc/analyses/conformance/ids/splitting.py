@@ -104,6 +104,12 @@ class Split:
         ]
         return min(ranks), max(ranks)
 
+    def find_last_line(self, id: int) -> Entry:
+        """Return the line of an id that has the highest rank."""
+        ends = ((lane, own[-1]) for lane, own in self.positions[id].items())
+        lane, at = max(ends, key=lambda end: self.whole.ranks[end[0]][end[1]])
+        return self.whole.lines[lane][at]
+
     def list_lanes(self, ids: Sequence[int]) -> list[int]:
         """Return the lane of each node of the system with these ids."""
         own = [self._count + id if id in self.spans else self.own_node for id in ids]

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from collections import Counter
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from typing import Any
@@ -39,11 +40,11 @@ def split_wrapped(source: Source, rules: Rules) -> Iterator[Record]:
         data = record.data or {}
         if signal := next((signal for signal in _SIGNALS if signal[0] in data), None):
             try:
-                batch = list(_split_batch(data, *signal))
+                batch = list(_split_batch(record.offset, data, *signal))
             except (AttributeError, LookupError, TypeError, RecursionError):
                 error = LineError(DAMAGED, "this line is not a valid OTLP batch")
                 raise error.locate(source, record.offset) from None
-            yield from (Record(record.offset, text, one, is_batched=True) for text, one in batch)
+            yield from batch
         elif "__REALTIME_TIMESTAMP" in data:
             with suppress(TypeError, ValueError):  # journald writes unprintable text as bytes
                 if isinstance(data.get("MESSAGE"), list):
@@ -96,14 +97,20 @@ def _unwrap(record: Record, data: dict[str, Any], key: str, rules: Rules) -> Rec
 
 
 def _split_batch(
-    batch: dict[str, Any], resources: str, scopes: str, items: str
-) -> Iterator[tuple[str, dict[str, Any]]]:
-    """Yield the text and the keys of each span, event of a span, and log record."""
+    offset: int, batch: dict[str, Any], resources: str, scopes: str, items: str
+) -> Iterator[Record]:
+    """Yield each span, event of a span, and log record.
+
+    A log record has no id of its own. Equal ones of one batch are distinct, and so are those without a time.
+    """
+    copies: Counter[object] = Counter()
     for resource in batch[resources]:
         shared = _read_attributes(resource.get("resource", {}).get("attributes", ()))
         if "service.name" in shared:
             shared["node"] = shared["service.name"]
         for item in (item for scope in resource.get(scopes, ()) for item in scope.get(items, ())):
+            if has_id := items == "spans" and item.get("spanId"):
+                copies.clear()
             for one in (item, *item.get("events", ())):
                 fields = _read_attributes(one.get("attributes", ()))
                 body = _read_value(one.get("body", {}))
@@ -113,7 +120,17 @@ def _split_batch(
                 keys = ("startTimeUnixNano", "timeUnixNano", "observedTimeUnixNano")
                 time = next((one[key] for key in keys if one.get(key, 0) not in (0, "0")), None)
                 own = {"event": name, "time": time, "body": body, "fields": fields}
-                yield f"{as_text(name)} {as_text(fields)}", one | fields | shared | own
+                text, data = f"{as_text(name)} {as_text(fields)}", one | fields | shared | own
+                key = repr((item.get("traceId"), item.get("spanId"), time, shared, text, body))
+                copies[key] += 1
+                identity = (key, copies[key]) if has_id or time else None
+                yield Record(offset, text, data, is_batched=True, identity=identity)
+
+
+def has_dropped(record: Record, what: str) -> bool:
+    """Does an OTLP record say that some of its `Events` or `Attributes` were dropped?"""
+    count = (record.data or {}).get(f"dropped{what}Count")
+    return record.is_batched and count not in (None, 0, "0")
 
 
 def _read_attributes(attributes: Iterable[dict[str, Any]]) -> dict[str, Any]:

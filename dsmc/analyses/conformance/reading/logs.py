@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 import re
 from collections import Counter, defaultdict
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Hashable, Iterator, Mapping, Sequence
 from pathlib import Path
 
 from dsmc.analyses.conformance.reading.errors import BAD_NODE, LineError, as_text
@@ -54,7 +54,9 @@ def read_logs(
     bodies = (one.body for one in system.actions if one.origin.construct is Construct.RESTART)
     restarts = frozenset(mark.text for body in bodies for mark in walk(body) if is_emit(mark))
     unknown = []
+    seen: set[Hashable] = set()
     for file, name in zip(files, _name_files(files), strict=True):
+        file.skip_copies(seen)
         if has_node_lines and file.matches and not any(match.id for match in file.matches):
             unknown.append(name)
         _name_anonymous(file, name)
@@ -152,8 +154,17 @@ def _summarise(
         notes.append(f"times are ignored: {file.time_error}")
     if file.is_batched and file.gaps:
         notes.append("a node restarts, so the spans that it had yet to export may be lost")
+    if file.uses_clocks and (untimed := sum(match.time is None for match in file.matches)):
+        advice = 'for a key other than `time`, write `time = "KEY"` in a rules file'
+        notes.append(f"--skew does not order its events without a time ({untimed:,}); {advice}")
+    if file.resent:
+        notes.append(f"events that were sent again are skipped ({file.resent:,})")
     gap = ""
-    if lost := file.cuts + file.gaps:
+    if file.drops:
+        line = source.position(file.drops[0])[0]
+        notes.append(f"the exporter dropped events or attributes, first in line {line}")
+        gap = f"{source.name}:{line}"
+    elif lost := file.cuts + file.gaps:
         line = source.position(min(lost))[0]
         if any(last.file != source.name or last.line >= line for *_, last in entries.values()):
             gap = f"{source.name}:{line}"

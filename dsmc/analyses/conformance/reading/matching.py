@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable
+from collections.abc import Hashable, Iterable
 from contextlib import suppress
 from typing import Any, NamedTuple
 
-from dsmc.analyses.conformance.reading.envelopes import has_envelopes, split_wrapped
+from dsmc.analyses.conformance.reading.envelopes import has_dropped, has_envelopes, split_wrapped
 from dsmc.analyses.conformance.reading.errors import (
     BAD_NODE,
     BAD_RULE,
@@ -50,6 +50,7 @@ class Match(NamedTuple):
     event: EventDecl
     values: tuple[Any, ...]
     cut: int | None
+    identity: Hashable = None
 
 
 def match_file(source: Source, rules: Rules, *, uses_clocks: bool = True) -> MatchedFile:
@@ -90,13 +91,16 @@ class MatchedFile:
         *,
         uses_clocks: bool = True,
     ) -> None:
-        self.source, self._rules, self._uses_clocks = source, rules, uses_clocks
+        self.source, self._rules, self.uses_clocks = source, rules, uses_clocks
         self.matches: list[Match] = []
         self.skipped = 0
         self.end: float | None = None
         self.undeclared: set[str] = set()
         #: The offsets of the records that are cut short, and of other places where data may be lost.
         self.cuts: list[int] = []
+        #: The offsets of the OTLP records that lack events, and the number of events that were resent.
+        self.drops: list[int] = []
+        self.resent = 0
         self.gaps = [found.start() for found in re.finditer("\0", source.text)]
         #: The number of the last line, if it ends in an id that may be the beginning of another.
         self.doubtful = 0
@@ -134,6 +138,8 @@ class MatchedFile:
             if not (self._is_unfinished(record) and self.matches):
                 raise error.locate(self.source, record.offset) from None
             is_cut = True
+        if has_dropped(record, "Events") or (not match and has_dropped(record, "Attributes")):
+            self.drops.append(record.offset)
         if match:
             self.matches.append(match)
             self._extend_to(match.time)
@@ -146,6 +152,16 @@ class MatchedFile:
         elif record.data:
             with suppress(LineError):
                 self._extend_to(self._read_time(record.data, {}))
+
+    def skip_copies(self, seen: set[Hashable]) -> None:
+        """Skip the events that an exporter sent again, and add the others to those `seen`."""
+        kept = []
+        for match in self.matches:
+            if match.identity is None or match.identity not in seen:
+                kept.append(match)
+            seen.add(match.identity)
+        self.resent, self.matches = len(self.matches) - len(kept), kept
+        self.skipped += self.resent
 
     def skip_last(self) -> None:
         """Treat the last event as a line that is cut short."""
@@ -193,16 +209,19 @@ class MatchedFile:
         found: re.Match[str] | None,
     ) -> Match:
         groups = found.groupdict() if found else {}
-        values = tuple(self._read_field(rule, *f, data, groups) for f in rule.event.fields)
+        is_partial = has_dropped(record, "Attributes")
+        values = tuple(
+            self._read_field(rule, *f, data, groups, is_partial) for f in rule.event.fields
+        )
         node, time = self._read_node(data, groups), None
         try:
             time = self._read_time(data, groups)
         except LineError as error:
-            if self._uses_clocks or not error.value:
+            if self.uses_clocks or not error.value:
                 raise
             self.time_error = self.time_error or error.message
         cut = _find_final_field(rule, found) if found and self._is_unfinished(record) else None
-        return Match(record.offset, text, node, time, rule.event, values, cut)
+        return Match(record.offset, text, node, time, rule.event, values, cut, record.identity)
 
     def _read_node(self, data: object, groups: dict[str, Any]) -> str:
         key = self._rules.get_key("node")
@@ -223,7 +242,13 @@ class MatchedFile:
         return None
 
     def _read_field(
-        self, rule: Rule, name: str, of: t.Type, data: dict[str, Any], groups: dict[str, Any]
+        self,
+        rule: Rule,
+        name: str,
+        of: t.Type,
+        data: dict[str, Any],
+        groups: dict[str, Any],
+        is_partial: bool,
     ) -> Any:
         if name in rule.constants:
             return rule.constants[name]
@@ -245,8 +270,8 @@ class MatchedFile:
         if value is not MISSING:
             words = self._rules.values.get(name)
             return words.get(as_text(value), value) if words else value
-        if isinstance(of, t.Option):
-            return None
+        if is_partial or isinstance(of, t.Option):
+            return ANY if is_partial else None
         help = did_you_mean(key, data).replace("did you mean", "the line has").removesuffix("?")
         help = help or f'to accept any value, write `"fields": {{"{name}": "{ANY}"}}`'
         raise LineError(BAD_VALUE, f"`{rule.event.name}` needs a value for {quote(key)}", help)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Hashable, Iterator, Sequence
 from contextlib import suppress
 from itertools import chain
 from pathlib import Path
@@ -39,6 +39,8 @@ class Record(NamedTuple):
     is_cut: bool = False
     #: Whether it is part of an OTLP batch.
     is_batched: bool = False
+    #: What a copy in a resent batch has in common with it, if that can be told.
+    identity: Hashable = None
 
 
 def load_source(path: Path, code: str = DAMAGED) -> Source:

@@ -41,8 +41,13 @@ _COMPACT = re.compile(
     r"(20\d\d)([01]\d)([0-3]\d)[-_ ]?([0-2]\d)([0-5]\d)([0-6]\d)(?:\.|(?=\d{3}$)|$)"
 )
 _CLOCK = re.compile(r"(.*?)[T:_-]?(?<!\d)(\d\d?:\d\d)(?::(\d\d)(?:[.,:](\d+))?)?(?![\d:])(.*)")
-#: What Go, Java and JavaScript add around an offset. dateutil would negate the one in `GMT+2`.
-_DECORATION = re.compile(r" ?[(\[].*|(?<=[-+]\d{4}) (?!\d{4}$).*|(?:GMT|UTC)(?=[-+])")
+#: What Go, Java and JavaScript add around an offset. dateutil would negate it in `GMT+2`, and drop it
+#: in `GMT +2`.
+_DECORATION = re.compile(r" ?[(\[].*|(?<=[-+]\d{4}) (?!\d{4}$).*|\b(?![AP]M)[A-Z]{1,5} ?(?=[-+]\d)")
+#: A zone in brackets that follows no offset, and so is no decoration.
+_BRACKETED = re.compile(
+    r"^( ?[AP]M)? ?[(\[]([A-Z]{0,3} ?[-+][\d:]+|[A-Z]{2,4}T|(?!UTC|ETC)\w+/.*)\)?$"
+)
 
 
 def parse_time(value: object, format: str = "", zones: Mapping[str, float] = ZONES) -> float:
@@ -105,6 +110,7 @@ def _parse_minute(date: str, clock: str, rest: str) -> tuple[float, str]:
             names.append(name)
         return offset or 0
 
+    rest = _BRACKETED.sub(r"\1 \2", rest)
     text = f"{date} {clock}:00 {_DECORATION.sub('', rest)}"
     return _count_seconds(parse(text, default=DEFAULT_DATE, tzinfos=find_offset)), names[-1]
 
