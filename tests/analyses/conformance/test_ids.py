@@ -99,7 +99,8 @@ def test_any_number_of_ids_is_counted_and_the_first_divergence_is_drawn(check, t
 def test_a_lost_order_is_named_and_fails_complete_logs(check):
     lines = f"{orders(1)}, Shop ordered 2 5, {orders(3)}"
     report = check(SHOP, lines)
-    assert report.conforms and "unfinished: 2 (last at " in str(report)
+    assert report.conforms
+    assert "unfinished: 2 (last at " in str(report)
     assert report.as_data()["ids"]["last_lines"]["2"].endswith("log:4")
     report = check(SHOP, lines, complete=True)
     assert (report.verdict, report.unexplained[0].line) == ("diverges", 4)
