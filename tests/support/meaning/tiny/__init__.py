@@ -1,19 +1,21 @@
 """Generates tiny specs in which two constructs meet. `table.py` describes the fragments.
 
-Consecutive seeds go through all pairs of constructs. Statements are nested in each other where the language
-allows it, and otherwise share variables and messages. A seed gives the same spec until the tables change.
+The even seeds go through all pairs of constructs, and the odd ones through the themes. Statements are nested in
+each other where the language allows it, and otherwise share variables and messages. A seed gives the same spec
+until the tables change.
 """
 
 from __future__ import annotations
 
 import functools
+from contextlib import suppress
 from dataclasses import dataclass
 from itertools import combinations_with_replacement
 from random import Random
 
 from tests.support.meaning.tiny.draft import Draft, Misfit
 from tests.support.meaning.tiny.layout import lay_out
-from tests.support.meaning.tiny.table import CONSTRUCTS
+from tests.support.meaning.tiny.table import CONSTRUCTS, THEMES
 
 #: After the first number of attempts, statements may go to different places.
 _NESTED_ATTEMPTS, _ATTEMPTS = 60, 200
@@ -28,7 +30,6 @@ _KINDS = {
 @dataclass(frozen=True)
 class TinySpec:
     text: str
-    pair: tuple[str, str]
     constructs: frozenset[str]
 
 
@@ -54,23 +55,32 @@ def list_pairs():
 
 
 def generate(seed, pair=None):
-    """Return the spec of a seed. Raises `Misfit` if the tables cannot put its pair together."""
-    rng, pairs = Random(seed), list_pairs()
-    pair = pair or pairs[seed % len(pairs)]
+    """Return the spec of a seed. Raises `Misfit` if the tables cannot put its constructs together."""
+    rng, pairs, themes = Random(seed), list_pairs(), list(THEMES.values())
     for attempt in range(_ATTEMPTS):
-        try:
-            return _compose(rng, pair, is_nested=attempt < _NESTED_ATTEMPTS)
-        except Misfit:
-            continue
-    raise Misfit(pair)
+        if pair or seed % 2 == 0:
+            names = _draw_around(rng, pair or pairs[seed // 2 % len(pairs)])
+        else:
+            names = _draw_theme(rng, themes[seed // 2 % len(themes)])
+        with suppress(Misfit):
+            return _compose(rng, names, is_nested=attempt < _NESTED_ATTEMPTS)
+    raise Misfit(seed, pair)
 
 
-def _compose(rng, pair, *, is_nested):
+def _draw_around(rng, pair):
     names = list(pair)
     for kind, chances in _EXTRAS.items():
         names += [rng.choice(_KINDS[kind]) for chance in chances if rng.random() < chance]
     names += rng.sample(_KINDS["property"], rng.choice((1, 2, 2, 3)))
-    rng.shuffle(names)
+    return rng.sample(names, len(names))
+
+
+def _draw_theme(rng, theme):
+    names = [rng.choice(row.get_words("with")) for row in theme.spellings]
+    return [*names, rng.choice(_KINDS["property"])]
+
+
+def _compose(rng, names, *, is_nested):
     draft, chosen = Draft(rng), {kind: [] for kind in _KINDS}
     for name in list(names):
         _choose(draft, name, names, chosen)
@@ -84,7 +94,7 @@ def _compose(rng, pair, *, is_nested):
         draft.declare_names()
         draft.add(spelling)
     draft.declare_names()
-    return TinySpec(lay_out(draft), pair, frozenset(names))
+    return TinySpec(lay_out(draft), frozenset(names))
 
 
 def _choose(draft, name, names, chosen):

@@ -44,6 +44,7 @@ class Draft:
             one
             for one in fragment.spellings
             if (context is None or context.allows.issuperset(one.get_words("needs")))
+            and self.facts.issuperset(one.get_words("if"))
             and self.facts.isdisjoint(one.get_words("unless"))
             and self._excluded.isdisjoint(one.get_words("fact"))
         ]

@@ -10,6 +10,7 @@ sections, separated by `;;`. Those of the first line belong to every spelling.
 | `setting`, `fault`, `property` | What the name says |
 | `name` | The declaration of an identifier, added to every spec that mentions it |
 | `hole` | The texts that `$name` stands for |
+| `theme` | Lists of constructs. A spec of the theme has one of each list, and nests them in that order |
 
 The first five kinds are *constructs*, and every two constructs are generated together.
 
@@ -21,7 +22,7 @@ The first five kinds are *constructs*, and every two constructs are generated to
 | `main:`, `model:`, `abstract:` | A line of the importing file, of the model, of the abstract spec |
 | `needs:`, `gives:`, `drops:` | What the code around must allow; what the code inside gains or loses |
 | `with:` | Constructs of which the spec needs one. A statement goes around this fragment |
-| `fact:`, `unless:` | A fact about the whole spec; facts that rule this spelling out |
+| `fact:`, `if:`, `unless:` | A fact about the whole spec; facts that this spelling needs; facts that rule it out |
 | `weight:` | How often this spelling is drawn, relative to 1 |
 | any other key | A text for the hole of that name. Such texts replace those of the table |
 | `all_KEY:` | The same, but the hole stands for all such texts together |
@@ -37,7 +38,7 @@ import re
 from dataclasses import dataclass
 from pathlib import Path
 
-_RULES = ("needs", "gives", "drops", "with", "fact", "unless", "weight")
+_RULES = ("needs", "gives", "drops", "with", "fact", "if", "unless", "weight")
 
 
 @dataclass(frozen=True)
@@ -86,5 +87,6 @@ def _read_fragments():
 _FRAGMENTS = _read_fragments()
 NAMES = {one.name: one for one in _FRAGMENTS if one.kind == "name"}
 HOLES = {one.name: one for one in _FRAGMENTS if one.kind == "hole"}
-CONSTRUCTS = {one.name: one for one in _FRAGMENTS if one.kind not in ("name", "hole")}
-assert len(NAMES) + len(HOLES) + len(CONSTRUCTS) == len(_FRAGMENTS), "a name is used twice"
+THEMES = {one.name: one for one in _FRAGMENTS if one.kind == "theme"}
+CONSTRUCTS = {one.name: one for one in _FRAGMENTS if one.kind not in ("name", "hole", "theme")}
+assert sum(map(len, (NAMES, HOLES, THEMES, CONSTRUCTS))) == len(_FRAGMENTS), "a name is used twice"
