@@ -310,9 +310,10 @@ def recover(spec, state, node):
             state = state.change(other, suspects=state.of(other).suspects - {node})
     run = processes.Run(spec, state, node)
     run.note(Event("restart", node)).oblige(Fairness(node, "restart"))
-    return roles.extend(
-        roles.run_hooks(run, node.group.list_hooks("restart")), roles.start_processes
-    )
+    runs = [run]
+    for hook in node.group.list_hooks("restart"):
+        runs = roles.extend(runs, lambda one, hook=hook: roles.run_restart_hook(one, hook))
+    return roles.extend(runs, roles.start_processes)
 
 
 # ---------------------------------------------------------------- other faults of nodes
@@ -354,7 +355,9 @@ def list_misconfigurations(clause, spec, state):
 def list_mutants(run, name):
     """Yield the runs in which the action or handler of this name ignores its guard."""
     for clause in list_clauses(run.spec, "mutate"):
-        if name in clause.names and (state := clause.strike(run.state, run.node)):
+        # In a named import, the fault also strikes the importer's actions of that name.
+        is_named = name in clause.names or name in (word.text for word in clause.targets)
+        if is_named and (state := clause.strike(run.state, run.node)):
             mutant = run.fork(state=state, kind=FAULT, satisfies=frozenset())
             yield mutant.note(Event("fault", run.node))
 

@@ -74,7 +74,8 @@ def meet(run, letter):
     inner.callers, inner.is_initial = (*run.callers, run.node), run.is_initial
     handled = list(handle(inner.fork(), letter))
     for thread, continuation in enumerate(receiver.threads):
-        if continuation not in (None, processes.RUNNING) and receiver.has_started:
+        is_waiting = continuation and not isinstance(continuation, processes.Running)
+        if is_waiting and receiver.has_started:
             listening = inner.fork(offer=letter, satisfies={Fairness(inner.node, thread)})
             handled += processes.resume(listening, thread)
     runs = []
@@ -353,8 +354,6 @@ def run_receive(run, node, context, collected):
     held, scope, runs = collected[0] if collected else frozenset(), context.scope, []
 
     def choose(run, arm, bound):
-        if run.letter and scopes.has_hide_line(scope) and run.can_be_cut:
-            run.add_cut(run)  # its first block may be part of this step
         runs.append(run.act().push("arm", scope.locate(arm)).enter(arm.body, scope, bound))
 
     for number, arm in enumerate(node.arms):
@@ -364,6 +363,8 @@ def run_receive(run, node, context, collected):
             continue
         for after, letter in list_arrivals(run, {find_form(arm, scope)}):
             note_receipt(after, letter)
+            if after.can_be_cut:  # a crash loses the message
+                after.add_cut(after)
             if isinstance(arm, ast.MessageArm):
                 bound = match(arm, letter.sender, letter.message, context)
                 if bound is not None and passes(arm.when, context, bound):

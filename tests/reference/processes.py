@@ -16,9 +16,14 @@ from tests.reference.state import FAULT, REQUEST, WORK, Event, Step, put
 
 #: The local that holds the sender of the message being handled.
 SENDER = "<sender>"
-#: The continuation of a thread while it takes a step.
-RUNNING = ((), ())
 MOST_ITERATIONS = 100_000
+
+
+class Running(NamedTuple):
+    """The continuation of a thread while it takes a step: it is still where the step began."""
+
+    stack: tuple = ()
+    locals: tuple = ()
 
 
 class Frame(NamedTuple):
@@ -208,7 +213,7 @@ def suspend(run):
 def resume(run, thread):
     """Take the next step of a thread."""
     stack, locals = run.state.of(run.node).threads[thread]
-    state = run.state.set_thread(run.node, thread, RUNNING)
+    state = run.state.set_thread(run.node, thread, Running(stack, locals))
     return advance(run.fork(state=state, thread=thread, stack=stack, locals=locals))
 
 
@@ -269,7 +274,8 @@ def is_step(run, code, results):
         if procedure.is_atomic:
             return not (is_hidden and not results and joins_arm(run, code, procedure.body))
         is_local = scopes.has_hide_line(procedure.scope)
-        return not is_fixed(run, code, results, *call.arguments, is_local=is_local)
+        are_given_fixed = is_fixed(run, code, results, *call.arguments, is_local=is_local)
+        return not (are_given_fixed and has_fixed_defaults(run, call, procedure))
     if calls and isinstance(node, ast.CallStatement) and node.call is calls[-1][0]:
         return False
     names = [local.name for local in run.locals]
@@ -356,6 +362,12 @@ def is_fixed(run, code, results, *nodes, is_local=False):
     return True
 
 
+def has_fixed_defaults(run, call, procedure):
+    given = procedure.fields.name_arguments(call.arguments)
+    defaults = [one.default for one in procedure.fields.parameters if one.name.text not in given]
+    return is_fixed(run.fork(locals=()), scopes.Code(ast.Skip(), procedure.scope), (), *defaults)
+
+
 def is_constant(run, code, node):
     """Does an expression read only constants, and locals that are bound to constants?"""
     varying = {local.name for local in run.locals if not local.is_constant}
@@ -401,8 +413,10 @@ def start_call(run, frame, call, procedure):
     if len(run.stack) > 200:
         raise Unsupported("procedures call each other without end")
     given = procedure.fields.name_arguments(call.arguments)
+    are_defaults_fixed = run.can_pause and has_fixed_defaults(run, call, procedure)
     constants = [
-        run.can_pause and (name not in given or is_constant(run, frame.code, given[name]))
+        run.can_pause
+        and (is_constant(run, frame.code, given[name]) if name in given else are_defaults_fixed)
         for name in procedure.fields.names
     ]
     run.push(*frame).push("call", procedure, run.locals)
@@ -491,7 +505,7 @@ def iterate(run, frame):
 
 def find_handler(code, error):
     """Return the block with which a `try` statement catches an error, or None."""
-    arms = (arm for arm in code.node.catches if error in map(code.scope.compute, arm.errors))
+    arms = (arm for arm in code.node.catches if error in map(code.scope.resolve, arm.errors))
     return next((arm.body for arm in arms), code.node.handler)
 
 

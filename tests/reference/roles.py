@@ -11,7 +11,7 @@ from dsmc.ir.ops import RangeError
 from tests.reference import declarations, expressions, faults, histories, messages, scopes, timing
 from tests.reference.dispatch import Unsupported, walk
 from tests.reference.expressions import UNSET, Context, ReadsState, evaluate
-from tests.reference.processes import RUNNING, Frame, Mark, Run, advance, resume
+from tests.reference.processes import Frame, Mark, Run, Running, advance, resume
 from tests.reference.state import REQUEST, WORK, Event, Fairness, NodeState, State
 from tests.reference.values import list_elements
 
@@ -60,8 +60,8 @@ def prepare_routine(spec, role, routine):
                     spec.senders[form].add(role)
     if any(isinstance(part, ast.Reply) for part in routine.parts):
         spec.replying.add(routine.scope.locate(routine.node))
-    hooks = role.list_hooks(getattr(routine.node, "event", None))
-    if any(hook.threads for hook in hooks):  # the hooks of one event share a thread
+    hooks = role.list_hooks("start")
+    if routine in hooks and any(hook.threads for hook in hooks):  # they share a thread
         return
     for number in range(count_threads(routine, procedures)):
         routine.threads.append(len(role.threads))
@@ -161,7 +161,7 @@ def begin(run, routine, thread, bound, has_acted=True):
     run.thread, run.has_acted, run.stack, run.locals = thread, has_acted, (), ()
     run.push("routine", routine.scope.locate(routine.node))
     if thread is not None:
-        run.state = run.state.set_thread(run.node, thread, RUNNING)
+        run.state = run.state.set_thread(run.node, thread, Running())
         run.push("label", None, Mark(None, not has_acted))
     runs = advance(run.enter(routine.node.body, routine.scope, bound))
     return [one.fork(thread=None, stack=(), locals=()) for one in runs]
@@ -194,6 +194,16 @@ def run_hooks(run, hooks):
     stack = tuple(Frame("hook", code) for code in codes)
     runs = advance(run.fork(thread=thread, has_acted=True, stack=stack, locals=()))
     return [one.fork(thread=None, stack=(), locals=()) for one in runs]
+
+
+def run_restart_hook(run, hook):
+    """The guard is tested in the restart step, even if the body runs as a thread."""
+    try:
+        if not messages.passes(hook.node.when, run.make_context(hook.scope), {}):
+            return [run]
+    except RangeError:
+        return [run.fork(has_failed=True)]
+    return begin(run.fork(), hook, next(iter(hook.threads), None), {})
 
 
 def list_action_runs(run, action):

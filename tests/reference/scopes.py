@@ -46,7 +46,8 @@ class Scope:
 
     def qualify(self, name):
         """Return the full names that a label or action name may stand for here."""
-        return {scope.prefix + name for scope in self.list_chain()}
+        scopes = (scope for scope in self.list_chain() if scope is not self.spec.prelude)
+        return {scope.prefix + name for scope in scopes}
 
     def locate(self, node):
         if id(node) not in self.codes:

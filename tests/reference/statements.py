@@ -227,7 +227,7 @@ def run_return(run, node, context):
 
 @STATEMENTS(ast.ThrowStatement)
 def run_throw(run, node, context):
-    return [run.jump("throw", node.error and evaluate(node.error, context))]
+    return [run.jump("throw", node.error and context.scope.resolve(node.error))]
 
 
 @STATEMENTS(ast.TryStatement)

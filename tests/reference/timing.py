@@ -160,7 +160,8 @@ def list_ticks(spec, state, waiting):
     for clock, node in spec.clocks:
         later = advance_clock(later, clock, node)
     ticked = run_timers(spec, later, owners, True)
-    yield make_fair_step(ticked, Event("tick"), Fairness(None, "time", spec.time_waits))
+    if ticked != state:
+        yield make_fair_step(ticked, Event("tick"), Fairness(None, "time", spec.time_waits))
     running = {n for n in owners if run_timers(spec, state, {n}, False) != state}
     for clause in drifts:
         for late in filter(None, expressions.list_subsets(running)):
