@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 
-from dsmc.base.frozen import Frozen, Node
+from dsmc.base.frozen import Frozen, Node, replace
 from dsmc.base.source import Span
 from dsmc.frontend.project import Job
 from dsmc.frontend.syntax import ast
@@ -37,12 +37,22 @@ class Configuration(Frozen):
     detector: str = ""
     fair: bool = True
     has_roles: bool = False
+    #: What component instances assume: pairs of an instance and a text.
+    assumptions: tuple[tuple[str, str], ...] = ()
+
+    def group_assumptions(self) -> dict[str, list[str]]:
+        """Return the assumptions of each component instance."""
+        found: dict[str, list[str]] = {}
+        for instance, text in self.assumptions:
+            found.setdefault(instance, []).append(text)
+        return found
 
     def describe(self) -> dict[str, str]:
         """Return a line of text for each part that applies to the spec."""
         parts = {
             "constants": ", ".join(f"{name} = {value}" for name, value in self.constants),
             "faults": "; ".join(self.faults) or ("none" if self.has_roles else ""),
+            **{f"{name} assumes": "; ".join(of) for name, of in self.group_assumptions().items()},
             "network": self.network,
             "detector": self.detector,
             "fairness": "" if self.fair else "none",
@@ -50,14 +60,16 @@ class Configuration(Frozen):
         return {name: text for name, text in parts.items() if text}
 
     def __str__(self) -> str:
-        return "; ".join(f"{name}: {text}" for name, text in self.describe().items())
+        parts = replace(self, assumptions=()).describe()  # too long for a row of a table
+        return "; ".join(f"{name}: {text}" for name, text in parts.items())
 
 
 def evaluate_configuration(job: Job) -> Configuration:
     """Return the configuration with the values of its constants, which may take long to compute."""
-    constants = check_spec(job.files, job.instance).constants
-    values = {name: show(literal.type, literal.value) for name, literal in constants}
-    return read_configuration(job, {n: v for n, v in values.items() if len(v) <= _LONGEST_VALUE})
+    checked = check_spec(job.files, job.instance)
+    values = {name: show(literal.type, literal.value) for name, literal in checked.constants}
+    found = read_configuration(job, {n: v for n, v in values.items() if len(v) <= _LONGEST_VALUE})
+    return replace(found, assumptions=checked.assumptions)
 
 
 def read_configuration(job: Job, values: Mapping[str, str] | None = None) -> Configuration:

@@ -25,7 +25,9 @@ from dsmc.frontend.typecheck.traffic import inside
 #: Types whose meaning is in the library that is written in the language itself.
 _PRELUDE = {"clocks.dsm": ("lamport", "vclock", "hlc")}
 #: The components that any spec can import, unless it has a file of its own by that path.
-STANDARD_FILES = tuple(f"std/{n}.dsm" for n in ("broadcast", "database", "queue", "retry", "rpc"))
+STANDARD_FILES = tuple(
+    f"std/{n}.dsm" for n in ("broadcast", "database", "queue", "retry", "rpc", "topic")
+)
 #: The start of a `model`, `spec` or `expect` declaration, even with a mistake in it.
 _DECLARATION = (
     rb"(?m)(^|[;}])[ \t\f\x80-\xff]{0,200}"

@@ -107,3 +107,8 @@ CUT_BY = own("cut_by")
 EARLY = own(".early")
 #: Ends the name of the option that symmetry reduction puts in place of a local name.
 OPTIONAL = "?"
+
+
+def name_component_fault(fault: str, instance: str) -> str:
+    """Return the name of the action in which a fault strikes a component instance."""
+    return f"{instance}.{own(fault)}"

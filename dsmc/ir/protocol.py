@@ -186,7 +186,7 @@ class ComponentInstance(Node):
 class Fault(Node):
     """A line of the `faults` block, for one of its targets.
 
-    `words` are its words after the name, as the fault's form sorted them; `limit` is None where any
+    `message` names a message or a component instance; `limit` is None where any
     number may happen; `groups` are the sets of nodes of a given partition.
     """
 

@@ -156,8 +156,15 @@ class Mark(Node):
 EMIT = "emit"
 #: The kind of the mark of `emit "…"`. Its first argument names the instance; the others fill its text.
 DESCRIBE = "describe"
+#: The name of the type of that first argument in `emit failure "…"`.
+FAILURE = "component failure"
 #: The kind of a mark that is the whole body of an endless loop. Its text replaces that of the error.
 LIMIT = "limit"
+
+
+def is_failure(instance: Type) -> bool:
+    """Is it the type of the first argument in the mark of `emit failure "…"`?"""
+    return getattr(instance, "name", "") == FAILURE
 
 
 def is_emit(statement: object) -> TypeGuard[Mark]:
@@ -227,6 +234,13 @@ class Throw(Node):
     """Leaves the innermost `Try` that catches the error; without one it ends the code."""
 
     error: str = ""
+
+
+class Interruptible(Node):
+    """The body. In place of any of its effects or waits, `interrupt` may run as one step and throw."""
+
+    body: Block
+    interrupt: Block
 
 
 class Sync(Node):
@@ -349,7 +363,7 @@ class Stop(Node):
 Statement: TypeAlias = (
     "Assign | Let | Pick | Choose | If | For | While | Require | Assert | Scoped | Leave | Mark"
     " | Send | Broadcast | CallProc | Return | Labelled | Try | Throw | Sync | Forget | Event"
-    " | Await | Receive | Atomic | Lock | Loop | Break | Stop | SetLocal"
+    " | Await | Receive | Atomic | Lock | Loop | Break | Stop | SetLocal | Interruptible"
 )
 Block: TypeAlias = tuple["Statement", ...]
 
@@ -364,7 +378,7 @@ _PARTS = frozenset({Place, Key, Part, Pattern, Arm, Collect})
 _STATEMENTS = frozenset({
     Assign, Let, Pick, Choose, If, For, While, Require, Assert, Scoped, Leave, Mark, Send,
     Broadcast, CallProc, Return, Labelled, Try, Throw, Sync, Forget, Event, Await, Receive, Atomic,
-    Lock, Loop, Break, Stop, SetLocal,
+    Lock, Loop, Break, Stop, SetLocal, Interruptible,
 })  # fmt: skip
 #: The common statements without blocks.
 _FLAT = frozenset({Assign, Mark, Let, Require})

@@ -151,6 +151,13 @@ class Construct(enum.Enum):
     CONTROL = enum.auto()  # `for`, `while` or `require`
     LOOP_END = enum.auto()
     MATCH = enum.auto()  # its `let` has the span of the statement, and the value of the subject
+    # What a fault does to a component:
+    LOSS = enum.auto()
+    DUPLICATION = enum.auto()
+
+
+#: The faults that a component can handle. Their steps have no `Origin.fault`, as they touch no message.
+COMPONENT_FAULTS = {"lose": Construct.LOSS, "duplicate": Construct.DUPLICATION}
 
 
 class Variant(enum.Enum):
@@ -190,6 +197,11 @@ class Origin(Node):
     def title(self) -> str:
         """What traces call the action."""
         return ": ".join((*self.labels, self.text)) + "".join(v.value for v in self.variants)
+
+    @property
+    def component_fault(self) -> str:
+        """The fault that the step commits in a component, if it does."""
+        return next((name for name, of in COMPONENT_FAULTS.items() if of is self.construct), "")
 
     @property
     def is_interrupted(self) -> bool:

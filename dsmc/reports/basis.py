@@ -51,6 +51,7 @@ class Basis(Frozen):
         return {
             "constants": dict(configuration.constants),
             "faults": list(configuration.faults),
+            "component_assumptions": configuration.group_assumptions(),
             "network": configuration.network or None,
             "detector": configuration.detector or None,
             "fairness": "declared" if configuration.fair else "none",

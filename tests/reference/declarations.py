@@ -43,6 +43,7 @@ class Spec:
         self.roles, self.messages, self.variables, self.histories = [], [], [], []
         self.actions, self.inits, self.properties, self.finals = [], [], [], []
         self.fault_blocks, self.constraints, self.assumptions, self.uses = [], [], [], []
+        self.fault_handlers = []
         self.detector = "unreliable"
         self.model_network = None
         #: The expression and scope that override each constant, by its full name.
@@ -141,7 +142,7 @@ def declare(items, scope):
         DECLARATIONS[type(item)](item, scope)
 
 
-@DECLARATIONS(ast.SpecName, ast.Model, ast.Expect, ast.Setting, ast.Hide)
+@DECLARATIONS(ast.SpecName, ast.Model, ast.Expect, ast.Setting, ast.Hide, ast.Assumption)
 def ignore(node, scope):
     """These do not affect the behaviour of the spec itself."""
 
@@ -280,6 +281,9 @@ def declare_shared(node, scope):
     declare([node.member], scope)
 
 
+DECLARATIONS(ast.FaultHandler)(collect_in("fault_handlers"))
+
+
 @DECLARATIONS(ast.Use)
 def declare_use(node, scope):
     if scope.role:
@@ -304,6 +308,7 @@ def instantiate(use, outer):
     scope = component.scope.bind_parameters(component.node.type_parameters, arguments)
     scope.prefix, scope.file = f"{outer.prefix}{use.name.text}.", outer.file
     scope.instance = outer.names[use.name.text] = Namespace(scope, component.node)
+    scope.instance.place = use.name.span
     scope.names["Thread"] = datatypes.Listed(tuple, lambda: list_threads(scope.instance))
     give_constants(use.constants, outer, scope)
     members = component.node.members

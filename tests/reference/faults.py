@@ -144,6 +144,7 @@ def list_steps(spec, state):
     for clause in spec.clauses:
         try:
             yield from FAULTS[clause.kind](clause, spec, state)
+            yield from strike_components(clause, spec, state)
         except RangeError:
             yield Step(None, FAULT)
     for position, letter in enumerate(state.network):
@@ -158,6 +159,28 @@ def list_steps(spec, state):
     if state.heals:
         healed = state._replace(cut=frozenset(), heals=False)
         yield make_fair_step(healed, Event("heal"), Fairness(None, "heal"))
+
+
+def list_handlers(clause, spec):
+    """Return the `shared on` of each instance that a line names, or of all if it has no target."""
+    handlers = [one for one in spec.fault_handlers if one.node.fault.text == clause.kind]
+    if handlers and clause.targets:
+        named = [clause.scope.find(word.text) for word in clause.targets]
+        return [one for one in handlers if one.scope.instance in named]
+    return handlers and ([] if scopes.list_names(clause.when) & {"from", "to"} else handlers)
+
+
+def locate_assertion(handler, span):
+    """In a component with `hide`, an assertion of a `shared on` is shown at the `use`."""
+    return handler.scope.instance.place if scopes.has_hide_line(handler.scope) else span, span
+
+
+def strike_components(clause, spec, state):
+    for handler in list_handlers(clause, spec):
+        if spent := clause.strike(state):
+            run = processes.Run(spec, spent).fork(kind=FAULT)
+            run.note(Event(clause.kind, None, handler.scope.instance))
+            yield from make_steps(roles.begin(run, handler, None, {}))
 
 
 @FAULTS("fail", "lose reply of", "mutate", "drift")

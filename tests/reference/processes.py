@@ -9,7 +9,7 @@ from typing import Any, NamedTuple
 
 from dsmc.frontend.syntax import ast
 from dsmc.ir.ops import RangeError
-from tests.reference import datatypes, faults, scopes
+from tests.reference import datatypes, declarations, faults, scopes
 from tests.reference.dispatch import STATEMENTS, Table, Unsupported, list_children, walk
 from tests.reference.expressions import Context, evaluate
 from tests.reference.state import FAULT, REQUEST, WORK, Event, Step, put
@@ -230,7 +230,7 @@ def drop_dead_locals(stack, locals):
             frame, live = frame._replace(data=keep_live(frame.data)), set()
         elif frame.kind == "block":
             live |= frame.code.later_names[frame.data[0]]
-        elif frame.kind in ("statement", "loop", "for"):
+        elif frame.kind in ("statement", "loop", "for", "interruptible"):
             live |= frame.code.names
         elif frame.kind == "try":
             live |= frame.code.handler_names
@@ -244,6 +244,7 @@ def drop_dead_locals(stack, locals):
 # ---------------------------------------------------------------- what takes a step
 
 _FREE = ast.Skip | ast.Emit | ast.Describe | ast.Loop | ast.TryStatement | ast.Labelled
+_FREE |= ast.Interruptible
 _JUMPS = ast.BreakStatement | ast.StopStatement | ast.ThrowStatement
 #: The statements that bind or test the result of a call.
 _BINDING = ast.Let | ast.LocalVariable | ast.ReturnStatement
@@ -338,7 +339,7 @@ def joins_arm(run, code, body):
 def is_observed(form):
     """Can a property read messages of this type through `network`?"""
     spec, uses = form.scope.spec, 0
-    for part in walk(tuple(spec.files)):
+    for part in walk(tuple(file for file in spec.files if not declarations.is_standard(file))):
         uses += isinstance(part, ast.Name) and part.ident.text == "network"
         if isinstance(part, ast.Binary) and part.op in ("in", "not in"):
             left, right = (scopes.spell(getattr(s, "function", s)) for s in (part.left, part.right))
@@ -443,7 +444,50 @@ def end_call(run, frame, value=None):
 FRAMES = Table(call=end_call)
 
 
+#: The statements that an interrupt can replace, apart from assignments and calls.
+_INTERRUPTED = (ast.Send | ast.Broadcast | ast.Reply | ast.Sync | ast.Atomic) | (
+    ast.AwaitStatement | ast.Require | ast.Lock | ast.Receive
+)
+
+
+def is_indivisible(procedure):
+    return procedure.is_atomic or procedure.takes_steps
+
+
+def can_interrupt(run, code, results):
+    calls = list_calls(code, run.node)
+    if len(results) < len(calls):
+        return is_indivisible(calls[len(results)][1])
+    if isinstance(code.node, ast.Assign):
+        return find_root(code.node.target) not in (local.name for local in run.locals)
+    return isinstance(code.node, _INTERRUPTED)
+
+
+def list_interrupts(run, frame):
+    """Yield the runs in which the `or` block of an enclosing `try` replaces a statement."""
+    locals = run.locals
+    for outer in reversed(run.stack):
+        if outer.kind == "atomic" or (outer.kind == "call" and is_indivisible(outer.code)):
+            return
+        if outer.kind == "call":
+            locals = outer.data
+        elif outer.kind == "interruptible" and can_interrupt(run, frame.code, frame.data):
+            replaced = run.fork().act().push("interrupted", None, run.locals).push("atomic")
+            replaced.locals = locals[: outer.data]
+            yield replaced.enter(outer.code.node, outer.code.scope)
+
+
+@FRAMES("interrupted")
+def throw_after_interrupt(run, frame):
+    run.locals = frame.data
+    return [run.jump("throw")]
+
+
 @FRAMES("statement")
+def run_or_interrupt(run, frame):
+    return [*list_interrupts(run, frame), *run_statement(run, frame)]
+
+
 def run_statement(run, frame):
     code, results = frame.code, frame.data
     if run.has_begun and not results and run.thread is None and run.can_be_cut:
@@ -475,7 +519,7 @@ def run_block(run, frame):
     return [run.push("statement", frame.code.scope.locate(items[index]), ())]
 
 
-@FRAMES("routine", "try", "atomic", "arm")
+@FRAMES("routine", "try", "atomic", "arm", "interruptible")
 def leave(run, frame):
     return [run]
 
@@ -535,7 +579,7 @@ def unwind(run, jump):
             return [run.enter(handler, frame.code.scope)]
         case "label" if kind != "throw" and frame.data.fate == "loses reply":
             return [run.jump("throw")]
-        case "call":
+        case "call" | "interrupted":
             run.locals = frame.data
         case "block":
             run.locals = run.locals[: frame.data[1]]

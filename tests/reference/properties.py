@@ -4,7 +4,7 @@ from collections import defaultdict
 
 from dsmc.frontend.syntax import ast
 from dsmc.ir.ops import RangeError
-from tests.reference import expressions, liveness, processes, roles, scopes, timing
+from tests.reference import expressions, faults, liveness, processes, roles, scopes, timing
 from tests.reference.dispatch import PROPERTIES, Table, Unsupported, walk
 from tests.reference.expressions import Context, evaluate
 from tests.reference.state import FAULT
@@ -68,6 +68,11 @@ def name_assertions(spec):
                 found.update(list_assertions(body, role))
         if isinstance(routine.node, ast.Deadline):
             named[timing.name_deadline(routine)] = timing.name_deadline(routine)
+    struck = (one for clause in spec.clauses for one in faults.list_handlers(clause, spec))
+    for handler in struck:
+        found.update(
+            faults.locate_assertion(handler, span) for _, span in list_assertions(handler, None)
+        )
     for key in sorted(found, key=lambda pair: (pair[0] != pair[1], pair[0].start, pair[1].start)):
         name = f"assert_line_{key[0].line}"
         while name in named:

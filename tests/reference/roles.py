@@ -81,7 +81,8 @@ def count_threads(routine, procedures):
     written = getattr(node, "threads", None)
     if written is None:
         return int(waits)
-    is_default = declarations.is_standard(node) and not scope.resolve(written).is_set
+    is_named = declarations.is_standard(node) and isinstance(written, ast.Name)
+    is_default = is_named and not scope.resolve(written).is_set
     return scope.compute(written) if waits or not is_default else 0
 
 

@@ -76,6 +76,8 @@ def matches_fault(line, event, part, context):
         return False
     if not names_message(line):
         return event.node is None or is_among(event.node, line.path, context.scope)
+    if isinstance(event.name, scopes.Namespace):
+        return event.name is context.scope.find(split_path(line.path, context.scope)[1])
     return (
         is_message(event, split_path(line.path, context.scope)[1], line.arguments, context)
         and is_among(event.detail, line.sender, context.scope)

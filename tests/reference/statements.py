@@ -235,6 +235,12 @@ def run_try(run, node, context):
     return [run.push("try", context.scope.locate(node)).enter(node.body, context.scope)]
 
 
+@STATEMENTS(ast.Interruptible)
+def run_interruptible(run, node, context):
+    run.push("interruptible", context.scope.locate(node.interrupt), len(run.locals))
+    return [run.enter(node.body, context.scope)]
+
+
 @STATEMENTS(ast.Atomic)
 def run_atomic(run, node, context):
     return [run.push("atomic").enter(node.body, context.scope)]
@@ -279,7 +285,9 @@ def run_assert(run, node, context):
         place = node
         if callers and scopes.has_hide_line(context.scope):
             place, _ = list_calls(callers[-1].code, run.node)[len(callers[-1].data)]
-        run.failures |= {(place.span, node.span)}
+        key, routine = (place.span, node.span), run.stack[0].code
+        is_fault = isinstance(routine and routine.node, ast.FaultHandler)
+        run.failures |= {faults.locate_assertion(routine, node.span) if is_fault else key}
     return [run]
 
 

@@ -49,6 +49,8 @@ def _count_faults(system: System, steps: Sequence[RawStep]) -> Counter[tuple[str
         elif origin.kind is Kind.RECOVERY:
             if (crash := down.pop(node, None)) and is_logged:
                 counts[crash] -= 1
+        elif origin.component_fault:
+            counts[origin.component_fault, " in a component"] += 1
         elif origin.fault in FAULTS and not (is_logged and origin.fault in _CRASHES):
             counts[origin.fault, where] += 1
             down |= {node: (origin.fault, where)} if origin.fault in _CRASHES else {}

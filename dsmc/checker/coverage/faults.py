@@ -23,6 +23,8 @@ def describe_fault(fault: Fault) -> str:
 def list_committed(action: y.Action, faults: Sequence[Fault]) -> list[Fault]:
     """Return the faults that a whole action may stand for; several if its origin does not say which."""
     origin = action.origin
+    if origin.component_fault:
+        return [fault for fault in faults if fault.span == origin.span]
     marks = [st for st in s.walk(action.body) if isinstance(st, s.Mark)]
     kinds = {"", *(told_kind(mark, mark.kind) for mark in marks if len(mark.args) == 3)}
     labels = {mark.text for mark in marks if mark.kind == origin.fault}

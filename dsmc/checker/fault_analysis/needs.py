@@ -12,7 +12,13 @@ from typing import TypeAlias
 
 from dsmc.base.frozen import Frozen, replace
 from dsmc.checker.fault_analysis.fewer import Faults, Group, groups, lessened, spelled
-from dsmc.checker.fault_analysis.words import NO_FAULT, Heard, need_of, need_of_any
+from dsmc.checker.fault_analysis.words import (
+    NO_FAULT,
+    Heard,
+    describe_failures,
+    need_of,
+    need_of_any,
+)
 from dsmc.checker.results import Result
 from dsmc.engine.outcome import Verdict
 from dsmc.ir.protocol import Program
@@ -51,7 +57,10 @@ def needs(program: Program, traces: Traces, ask: Ask) -> Found:
     searches = _Searches(
         program, [n for n, of in traces.items() if groups(program.faults, of)], ask
     )
-    told = {n: tuple(_needs(program.faults, trace, searches)) for n, trace in traces.items()}
+    told = {
+        name: (*_needs(program.faults, trace, searches), *describe_failures(trace))
+        for name, trace in traces.items()
+    }
     return Found(told, searches.not_longer(traces))
 
 
@@ -93,7 +102,7 @@ def _needs(faults: Faults, trace: Trace, searches: _Searches) -> Iterable[Need]:
     """The sentences on one violation: they are true together, and none follows from another."""
     found = groups(faults, trace)
     if not found:  # where there may be faults this is worth a word
-        return [NO_FAULT] if faults else []
+        return [NO_FAULT] if faults and not describe_failures(trace) else []
     told = [need for group in found for need in _of(faults, group, trace, searches)]
     if _is(Verdict.HOLDS, told) or found[0].lines == faults:
         return told

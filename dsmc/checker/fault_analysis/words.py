@@ -20,6 +20,7 @@ from dsmc.ir.faults import (
 )
 from dsmc.ir.show import show
 from dsmc.traces.model import Need, Step, Trace
+from dsmc.traces.steps.components import list_failures
 from dsmc.traces.steps.titles import throws
 
 #: What a node is after a fault that does not stop it.
@@ -67,6 +68,14 @@ def need_of_any(trace: Trace, heard: Heard) -> Need:
     return Need("", tuple(step.number for step in steps), 0, heard.verdict.value, text)
 
 
+def describe_failures(trace: Trace) -> list[Need]:
+    """Say which failures of components the run has. No search asks whether it needs them."""
+    failures = list_failures(trace)
+    listed = "; ".join(f"{text} (step {number})" for number, text in failures.items())
+    text = f"uses a failure that a component allows by itself: {listed}"
+    return [Need("", tuple(failures), 0, Verdict.UNKNOWN.value, text)] if failures else []
+
+
 def _text(what: str, less: str, name: str, heard: Heard) -> str:
     match heard.verdict:
         case Verdict.HOLDS:
@@ -84,7 +93,8 @@ def _how(result: Result | None) -> str:
     start, *steps = result.trace.steps
     kinds = Counter(start.fault for _ in start.crashed)
     kinds.update(step.fault for step in first_of(steps) if step.fault)
-    faults = " and ".join(_many(kind, count) for kind, count in kinds.items())
+    failures = ["a failure of a component"] if list_failures(result.trace) else []
+    faults = " and ".join([*(_many(kind, count) for kind, count in kinds.items()), *failures])
     length = f"in {result.steps} step{'s' * (result.steps != 1)}"
     return f"{length} with {faults}" if faults else length
 

@@ -260,7 +260,8 @@ def _told(action: Action, what: str) -> frozenset[str]:
 
 def without_losses(program: Program, system: System) -> Program:
     """The program without losses, where nobody notices any."""
-    if any(action.origin.fault == "lose" for action in late.without_losses(system).actions):
+    origins = (action.origin for action in late.without_losses(system).actions)
+    if any("lose" in (origin.fault, origin.component_fault) for origin in origins):
         return program
     return replace(program, faults=tuple(f for f in program.faults if f.name != "lose"))
 

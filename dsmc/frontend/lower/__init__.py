@@ -16,6 +16,7 @@ from dsmc.frontend.lower.enabled import enabled
 from dsmc.frontend.lower.fairness import share_fairness
 from dsmc.frontend.lower.faults.cascade import cascade
 from dsmc.frontend.lower.faults.channel import delay, duplicate, lose, reorder
+from dsmc.frontend.lower.faults.components import component_faults
 from dsmc.frontend.lower.faults.corrupt import corrupt
 from dsmc.frontend.lower.faults.crash import crash
 from dsmc.frontend.lower.faults.deviations import deviations
@@ -52,9 +53,9 @@ Pass = Callable[[Program], Program]
 #: In this order: each pass says at the top of its file what it needs and what it leaves.
 PASSES: tuple[Pass, ...] = (
     fail, procs, jumps, roles, quorums, deviations, deadlines, processes, schedule, pause, detectors,
-    crash, signatures, slow, clocks, partition, histories, network, slow_receivers, lose, omit, corrupt,
-    duplicate, reorder, delay, outages, cascade, timers, in_flight, scratch, enabled, unforce_faults,
-    share_fairness, simplified, emits, refinements, count_merges,
+    crash, signatures, slow, clocks, partition, histories, network, slow_receivers, component_faults, lose,
+    omit, corrupt, duplicate, reorder, delay, outages, cascade, timers, in_flight, scratch, enabled,
+    unforce_faults, share_fairness, simplified, emits, refinements, count_merges,
 )  # fmt: skip
 
 

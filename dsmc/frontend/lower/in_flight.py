@@ -1,7 +1,7 @@
-"""Properties that mention `network` read the channels.
+"""Properties and guards that mention `network` read the channels.
 
-Needs: the channels. Leaves: no `network` in properties or in the state constraint. A quantifier is split by
-message kind, and the kinds that cannot affect it are left out, so reductions still apply to their channels.
+Needs: the channels. Leaves: no `network`. A quantifier is split by message kind, and the kinds that cannot
+affect it are left out, so reductions still apply to their channels.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from dsmc.frontend.lower.faults.copies import is_copied
 from dsmc.frontend.lower.network.wire import record_of
 from dsmc.ir import expr as x
 from dsmc.ir import types as t
-from dsmc.ir.access import of_property
+from dsmc.ir.access import of_property, variables_in
 from dsmc.ir.build import conj, internal, read
 from dsmc.ir.names import NETWORK, own
 from dsmc.ir.ops import Op
@@ -36,12 +36,18 @@ def in_flight(program: Program) -> Program:
     """Replace `network` by the channels."""
     rewriter = _Rewriter(program)
     within = rewriter.rewrite(program.within)
-    watched = (*program.watched, *sorted(rewriter.observed))  # the constraint may bound these
+    # Guards only ask whether a message is in flight, so merged copies make no difference to them.
+    guards = _Rewriter(replace(program, faults=()))
+    actions = tuple(
+        replace(a, guard=guards.rewrite(a.guard)) if NETWORK in variables_in([a.guard]) else a
+        for a in program.actions
+    )
+    rewriter.observed |= guards.observed
+    watched = (*program.watched, *sorted(rewriter.observed))  # these may be bounded
     properties = tuple(map_property(prop, rewriter.rewrite) for prop in program.properties)
     channels = tuple(replace(c, observed=c.variable in rewriter.observed) for c in program.channels)
-    return replace(
-        program, properties=properties, within=within, channels=channels, watched=watched
-    )
+    program = replace(program, properties=properties, within=within, actions=actions)
+    return replace(program, channels=channels, watched=watched)
 
 
 def is_observed(program: Program, decl: MessageDecl) -> bool:

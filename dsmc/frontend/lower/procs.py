@@ -1,7 +1,7 @@
 """Procedures are written into the code that calls them.
 
-Leaves: no `CallProc`, `Return`, `Try` or `Throw` in atomic code (they are jumps out of `Scoped`
-blocks); in processes no `CallProc` (the others are control flow there).
+Leaves: no `Interruptible`; no `CallProc`, `Return`, `Try` or `Throw` in atomic code (they are jumps out of
+`Scoped` blocks); in processes no `CallProc` (the others are control flow there).
 """
 
 from __future__ import annotations
@@ -13,9 +13,11 @@ from dsmc.base.source import Span
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir.access import reads_state
+from dsmc.ir.faults import THROWING
 from dsmc.ir.fresh import Fresh, code_of, rename_locals
 from dsmc.ir.names import ON_START, RESULT, own
 from dsmc.ir.protocol import Handler, Process, Program, QuorumHandler, RoleAction, RoleCode
+from dsmc.ir.simplify import simplify
 
 #: Gives the scope that the throw of an error leaves.
 Catcher = Callable[[str], str]
@@ -26,16 +28,25 @@ class _Inliner:
         self._procs = {proc.name: proc for proc in program.procs}
         self._fresh = Fresh(code_of(program))
 
-    def inline(self, block: s.Block) -> s.Block:
-        """The block with every call replaced by what is called."""
-        return tuple(made for statement in block for made in self._statement(statement))
+    def inline(self, block: s.Block, interrupts: s.Block = ()) -> s.Block:
+        """The block with every call replaced by what is called, and a choice for each interrupt."""
+        return tuple(made for one in block for made in self._statement(one, interrupts))
 
-    def _statement(self, statement: s.Statement) -> s.Block:
-        if isinstance(statement, s.CallProc):
-            return self._body(statement)
-        return (s.map_parts(statement, lambda e: e, self.inline),)
+    def _statement(self, statement: s.Statement, interrupts: s.Block) -> s.Block:
+        match statement:
+            case s.Interruptible(body, code):
+                if not any(isinstance(st, s.Require) and _is_false(st.condition) for st in code):
+                    interrupts += (s.Atomic(self.inline(code)).at(statement.span),)
+                return self.inline(body, interrupts)
+            case s.CallProc(name) if self._procs[name].is_atomic or self._procs[name].is_hidden:
+                return _offer(self._body(statement, ()), interrupts)
+            case s.CallProc():
+                return self._body(statement, interrupts)
+        inner = () if isinstance(statement, s.Atomic) else interrupts
+        made = s.map_parts(statement, lambda e: e, lambda block: self.inline(block, inner))
+        return _offer((made,), interrupts) if interrupts and _can_interrupt(made) else (made,)
 
-    def _body(self, call: s.CallProc) -> s.Block:
+    def _body(self, call: s.CallProc, interrupts: s.Block) -> s.Block:
         proc, suffix = self._procs[call.procedure], self._fresh.suffix()
         suffix = own(suffix) if proc.is_hidden else suffix  # traces omit such names
         parameters = [name for name, _ in proc.parameters]
@@ -48,7 +59,7 @@ class _Inliner:
             args = {name: arg for name, arg in args.items() if reads_state(arg)}
         lets = tuple(s.Let(name, arg) for name, arg in args.items())
         lets = tuple(let if i else let.at(call.span) for i, let in enumerate(lets))
-        body, scope, result = self.inline(body), f"proc{suffix}", RESULT + suffix
+        body, scope, result = self.inline(body, interrupts), f"proc{suffix}", RESULT + suffix
         if proc.is_atomic:
             (whole,) = body
             assert isinstance(whole, s.Atomic)
@@ -59,6 +70,29 @@ class _Inliner:
             body = s.rename_in(body, {result: call.result})
         exits = (s.Return, s.Stop) if ON_START in proc.name else (s.Return,)
         return (*lets, s.Scoped(scope, redirect_returns(body, scope, exits)).at(call.span))
+
+
+def _is_false(condition: x.Expr) -> bool:
+    return simplify(condition) == x.FALSE
+
+
+def _can_interrupt(statement: s.Statement) -> bool:
+    """Does a statement have an effect or wait? The step of a fault is no statement of the spec."""
+    if isinstance(statement, s.Atomic):
+        return not any(isinstance(st, s.Mark) and st.kind in THROWING for st in statement.body)
+    effects = s.Assign | s.Send | s.Broadcast | s.Sync
+    return isinstance(statement, effects | s.Await | s.Require | s.Lock | s.Receive)
+
+
+def _offer(block: s.Block, interrupts: s.Block) -> s.Block:
+    """Return the code of one statement with the interrupts as alternatives. Bindings stay outside."""
+
+    def offer(statement: s.Statement) -> s.Statement:
+        return s.Choose(((statement,), *((one, s.Throw()) for one in interrupts))).at(
+            statement.span
+        )
+
+    return tuple(offer(st) if interrupts and not isinstance(st, s.Let) else st for st in block)
 
 
 def _relocate(block: s.Block, span: Span) -> s.Block:

@@ -443,6 +443,8 @@ class Describe(Node):
     text: str
     values: tuple[Expr, ...]
     instance: str = ""
+    #: The word before the text, as in `emit failure "…"`.
+    word: Ident | None = None
 
 
 class ThrowStatement(Node):
@@ -522,6 +524,13 @@ class TryStatement(Node):
     handler: Block | None
 
 
+class Interruptible(Node):
+    """`try { body } or { interrupt }`"""
+
+    body: Block
+    interrupt: Block
+
+
 class Sync(Node):
     """`sync x`, or `sync` for every buffered variable of the node."""
 
@@ -557,7 +566,7 @@ Statement: TypeAlias = (
     " | BreakStatement | StopStatement | Skip | ReturnStatement | Either | Pick | AssertStatement"
     " | Require | AwaitStatement | Send | Broadcast | Reply | Receive | Atomic | Lock"
     " | TryStatement | Sync | Event | Emit | MatchStatement | Labelled | LocalVariable | Broken"
-    " | Describe | ThrowStatement"
+    " | Describe | Interruptible | ThrowStatement"
 )
 
 
@@ -823,10 +832,25 @@ class Side(Node):
     members: tuple[RoleMember | Callback, ...]
 
 
-class Shared(Node):
-    """`shared var …` or `shared fun …` in a component: one for all nodes that use the instance."""
+class FaultHandler(Node):
+    """`shared on lose { … }`: what a fault does to a component. Expansion names the `instance`."""
 
-    member: Variable | Function
+    fault: Ident
+    body: Block
+    instance: str = ""
+
+
+class Assumption(Node):
+    """`assume "text" when c` in a component: a line for reports."""
+
+    description: Describe
+    when: Expr | None
+
+
+class Shared(Node):
+    """`shared var`, `shared fun` or `shared on` in a component: one for all nodes that use the instance."""
+
+    member: Variable | Function | FaultHandler
 
 
 class Component(Node):
@@ -1039,7 +1063,7 @@ Declaration: TypeAlias = (
     " | Function | Procedure | Variable | History | Object | Init | Action | Process | Role"
     " | Detector | Network | Faults | Formula | Final | Law | LeadsTo | Witness | WitnessAction | Scenario"
     " | NoDeadlock | NoAnomaly | Guarantee | Explore | Refines | Component | Model | EventDeclaration"
-    " | Use"
+    " | Use | FaultHandler | Assumption"
     " | Broken"
 )
 

@@ -132,7 +132,7 @@ def _call_statement(call: ast.Expr) -> ast.Statement:
     return ast.ThrowStatement() if call == ast.Name(ast.Ident("throw")) else ast.CallStatement(call)
 
 
-def _describe(quoted: ast.Quoted) -> ast.Describe:
+def _describe(word: ast.Ident | None, quoted: ast.Quoted) -> ast.Describe:
     """Split a text into a format string and the names that stand in braces."""
     hole, first = re.compile(r"\{([A-Za-z_]\w*)\}", re.ASCII), quoted.span.start + 1
     spans = (
@@ -141,7 +141,7 @@ def _describe(quoted: ast.Quoted) -> ast.Describe:
     )
     parts = (part.replace("{", "{{").replace("}", "}}") for part in hole.split(quoted.text)[::2])
     names = tuple(ast.Name(ast.Ident(span.text).at(span)).at(span) for span in spans)
-    return ast.Describe("{}".join(parts), names)
+    return ast.Describe("{}".join(parts), names, word=word)
 
 
 _MAKERS: dict[str, Maker] = {
@@ -227,6 +227,8 @@ _MAKERS: dict[str, Maker] = {
     ),
     "side": lambda role, *members: ast.Side(role, _many(*members)),
     "shared_member": ast.Shared,
+    "fault_handler": ast.FaultHandler,
+    "assumption": lambda text, when: ast.Assumption(_describe(None, text).at(text.span), when),
     "callback": lambda name, parameters, *rest: ast.Callback(name, parameters or (), *rest),
     "use": lambda name, of, arguments, given: ast.Use(name, of, arguments or (), given or ()),
     "type_arguments": _many,
@@ -288,6 +290,7 @@ _MAKERS: dict[str, Maker] = {
     "assign": ast.Assign,
     "assign_op": str,
     "call_statement": _call_statement,
+    "interruptible": ast.Interruptible,
     "describe": _describe,
     "if_statement": ast.IfStatement,
     "else_branch": lambda branch: branch,

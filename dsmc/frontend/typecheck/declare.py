@@ -29,6 +29,9 @@ def declare(scope: Scope, item: ast.Declaration) -> bool:
             | ast.Refines(name)
         ):  # fmt: skip
             return scope.declare(name, item)
+        case ast.FaultHandler(fault, _, instance):
+            scope.fault_handlers.setdefault((fault.text, instance), item)
+            return True
         case _:
             return True
 

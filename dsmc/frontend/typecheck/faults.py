@@ -95,7 +95,8 @@ def _condition(scope: Scope, fault: Fault, written: ast.Expr | None) -> x.Expr:
     env = properties.PROPERTY
     if fault.role and fault.name != "outage":
         env = roles.role_env(fault.role, Mode.PROPERTY)
-    if FAULTS[fault.name].takes is Takes.MESSAGE:
+    is_component = (fault.name, fault.message) in scope.fault_handlers
+    if FAULTS[fault.name].takes is Takes.MESSAGE and not is_component:
         env = env.bind("from", x.Local(FROM, scope.node_type()))
         env = env.bind("to", x.Local(TO, scope.node_type()))
         for name, of in scope.fields[fault.message].types.items() if fault.message else ():
@@ -148,8 +149,10 @@ def _aim(scope: Scope, line: Fault, word: ast.Word) -> Iterator[Fault]:
     match FAULTS[line.name].takes:
         case Takes.ROLE:
             yield from _aim_at_role(scope, line, word)
-        case Takes.MESSAGE if _known(scope, word, "message", [m.name for m in scope.messages]):
-            yield replace(line, message=word.text)
+        case Takes.MESSAGE:
+            instances = (instance for name, instance in scope.fault_handlers if name == line.name)
+            if _known(scope, word, "message", [*(m.name for m in scope.messages), *instances]):
+                yield replace(line, message=word.text)
         case Takes.LABEL if _known(scope, word, "label", scope.all_labels):
             owners = [None]
         case Takes.CONSTANT:
@@ -319,6 +322,7 @@ def check_in_flight(
         )
         for fault in found
         if FAULTS[fault.name].verb
+        and not any(n == fault.name and fault.message in ("", of) for n, of in scope.fault_handlers)
     ]
     for span, meant, what in struck:
         if meant and all(m.network is NetworkKind.SYNCHRONOUS for m in meant):

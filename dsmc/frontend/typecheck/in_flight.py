@@ -17,8 +17,8 @@ _ENDS = ("from", "to")
 
 
 def select(scope: Scope, arguments: calls.Arguments, env: Env, span: Span) -> x.Expr:
-    """`network`, or `network(from: p, to: q)`."""
-    if env.mode is Mode.CODE:
+    """`network`, or `network(from: p, to: q)`. A standard component may read it in a guard."""
+    if env.mode is Mode.CODE and not span.source.name.startswith("prelude/"):
         help = "a node learns of a message only by receiving it"
         scope.problems.add("D604", span, "only properties can read `network`", help=help)
         return POISON

@@ -11,6 +11,7 @@ from dsmc.frontend.syntax.parser import Parsed, list_files
 from dsmc.frontend.typecheck import (
     assumptions,
     binding,
+    components,
     constants,
     defaults,
     definitions,
@@ -49,6 +50,8 @@ class Checked(Frozen):
     program: Program | None
     problems: tuple[Diagnostic, ...]
     constants: tuple[tuple[str, x.Lit], ...] = ()
+    #: What component instances assume, each with its name.
+    assumptions: tuple[tuple[str, str], ...] = ()
 
 
 def check_spec(files: tuple[Parsed, ...], instance: Instance) -> Checked:
@@ -68,12 +71,14 @@ def _check_spec(files: tuple[Parsed, ...], instance: Instance) -> Checked:
         return Checked(None, (*errors, *problems.sorted()))
     try:
         program = check_items(scope, items, instance)
+        assumed = tuple(components.check_assumptions(scope, items))
     except RecursionError:
         where = items[0][0].span if items else NOWHERE
         problems.add("D104", where, "this spec is nested too deeply to type-check")
         return Checked(None, problems.sorted())
     found = annotate(problems.sorted(), files)
-    return Checked(None, found) if found else Checked(program, (), tuple(scope.constants.items()))
+    values = tuple(scope.constants.items())
+    return Checked(None, found) if found else Checked(program, (), values, assumed)
 
 
 def scope_of(
@@ -114,6 +119,7 @@ def check_items(scope: Scope, items: Items, instance: Instance) -> Program:
     actions = tuple(_action(scope, node, p.doc(node)) for node, p in declared_as(items, ast.Action))
     found_faults = faults.check_faults(scope, _faults(items, instance))
     faults.check_in_flight(scope, messages, found_faults)
+    actions += tuple(components.check_fault_handlers(scope, items, found_faults))
     found = tuple(p for item, of in items for p in properties.check_property(scope, item, of))
     refined = dict(refinement.check_refinements(scope, declared_as(items, ast.Refines)))
     declared = frozenset(prop.name for prop in (*found, *refined))

@@ -335,6 +335,10 @@ def _takes_fault(scope: Scope, step: ast.TakesFault) -> y.Take | None:
     kind = next(
         (k for k in scope.messages if isinstance(first, ast.Ident) and k.name == first.text), None
     )
+    if isinstance(first, ast.Ident) and (step.fault, first.text) in scope.fault_handlers:
+        if step.path.items[1:] or step.arguments or step.sender or step.to:
+            scope.problems.add("D311", step.span, f"`{step.fault}` takes only the instance here")
+        return y.Take("fault", f"{step.fault} {first.text}", "", ())
     if kind is None and step.fault not in _MESSAGE_FAULTS:
         return _takes_node_fault(scope, step)
     if kind is None:

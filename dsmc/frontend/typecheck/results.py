@@ -127,6 +127,8 @@ def may_fall_through(node: Node | None) -> bool:
             return all(map(may_fall_through, items))
         case ast.IfStatement(_, one, other):
             return may_fall_through(one) or may_fall_through(other)
+        case ast.Interruptible(body):
+            return may_fall_through(body)
         case ast.TryStatement():
             return any(map(may_fall_through, traffic.children(node)))
         case ast.Either(parts) | ast.Receive(parts) | ast.MatchStatement(_, parts):

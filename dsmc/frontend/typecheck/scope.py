@@ -111,6 +111,8 @@ class Scope:
         self.procs: dict[str, Proc] = {}
         self.fields: dict[str, Fields] = {}  # of each record that was made, and each message
         self.messages: tuple[t.MessageKind, ...] = ()
+        #: The `shared on` of components, by fault and instance.
+        self.fault_handlers: dict[tuple[str, str], ast.FaultHandler] = {}
         self.events: dict[str, EventDecl] = {}
         self.roles: tuple[t.Role, ...] = ()
         self.generics: dict[str, Type | int] = {}  # the type parameters of what is being checked

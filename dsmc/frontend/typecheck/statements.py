@@ -162,6 +162,9 @@ def _plain(scope: Scope, written: ast.Statement, frame: Frame) -> tuple[s.Statem
             return _atomic(scope, body, frame)
         case ast.TryStatement():
             return exceptions.check_try(scope, written, frame)
+        case ast.Interruptible(body, interrupt):
+            step = block(scope, interrupt, frame.inside_atomic())
+            return (s.Interruptible(block(scope, body, frame), step),)
         case ast.Sync(name):
             return _sync(scope, name, written.span, frame.env)
         case ast.Send() | ast.Broadcast() | ast.Reply():

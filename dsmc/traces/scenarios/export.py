@@ -157,6 +157,8 @@ def _propose(trace: Trace, taken: TracedStep, step: Step) -> Iterator[str]:
         params = {p.name for p in taken.action.params if not is_own(p.name)} - {origin.node}
         arguments = [_write_value(show(of, v), trace) for n, v, of in taken.labels if n in params]
         yield from [f"{call}({', '.join(arguments)})", call] if arguments else [call]
+    if origin.component_fault:
+        yield title
     for event in taken.events:
         if event.kind in ("receive", "lose", "duplicate", "reorder", "delay"):
             sender, receiver = (trace.lanes[n].name for n in event.values[:2])

@@ -11,7 +11,7 @@ from dsmc.base.source import Span
 from dsmc.ir.access import variables_in
 from dsmc.ir.expr import Expr
 from dsmc.ir.show import show
-from dsmc.ir.stmt import DESCRIBE
+from dsmc.ir.stmt import DESCRIBE, is_failure
 from dsmc.ir.system import System
 from dsmc.traces.model import Change, Lane, Message, Trace
 
@@ -23,6 +23,16 @@ def list_operations(events: Iterable[Event]) -> dict[str, str]:
         instance, *values = map(show, event.types, event.values)
         found.setdefault(instance, []).append(event.text.format(*values))
     return {instance: ", ".join(texts) for instance, texts in found.items()}
+
+
+def list_failures(trace: Trace) -> dict[int, str]:
+    """Return the failures that components allow without a declared fault, by the number of the step."""
+    found = {}
+    for number, step in enumerate(trace.execution.steps if trace.execution else (), 1):
+        failures = (e for e in step.events if e.kind == DESCRIBE and is_failure(e.types[0]))
+        if texts := [f"{name}: {text}" for name, text in list_operations(failures).items()]:
+            found[number] = "; ".join(texts)
+    return found
 
 
 def is_internal(system: System, conditions: Iterable[Expr], place: Span) -> bool:

@@ -46,7 +46,11 @@ def add_title(
             return replace(step, title=event.text.format(*map(show, event.types, event.values)))
     thrown = throws(traced.events)
     done = "; ".join(f"{name}: {text}" for name, text in list_operations(traced.events).items())
-    if done and origin.construct is Construct.ATOMIC and not origin.fault:
+    if (
+        done
+        and (origin.component_fault or origin.construct is Construct.ATOMIC)
+        and not origin.fault
+    ):
         text = ": ".join((*origin.labels, done)) + _detail(traced)
         return replace(step, title="; ".join(filter(None, (text, thrown))))
     if thrown and origin.fault:

@@ -224,10 +224,12 @@ def add_service(draft):
     name, step = draft.name("cell"), draft.name("use_cell")
     draft.declare(forms.SERVICE)
     draft.declare(f"use {name}: Cell")
+    draft.relevant_faults += ["lose", "duplicate"]
     role = add_member(
         draft,
         f"action {step} when $bool {{ @int := {name}.swap($int) }}",
         f"action {step}(X in 0..2) when $bool {{ if {name}.exchange(X) == 1 {{ $step }} }}",
+        f"action {step} when $bool {{ try {{ {name}.swap(1); $step }} or {{ require $bool }} }}",
         f"timeout[2] {step} when {name}.content == 0 {{ {name}.exchange(1) }}",
         f"process {step} {{ try {{ let X = {name}.exchange($int); @int := X }} catch {{ $step }} }}",
         f"on restart {{ {name}.exchange(2) }}",

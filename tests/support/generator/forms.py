@@ -241,8 +241,11 @@ SERVICE = """component Cell {
   shared var holder: option<Thread> = none
   shared fun is_free(t: Thread): bool = holder in {none, some(t)}
   hide holder
+  assume "the cell holds one value"
+  shared on lose { require content > 0; content -= 1; emit "drop" }
+  shared on duplicate { require content == 1; content := 2; emit "double" }
   atomic proc swap(v: 0..2): 0..2 {
-    if v == 2 and content == 2 { emit "refuse {v}"; throw }
+    if v == 2 and content == 2 { emit failure "refuse {v}"; throw }
     let before = content
     content := v
     emit "swap {before} for {v}"

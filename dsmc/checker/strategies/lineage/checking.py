@@ -85,10 +85,12 @@ def _unfit(system: System) -> str:
     unknown = next((name for name in told if name in unsupported), "")
     if unknown:
         return f"fault `{unknown}`"
+    if any(action.origin.component_fault for action in system.actions):
+        return "faults of components"
     if y.Purpose.DETECTOR.select(system.variables):
         return "failure detectors"
     if system.watched and system.within == TRUE:
-        return "bounded delay"
+        return "bounded delay or guards that read `network`"
     if system.within != TRUE:
         return "`explore while`"
     if find_observed_channels(system):

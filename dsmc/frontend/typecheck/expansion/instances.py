@@ -172,6 +172,8 @@ class RoleExpander:
             shared = [own.rewrite(m) for m in component.members if isinstance(m, SHARED)]
             for member in inner.shared:
                 made = _hide(own.rewrite(member), component)
+                if isinstance(made, ast.FaultHandler) and _list_hidden(component):
+                    made = replace(made, body=_relocate(made.body, use.name.span))
                 is_variable = isinstance(made, ast.Variable)
                 shared.append(replace(made, instance=inner.prefix[:-1]) if is_variable else made)
             self._check_hidden(inner, component)

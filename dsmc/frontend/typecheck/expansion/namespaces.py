@@ -27,7 +27,7 @@ NAMESPACES = kinds(ast.Use | ast.ImportFile)
 #: What a component declares once for all roles that use an instance.
 SHARED = (
     ast.Const | ast.Assume | ast.Enum | ast.Symbols | ast.Record | ast.TypeAlias_ | ast.Message
-) | (ast.History | ast.Guarantee | ast.NoAnomaly | ast.EventDeclaration)
+) | (ast.History | ast.Guarantee | ast.NoAnomaly | ast.EventDeclaration | ast.Assumption)
 #: What each node has.
 PER_NODE = (ast.Variable | ast.Clock | ast.Function | ast.Procedure | ast.Callback) | (
     ast.Action | ast.Timeout | ast.Process
@@ -62,8 +62,8 @@ class Namespace:
     overridden: set[int] = field(default_factory=set)
 
     @property
-    def shared(self) -> list[ast.Variable | ast.Function]:
-        """The variables and functions that the component declares once for all nodes."""
+    def shared(self) -> list[ast.Variable | ast.Function | ast.FaultHandler]:
+        """The members that the component declares once for all nodes."""
         members = self.component.members if self.component else ()
         return [member.member for member in members if isinstance(member, ast.Shared)]
 

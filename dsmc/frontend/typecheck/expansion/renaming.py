@@ -35,7 +35,9 @@ _FUNCTIONS = kinds(ast.Function)
 _PROCEDURES = kinds(ast.Procedure | ast.Callback | ast.Function)
 _MESSAGES, _HANDLED = kinds(ast.Message), kinds(ast.Message | ast.Callback)
 _STEPS = kinds(ast.Action | ast.Timeout | ast.Role | ast.Message)
-_FAULT_TARGETS = kinds(ast.Role | ast.Message | ast.Labelled | ast.Const | ast.Action | ast.Timeout)
+_FAULT_TARGETS = kinds(
+    ast.Role | ast.Message | ast.Labelled | ast.Const | ast.Action | ast.Timeout | ast.Use
+)
 #: Nodes whose `name` is a local or a reference. Any other declares a name or selects a field.
 _REFERRING = (ast.Pick | ast.ForStatement | ast.LocalVariable | ast.LocalValue | ast.Param) | (
     ast.Answer | ast.Sender | ast.SomethingPattern | ast.TypeName | ast.Sync
@@ -159,13 +161,18 @@ class Renamer:
             case ast.Emit(event):
                 return {"event": self._qualify(event, kinds(ast.EventDeclaration))}
             case ast.Describe() if self.space.component:
-                return {"instance": self.space.prefix[:-1]}
+                return {"instance": self.space.prefix[:-1], "word": node.word}
+            case ast.FaultHandler(fault):
+                return {"instance": self.space.prefix[:-1], "fault": fault}
             case ast.Labelled(label):
                 return {"label": self._look_up(label, span, kinds(ast.Labelled))}
             case ast.TakesStep(label=ast.Ident() as label):
                 return {"label": self._qualify(label, kinds(ast.Labelled))}
             case ast.Event(path=path):
                 return {"path": replace(path, items=self._rewrite_path(path, kinds(ast.History)))}
+            case ast.TakesFault(path=path):
+                items = self._rewrite_path(path, lambda n: _STEPS(n) or isinstance(n, ast.Use))
+                return {"path": replace(path, items=items)}
             case ast.Path() | ast.Dotted():
                 return {"items": self._rewrite_path(node, _STEPS)}
             case ast.FaultClause():

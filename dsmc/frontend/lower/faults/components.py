@@ -1,0 +1,47 @@
+"""`lose` and `duplicate` of what a component holds, such as the items of a queue.
+
+Needs: an action for each `shared on` that may run; no faults of messages yet. Leaves: a copy of that action
+for each line that applies to it. A line without a target shares its budget with the messages.
+"""
+
+from __future__ import annotations
+
+from dsmc.base.frozen import replace
+from dsmc.frontend.lower.build import Budget, names_of, unique
+from dsmc.ir import expr as x
+from dsmc.ir.build import conj
+from dsmc.ir.names import FROM, TO, name_component_fault
+from dsmc.ir.protocol import Fault, Program
+from dsmc.ir.system import Action
+
+
+def component_faults(program: Program) -> Program:
+    """Give the faults of components their budgets and conditions."""
+    handlers = {a.name: a for a in program.actions if a.origin.component_fault}
+    if not handlers:
+        return program
+    actions = [a for a in program.actions if a.name not in handlers]
+    variables, faults = program.variables, list(program.faults)
+    taken = names_of(actions)
+    for number, line in enumerate(program.faults):
+        instances = [line.message] if line.message else [one.name for one in program.instances]
+        names = dict.fromkeys(name_component_fault(line.name, one) for one in instances)
+        struck = [handlers[name] for name in names if name in handlers]
+        if not struck or x.free_names(line.when) & {FROM, TO}:
+            continue
+        if not line.message:
+            faults[number] = replace(line, shared=max(f.shared for f in faults) + 1)
+        budget = Budget(faults[number], names_of(variables))
+        variables += budget.variables
+        actions += [_limit(handler, line, budget, taken) for handler in struck]
+    return replace(program, actions=tuple(actions), variables=variables, faults=tuple(faults))
+
+
+def _limit(handler: Action, line: Fault, budget: Budget, taken: set[str]) -> Action:
+    return replace(
+        handler,
+        name=unique(handler.name, taken),
+        guard=conj(budget.left, line.when, handler.guard),
+        body=(*budget.spend, *handler.body),
+        origin=replace(handler.origin).at(line.span),
+    ).at(line.span)

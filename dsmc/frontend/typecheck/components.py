@@ -1,0 +1,48 @@
+"""What component instances declare about their environment: fault handlers and assumptions."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from dsmc.frontend.syntax import ast
+from dsmc.frontend.typecheck import constants, expressions, statements
+from dsmc.frontend.typecheck.protocol import Items, declared_as
+from dsmc.frontend.typecheck.scope import CONSTANT, Env, Mode, Scope
+from dsmc.ir import expr as x
+from dsmc.ir import system as y
+from dsmc.ir.names import name_component_fault
+from dsmc.ir.protocol import Fault
+from dsmc.ir.show import show
+
+
+def check_fault_handlers(
+    scope: Scope, items: Items, faults: tuple[Fault, ...]
+) -> Iterator[y.Action]:
+    """Yield an action for each `shared on` that a fault may run. Lowering gives it a budget."""
+    for node, _ in declared_as(items, ast.FaultHandler):
+        word, instance = node.fault, node.instance
+        if word.text not in y.COMPONENT_FAULTS:
+            scope.unknown(word.text, word.span, "component fault", y.COMPONENT_FAULTS, few=True)
+            continue
+        if scope.fault_handlers[word.text, instance] is not node:
+            scope.problems.add("D202", word.span, f"`{word.text}` has two handlers")
+        with scope.unit():
+            frame = statements.Frame(Env({}, Mode.CODE), statements.Style.STEP)
+            body = statements.block(scope, node.body, frame)
+        if any(fault.name == word.text and fault.message in ("", instance) for fault in faults):
+            construct = y.COMPONENT_FAULTS[word.text]
+            origin = y.Origin(y.Kind.FAULT, f"{word.text} {instance}", construct=construct)
+            name, span = name_component_fault(word.text, instance), node.body.span
+            yield y.Action(name, (), (), x.TRUE, body, y.Fairness.NONE, origin.at(span)).at(span)
+
+
+def check_assumptions(scope: Scope, items: Items) -> Iterator[tuple[str, str]]:
+    """Yield the instance and the text of each `assume "…"` whose condition is true."""
+    for node, _ in declared_as(items, ast.Assumption):
+        text, when = node.description, node.when or ast.Truth(True)
+        with scope.unit():
+            applies = constants.value_of(scope, expressions.truth(scope, when, CONSTANT, "`when`"))
+            inferred = (expressions.infer(scope, name, CONSTANT) for name in text.values)
+            values = [constants.value_of(scope, e) for e in inferred]
+        if applies.value and not scope.problems:
+            yield text.instance, text.text.format(*(show(v.type, v.value) for v in values))
