@@ -125,6 +125,8 @@ class Lowered:
     def check_reduced(self, properties=()):
         """Return the names and verdicts of an ordinary check that applies every reduction at once."""
         options = replace(_OPTIONS, properties=properties, reductions=at_once(Reductions()))
+        if any(isinstance(prop, y.Temporal) for prop in self.system.properties):
+            options = replace(options, engine="c", compiler="tcc")  # only it reduces for liveness
         system = compile_program(self.program, properties) if properties else self.system
         return _list_verdicts(self._decide(options, executable(self.program, properties), system))
 
