@@ -6,6 +6,7 @@ layer's; each of its kinds is removed by one pass of `lower/`.
 
 from __future__ import annotations
 
+import enum
 import operator
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any, TypeAlias, TypeGuard
@@ -162,6 +163,16 @@ FAILURE = "component failure"
 LIMIT = "limit"
 
 
+class Transact(enum.StrEnum):
+    """The kinds of mark of a component's `transaction` statements. The text names the instance."""
+
+    BEGIN = "transaction.begin"
+    COMMIT = "transaction.commit"
+    ABORT = "transaction.abort"
+    DETACH = "transaction.detach"
+    EXPECT = "transaction.expect"
+
+
 def is_failure(instance: Type) -> bool:
     """Is it the type of the first argument in the mark of `emit failure "…"`?"""
     return getattr(instance, "name", "") == FAILURE
@@ -231,9 +242,14 @@ class Try(Node):
 
 
 class Throw(Node):
-    """Leaves the innermost `Try` that catches the error; without one it ends the code."""
+    """Runs `undo`, and leaves the innermost `Try` that catches the error; without one it ends the code.
+
+    The throw of a fault has the `label` of the statement that it strikes.
+    """
 
     error: str = ""
+    label: str = ""
+    undo: Block = ()
 
 
 class Interruptible(Node):

@@ -96,7 +96,7 @@ def test_traces_omit_the_conditions_and_temporaries_of_a_component(checked):
     role W { process { q.publish(true); await q.items().len == 2 }\non q.deliver(_) { skip } }
     role T { timeout t when q.items().len == 3 { skip } }"""
     trace = checked(DATABASE + text).result("no_deadlock").trace
-    assert "at `db.read_for_update(0)` (line 6)\n" in str(trace)
+    assert "at `db.read_for_update(0)` (line 6): the lock is held by R." in str(trace)
     assert "`q.items().len == 2` is false" in str(trace)
     assert "`q.items().len == 3` is false" in str(trace)
     assert "db.read_for_update =" not in str(trace)

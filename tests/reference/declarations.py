@@ -114,7 +114,7 @@ class Spec:
             for member in role.node.members
             if isinstance(member, ast.Use)
         ]
-        for use in outside + inside:
+        for use in sorted(outside + inside, key=lambda use: bool(use.node.leader)):
             instantiate(use.node, use.scope)
         users = find_users([use.scope.find(use.node.name.text) for use in outside], self.roles)
         for role in self.roles:
@@ -143,6 +143,7 @@ def declare(items, scope):
 
 
 @DECLARATIONS(ast.SpecName, ast.Model, ast.Expect, ast.Setting, ast.Hide, ast.Assumption)
+@DECLARATIONS(ast.Joint)
 def ignore(node, scope):
     """These do not affect the behaviour of the spec itself."""
 
@@ -312,10 +313,21 @@ def instantiate(use, outer):
     scope.names["Thread"] = datatypes.Listed(tuple, lambda: list_threads(scope.instance))
     give_constants(use.constants, outer, scope)
     members = component.node.members
+    if use.leader:
+        first = outer.find(use.leader.text).group[0]
+        scope.instance.group = first.group
+        joint = [name.text for m in members if isinstance(m, ast.Joint) for name in m.names]
+        scope.names |= {name: first.scope.names[name] for name in joint}
+        members = tuple(m for m in members if get_name(getattr(m, "member", m)) not in joint)
+    scope.instance.group.append(scope.instance)
     declare([m for m in members if isinstance(m, _COMMON | ast.Procedure | ast.Function)], scope)
     for nested in walk(members):
         if isinstance(nested, ast.Use):
             instantiate(nested, scope)
+
+
+def get_name(member):
+    return getattr(getattr(member, "name", None), "text", None)
 
 
 def list_threads(instance):
@@ -346,7 +358,7 @@ def is_used_by(instance, role, others):
             name = part.component.text if isinstance(part, ast.Use) else name
             if not name:
                 continue
-            if code.scope.find(name.partition(".")[0]) is instance:
+            if code.scope.find(name.partition(".")[0]) in instance.group:
                 return True
             found = code.scope.find(name)
             found = found.body if isinstance(found, scopes.Procedure) else found

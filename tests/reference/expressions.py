@@ -538,6 +538,8 @@ def evaluate_call(node, context):
     if id(node) in context.locals:  # a procedure call, which ran before the rest of its statement
         return context.locals[id(node)]
     callee, arguments = node.function, node.arguments
+    if functions := scopes.list_each(node, context.scope, context.role):
+        return Seq(call(one, (), arguments, context, context.node) for one in functions)
     found = context.scope.resolve(callee, context.role)
     if isinstance(callee, ast.GenericType):
         found = context.scope.make_type(callee)

@@ -3,7 +3,7 @@
 from dsmc.frontend.syntax import ast
 from dsmc.ir import faults as table
 from dsmc.ir.ops import RangeError
-from tests.reference import expressions, histories, processes, roles, scopes
+from tests.reference import expressions, histories, processes, roles, scopes, transactions
 from tests.reference.dispatch import FAULTS, Unsupported, walk
 from tests.reference.expressions import UNSET, Context, evaluate
 from tests.reference.state import (
@@ -249,6 +249,7 @@ def stop(run, node, kind, has_hook=True):
             runs.append(after)
             continue
         state, old = histories.record_crash(run.spec, hooked.state, node), run.state.of(node)
+        state = transactions.crash(state, node)
         new = NodeState(_STATUS.get(kind, "down"), old.has_started, (None,) * len(old.threads))
         new = new._replace(
             is_slow=old.is_slow, is_stabilised=old.is_stabilised, settings=old.settings
@@ -580,8 +581,8 @@ def throw_from(run, position):
     for frame in reversed(run.stack[position:]):
         if frame.kind == "call":
             run.locals = frame.data
-    run.stack = run.stack[:position]
-    return run.jump("throw")
+    struck, run.stack = run.stack[position].code, run.stack[:position]
+    return transactions.throw(run, struck=struck)
 
 
 def is_losing(frame):

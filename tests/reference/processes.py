@@ -9,7 +9,7 @@ from typing import Any, NamedTuple
 
 from dsmc.frontend.syntax import ast
 from dsmc.ir.ops import RangeError
-from tests.reference import datatypes, declarations, faults, scopes
+from tests.reference import datatypes, declarations, faults, scopes, transactions
 from tests.reference.dispatch import STATEMENTS, Table, Unsupported, list_children, walk
 from tests.reference.expressions import Context, evaluate
 from tests.reference.state import FAULT, REQUEST, WORK, Event, Step, put
@@ -261,7 +261,7 @@ def takes_step(run, frame):
         return is_step(run, frame.code, frame.data)
     elif frame.kind == "hook":
         return frame.code.node.when is not None
-    elif frame.kind == "for":  # it tests whether elements remain
+    elif frame.kind in ("for", "invoke"):  # a `for` tests whether elements remain
         return True
     return frame.kind == "lock" or (frame.kind == "label" and frame.data.is_fresh)
 
@@ -480,7 +480,7 @@ def list_interrupts(run, frame):
 @FRAMES("interrupted")
 def throw_after_interrupt(run, frame):
     run.locals = frame.data
-    return [run.jump("throw")]
+    return [transactions.throw(run)]
 
 
 @FRAMES("statement")
@@ -497,7 +497,10 @@ def run_statement(run, frame):
         return start_call(run, frame, *calls[len(results)])
     if isinstance(code.node, ast.Receive):
         return STATEMENTS[ast.Receive](run, code.node, run.make_context(code.scope), results)
-    runs = STATEMENTS[type(code.node)](run, code.node, make_statement_context(run, code, results))
+    context = make_statement_context(run, code, results)
+    if transactions.defer(run, code, context):
+        return [run]
+    runs = STATEMENTS[type(code.node)](run, code.node, context)
     for one in runs:
         one.has_begun |= len(one.stack) <= len(run.stack) and not has_block(code.node)
     return runs
@@ -526,7 +529,7 @@ def leave(run, frame):
 
 @FRAMES("label")
 def leave_label(run, frame):
-    return [run.jump("throw") if frame.data.fate == "loses reply" else run]
+    return [transactions.throw(run, struck=frame.code) if frame.data.fate == "loses reply" else run]
 
 
 @FRAMES("loop")
@@ -547,10 +550,20 @@ def iterate(run, frame):
     return [run]
 
 
-def find_handler(code, error):
-    """Return the block with which a `try` statement catches an error, or None."""
-    arms = (arm for arm in code.node.catches if error in map(code.scope.resolve, arm.errors))
-    return next((arm.body for arm in arms), code.node.handler)
+@FRAMES("invoke")
+def invoke(run, frame):
+    """Run a procedure without a result atomically. The frame has the values of its arguments."""
+    procedure = frame.code
+    run.push("resume", None, run.locals).push("atomic")
+    run.locals = ()
+    bound = dict(zip(procedure.names, frame.data, strict=True))
+    return [run.enter(procedure.body.node, procedure.body.scope, bound)]
+
+
+@FRAMES("resume")
+def restore_locals(run, frame):
+    run.locals = frame.data
+    return [run]
 
 
 @FRAMES("hook")
@@ -573,13 +586,15 @@ def unwind(run, jump):
             return [run]
         case "call" if kind == "return":
             return end_call(run, frame, value)
-        case "try" if kind == "throw" and (handler := find_handler(frame.code, value)):
+        case "try" if kind == "throw" and (handler := frame.code.find_handler(value)):
             if run.has_left_atomic and handler.items and isinstance(handler.items[0], ast.Event):
                 run.push("label", None, Mark("", run.can_pause))  # this gives the event a step
             return [run.enter(handler, frame.code.scope)]
         case "label" if kind != "throw" and frame.data.fate == "loses reply":
-            return [run.jump("throw")]
-        case "call" | "interrupted":
+            return [transactions.throw(run, struck=frame.code)]
+        case "resume" if kind == "return":
+            return restore_locals(run, frame)
+        case "call" | "resume" | "interrupted":
             run.locals = frame.data
         case "block":
             run.locals = run.locals[: frame.data[1]]

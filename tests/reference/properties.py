@@ -63,7 +63,7 @@ def name_assertions(spec):
     routines += [(one, role) for role in spec.roles for one in role.routines]
     found, named = set(), {}
     for routine, role in routines:
-        for body in roles.list_reached(routine, role)[0]:
+        for body in scopes.list_reached(routine.scope.locate(routine.node.body), role)[0]:
             if scopes.has_hide_line(routine.scope) or not scopes.has_hide_line(body.scope):
                 found.update(list_assertions(body, role))
         if isinstance(routine.node, ast.Deadline):
@@ -89,7 +89,7 @@ def list_assertions(body, role):
         callee = isinstance(part, ast.Call) and body.scope.resolve(part.function, role)
         is_entry = isinstance(callee, scopes.Procedure) and not scopes.has_hide_line(body.scope)
         if is_entry and callee.body and scopes.has_hide_line(callee.body.scope):
-            for inner in roles.list_reached(callee, role)[0]:
+            for inner in scopes.list_reached(callee.body, role)[0]:
                 if scopes.has_hide_line(inner.scope):
                     yield from ((part.span, span) for _, span in list_assertions(inner, role))
 

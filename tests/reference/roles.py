@@ -38,20 +38,8 @@ def prepare(spec):
     return spec
 
 
-def list_reached(routine, role):
-    """Return the bodies that a routine may run, and the procedures that it may call."""
-    bodies, procedures = [routine.scope.locate(routine.node.body)], []
-    for body in bodies:
-        for part in walk(body.node):
-            callee = isinstance(part, ast.Call) and body.scope.resolve(part.function, role)
-            if isinstance(callee, scopes.Procedure) and callee not in procedures:
-                procedures.append(callee)
-                bodies += [callee.body] if callee.body else []
-    return bodies, procedures
-
-
 def prepare_routine(spec, role, routine):
-    bodies, procedures = list_reached(routine, role)
+    bodies, procedures = scopes.list_reached(routine.body, role)
     routine.parts = [part for body in bodies for part in walk(body.node)]
     for body in bodies:
         for part in walk(body.node):

@@ -117,6 +117,11 @@ class Code:
         """For a `try` statement: the names that occur in its arms."""
         return list_names((self.node.catches, self.node.handler))
 
+    def find_handler(self, error):
+        """For a `try` statement: return the block that catches an error, or None."""
+        arms = (arm for arm in self.node.catches if error in map(self.scope.resolve, arm.errors))
+        return next((arm.body for arm in arms), self.node.handler)
+
     @cached_property
     def later_names(self):
         """For a block: the names that occur from each statement on."""
@@ -155,6 +160,16 @@ class Namespace:
     scope: Scope
     component: Any = None
     scopes: dict = field(default_factory=dict)
+    #: The instances that `with` joins, itself included. The first has the joint members.
+    group: list = field(default_factory=list)
+
+
+def list_each(call, scope, role):
+    """Return what `f` means in each joined instance if the node is a call `each.f(…)`, or else nothing."""
+    first, _, name = (spell(getattr(call, "function", None)) or "").partition(".")
+    if first != "each" or not scope.instance or scope.find("each"):
+        return []
+    return [find_member(instance, name, role) for instance in scope.instance.group]
 
 
 class Constant:
@@ -314,6 +329,18 @@ class Procedure:
         return self.scope.make_type(self.node.result) if self.node.result else datatypes.ANY
 
 
+def list_reached(code, role):
+    """Return the bodies that some code may run, itself included, and the procedures that it may call."""
+    bodies, procedures = [code], []
+    for body in bodies:
+        for part in walk(body.node):
+            callee = isinstance(part, ast.Call) and body.scope.resolve(part.function, role)
+            if isinstance(callee, Procedure) and callee not in procedures:
+                procedures.append(callee)
+                bodies += [callee.body] if callee.body else []
+    return bodies, procedures
+
+
 def has_hide_line(scope):
     """Is this the scope of a component whose operations take steps of their own?"""
     members = scope.instance.component.members if scope.instance else ()
@@ -345,6 +372,7 @@ class Routine:
         self.node, self.scope = node, scope
         name = getattr(node, "name", None)
         self.name = scope.prefix + name.text if name else None
+        self.body = scope.locate(node.body)
         self.threads = []
         #: All syntax that it may run, including that of procedures.
         self.parts = []

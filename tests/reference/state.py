@@ -61,6 +61,9 @@ class State(NamedTuple):
     omitting: frozenset = frozenset()
     #: (signer, message) for each signed message that has been sent.
     signatures: frozenset = frozenset()
+    #: The open transactions, and ((instance, key), effects) for each that has deferred some.
+    open: frozenset = frozenset()
+    deferred: frozenset = frozenset()
 
     def of(self, node):
         return self.nodes[node.position]

@@ -6,7 +6,7 @@ Each function gets the run, the statement and its context, and returns the runs 
 from typing import Any, NamedTuple
 
 from dsmc.frontend.syntax import ast
-from tests.reference import datatypes, expressions, faults, histories, scopes
+from tests.reference import datatypes, expressions, faults, histories, scopes, transactions
 from tests.reference.dispatch import STATEMENTS, Unsupported
 from tests.reference.expressions import evaluate
 from tests.reference.processes import FRAMES, Frame, Local, Mark, is_constant, list_calls
@@ -146,6 +146,12 @@ def run_call(run, node, context):
     call = node.call
     if id(call) in context.locals:  # a procedure, which has run
         return [run]
+    if transactions.find_kind(call, context.scope):
+        return transactions.run_statement(run, call, context)
+    if procedures := scopes.list_each(call, context.scope, context.role):
+        for procedure in reversed(procedures):
+            run.push("invoke", procedure, tuple(procedure.fields.evaluate(call.arguments, context)))
+        return [run]
     if histories.record(run, call, context):
         return [run]
     if not (isinstance(call, ast.Call) and isinstance(call.function, ast.Member)):
@@ -227,7 +233,7 @@ def run_return(run, node, context):
 
 @STATEMENTS(ast.ThrowStatement)
 def run_throw(run, node, context):
-    return [run.jump("throw", node.error and context.scope.resolve(node.error))]
+    return [transactions.throw(run, node.error and context.scope.resolve(node.error))]
 
 
 @STATEMENTS(ast.TryStatement)
@@ -252,7 +258,8 @@ def run_labelled(run, node, context):
     is_target = (run.thread is not None or not run.is_initial) and faults.list_label_clauses(
         run.spec, name
     )
-    run.push("label", None, Mark(name, run.can_pause, None if is_target else "runs"))
+    mark = Mark(name, run.can_pause, None if is_target else "runs")
+    run.push("label", context.scope.locate(node), mark)
     return [run.push("statement", context.scope.locate(node.statement), ())]
 
 

@@ -45,7 +45,7 @@ def list_words(rule):
 def test_every_construct_has_a_function():
     declarations = list_classes(ast.Declaration, ast.RoleMember, ast.ModelItem)
     declarations |= {one for one in CLASSES.values() if issubclass(one, tuple(declarations))}
-    assert declarations | {ast.Callback, ast.Side, ast.Shared, ast.Hide} == set(
+    assert declarations | {ast.Callback, ast.Side, ast.Shared, ast.Hide, ast.Joint} == set(
         dispatch.DECLARATIONS
     )
     assert list_classes(ast.Statement) == set(dispatch.STATEMENTS)

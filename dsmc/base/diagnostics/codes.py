@@ -18,6 +18,7 @@ class Page(Frozen):
 
 
 _VAR = "var x: 0..3 = 0\n"
+_DATABASE = 'import "std/database.dsm"\nuse db: Database<0..0, bool>\n'
 _FLAG = "component Flag<T> { var value: T }\n"
 _BOUNDED = "const limit = 1\ncomponent Bounded { var n: 0..1 = limit }\n"
 _GREETER = "component Greeter { callback hello(); on start { hello() } }\n"
@@ -529,6 +530,20 @@ CODES: dict[str, Page] = {
         " variable: write one arm for each kind of error, and a last plain `catch` for all others.",
         "enum Error { busy }\naction a { try { throw busy } catch e { skip } }",
         "enum Error { busy }\naction a { try { throw busy } catch busy { skip } }",
+    ),
+    "D542": Page(
+        "misuse of `transaction`",
+        "A component declares its transactions with the statements of `transaction`, inside `atomic`."
+        " Their keys have one small type, and `begin` also names the procedure that rolls back.",
+        "component C { process { atomic { transaction.expect(1) } } }\nrole R { use c: C }",
+        "component C { process { atomic { transaction.detach() } } }\nrole R { use c: C }",
+    ),
+    "D543": Page(
+        "instances cannot be joined",
+        "`use b: C with a` joins `b` to another instance of the same component, outside the roles."
+        " The two then have one copy of the constants and shared variables that `C` declares `joint`.",
+        _DATABASE + "use other: Database<bool, bool> with dp\nrole R {}",
+        _DATABASE + "use other: Database<bool, bool> with db\nrole R {}",
     ),
     "D530": Page(
         "nothing to replay",
@@ -1048,6 +1063,22 @@ CODES: dict[str, Page] = {
         " inside `atomic`, in a handler that runs as one step, or at the beginning of an `either` branch.",
         "role A { var v: bool\n  process { atomic { here: v := true } } }\ninvariant i { not A.1.at(here) }",
         "role A { var v: bool\n  process { here: atomic { v := true } } }\ninvariant i { not A.1.at(here) }",
+    ),
+    "D850": Page(
+        "a locking read outside a transaction",
+        "Outside a transaction a statement commits at once, which releases its lock. Two instances of"
+        " `Database` share their transactions only if one is declared `with` the other.",
+        _DATABASE + "role R { process { db.read_for_update(0); db.write(0, true) } }",
+        _DATABASE + "role R { process { db.begin(); db.read_for_update(0); db.commit() } }",
+    ),
+    "D851": Page(
+        "an effect does not coincide with its commit",
+        "A ghost update in a transaction normally takes effect with the commit. That would hide it from"
+        " a transaction that also reads the ghost, and from everything if the thread resets it. Such"
+        " updates, like those inside `atomic`, take effect at once. A saga event after the commit comes"
+        " too late: record it inside the transaction.",
+        _DATABASE + "ghost g: bool\nrole R { process { db.begin(); g := true; g := false } }",
+        _DATABASE + "ghost g: bool\nrole R { process { db.begin(); g := true; db.commit() } }",
     ),
 }
 

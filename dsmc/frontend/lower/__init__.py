@@ -41,6 +41,7 @@ from dsmc.frontend.lower.scratch import scratch
 from dsmc.frontend.lower.signatures import signatures
 from dsmc.frontend.lower.simplify import simplified
 from dsmc.frontend.lower.timers import timers
+from dsmc.frontend.lower.transactions import transactions
 from dsmc.frontend.sizes import LOWERING_FACTOR, limit_size
 from dsmc.ir import stmt as s
 from dsmc.ir.names import prime_until_unused
@@ -52,10 +53,10 @@ Pass = Callable[[Program], Program]
 
 #: In this order: each pass says at the top of its file what it needs and what it leaves.
 PASSES: tuple[Pass, ...] = (
-    fail, procs, jumps, roles, quorums, deviations, deadlines, processes, schedule, pause, detectors,
-    crash, signatures, slow, clocks, partition, histories, network, slow_receivers, component_faults, lose,
-    omit, corrupt, duplicate, reorder, delay, outages, cascade, timers, in_flight, scratch, enabled,
-    unforce_faults, share_fairness, simplified, emits, refinements, count_merges,
+    fail, procs, transactions, jumps, roles, quorums, deviations, deadlines, processes, schedule, pause,
+    detectors, crash, signatures, slow, clocks, partition, histories, network, slow_receivers,
+    component_faults, lose, omit, corrupt, duplicate, reorder, delay, outages, cascade, timers, in_flight,
+    scratch, enabled, unforce_faults, share_fairness, simplified, emits, refinements, count_merges,
 )  # fmt: skip
 
 

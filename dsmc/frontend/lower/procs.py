@@ -160,8 +160,8 @@ class _Jumps:
         match statement:
             case s.Return():
                 return (s.Leave().at(statement.span),)
-            case s.Throw(error):
-                return (s.Leave(catch(error)).at(statement.span),)
+            case s.Throw(error, _, undo):
+                return (*self.atomic(undo, catch), s.Leave(catch(error)).at(statement.span))
             case s.Try(body, handler):
                 self._count += 1
                 end, caught = f"try{self._count}", f"catch{self._count}"
@@ -185,7 +185,16 @@ def procs(program: Program) -> Program:
     """Inline all procedures."""
     inliner = _Inliner(program)
     inline = inliner.inline
-    codes = tuple(_map_code(code, inline, inline, inline) for code in program.codes)
+    hidden = {instance.span for instance in program.instances}
+
+    def prune(code: RoleCode) -> RoleCode:
+        """The steps of a component that its constants turn off need no code."""
+        dead = {a.name for a in code.actions if a.span in hidden and _is_false(a.when)}
+        return replace(
+            code, actions=tuple(replace(a, body=()) if a.name in dead else a for a in code.actions)
+        )
+
+    codes = tuple(_map_code(prune(code), inline, inline, inline) for code in program.codes)
     actions = tuple(replace(a, body=inliner.inline(a.body)) for a in program.actions)
     return replace(
         program, codes=codes, actions=actions, procs=(),

@@ -11,7 +11,15 @@ from collections.abc import Iterator
 from dsmc.base.diagnostics import Diagnostic
 from dsmc.base.frozen import replace
 from dsmc.frontend.lower.procs import map_all, procs
-from dsmc.frontend.pitfalls import effects, faults, liveness, quorums, sagas, scenarios
+from dsmc.frontend.pitfalls import (
+    effects,
+    faults,
+    liveness,
+    quorums,
+    sagas,
+    scenarios,
+    transactions,
+)
 from dsmc.frontend.pitfalls.suspect import Repeat, Suspect
 from dsmc.ir.protocol import Program
 from dsmc.ir.simplify import simplify_block
@@ -21,6 +29,7 @@ def list_suspects(written: Program) -> Iterator[Suspect]:
     """Yield the possible pitfalls of a type-checked program."""
     inlined = procs(written)
     yield from map(Suspect, (*effects.check_histories(inlined), *effects.check_labels(inlined)))
+    yield from map(Suspect, transactions.check_transactions(inlined))
     for code in inlined.codes:
         yield from map(Suspect, effects.check_crash_writes(inlined, code))
     program = map_all(inlined, simplify_block)

@@ -790,12 +790,19 @@ class Process(Node):
 
 
 class Use(Node):
-    """`use name: Component<T> { const N = 3 }`"""
+    """`use name: Component<T> with leader { const N = 3 }`"""
 
     name: Ident
     component: Ident
     arguments: tuple[Type | Expr, ...]
     constants: tuple[Const, ...]
+    leader: Ident | None = None
+
+
+class Joint(Node):
+    """`joint x, N`: the shared variables and constants of which joined instances have one copy."""
+
+    names: tuple[Ident, ...]
 
 
 RoleMember: TypeAlias = (
@@ -856,7 +863,7 @@ class Shared(Node):
 class Component(Node):
     name: Ident
     type_parameters: tuple[Ident, ...]
-    members: tuple[RoleMember | Declaration | Callback | Side | Shared | Hide, ...]
+    members: tuple[RoleMember | Declaration | Callback | Side | Shared | Hide | Joint, ...]
 
 
 class Network(Node):

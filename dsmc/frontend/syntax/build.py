@@ -230,7 +230,10 @@ _MAKERS: dict[str, Maker] = {
     "fault_handler": ast.FaultHandler,
     "assumption": lambda text, when: ast.Assumption(_describe(None, text).at(text.span), when),
     "callback": lambda name, parameters, *rest: ast.Callback(name, parameters or (), *rest),
-    "use": lambda name, of, arguments, given: ast.Use(name, of, arguments or (), given or ()),
+    "use": lambda name, of, arguments, leader, given: ast.Use(
+        name, of, arguments or (), given or (), leader
+    ),
+    "joint": _listing(ast.Joint),
     "type_arguments": _many,
     "network": ast.Network,
     "detector": ast.Detector,

@@ -122,7 +122,7 @@ class Layout:
             return not begins or following == "COLON"
         if kind in ("USE", "CALLBACK"):
             return not begins or self._open[-1:] != ["members"]
-        if kind == "HIDE":
+        if kind in ("HIDE", "JOINT"):
             is_inside = self._open in (["refines"], ["members"])
             return not begins or not is_inside or following in ("EQUAL", "DOT")
         return kind in _DECLARING and not self._declares(following)

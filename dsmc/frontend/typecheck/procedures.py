@@ -54,6 +54,10 @@ def call(
     if node.needs_thread and frame.style is not statements.Style.PROCESS:
         message = f"`{ident.text}` takes steps of its own, but this code runs as one step"
         help = "call it from a process, handler, action or timeout, outside `atomic`"
+        if frame.atomic:
+            help += (
+                "; ghost updates and saga events inside a transaction take effect with its commit"
+            )
         scope.problems.add("D505", span, message, help=help)
         return ()
     written = [(argument, frame.env) for argument in calls.positional(scope, arguments)]

@@ -125,6 +125,7 @@ class Scope:
         self.sending_roles: dict[str, list[t.Role]] = {}
         self.receivers: dict[str, t.Role | t.NodeId] = {}
         self.histories: dict[str, History] = {}
+        self.transaction_keys: dict[str, Type] = {}  # by instance
         self.told_of_none: set[str] = set()  # histories with an event that may be of `none`
         self.objects: dict[tuple[str, tuple[Type | int, ...]], History | None] = {}  # declared ones
         self.misconfigured: dict[str, Type] = {}  # constant -> type of all values it may take

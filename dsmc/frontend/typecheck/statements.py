@@ -23,9 +23,11 @@ from dsmc.frontend.typecheck import (
     procedures,
     results,
     traffic,
+    transactions,
     types,
 )
 from dsmc.frontend.typecheck.elsewhere import a_function
+from dsmc.frontend.typecheck.expansion.renaming import TransactionCall
 from dsmc.frontend.typecheck.scope import Env, Scope
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
@@ -378,6 +380,8 @@ def _atomic(scope: Scope, body: ast.Block, frame: Frame) -> s.Block:
 
 def _call(scope: Scope, call: ast.Expr, frame: Frame) -> tuple[s.Statement, ...]:
     """A procedure; or a function that changes what it is called on: `clock.tick()`."""
+    if isinstance(call, TransactionCall):
+        return transactions.check_call(scope, call, frame)
     if events.is_history(scope, call):
         return events.done(scope, call, frame.env, frame.thread)
     match call:

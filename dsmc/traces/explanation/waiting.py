@@ -18,6 +18,7 @@ from dsmc.ir.system import Action, Kind, Purpose, System, Variable
 from dsmc.ir.types import Value
 from dsmc.traces.explanation.awaited import awaited
 from dsmc.traces.explanation.blocked import blocked
+from dsmc.traces.explanation.holders import list_holders
 from dsmc.traces.explanation.impossible import impossible
 from dsmc.traces.explanation.queues import list_queues
 from dsmc.traces.explanation.why import Why
@@ -205,7 +206,8 @@ class _Process:
             return [awaited(self._system, self._world, action, role, self._names(action))]
         required = (st.condition for st in s.walk(action.body) if isinstance(st, s.Require))
         if is_internal(self._system, (*parts, *required), action.origin.span):
-            return []
+            holders = dict.fromkeys(list_holders(self._world, action.body, self._names(action)))
+            return [f"the lock is held by {' and '.join(holders)}"] if holders else []
         wrong = [part for part in parts if self._value(part, action) is False]
         found = [reason for part in wrong for reason in self._reason(part, action)]
         return found if wrong else impossible(self._world, action, self._names(action))

@@ -218,6 +218,26 @@ def add_component(draft):
     draft.relevant_faults += ["lose", "restart"]
 
 
+@construct(1)
+def add_transaction(draft):
+    """A transaction on two joined instances, which defers a ghost update and may be rolled back."""
+    first, second, step, spy = (draft.name(stem) for stem in ("book", "book", "use_book", "kept"))
+    draft.declare(forms.LEDGER)
+    draft.declare(f"use {first}: Ledger<0..2>\nuse {second}: Ledger<bool> with {first}")
+    draft.declare(f"ghost {spy}: 0..2 = 0")
+    body = (
+        f"{first}.start(); {first}.stage($int); {spy} := $int; if $bool {{ throw }};"
+        f" {second}.stage($bool); {second}.finish()"
+    )
+    role = add_member(
+        draft,
+        f"action {step} when $bool {{ {body} }}",
+        f"process {step} {{ try {{ {body} }} catch {{ $step }} }}",
+    )
+    role.observations += [spy, f"{first}.saved"]
+    draft.relevant_faults += ["crash", "restart"]
+
+
 @construct(2)
 def add_service(draft):
     """Calls of a component that all roles share. Those of `exchange` make threads of their callers."""

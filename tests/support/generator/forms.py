@@ -259,6 +259,23 @@ SERVICE = """component Cell {
   on crash { if holder != none and holder?.0 == self { holder := none } }
 }"""
 
+#: A component with transactions. Joined instances commit together.
+LEDGER = """component Ledger<Item> {
+  shared var saved: option<Item> = none
+  shared var staged: option<Item> = none
+  shared var owner: option<Thread> = none
+  hide staged, owner
+  joint owner
+  shared fun is_clean(): bool = staged == none
+  proc start() { atomic { require owner == none; owner := some(self.thread); transaction.begin(true, undo) } }
+  proc stage(v: Item) { atomic { transaction.expect(); staged := some(v) } }
+  proc finish() { atomic { if false in each.is_clean() { each.save() }; transaction.commit(true); undo() } }
+  atomic proc save() { if staged != none { saved := staged } }
+  atomic proc unstage() { staged := none }
+  atomic proc undo() { each.unstage(); owner := none; transaction.abort(true) }
+  on crash { if owner != none and owner?.0 == self { undo() } }
+}"""
+
 #: Their members and locals have names that the shapes use too.
 COMPONENTS = """component Link<From, To, Item> {
   const COPIES: 1..2

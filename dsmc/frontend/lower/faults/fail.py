@@ -119,7 +119,7 @@ class _Throws:
             effect, later = (), effect
         allowed = s.Require(conj(budget.left, fault.when))
         strike = s.Atomic((allowed, *effect, *budget.spend, s.Mark(fault.name, (), fault.label)))
-        return (strike.at(fault.span), *later, s.Throw())
+        return (strike.at(fault.span), *later, s.Throw(label=fault.label))
 
     def _walk_steps(self, block: s.Block) -> Iterator[s.Statement]:
         """Yield the statements outside `atomic` blocks, following calls."""

@@ -223,8 +223,9 @@ class Builder:
                 return self._block(body, after, replace(context, catches=catches))
             case s.Leave(name):
                 return self._jump(statement, dict(context.scopes)[name], context)
-            case s.Throw(error):
-                return self._jump(statement, context.find_catch(error), context)
+            case s.Throw(error, _, undo):
+                leaving = self._jump(statement, context.find_catch(error), context)
+                return self._block(undo, leaving, context)
             case s.Break():
                 return self._jump(statement, context.loop or stop, context)
             case _:

@@ -13,7 +13,7 @@ from itertools import islice
 from typing import Any
 
 from dsmc.base.diagnostics import Diagnostic, Mistakes, Note, Problems
-from dsmc.base.frozen import Node, replace
+from dsmc.base.frozen import Node, cache_on_node, replace
 from dsmc.base.source import Span
 from dsmc.frontend.prelude.library import is_library
 from dsmc.frontend.sizes import limit_size
@@ -104,9 +104,21 @@ def list_instances(files: Iterable[Parsed]) -> tuple[ComponentInstance, ...]:
 
 def list_items(files: tuple[Parsed, ...], instance: Instance = Instance()) -> list[ast.Declaration]:  # noqa: B008
     """Return the expanded declarations of a spec, or those as written if it is too large."""
-    with suppress(Mistakes), limit_size("expanding it", (parsed.source for parsed in files)):
-        files = expand(files, instance)[0]
-    return [item for parsed in files for item in parsed.file.items]
+    known, key = _get_expansions(files[-1]), (id(files), id(instance))
+    if key not in known:
+        made = files
+        with suppress(Mistakes), limit_size("expanding it", (parsed.source for parsed in files)):
+            made = expand(files, instance)[0]
+        if len(known) > 2:
+            known.clear()
+        known[key] = made, (files, instance)  # their ids stay in use
+    return [item for parsed in known[key][0] for item in parsed.file.items]
+
+
+@cache_on_node
+def _get_expansions(_: Parsed) -> dict[tuple[int, int], tuple[tuple[Parsed, ...], object]]:
+    """One check asks for the same expansion many times."""
+    return {}
 
 
 def _needs_expansion(item: ast.Declaration) -> bool:

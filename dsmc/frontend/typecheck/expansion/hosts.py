@@ -46,10 +46,12 @@ def list_arguments(use: ast.Use, space: Namespace) -> Iterator[str]:
 
 
 def _add_needed(names: set[str], space: Namespace) -> set[str]:
-    """Return the names, with the outer ones that the components of the named instances mention."""
+    """Return the names, with the outer ones that the named instances mention or are joined to."""
     found, waiting = set(names), [space.find_namespace(name) for name in names]
     while waiting:
         inner = waiting.pop()
+        if inner and len(inner.group) > 1:
+            found |= {name for name in space.entries if space.find_namespace(name) in inner.group}
         if inner and inner.component and not is_prelude(inner.component.span.source):
             new = _list_names(inner.component.members) - inner.entries.keys() - found
             found |= new

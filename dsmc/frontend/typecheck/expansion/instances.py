@@ -18,6 +18,7 @@ from dsmc.frontend.typecheck.expansion.threads import calls
 from dsmc.frontend.typecheck.traffic import inside
 from dsmc.ir.names import ON_START, numbered
 
+_JOINT = ast.Const | ast.Variable | ast.Function
 _CALLBACKS = kinds(ast.Callback)
 _VALUES = kinds(ast.Variable | ast.Clock | ast.Const | ast.Variant)
 #: Traces attribute these members of a hidden component to the callback that they call, or to the `use`.
@@ -177,6 +178,8 @@ class RoleExpander:
                 is_variable = isinstance(made, ast.Variable)
                 shared.append(replace(made, instance=inner.prefix[:-1]) if is_variable else made)
             self._check_hidden(inner, component)
+            joint = {e.name for of in inner.entries.values() for e in of if e.home is not inner}
+            shared = [m for m in shared if not (isinstance(m, _JOINT) and m.name.text in joint)]
             shared = assign_network(shared, find_network(self._project, inner))
             self._shared += set_constants(self._project, use.constants, user, inner, shared)
         return True
@@ -196,7 +199,11 @@ class RoleExpander:
         members: list[Any] = []
         for member in component.members:
             if not isinstance(member, ast.Side):
-                members += [] if isinstance(member, SHARED | ast.Shared | ast.Hide) else [member]
+                members += (
+                    []
+                    if isinstance(member, SHARED | ast.Shared | ast.Hide | ast.Joint)
+                    else [member]
+                )
             elif member.role not in component.type_parameters:
                 message = f"`{member.role.text}` is not a type parameter of `{component.name.text}`"
                 self._problems.add("D217", member.role.span, message)

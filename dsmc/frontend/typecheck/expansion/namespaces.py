@@ -60,6 +60,8 @@ class Namespace:
     entries: dict[str, list[Entry]] = field(default_factory=dict)
     #: The ids of the library's declarations whose names the user has taken.
     overridden: set[int] = field(default_factory=set)
+    #: The instances that `with` joins, this one included. The first declares the joint members.
+    group: list[Namespace] = field(default_factory=list)
 
     @property
     def shared(self) -> list[ast.Variable | ast.Function | ast.FaultHandler]:
@@ -173,9 +175,9 @@ class Project:
         for item in items:
             if isinstance(item, ast.ImportFile) and item.name and self._is_free(space, item.name):
                 self._declare_import(space, item, item.name.text)
-        for member in (*items, *members):
-            if isinstance(member, ast.Use):
-                self._declare_instance(space, member, ())
+        uses = (member for member in (*items, *members) if isinstance(member, ast.Use))
+        for use in sorted(uses, key=lambda use: use.leader is not None):
+            self._declare_instance(space, use, ())
 
     def _declare(self, space: Namespace, items: list[Node]) -> None:
         for item in items:
@@ -229,10 +231,39 @@ class Project:
             inner.add(parameter.text, parameter)
         members = list(flatten_sides(component.members))
         self._declare(inner, members)
+        self._join(space, use, inner)
         self.node_members |= {inner.member_prefix + n for n in inner.list_names(kinds(PER_NODE))}
         for member in members:
             if isinstance(member, ast.Use):
                 self._declare_instance(inner, member, (*around, component))
+
+    def _join(self, space: Namespace, use: ast.Use, inner: Namespace) -> None:
+        """Add an instance to the group of its leader, whose joint members replace its own."""
+        assert inner.component is not None
+        joint = [n for m in inner.component.members if isinstance(m, ast.Joint) for n in m.names]
+        for name in joint:
+            if not inner.find(name.text, lambda n: isinstance(n, ast.Const) or n in inner.shared):
+                message = f"`{name.text}` is no constant or shared variable of this component"
+                self.problems.add("D543", name.span, message)
+        if use.leader:
+            leader, outside = space.find_namespace(use.leader.text), self.items.get(space, ())
+            if (
+                joint
+                and leader
+                and leader.group
+                and leader.component is inner.component
+                and use in outside
+            ):
+                inner.group = leader.group
+                inner.entries |= {name.text: leader.entries.get(name.text, []) for name in joint}
+            else:
+                message = f"`{use.name.text}` cannot join `{use.leader.text}`"
+                help = (
+                    "name the first instance of the same component; declare both outside the roles"
+                )
+                label = "" if joint else f"`{use.component.text}` has no `joint` members"
+                self.problems.add("D543", use.leader.span, message, label=label, help=help)
+        inner.group.append(inner)
 
     def _find_component(
         self, space: Namespace, name: ast.Ident, around: tuple[Node, ...]

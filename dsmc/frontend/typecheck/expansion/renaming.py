@@ -54,6 +54,13 @@ class FieldOrVariable(ast.Ident):
     variable: str
 
 
+class TransactionCall(ast.Call):
+    """`transaction.KIND(…)` in a component."""
+
+    kind: str
+    instance: str
+
+
 def _is_called(node: Node) -> bool:
     if isinstance(node, ast.Procedure | ast.Callback):
         return node.result is not None
@@ -103,6 +110,11 @@ class Renamer:
                 "enabled", _FUNCTIONS
             ):
                 return self._rewrite_enabled(node)
+            case ast.CallStatement(call) if calls := self._call_each(call):
+                block = ast.Block(tuple(ast.CallStatement(one).at(node.span) for one in calls))
+                return ast.Atomic(block.at(node.span)).at(node.span)
+            case ast.Call() if calls := self._call_each(node):
+                return ast.SeqValue(calls).at(node.span)
             case ast.Object(members=members):
                 return self.enter(members).rewrite_fields(node)
             case Node():
@@ -134,6 +146,17 @@ class Renamer:
                 return {"variable": variable}
             case ast.Hide(variables):
                 return {"variables": variables}
+            case ast.CallStatement(
+                ast.Call(ast.Member(ast.Name(ast.Ident("transaction")), kind) as callee, given)
+            ) if self._is_built_in("transaction"):
+                arguments = (
+                    *self.rewrite(given[:1]),
+                    *(self._refer(a, _PROCEDURES) for a in given[1:]),
+                )
+                made = TransactionCall(
+                    callee, arguments, kind.text, self.space.group[0].prefix[:-1]
+                )
+                return {"call": made.at(span)}
             case ast.CallStatement(ast.Call(callee) as call) if self.scope.find(
                 _read_path(callee), _PROCEDURES
             ):
@@ -233,6 +256,23 @@ class Renamer:
     def _lacks(self, name: str) -> bool:
         """Is this the code of a component that sees no declaration of the name?"""
         return self.space.component is not None and not self.scope.find(name, _VALUES)
+
+    def _is_built_in(self, name: str) -> bool:
+        return self._lacks(name) and not self.scope.find(name, NAMESPACES)
+
+    def _call_each(self, call: ast.Expr) -> tuple[ast.Expr, ...]:
+        """Return the calls for which `each.f(x)` stands, one for each joined instance."""
+        match call:
+            case ast.Call(ast.Member(ast.Name(ast.Ident("each")), name), given) if (
+                self._is_built_in("each")
+            ):
+                own = (
+                    Renamer(self._project, one)._qualify(name, _PROCEDURES)
+                    for one in self.space.group
+                )
+                callees = (ast.Name(one).at(name.span) for one in own)
+                return tuple(ast.Call(one, self.rewrite(given)).at(call.span) for one in callees)
+        return ()
 
     def _refer(self, e: ast.Expr | ast.NamedArgument, accepts: Filter) -> Any:
         if isinstance(e, ast.Name):

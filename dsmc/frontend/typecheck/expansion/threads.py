@@ -72,16 +72,21 @@ def _blocks(code: Node) -> bool:
 def _add_callers(names: set[str], procedures: dict[str, ast.Procedure]) -> set[str]:
     """Return the names of some procedures, and of all that call them, also indirectly."""
     found, new = set(names), names
+    callees = {name: _list_callees(p) for name, p in procedures.items()} if names else {}
     while new:
-        new = {name for name, p in procedures.items() if name not in found and calls(p, new)}
+        new = {name for name, called in callees.items() if name not in found and called & new}
         found |= new
     return found
 
 
 def calls(code: Node, procedures: Container[str]) -> bool:
     """Does the code itself call one of the procedures?"""
+    return any(name in procedures for name in _list_callees(code))
+
+
+def _list_callees(code: Node) -> set[str]:
     callees = (node.function for node in inside(code) if isinstance(node, ast.Call))
-    return any(isinstance(one, ast.Name) and one.ident.text in procedures for one in callees)
+    return {one.ident.text for one in callees if isinstance(one, ast.Name)}
 
 
 def _convert(member: Node, count: ast.Expr | None, names: Counter[str]) -> Iterator[Node]:

@@ -1,0 +1,45 @@
+"""Finds the nodes for which an operation of a component waits."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from contextlib import suppress
+
+from dsmc.ir import expr as x
+from dsmc.ir import stmt as s
+from dsmc.ir import types as t
+from dsmc.ir.evaluate import World, evaluate, field
+from dsmc.ir.ops import Op, RangeError
+from dsmc.ir.show import show
+from dsmc.ir.types import Value
+
+
+def list_holders(world: World, block: s.Block, names: dict[str, Value]) -> list[str]:
+    """Return the nodes in each set of nodes or threads that the code begins by requiring to be empty."""
+    found: list[str] = []
+    with suppress(RangeError, KeyError):
+        for statement in _list_first(block):
+            if isinstance(statement, s.Let):
+                names = {**names, statement.name: evaluate(statement.value, world, names)}
+            elif isinstance(statement, s.Require):
+                for part in x.conjuncts(statement.condition):
+                    found += _list_members(world, part, names)
+            elif not isinstance(statement, s.Mark):
+                break
+    return found
+
+
+def _list_first(block: s.Block) -> Iterator[s.Statement]:
+    for statement in block:
+        yield from _list_first(statement.body) if isinstance(statement, s.Scoped) else (statement,)
+
+
+def _list_members(world: World, condition: x.Expr, names: dict[str, Value]) -> Iterator[str]:
+    match condition:
+        case x.Apply(Op.EQ, (held, x.Lit(empty))) if isinstance(held.type, t.Set) and not empty:
+            for value in sorted(evaluate(held, world, names)):
+                of, first = held.type.of, value
+                while isinstance(of, t.Tuple):
+                    of, first = of.items[0], field(first, 0, 0)
+                if isinstance(of, t.Role | t.NodeId):
+                    yield show(of, first)
