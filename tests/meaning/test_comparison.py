@@ -57,7 +57,9 @@ def test_a_lost_step_shows_although_states_and_verdicts_agree(monkeypatch):
 
 
 def test_lost_fairness_shows_in_a_verdict(monkeypatch):
-    change_actions(monkeypatch, lambda actions: (replace(a, fairness=Fairness.NONE) for a in actions))
+    change_actions(
+        monkeypatch, lambda actions: (replace(a, fairness=Fairness.NONE) for a in actions)
+    )
     assert str(compare_text(COUNTER)) == "holds for the interpreter, violated for dsmc: full"
 
 
