@@ -45,7 +45,7 @@ _DUE = (".on.start.is_due", ".on.restart.is_due")
 
 @dataclass(frozen=True)
 class Graph:
-    """The valuations of a spec, the pairs of different ones that a step connects, and perhaps its verdicts."""
+    """The valuations of a spec, the pairs of them that a step connects, and perhaps its verdicts."""
 
     initial: frozenset
     reachable: frozenset

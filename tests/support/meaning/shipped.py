@@ -29,7 +29,8 @@ SIZES = {
     "guide/trip_saga": "",
     "isolation": "const KEYS = 1; explore while Tx.2.left > 0",
     "kafka_truncation": "const RECORDS = 1",
-    "lease_renew_forever": "const LEASE_DURATION = 2; const RENEW_DEADLINE = 1; explore while api.rows[lease].version < 1",
+    "lease_renew_forever": "const LEASE_DURATION = 2; const RENEW_DEADLINE = 1; "
+    "explore while api.rows[lease].version < 1",
     "multi_paxos": "const BALLOTS = 1",
     "op_based_set": "const OPERATIONS = 1",
     "op_based_set_reliable": "const OPERATIONS = 1",
@@ -57,7 +58,8 @@ SIZES = {
     "std_retry": "",
     "std_rpc": "",
     "tcc_fence_deadlock": "",
-    "tendermint": "faults {}; explore while network.len <= 4 and forall v in Validator: v.index < 3 or v.step == propose",
+    "tendermint": "faults {}; explore while network.len <= 4 "
+    "and forall v in Validator: v.index < 3 or v.step == propose",
     "transaction_manager": "const TRANSACTIONS = 1; const SHARDS = 1",
     "treiber_stack": "const CALLS = 1",
     "tunable_register": "const REPLICAS = 1; const CLIENTS = 1",

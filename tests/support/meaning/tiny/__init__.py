@@ -1,8 +1,8 @@
 """Generates tiny specs in which two constructs meet. `table.py` describes the fragments.
 
-The even seeds go through all pairs of constructs, and the odd ones through the themes. Statements are nested in
-each other where the language allows it, and otherwise share variables and messages. A seed gives the same spec
-until the tables change.
+The even seeds go through all pairs of constructs, and the odd ones through the themes. Statements are nested
+in each other where the language allows it, and otherwise share variables and messages. A seed gives the same
+spec until the tables change.
 """
 
 from __future__ import annotations

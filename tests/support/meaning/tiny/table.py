@@ -22,7 +22,7 @@ The first five kinds are *constructs*, and every two constructs are generated to
 | `main:`, `model:`, `abstract:` | A line of the importing file, of the model, of the abstract spec |
 | `needs:`, `gives:`, `drops:` | What the code around must allow; what the code inside gains or loses |
 | `with:` | Constructs of which the spec needs one. A statement goes around this fragment |
-| `fact:`, `if:`, `unless:` | A fact about the whole spec; facts that this spelling needs; facts that rule it out |
+| `fact:`, `if:`, `unless:` | A fact about the spec; facts that this spelling needs; facts that rule it out |
 | `weight:` | How often this spelling is drawn, relative to 1 |
 | any other key | A text for the hole of that name. Such texts replace those of the table |
 | `all_KEY:` | The same, but the hole stands for all such texts together |
