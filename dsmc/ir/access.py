@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Container, Iterable, Iterator, Mapping
 from typing import TypeAlias
 
@@ -121,11 +122,13 @@ def inline_names(action: y.Action) -> y.Action:
     """The action with the names that read no variable replaced by their values."""
     known: dict[str, x.Expr] = {}
     lets = [(st.name, st.value) for st in s.walk(action.body) if isinstance(st, s.Let)]
+    others = [n for st in s.walk(action.body) if not isinstance(st, s.Let) for n in s.binds(st)]
+    meanings = Counter(name for name, _ in {*action.names, *lets}) + Counter(others)
     for name, value in (*action.names, *lets):
-        if not variables_in([value]):
+        if not variables_in([value]) and meanings[name] == 1:  # branches may reuse a name
             known[name] = x.substitute(value, known)
-    guard = x.substitute(action.guard, known)
-    return replace(action, guard=guard, body=s.substitute_in(action.body, known))
+    body = s.map_exprs(action.body, lambda e: x.substitute(e, known))
+    return replace(action, guard=x.substitute(action.guard, known), body=body)
 
 
 #: The keys on the way into a variable; None for a step into a field.

@@ -280,7 +280,7 @@ def _unfold(block: s.Block) -> s.Block:
     for st in s.walk(block):
         if isinstance(st, s.Let):
             known[st.name] = x.substitute(st.value, known)
-    return s.substitute_in(block, known)
+    return s.map_exprs(block, lambda e: x.substitute(e, known))
 
 
 def _is_node(of: t.Type) -> bool:
