@@ -60,8 +60,12 @@ class Provenance(Frozen):
     is_first: bool = True
     #: Whether its state limit is a budget of the plan, after which the check goes on.
     has_budget: bool = False
-    #: The numbers of the properties in the order of release 246d402c, if it may have saved this search.
-    former_order: tuple[int, ...] = ()
+    #: The `Generation` of its reductions.
+    generation: int = 0
+    #: What `observers` was in each release whose observers compute the same.
+    former_observers: tuple[str, ...] = ()
+    #: Whether the meaning of the spec may have been corrected since a checkpoint was written.
+    is_corrected: bool = False
 
 
 class SearchConfig(Frozen):

@@ -48,7 +48,9 @@ class Forgotten(Frozen):
         return f"dead values are reset: {listed}" if listed else ""
 
 
-def forgetful(system: y.System, skipped: Collection[str] = ()) -> Forgotten:
+def forgetful(
+    system: y.System, skipped: Collection[str] = (), kind: type[Pair] | None = None
+) -> Forgotten:
     """The system with dead values forgotten. One after the other: each step keeps all verdicts."""
     found: list[tuple[str, str]] = []
     resets: list[tuple[str, s.Statement]] = []
@@ -58,18 +60,20 @@ def forgetful(system: y.System, skipped: Collection[str] = ()) -> Forgotten:
     controls = _controls(system, actions)
     for data in (v for v in _candidates(system) if v.name not in skipped):
         # Each control is judged on the actions without the resets of this variable.
-        before = system
+        before, known = system, actions
         for control in (c for c in controls if c != data):
-            pair = _Pair(system, actions, heads, control, data)
+            pair = (kind or Pair)(system, actions, heads, control, data)
             if (changed := pair.forgetful()) is not None:
                 pairs = zip(changed.actions, system.actions, strict=True)
                 resets += ((new.name, new.body[-1]) for new, old in pairs if new is not old)
                 system = changed
                 found.append((data.name, control.name))
-                if pair.is_never_read:
+                if not pair.keeps_resets_apart:
+                    actions = [told(action) for action in system.actions]
+                elif pair.is_never_read:
                     break
-        triples = zip(system.actions, before.actions, actions, strict=True)
-        actions = [known if new is old else told(new) for new, old, known in triples]
+        triples = zip(system.actions, before.actions, known, strict=True)
+        actions = [same if new is old else told(new) for new, old, same in triples]
     return Forgotten(system, tuple(found), tuple(resets))
 
 
@@ -101,8 +105,11 @@ def _names_nobody(type: Type) -> bool:
     return all(is_fixed(type, t.default(type), of) for of in names_in(type))
 
 
-class _Pair:
+class Pair:
     """A variable that may be dead, as its control says."""
+
+    #: Whether the resets by the variable's other controls are hidden from the analysis.
+    keeps_resets_apart = True
 
     def __init__(
         self,
@@ -127,14 +134,8 @@ class _Pair:
         if not dead:
             return None
         self.is_never_read = dead == self._control.points
-        ends = [
-            [p for p in self._paths.get(n, ()) if p.end in dead] for n in range(len(self._actions))
-        ]
-        changed = [
-            any(not p.is_cleared and (p.is_written or p.start not in dead) for p in paths)
-            for paths in ends
-        ]
-        if not any(changed) or self._hides_step(ends):
+        dead, changed = self._choose(dead)
+        if not any(changed) or self._hides_step(self._list_ends(dead)):
             return None
         reset = self._reset(dead)
         actions = zip(self._system.actions, changed, strict=True)
@@ -145,6 +146,17 @@ class _Pair:
                 replace(a, body=followed_by(a.body, reset)) if c else a for a, c in actions
             ),
         )
+
+    def _choose(self, dead: Points) -> tuple[Points, list[bool]]:
+        """Return the dead points at which to reset the variable, and whether each action does so."""
+        return dead, [
+            any(not p.is_cleared and (p.is_written or p.start not in dead) for p in paths)
+            for paths in self._list_ends(dead)
+        ]
+
+    def _list_ends(self, dead: Points) -> list[list[Path]]:
+        each = (self._paths.get(n, ()) for n in range(len(self._actions)))
+        return [[path for path in paths if path.end in dead] for paths in each]
 
     def _find_dead(self) -> Points:
         """The values of the control from which no run uses the variable before overwriting it."""

@@ -33,6 +33,24 @@ _RELEASED = (_FIRST | {"schedules"}, _SECOND, _THIRD)
 RETIRED = ("schedules", "dead_steps")
 
 
+class Generation(enum.IntEnum):
+    """The reductions of a release. Its checkpoints resume only in the systems that they made.
+
+    If a change makes a reduction give another system, add a member and keep the old system for the others.
+    """
+
+    #: Narrower dead values, dead messages and local steps, and another order of the properties.
+    RELEASE_246D402C = 1
+    #: No safe states or partial order, slicing only for liveness, and no bound on merged choices.
+    RELEASE_CF67BFBE = 2
+    CURRENT = 3
+
+    @property
+    def is_narrow(self) -> bool:
+        """Whether the reductions take their first forms."""
+        return self is Generation.RELEASE_246D402C
+
+
 class Reductions(Frozen):
     """Which reductions may be used (see `SWITCHES`), and when.
 
@@ -73,6 +91,8 @@ class Reductions(Frozen):
     subsystems: bool = True
     saturation: bool = True
     saturating: int = SATURATING
+    #: A resumed check sets it from its checkpoint.
+    generation: Generation = Generation.CURRENT
 
     if not TYPE_CHECKING:  # type checkers derive the signature from the fields
 
@@ -105,6 +125,19 @@ class Reductions(Frozen):
     def solves(self) -> bool:
         """Whether partial-order reduction is due. Slicing then uses the solver too."""
         return self.partial_order and not self.patience
+
+    @property
+    def slices_safety(self) -> bool:
+        """Whether safety checks are sliced too."""
+        return self.slices and self.generation is not Generation.RELEASE_CF67BFBE
+
+    def revert(self, generation: Generation) -> Reductions:
+        """Return the settings that rebuild the reduced systems of a generation."""
+        if generation is Generation.RELEASE_CF67BFBE:
+            return replace(self.without(("partial_order", "safe_states")), generation=generation)
+        if generation.is_narrow:  # its partial order cannot be rebuilt
+            return replace(self, generation=generation, patience=self.patience or PATIENCE)
+        return self
 
     def allows(self, switch: str) -> bool:
         """Whether a switch is on, along with the one that it needs."""

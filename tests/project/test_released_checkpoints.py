@@ -14,7 +14,7 @@ from dsmc.backends.c.search.checkpoint import Folder
 from dsmc.base.frozen import replace
 from dsmc.checker.run import checkpointing
 from tests.checker.test_resume import read_files, summarise
-from tests.support.common import ROOT
+from tests.support.common import ROOT, words
 
 WRITTEN = Reductions(after=0, partial_order=False, dead_steps=False)
 OPTIONS = Options(engine="c", compiler="tcc", threads=1, reductions=WRITTEN, handler_coverage=False)
@@ -62,6 +62,16 @@ def test_dead_messages_and_quorums():
     assert summarise(resumed) == summarise(check(job, OPTIONS))
 
 
+@pytest.mark.sampled
+@pytest.mark.parametrize("folder", ["local_steps", "monitors"])
+def test_narrower_reductions_are_rebuilt(folder):
+    reductions = replace(WRITTEN, local_steps=folder == "local_steps")
+    resumed = run("reads", folder, reductions=reductions)
+    assert resumed.statistics.earlier
+    assert not list_restarts(resumed)
+    assert words(resumed) == words(run("reads"))
+
+
 def test_a_loaded_search_is_saved_in_its_folder_and_resumes_again():
     run("ordered", "ordered", limits=Limits(200))
     assert len(list(Path("ordered").glob("*/search-*"))) == 1
@@ -84,14 +94,6 @@ def test_a_check_that_stops_before_the_reductions_reports_no_restart():
 @pytest.mark.parametrize(
     ("folder", "spec", "edit", "changes", "reason"),
     [
-        ("local_steps", "reads", ("", ""), {}, "was reduced differently"),  # more steps are merged
-        (  # the release reset values that were already cleared
-            "monitors",
-            "reads",
-            ("", ""),
-            {"reductions": replace(WRITTEN, local_steps=False)},
-            "was reduced differently",
-        ),
         ("ones", "ones", ("", ""), {}, "has the same reductions"),  # the release could lose states
         ("ordered", "ordered", ("a.n < 10", "a.n != 1"), {}, "has the same reductions"),
         (

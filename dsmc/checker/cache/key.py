@@ -10,7 +10,7 @@ import functools
 import hashlib
 import os
 import sys
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from enum import Enum
 from typing import Any
 
@@ -23,7 +23,16 @@ _QUOTED = frozenset({"doc", "shown", "file", "expanded"})
 #: Fields that names and code imply. Checkpoints of earlier releases were labelled without them.
 _IMPLIED: dict[type, set[str]] = {
     Variable: {"purpose", "subject"},
-    Origin: {"construct", "receives", "labels", "point", "variants", "interrupted_by", "whole"},
+    Origin: {
+        "construct",
+        "receives",
+        "labels",
+        "starts_at",
+        "starts",
+        "variants",
+        "interrupted_by",
+        "whole",
+    },
 }
 
 
@@ -32,20 +41,25 @@ def key_of(*values: Any) -> str:
     return hashlib.sha256("\n".join((tool(), *map(write_out, values))).encode()).hexdigest()
 
 
-def write_out(value: Any) -> str:
+def select_fields(record: Frozen) -> dict[str, Any]:
+    """Return the fields of a record on which a search depends."""
+    omitted = _QUOTED.union(_IMPLIED.get(type(record), ()))
+    return {field: getattr(record, field) for field in record._fields if field not in omitted}
+
+
+def write_out(value: Any, select: Callable[[Frozen], dict[str, Any]] = select_fields) -> str:
     """Return a text that is the same for equal values, in every process."""
     match value:
         case Frozen():
             poll()
-            omitted = _QUOTED.union(_IMPLIED.get(type(value), ()))
-            fields = (write_out(getattr(value, f)) for f in value._fields if f not in omitted)
+            fields = (write_out(field, select) for field in select(value).values())
             return f"{type(value).__name__}({','.join(fields)})"
         case Enum():
             return str(value)
         case tuple():
-            return f"({','.join(map(write_out, value))})"
+            return f"({','.join(write_out(item, select) for item in value)})"
         case frozenset():
-            return f"{{{','.join(sorted(map(write_out, value)))}}}"
+            return f"{{{','.join(sorted(write_out(item, select) for item in value))}}}"
         case None | bool() | int() | float() | str():
             return repr(value)
         case _:

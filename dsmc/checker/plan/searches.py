@@ -155,7 +155,7 @@ def _check_safety(query: Query) -> Plan:
         if not _is_over_budget(found):
             return found
     groups: Sequence[frozenset[int]] = ()
-    if query.reductions.slices and len(query.names) > _MOST_WITHOUT_GROUPS:
+    if query.reductions.slices_safety and len(query.names) > _MOST_WITHOUT_GROUPS:
         divided: Prepared = yield Preparation(Reason.SLICES, query.wanted, query.reductions)
         for doubt in divided.doubts:
             yield Incident(doubt)

@@ -4,17 +4,21 @@ A resumed check follows the search plan from the start. The plan is repeatable, 
 requests. Those that had finished are answered from the journal, and the others continue from their
 saved states. Both replay their milestones, which brings the supervisors back to where they were.
 
-Soundness does not rest on that. States are loaded only into a search with the same generated code, and
-a result is recalled only for the same system, request and version of dsmc.
+After an upgrade, the plan uses the `Generation` of reductions that wrote the checkpoint.
+
+Soundness does not rest on that. States are loaded only into a search with the same generated code. A
+result is recalled only for the same system and request, from this version of dsmc or from a release to
+which no correction applies (see `releases`).
 """
 
 from __future__ import annotations
 
+import functools
 import glob
 import os
 import re
 import shlex
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from itertools import chain
 from pathlib import Path
@@ -38,15 +42,30 @@ from dsmc.checker.cache.key import write_out
 from dsmc.checker.findings import Outcome
 from dsmc.checker.options import Options, Report
 from dsmc.checker.plan.requests import Attempt, Hunt, Query, Reason
-from dsmc.checker.run.journal import read_entry, write_entry
+from dsmc.checker.run.corrections import Scope, list_corrections
+from dsmc.checker.run.journal import Summary, read_entry, summarise_entry, write_entry
+from dsmc.checker.run.releases import WRITERS, list_ordered_requests, write_as
 from dsmc.engine.milestones import SliceProgress, list_milestones
 from dsmc.engine.outcome import Provenance
 from dsmc.engine.search import Progress, Watcher
 from dsmc.engine.stop import NO_TRACE, RESUMABLE, Abandoned, Cause, cause_of
-from dsmc.ir.system import AT_REST, Assertion, NoError, System
+from dsmc.ir.system import System
 from dsmc.reduce.interface import Reduced, describe
+from dsmc.reduce.plan import NO_REDUCTIONS, Generation, Reductions
 
 _NO_REDUCTIONS = "the checkpoint was written without reductions; to use them, start a new search"
+_OLD_REDUCTIONS = (
+    "the checkpoint continues with the reductions of the version that wrote it; a new search may need"
+    " fewer states"
+)
+#: The reductions of release 246d402c that cannot be rebuilt, as it described them.
+_LOST_REDUCTIONS = r"partial order|requests saturated| removed"
+_RESTARTED = "the search started again"
+#: By whether this version wrote the proof.
+_UNUSED = {
+    True: "a finished proof in the checkpoint was not used: it is for another spec or other options",
+    False: "a finished proof from another version of dsmc was not used",
+}
 _LIVENESS = "the liveness analysis started again, on the saved states"
 #: Precedes the path of the spec, relative to the directory of checkpoints.
 _OWNER = b"dsmc checkpoint of "
@@ -110,28 +129,10 @@ def _locate_beside(folder: Path, extension: str) -> Path:
     return folder.with_name(f".{folder.name}.{extension}")
 
 
-def _order_as_released(part: Reduced) -> tuple[int, ...]:
-    """Return the numbers of the properties in the order that slicing gave them in release 246d402c.
-
-    It grouped them by their own slices, the largest first, and put range errors and assertions last.
-    A wrong order is harmless, because it gives a key that matches no checkpoint.
-    """
-    from dsmc.reduce.slice import slice_with_fairness
-
-    later = (one for one in part.applied if one.switches[0] not in ("monitors", "nonblocking"))
-    source = next((one.source for one in later), part.system)
-    errors = [prop for prop in source.properties if isinstance(prop, NoError | Assertion)]
-    actions = tuple(replace(action, owed="") for action in source.actions)  # it ignored fairness
-    groups: dict[tuple[str, ...], list[str]] = {}
-    for prop in source.properties:
-        if prop not in errors:
-            alone = replace(source, actions=actions, properties=(prop, *errors))
-            found = slice_with_fairness(alone, may_fail=True)
-            left_out = () if isinstance(prop, AT_REST) else found.left_out
-            groups.setdefault(left_out, []).append(prop.name)
-    names = [name for left_out in sorted(groups, key=len) for name in groups[left_out]]
-    ranks = [names.index(p.name) if p.name in names else len(names) for p in part.system.properties]
-    return tuple(sorted(range(len(ranks)), key=ranks.__getitem__))
+def _list_errors(result: Summary, *systems: System) -> list[str]:
+    """Return the corrections that invalidate a stored result for a system and its reduced form."""
+    each = (list_corrections(result.generation, Scope.RESULTS, s, result.switches) for s in systems)
+    return [] if result.is_ours else list(chain(*each))
 
 
 class CheckFolder:
@@ -139,9 +140,9 @@ class CheckFolder:
 
     def __init__(self, path: Path, system: System, options: Options) -> None:
         self.path, self._resume = path, options.resume
-        self._texts = {system: write_out(system)}
+        self._system, self._write = system, functools.cache(write_as)
         # Names may contain line numbers, which do not make a different model.
-        model = re.sub(r"'[^']*'", "", self._texts[system])
+        model = re.sub(r"'[^']*'", "", self._write(system, Generation.CURRENT))
         self._label = Provenance(
             hash_text(f"{model} {options.to_the_end}"), hash_text(write_out(options.reductions))
         )
@@ -152,7 +153,10 @@ class CheckFolder:
         #: The reductions of this check's searches, once it has come to those.
         self._applied: set[str] = set() if options.reductions.any else {""}
         #: Whether it continues the one unreduced search of a checkpoint in format 1 or 2.
-        self.is_unreduced = False
+        self._is_unreduced = False
+        #: The generations of the saved searches that can be rebuilt, and the other versions that wrote any.
+        self._generations: set[Generation] = set()
+        self._releases: set[Generation] = set()
         if self._list_searches() and not options.resume:
             message = f"`{path}` already contains a checkpoint"
             raise make_error(
@@ -160,9 +164,35 @@ class CheckFolder:
             )
         for folder in self._list_searches():
             self._examine(folder)
-        if self.is_unreduced and options.reductions.any and not options.to_the_end:
+        if self._is_unreduced and options.reductions.any and not options.to_the_end:
             self._notes.append(_NO_REDUCTIONS)
         self._is_new = not self._has_progress()
+        paths = self.path.glob("results/*.json") if options.resume else ()
+        self._results = {path: summarise_entry(path) for path in paths}
+        #: The finished proofs that have not been recalled.
+        self._unused = {path for path, one in self._results.items() if one.is_proof}
+        self._releases.update(one.generation for one in self._results.values() if not one.is_ours)
+        self._generation = self._choose_generation()
+        #: The corrections since the oldest writer that may affect this spec.
+        self._corrections = self._list_corrections()
+        is_corrected = bool(self._corrections)
+        self._label = replace(self._label, generation=self._generation, is_corrected=is_corrected)
+
+    def choose_reductions(self, allowed: Reductions, *, is_variant: bool) -> Reductions:
+        """Return the settings under which the saved searches continue."""
+        is_plain = self._is_unreduced and not is_variant
+        return NO_REDUCTIONS if is_plain else allowed.revert(self._generation)
+
+    def _choose_generation(self) -> Generation:
+        """Saved states matter more than finished results, and the latest work most."""
+        results = [self._results[path] for path in self._unused] or self._results.values()
+        usable = {one.generation for one in results if not _list_errors(one, self._system)}
+        return max(self._generations or usable, default=Generation.CURRENT)
+
+    def _list_corrections(self) -> list[str]:
+        release = min(self._releases, default=Generation.CURRENT)
+        switches = {switch for path in self._unused for switch in self._results[path].switches}
+        return list_corrections(release, Scope.ANY, self._system, switches)
 
     def _list_searches(self) -> list[Path]:
         folders = (self.path, *self.path.glob("search-*/"), *self.path.glob("migrated-*/"))
@@ -176,15 +206,24 @@ class CheckFolder:
         if saved is None:
             return
         whose = saved.whose
-        is_ours = whose.get("writer") == hash_package()
+        is_ours, reductions = whose.get("writer") == hash_package(), whose.get("reductions", "")
+        release = WRITERS.get(whose.get("writer", ""), Generation.RELEASE_CF67BFBE)
+        generation = {str(one): one for one in Generation}.get(whose.get("generation", ""), release)
+        if not is_ours:
+            self._releases.add(generation)
         if not whose.get("check"):
             if folder == self.path:
-                self.is_unreduced, self._label = True, Provenance()
-        elif is_ours and self._label.check not in ("", whose["check"]):
+                self._is_unreduced, self._label = True, Provenance()
+            return
+        if is_ours and self._label.check not in ("", whose["check"]):
             advice = "resume with the original spec, constants, faults, `--property` and `--all`"
             raise report_mismatch(self.path, "belongs to another model or other properties", advice)
-        elif whose.get("reductions") and not (is_ours and whose["allowed"] == self._label.allowed):
-            self._outdated[whose["reductions"]] = saved.mark.transitions
+        if not (generation.is_narrow and re.search(_LOST_REDUCTIONS, reductions)):
+            self._generations.add(generation)
+        is_first = folder == self.path or folder.name.startswith("migrated-")
+        is_current = is_ours and whose["allowed"] == self._label.allowed
+        if saved.mark.transitions and not (is_first or is_current):
+            self._outdated[reductions] = saved.mark.transitions
 
     def search(
         self,
@@ -198,14 +237,19 @@ class CheckFolder:
         request = replace(
             attempt, config=None, part=None, supervisors=(), after=bool(attempt.after)
         )
-        entry = self._locate(machine, query, request, attempt.part)
+        entries = self._locate(machine, query, request, attempt.part)
         label = self._describe(machine, query, attempt)
         if attempt.reason is not Reason.INITIAL:
             self._applied.add(label.reductions)
-        if recalled := self._recall(entry, machine):
+        asked = () if attempt.after else attempt.properties | {query.error}
+        if recalled := self._recall(entries, machine, attempt.part, asked):
             found, passed = recalled
             self._outdated.pop(label.reductions, None)
             s = found.statistics
+            if "partial_order" in s.applied:  # a release described it in other words
+                self._outdated = {
+                    k: n for k, n in self._outdated.items() if "partial order" not in k
+                }
             with suppress(Abandoned):  # it has finished already
                 watch(SliceProgress(s.states, s.transitions, s.depth, 0, 0.0, milestones=passed))
             return found
@@ -215,8 +259,6 @@ class CheckFolder:
             milestones.extend(list_milestones(now))
             watch(now)
 
-        if self._outdated and attempt.part:
-            label = replace(label, former_order=_order_as_released(attempt.part))
         found = run(replace(attempt, config=replace(attempt.config, provenance=label)), record)
         self._notes += [note for note in found.notes if note != NO_TRACE]
         if earlier := found.statistics.earlier:  # perhaps from the folder of a renamed model
@@ -227,19 +269,19 @@ class CheckFolder:
             if found.graph_note and not attempt.budget.states:
                 self._notes.append(_LIVENESS)
         if not (found.statistics.stopped or any(map(cause_of, found.list_stops()))):
-            self._record(entry, machine, found, milestones)
+            self._record(entries[0], machine, found, milestones)
         return found
 
     def hunt(
         self, machine: PythonMachine, query: Query, hunt: Hunt, run: Callable[[Hunt], Outcome]
     ) -> Outcome:
         """Return the recorded result of a hunt, or `run` it."""
-        entry = self._locate(machine, query, replace(hunt, part=None), hunt.part)
-        if recalled := self._recall(entry, machine):
+        entries = self._locate(machine, query, replace(hunt, part=None), hunt.part)
+        if recalled := self._recall(entries, machine, hunt.part):
             return recalled[0]
         found = run(hunt)
         if found.statistics.cause in _HUNT_ENDS:
-            self._record(entry, machine, found, ())
+            self._record(entries[0], machine, found, ())
         return found
 
     def add_notes(self, report: Report) -> Report:
@@ -250,6 +292,12 @@ class CheckFolder:
         is_resumable = any(cause_of(stop) in RESUMABLE for stop in stops)
         if self._applied or not is_resumable:  # else it stopped before it could compare them
             notes += map(self._explain_restart, self._outdated)
+            notes += (_UNUSED[self._results[path].is_ours] for path in sorted(self._unused))
+        is_discarded = _UNUSED[False] in notes or any(n.endswith(_RESTARTED) for n in notes)
+        if is_discarded and (corrections := "; ".join(dict.fromkeys(self._corrections))):
+            notes.append(f"corrected since then, and possibly relevant to this spec: {corrections}")
+        if is_resumable and self._generation < Generation.CURRENT and self._applied - {""}:
+            notes.append(_OLD_REDUCTIONS)
         if self._resume and self._is_new:
             notes.append("there was no checkpoint")
         if is_resumable and self._has_progress():
@@ -258,20 +306,26 @@ class CheckFolder:
         return replace(report, notes=tuple(dict.fromkeys((*report.notes, *notes))))
 
     def _explain_restart(self, reductions: str) -> str:
+        listed = reductions or "none"
         reason = (
-            f"has the same reductions ({reductions}), but is from another version or other options"
+            f"has the same reductions ({listed}), but is from another version or other options"
             if reductions in self._applied
-            else f"was reduced differently ({reductions})"
+            else f"was reduced differently ({listed})"
         )
         return (
-            f"migrated the checkpoint: it {reason}, so its states were left intact and the search"
-            " started again"
+            f"migrated the checkpoint: it {reason}, so its states were left intact and {_RESTARTED}"
         )
 
     def _describe(self, machine: PythonMachine, query: Query, attempt: Attempt) -> Provenance:
         system, budget, limit = machine.system, attempt.budget.states, query.limits.states
+        former = (
+            hash_text(write_as(system.observers, release) + writer)
+            for writer, release in WRITERS.items()
+            if not list_corrections(release, Scope.OBSERVER, system)
+        )
         return replace(
             self._label,
+            former_observers=tuple(former),
             reductions=describe([attempt.part]) if attempt.part else "",
             observers=hash_text(write_out(system.observers) + hash_package()),
             is_first=attempt.reason is Reason.INITIAL and not query.is_variant,
@@ -280,22 +334,40 @@ class CheckFolder:
 
     def _locate(
         self, machine: PythonMachine, query: Query, request: Attempt | Hunt, part: Reduced | None
-    ) -> Path:
-        if machine.system not in self._texts:
-            self._texts[machine.system] = write_out(machine.system)
+    ) -> list[Path]:
+        """Return the file for a result, and then those that the releases would have written."""
         limits = query.limits
         question = (query.exhaustive, query.fair, query.minimise, limits.enough, limits.aside)
         claims = part and (describe([part]), part.names, part.proves, part.shortest)
-        asked = write_out((request, question, claims))
-        key = hash_text(f"{hash_package()} {self._texts[machine.system]} {asked}")
-        return self.path / "results" / f"{key}.json"
+        variants = [(hash_package(), Generation.CURRENT, (request, claims))]
+        is_ordered = any("partial_order" in self._results[p].switches for p in self._unused)
+        for writer, release in (pair for pair in WRITERS.items() if pair[1] in self._releases):
+            variants.append((writer, release, (request, claims)))
+            if release.is_narrow and is_ordered and isinstance(request, Attempt):
+                ordered = list_ordered_requests(request, part, machine.system)
+                variants += ((writer, release, pair) for pair in ordered)
+        texts = (
+            f"{writer} {self._write(machine.system, one)} {write_as((asked, question, claim), one)}"
+            for writer, one, (asked, claim) in variants
+        )
+        return [self.path / "results" / f"{hash_text(text)}.json" for text in texts]
 
     def _recall(
-        self, entry: Path, machine: PythonMachine
+        self,
+        entries: Sequence[Path],
+        machine: PythonMachine,
+        part: Reduced | None,
+        asked: Collection[int] = (),
     ) -> tuple[Outcome, tuple[Progress, ...]] | None:
-        recalled = read_entry(entry, machine) if self._resume else None
-        self._has_recalled |= recalled is not None
-        return recalled
+        systems = (machine.system, part.system) if part else (machine.system,)
+        for path in filter(self._results.__contains__, entries):
+            if errors := _list_errors(self._results[path], *systems):
+                self._corrections += errors
+            elif recalled := read_entry(path, machine, asked):
+                self._has_recalled = True
+                self._unused.discard(path)
+                return recalled
+        return None
 
     @overtime()  # the result would be lost
     def _record(
@@ -304,6 +376,6 @@ class CheckFolder:
         if found.doubts:
             return
         try:
-            write_entry(entry, machine, found, milestones)
+            write_entry(entry, machine, found, milestones, self._generation)
         except OSError as error:
             self._notes.append(f"a result could not be saved: {error.strerror or error}")

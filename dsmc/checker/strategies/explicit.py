@@ -35,7 +35,6 @@ from dsmc.frontend.project import Job
 from dsmc.frontend.typecheck.models import ExpectCount, ExpectProperty
 from dsmc.ir import system as y
 from dsmc.ir.protocol import Program
-from dsmc.reduce.plan import NO_REDUCTIONS
 from dsmc.traces.explanation import growth
 from dsmc.traces.replay import ReplayError
 
@@ -179,8 +178,8 @@ def _search(
     if (folder := check.runner.folder) and not check.optional:
         config = replace(query.config, checkpoint=str(folder.path), resume=check.options.resume)
         query = replace(query, config=config, is_variant=bool(variant.label))
-        if folder.is_unreduced and not variant.label:
-            query = replace(query, reductions=NO_REDUCTIONS)
+        reductions = folder.choose_reductions(query.reductions, is_variant=query.is_variant)
+        query = replace(query, reductions=reductions)
     if previous and check.options.first:
         replayed = record_runs(previous, "the previous counterexample, replayed")
         return skip_search(FIRST_FOUND).add(replayed + record_stop(query.temporal, FIRST_FOUND))

@@ -47,6 +47,7 @@ def find_dead(
     *,
     decisions: Decisions | None = None,
     detours: Sequence[Detours] = (),
+    copies_last: bool = False,
 ) -> dict[Route, x.Expr]:
     """When a message is dead, for each route where it can be.
 
@@ -93,7 +94,9 @@ def find_dead(
         may_block = route.is_fifo and network.checks_rest  # otherwise unblocking only adds runs
         passes = _does_not_block(network, route) if may_block else x.TRUE
         goal = conj(*map(is_inert, network.deliveries(route)), passes)
-        found = strengthen_until_stable(stepping, prover, route, goal, collections)
+        found = strengthen_until_stable(
+            stepping, prover, route, goal, collections, copies_last=copies_last
+        )
         if decisions:
             found = _extend_by_decisions(decisions, prover, route, goal, collections, found)
         stale = any_of(find_stale(one, route, passes) for one in detours)
@@ -134,9 +137,11 @@ def strengthen_until_stable(
     goal: x.Expr,
     hidden: set[str],
     ignored: Collection[Step] = (),
+    *,
+    copies_last: bool = False,
 ) -> x.Expr:
     """A condition that implies the goal, reads no `hidden` variable, and survives all steps not `ignored`."""
-    features = choose_features(network, prover, route, goal)
+    features = choose_features(network, prover, route, goal, copies_last=copies_last)
     features = [f for f in features if not network.reads(*f) & hidden][:_MAX_FEATURES]
     while True:
         predicates = list(dict.fromkeys(simplify(p) for feature in features for p in feature))

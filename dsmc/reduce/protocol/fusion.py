@@ -20,6 +20,7 @@ from dsmc.ir.names import own
 from dsmc.ir.simplify import simplify, simplify_block
 from dsmc.ir.total import total
 from dsmc.reduce.dead import followed_by
+from dsmc.reduce.plan import Generation
 from dsmc.reduce.protocol.local import Process, find_condition, is_exclusive
 from dsmc.reduce.protocol.network import Envelope, Network, Route, Step, without_drop
 
@@ -111,7 +112,8 @@ class Fusion:
         process = self._process
         points = {point: steps for point, steps in process.open.items() if point != start}
         order = self._sort([body], points, lambda step: step.action.name in process.right)
-        order = self._limit_paths(order)
+        if process.generation > Generation.RELEASE_CF67BFBE:
+            order = self._limit_paths(order)
         steps = [step for point in order for step in points[point]]
         has_call = any(step.action.name in process.requests for step in steps)
         if name not in process.right or not (has_call or {*order} - {*process.local}):

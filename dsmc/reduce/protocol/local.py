@@ -20,6 +20,7 @@ from dsmc.ir.names import FROM
 from dsmc.ir.ops import Op
 from dsmc.ir.simplify import simplify
 from dsmc.ir.system import LOST
+from dsmc.reduce.plan import Generation
 from dsmc.reduce.protocol.formulas import evaluated
 from dsmc.reduce.protocol.network import Network, Route, Step, without_drop
 from dsmc.reduce.protocol.operations import Operations
@@ -27,14 +28,19 @@ from dsmc.reduce.protocol.replies import Calls
 
 
 def find_processes(
-    network: Network, taken: Collection[str] = (), operations: Operations | None = None
+    network: Network,
+    taken: Collection[str] = (),
+    operations: Operations | None = None,
+    generation: Generation = Generation.CURRENT,
 ) -> Iterator[Process]:
     """Yield the processes that have movers. Other reductions move the actions that are `taken`.
 
     Without `operations`, only left movers are found, and no event of an operation is one.
     """
     for variable in y.Purpose.COUNTER.select(network.system.variables).values():
-        process = Process(network, variable, operations, taken)
+        process = Process(network, variable, operations, taken, generation)
+        if generation.is_narrow and isinstance(t.parts(variable.type)[-1], t.Map):
+            continue  # threads
         if process.local or process.receipts or process.right or process.requests:
             yield process
 
@@ -48,7 +54,9 @@ class Process:
         counter: y.Variable,
         operations: Operations | None,
         taken: Collection[str],
+        generation: Generation = Generation.CURRENT,
     ) -> None:
+        self.generation = generation
         assert counter.owner is not None
         self.network, self.role, self._counter = network, counter.owner, counter
         self.node, self._operations = simplify(me(self.role)), operations or Operations()
@@ -181,6 +189,8 @@ class Process:
 
     def _is_own(self, variable: str, keys: Keys) -> bool:
         """Can no other thread of this process mean the same place?"""
+        if self.generation.is_narrow and self.network.system.variable(variable).owner != self.role:
+            return False
         is_single = self.role.size == 1 and not self._keys[1:]
         is_apart = is_single or keys[: len(self._keys)] == self._keys
         return is_apart and variable not in self.network.system.channels

@@ -17,6 +17,7 @@ from dsmc.ir import types as t
 from dsmc.ir.access import variables_in
 from dsmc.ir.labels import label_variable
 from dsmc.reduce.dead import Forgotten, forgetful
+from dsmc.reduce.former_dead import FormerPair
 from dsmc.reduce.interface import (
     SYMMETRY_ALONE,
     Applied,
@@ -57,7 +58,7 @@ def rewrite_protocol(part: Reduced, goal: Goal) -> Reduced:
     systems = [*(record.source for record in part.applied), source]
     has_monitors = "monitors" in list_switches(part.applied[:1])  # they come first
     observed = _list_observer_ends(source)
-    may_reorder = observed <= goal.undecided
+    may_reorder = observed <= goal.undecided and not allowed.generation.is_narrow
     rewriter = Rewriter(
         source,
         dead_messages=allowed.dead_messages,
@@ -67,6 +68,7 @@ def rewrite_protocol(part: Reduced, goal: Goal) -> Reduced:
         tallies=allowed.allows("tallies"),
         rounds=allowed.allows("rounds") and not (allowed.keep_lengths or allowed.sorting),
         operations=find_operations(systems[0], systems[has_monitors]) if may_reorder else None,
+        generation=allowed.generation,
     )
     if (rewriting := rewriter.rewriting) is None:
         return part
@@ -135,12 +137,13 @@ def _record_rewriting(
     )
 
 
-def reset_dead_values(part: Reduced, _: Goal) -> Reduced:
+def reset_dead_values(part: Reduced, goal: Goal) -> Reduced:
     """Reset dead values, unless `rewrite_protocol` has done so."""
     is_done = any(isinstance(record.lift, Expand) for record in part.applied)
     if is_done or not tolerates_stuttering(part.system):
         return part
-    return _forget(part, forgetful(part.system))
+    kind = FormerPair if goal.allowed.generation.is_narrow else None
+    return _forget(part, forgetful(part.system, (), kind))
 
 
 def _forget(part: Reduced, less: Forgotten) -> Reduced:

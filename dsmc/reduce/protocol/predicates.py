@@ -32,9 +32,11 @@ _NO_COPIES = (*y.LOST, y.Storage.GHOST)
 COMPARISONS = (Op.EQ, Op.NE, Op.LT, Op.LE, Op.GT, Op.GE)
 
 
-def choose_features(network: Network, prover: Prover, route: Route, inert: x.Expr) -> list[Feature]:
+def choose_features(
+    network: Network, prover: Prover, route: Route, inert: x.Expr, *, copies_last: bool = False
+) -> list[Feature]:
     """The tests that decide `inert`, each followed by the same test on durable copies of its variables,
-    and then the guards of the steps that can change their outcome.
+    and then the guards of the steps that can change their outcome. Release 246d402c put the `copies_last`.
     """
     tests = _deciding_tests(prover, inert, x.TRUE)
     if isinstance(tests, bool):
@@ -50,7 +52,7 @@ def choose_features(network: Network, prover: Prover, route: Route, inert: x.Exp
             simple = not any(isinstance(part, x.Fold) for part in x.walk(test))
             if known and simple and len(features) < _FEW_FEATURES:
                 features[_feature(test)] = None
-    with_copies: list[x.Expr] = []
+    with_copies = list(tests) if copies_last else []
     for test in tests:
         copies = _list_copies(network, test)
         with_copies += (test, *(rewrite(test, {lost: copy}) for lost, copy in copies))

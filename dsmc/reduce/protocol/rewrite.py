@@ -13,6 +13,8 @@ from dsmc.ir.build import any_of, implies
 from dsmc.ir.names import own
 from dsmc.reduce.dead import Forgotten, followed_by, forgetful
 from dsmc.reduce.declined import decline
+from dsmc.reduce.former_dead import FormerPair
+from dsmc.reduce.plan import Generation
 from dsmc.reduce.protocol.dead import discard_dead, find_dead
 from dsmc.reduce.protocol.decisions import Decisions
 from dsmc.reduce.protocol.detours import find_detours
@@ -59,7 +61,9 @@ class Rewriter:
         tallies: bool = False,
         rounds: bool = False,
         operations: Operations | None = None,
+        generation: Generation = Generation.CURRENT,
     ) -> None:
+        self._is_narrow = generation.is_narrow
         self.system, self._operations = source, operations or Operations()
         self.dead: dict[Route, x.Expr] = {}
         #: The collections that are empty between steps.
@@ -81,7 +85,9 @@ class Rewriter:
         self.decisions = Decisions(self._network, self._prover)
         steps = find_notifications(self._network, self._prover) if local_steps else ()
         self._notifications = [step for step in steps if step.route not in self._unstored]
-        self._detours = list(find_detours(self._network)) if dead_messages else []
+        self._detours = (
+            list(find_detours(self._network)) if dead_messages and not self._is_narrow else []
+        )
         self._tallies: list[Tally] = []
         self._blanks: list[Blank] = []
         #: None unless steps are sorted by round.
@@ -94,13 +100,17 @@ class Rewriter:
             processes = list(find_processes(self._network, taken)) if local_steps and rounds else []
             self.order = self._find_order(whole, processes) if rounds else None
             if local_steps and not self.order:
-                processes = list(find_processes(self._network, taken, self._operations))
+                operations = None if self._is_narrow else self._operations
+                processes = list(find_processes(self._network, taken, operations, generation))
             self._rewrite(whole, stepwise, processes)
 
     def reset_dead_values(self) -> Forgotten:
         """Find the dead values in the single steps, which shows more than transactions do, and reset them."""
         assert self.rewriting is not None
-        less = forgetful(self._unfused, {*self.emptied, *self.added, *self.decisions.variables})
+        skipped = {*self.emptied, *self.added, *self.decisions.variables}
+        if self._is_narrow:
+            return forgetful(self.system, skipped, FormerPair)
+        less = forgetful(self._unfused, skipped)
         combined, actions = dict(self.rewriting.combined), []
         for action in self.system.actions:
             parts = {action.name, *combined.get(action.name, ())}
@@ -149,6 +159,7 @@ class Rewriter:
                     self._tallies,
                     decisions=self.decisions,
                     detours=self._detours,
+                    copies_last=self._is_narrow,
                 )
             sound = [
                 quorum

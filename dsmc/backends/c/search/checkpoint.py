@@ -15,14 +15,14 @@ import json
 import os
 import re
 import sys
-from collections.abc import Container, Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
 from dsmc.backends.c import RUNTIME
 from dsmc.base.diagnostics import Diagnostic, Mistakes
-from dsmc.base.frozen import Frozen, replace
+from dsmc.base.frozen import Frozen
 from dsmc.base.source import NOWHERE
 from dsmc.engine.outcome import Provenance
 from dsmc.engine.search import Progress
@@ -62,15 +62,6 @@ class Saved(Frozen):
     whose: Mapping[str, str] = {}
     milestones: tuple[Progress, ...] = ()
 
-    def renumber(self, numbers: Mapping[int, int]) -> Saved:
-        """Return the same progress with other numbers for some properties."""
-        decided = {numbers.get(n, n): how for n, how in self.decided.items()}
-        milestones = tuple(
-            replace(one, decided=frozenset(numbers.get(n, n) for n in one.decided))
-            for one in self.milestones
-        )
-        return replace(self, decided=decided, milestones=milestones)
-
 
 def identity(
     model: str,
@@ -101,6 +92,7 @@ def identity(
         "check": provenance.check,
         "allowed": provenance.allowed,
         "reductions": provenance.reductions,
+        "generation": str(provenance.generation),
     }
 
 
@@ -139,7 +131,7 @@ def has_foreign_files(folder: Path) -> bool:
 class Folder:
     """A folder with a checkpoint, or for one. Earlier versions knew its search by `former_keys`."""
 
-    def __init__(self, path: Path, whose: dict[str, str], former_keys: Container[str] = ()) -> None:
+    def __init__(self, path: Path, whose: dict[str, str], former_keys: Mapping[str, bool]) -> None:
         self._path = path
         self._whose, self._former_keys = whose, former_keys
         self._sums: dict[str, Any] = {}
@@ -191,9 +183,9 @@ class Folder:
     def can_load(self, saved: Saved) -> bool:
         """Is it a checkpoint of this search, in this encoding?"""
         key = search_key(saved.whose)
-        if key in self._former_keys:
+        if self._former_keys.get(key):
             return not self._has_word_of_ones(saved)
-        return key == search_key(self._whose)
+        return key in self._former_keys or key == search_key(self._whose)
 
     def _has_word_of_ones(self, saved: Saved) -> bool:
         """Release 246d402c confused that word with zero once a table grew, and then lost states."""

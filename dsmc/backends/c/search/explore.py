@@ -159,14 +159,7 @@ class _Search:
             provenance = checkpoint.provenance
             provenance = provenance if numbering else replace(provenance, observers="")
             whose = identity(self._text, wanted, provenance, to_the_end=to_the_end)
-            former = find_former_keys(
-                machine.system,
-                self._text,
-                lambda system: generate(system, layout, symmetric),
-                wanted,
-                provenance,
-                to_the_end=to_the_end,
-            )
+            former = find_former_keys(self._text, wanted, provenance, to_the_end=to_the_end)
             self._keeper = Keeper(checkpoint, whose, self._milestones, numbering, former)
         self._began = time.perf_counter()
 

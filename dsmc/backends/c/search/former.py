@@ -1,18 +1,14 @@
 """The keys under which earlier versions saved a search whose states are still valid.
 
-Those versions hashed `runtime/model.h` with the generated code, and release 246d402c numbered the
-properties of a reduced system in another order. Neither affects the states. Each key is the hash of
-the present system's code with just these differences, so it matches no other system.
+They hashed their own sources with the observers, and some hashed `runtime/model.h` with the generated
+code. Each key is the hash of the present code with just these differences, so it matches no other system.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable
-
 from dsmc.backends.c.search.checkpoint import identity, search_key
 from dsmc.base.frozen import replace
 from dsmc.engine.outcome import Provenance
-from dsmc.ir.system import System
 
 #: The text of `model.h` that was hashed. It is never compiled, and only its white space may change.
 _RELEASE_246D402C = """
@@ -49,27 +45,13 @@ _COMMIT_CF3C3469 = (
 
 
 def find_former_keys(
-    system: System,
-    code: str,
-    generate: Callable[[System], str],
-    wanted: frozenset[int],
-    provenance: Provenance,
-    *,
-    to_the_end: bool,
-) -> dict[str, dict[int, int]]:
-    """Map each former key of a search to the present numbers of the properties, where they differ.
-
-    `code` is what `generate` made of the system.
-    """
-
-    def compute_key(header: str, code: str, wanted: frozenset[int]) -> str:
-        return search_key(identity(code, wanted, provenance, to_the_end=to_the_end, header=header))
-
-    headers = (_RELEASE_246D402C, _COMMIT_CF3C3469)
-    keys: dict[str, dict[int, int]] = {compute_key(one, code, wanted): {} for one in headers}
-    order = provenance.former_order
-    if list(order) != sorted(order):
-        code = generate(replace(system, properties=tuple(system.properties[n] for n in order)))
-        wanted = frozenset(map(order.index, wanted))
-        keys.setdefault(compute_key(_RELEASE_246D402C, code, wanted), dict(enumerate(order)))
-    return keys
+    code: str, wanted: frozenset[int], provenance: Provenance, *, to_the_end: bool
+) -> dict[str, bool]:
+    """Map each former key of a search to whether its writer confused a word of ones with zero."""
+    hashes = provenance.former_observers if provenance.observers else ("",)
+    labels = [replace(provenance, observers=one) for one in hashes]
+    return {
+        search_key(identity(code, wanted, label, to_the_end=to_the_end, header=one)): bool(one)
+        for one in ("", _RELEASE_246D402C, _COMMIT_CF3C3469)
+        for label in labels
+    }

@@ -39,18 +39,22 @@ class Checkpoint(Frozen):
 class _Migration:
     """Compares the levels of a running search with those of another version's checkpoint."""
 
-    def __init__(self, folder: Folder, saved: Saved) -> None:
-        self._folder = folder
+    def __init__(self, folder: Folder, saved: Saved, *, is_corrected: bool) -> None:
+        self._folder, self._is_corrected = folder, is_corrected
+        self._is_discarded = False
         self._expected = _count_by_depth(folder.read_levels(saved), saved.mark)
         self._validated = 0  # levels
 
     def validate(self, driver: Driver) -> None:
-        """Raise `Mistakes` if a completed level differs from the stored one."""
+        """Raise `Mistakes` if a completed level differs from the stored one, and no correction may be why."""
         mark = driver.mark()
-        if self._validated in (mark.levels, len(self._expected)):
+        if self._is_discarded or self._validated in (mark.levels, len(self._expected)):
             return
         counts = _count_by_depth(driver.arrays(mark)["levels"], mark)
         for depth, (stored, found) in enumerate(zip(self._expected, counts, strict=False)):
+            if stored != found and self._is_corrected:
+                self._is_discarded = True
+                return
             if stored != found:
                 raise self._folder.mismatch(
                     f"belongs to another model: it has {stored:,} states up to depth {depth},"
@@ -63,6 +67,8 @@ class _Migration:
         """Return the note for the report."""
         levels = len(self._expected)
         checkpoint = f"the checkpoint of {self._expected[-1]:,} states from another version of dsmc"
+        if self._is_discarded:
+            return f"{checkpoint} has other states, so the search started again"
         if self._validated < levels:
             return f"validated {self._validated} of {levels} levels of {checkpoint}"
         return f"resumed {checkpoint}, after exploring its levels again to validate it"
@@ -76,8 +82,7 @@ def _count_by_depth(levels: memoryview, mark: Mark) -> list[int]:
 class Keeper:
     """Writes checkpoints of one search. It saves and restores the search's list of `milestones`.
 
-    `whose` identifies the search. It also continues checkpoints with one of its `former` keys, each
-    of which maps the saved numbers of properties to the present ones.
+    `whose` identifies the search. It also continues checkpoints with one of its `former` keys.
     """
 
     def __init__(
@@ -86,7 +91,7 @@ class Keeper:
         whose: dict[str, str],
         milestones: list[Progress],
         numbering: Numbering | None,
-        former: Mapping[str, Mapping[int, int]] | None = None,
+        former: Mapping[str, bool] | None = None,
     ) -> None:
         self._where, self._whose = where, whose
         self._milestones, self._numbering = milestones, numbering
@@ -109,7 +114,6 @@ class Keeper:
         if found is None:
             return None
         source, saved = found
-        saved = saved.renumber(self._former.get(search_key(saved.whose), {}))
         log = memoryview(bytearray(saved.files.get("observers", (0,))[0] // 8 * 8))
         source.fill(saved, driver.arrays(saved.mark) | ({"observers": log} if log else {}))
         if self._numbering and not self._numbering.replay(log.cast("Q")):
@@ -135,7 +139,8 @@ class Keeper:
         self._folder = self._open(self._locate("migrated"))
         migrated = self._folder.saved()
         if migrated is None or migrated.mark.levels < saved.mark.levels:
-            self._migration = _Migration(original, saved)
+            is_corrected = self._where.provenance.is_corrected
+            self._migration = _Migration(original, saved, is_corrected=is_corrected)
         return (self._folder, migrated) if migrated and self._folder.can_load(migrated) else None
 
     def _open(self, path: Path) -> Folder:

@@ -1,0 +1,174 @@
+"""The wrong results of releases, for which alone a checkpoint's states or proofs may be discarded.
+
+Saved states are identified by generated code, and a finished result by the text of the lowered system.
+Neither shows what an observer computes, and a result does not show its reduced system. So a correction
+of an observer, a reduction or an engine must be listed here, or a wrong proof would be reused.
+"""
+
+from __future__ import annotations
+
+import enum
+from collections.abc import Callable, Collection
+
+from dsmc.backends.codec import width
+from dsmc.base.frozen import Frozen
+from dsmc.checker.cache.key import write_out
+from dsmc.ir import stmt as s
+from dsmc.ir import system as y
+from dsmc.ir import types as t
+from dsmc.ir.faults import STOPPING
+from dsmc.ir.names import numbered
+from dsmc.reduce.plan import Generation
+from dsmc.reduce.protocol.passes import PROTOCOL
+
+_FIRST, _SECOND = Generation.RELEASE_246D402C, Generation.RELEASE_CF67BFBE
+
+
+class Scope(enum.Flag):
+    """What was wrong."""
+
+    #: The identities show whether a spec is affected, so these only explain a mismatch.
+    LOWERING = enum.auto()
+    #: These invalidate saved states and results.
+    OBSERVER = enum.auto()
+    #: These invalidate results. States stay valid if the present reductions rebuild their system.
+    SEARCH = enum.auto()
+    RESULTS = OBSERVER | SEARCH
+    ANY = LOWERING | RESULTS
+
+
+class Correction(Frozen):
+    """An error of the releases up to `last`. With `switches`, it needs one of those reductions."""
+
+    last: Generation
+    scope: Scope
+    text: str
+    may_affect: Callable[[y.System], object] = lambda _: True
+    switches: tuple[str, ...] = ()
+
+
+def _has(*purposes: y.Purpose) -> Callable[[y.System], bool]:
+    return lambda system: any(variable.purpose in purposes for variable in system.variables)
+
+
+def _may_fill_word(system: y.System) -> bool:
+    types = [variable.type for variable in system.variables]
+    return not all(map(t.fixed, types)) or sum(map(width, types)) >= 64
+
+
+def _has_crashes(system: y.System) -> bool:
+    return any(action.origin.fault in STOPPING for action in system.actions)
+
+
+def _has_irregular_step(system: y.System) -> bool:
+    statements = (st for action in system.actions for st in s.walk(action.body))
+    has_loop = any(isinstance(statement, s.While) for statement in statements)
+    return has_loop or any(isinstance(p, y.Assertion | y.Fires) for p in system.properties)
+
+
+def _has_nested_values(system: y.System) -> bool:
+    inner = (of for v in system.variables for of in t.inside(v.type))
+    return any(
+        isinstance(of, t.Message) or t.element_of(t.element_of(of) or t.BOOL) for of in inner
+    )
+
+
+_CORRECTIONS = (
+    Correction(
+        _FIRST, Scope.SEARCH, "the C engine could miss states with 64 adjacent ones", _may_fill_word
+    ),
+    Correction(
+        _FIRST,
+        Scope.SEARCH,
+        "dead values and the proof of `no deadlock` could hide range errors",
+        switches=("dead_values", "nonblocking", "dead_steps"),
+    ),
+    Correction(
+        _FIRST,
+        Scope.SEARCH,
+        "reductions of messages, faults and local steps could hide violations",
+        switches=(
+            *PROTOCOL,
+            "monitors",
+            "saturation",
+            "late",
+            "unobserved_faults",
+            "early_byzantine",
+        ),
+    ),
+    Correction(
+        _FIRST,
+        Scope.SEARCH,
+        "reductions mishandled `while`, `assert` and `reachable … by action`",
+        _has_irregular_step,
+        ("slices", "safe_states", "subsystems", "partial_order", "any_order"),
+    ),
+    Correction(
+        _FIRST,
+        Scope.SEARCH,
+        "a value was reset although the postponement of a crash read it",
+        lambda system: system.channels and _has_crashes(system),
+    ),
+    Correction(
+        _SECOND,
+        Scope.SEARCH,
+        "a guard that a reduction moved could capture a name",
+        lambda system: numbered("", "01") in write_out(system),  # see `ir.expr.avoid_names`
+        PROTOCOL,
+    ),
+    Correction(
+        _SECOND,
+        Scope.OBSERVER,
+        "`all_or_compensated` accepted a compensation after success",
+        lambda system: any(one.history.object == "saga" for one in system.observers),
+    ),
+    Correction(
+        _SECOND,
+        Scope.LOWERING,
+        "fairness forced competing handlers and timeouts, and `leads to` tested `where` only once",
+        lambda system: any(isinstance(prop, y.Temporal) for prop in system.properties),
+    ),
+    Correction(
+        _SECOND,
+        Scope.LOWERING,
+        "processes and threads lacked steps at jumps, labels, calls and locks",
+        _has(y.Purpose.COUNTER),
+    ),
+    Correction(
+        _SECOND,
+        Scope.LOWERING,
+        "crashes and outages could not strike at every point",
+        _has_crashes,
+    ),
+    Correction(
+        _SECOND,
+        Scope.LOWERING,
+        "patterns, quorums, timers and standard components mishandled some messages",
+        lambda system: any(action.origin.receives for action in system.actions),
+    ),
+    Correction(
+        _SECOND,
+        Scope.LOWERING,
+        "`misconfigure` and failure detectors lacked steps",
+        _has(y.Purpose.SETTING, y.Purpose.DETECTOR),
+    ),
+    Correction(
+        _SECOND,
+        Scope.LOWERING,
+        "`match` ignored a repeated name, and `+=` an empty set as an element",
+        _has_nested_values,
+    ),
+)
+
+
+def list_corrections(
+    release: Generation, scopes: Scope, system: y.System, switches: Collection[str] = ()
+) -> list[str]:
+    """Return the errors of a release that may affect a system, which some switches have reduced."""
+    return [
+        one.text
+        for one in _CORRECTIONS
+        if release <= one.last and one.scope in scopes
+        if not one.switches or any(switch in switches for switch in one.switches)
+        if one.may_affect(system)
+    ]
