@@ -275,6 +275,8 @@ def is_step(run, code, results):
         if procedure.is_atomic:
             return not (is_hidden and not results and joins_arm(run, code, procedure.body))
         is_local = scopes.has_hide_line(procedure.scope)
+        if not is_local and any(local.name == SENDER for local in run.locals):
+            return True  # the sender is an implicit argument
         are_given_fixed = is_fixed(run, code, results, *call.arguments, is_local=is_local)
         return not (are_given_fixed and has_fixed_defaults(run, call, procedure))
     if calls and isinstance(node, ast.CallStatement) and node.call is calls[-1][0]:
