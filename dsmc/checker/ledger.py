@@ -231,7 +231,8 @@ def record_scenario(scenario: y.Scenario, enacted: Enacted) -> Entry:
         return CaseFound()
     if not enacted.complete:
         return Open("a limit was reached")
-    return Open(enacted.undefined[-1]) if scenario.impossible and enacted.vacuous else Proved()
+    is_open = enacted.is_cut_short or (scenario.impossible and enacted.vacuous)
+    return Open(enacted.undefined[-1]) if is_open else Proved()
 
 
 def record_runs(runs: Mapping[int, Run], note: str = "") -> Ledger:

@@ -28,7 +28,7 @@ from dsmc.engine.search import (
 from dsmc.engine.stop import Cause, cause_of, stop_of
 from dsmc.engine.time_left import TimeLeft
 from dsmc.ir.expr import Expr
-from dsmc.ir.system import System, Temporal
+from dsmc.ir.system import NoError, System, Temporal
 from dsmc.reduce.interface import Reduced
 from dsmc.traces.lifting.lifter import Lifter
 
@@ -63,7 +63,8 @@ def check_temporal(
         labelled = replace(labelled, stopped=stopped)
     built = _BuiltGraph(labelled)
     decider = Decider(lambda: built.labelled.graph, tick=tick)
-    return _check_all(machine.system, built, decider, _describe_method("Python", fair=fair))
+    results = _check_all(machine.system, built, decider, _describe_method("Python", fair=fair))
+    return _withdraw_proofs(results) if machine.error in machine.initial()[1] else results
 
 
 def check_temporal_in_c(
@@ -75,9 +76,18 @@ def check_temporal_in_c(
     whole = WholeRuns(driver, system, stopped, fair=fair, limits=limits)
     try:
         decider = Decider(lambda: whole.labelled.graph, whole.breaking, _make_limit_check(limits))
-        return _check_all(system, whole, decider, _describe_method("C", fair=fair))
+        results = _check_all(system, whole, decider, _describe_method("C", fair=fair))
     finally:
         whole.close()
+    at_start = (system.properties[n] for n, (level, _) in driver.decided().items() if level == 0)
+    return _withdraw_proofs(results) if any(isinstance(p, NoError) for p in at_start) else results
+
+
+def _withdraw_proofs(results: TemporalResults) -> TemporalResults:
+    """Keep only the violations, because a range error has removed initial states from the graph."""
+    unknown = TemporalResult(Verdict.UNKNOWN, _CUT_OFF)
+    proved = (n for n, result in results.found.items() if result.verdict is Verdict.HOLDS)
+    return replace(results, found={**results.found, **dict.fromkeys(proved, unknown)})
 
 
 def decide_reduced(

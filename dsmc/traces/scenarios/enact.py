@@ -38,6 +38,11 @@ class Enacted(Frozen):
     undefined: tuple[str, ...] = ()
     vacuous: bool = False
 
+    @property
+    def is_cut_short(self) -> bool:
+        """Did a range error remove an initial state or a step that the script might need?"""
+        return _CUT_SHORT in self.undefined
+
 
 class _Position(NamedTuple):
     """A state, and the parts of the step into it that further lines can match."""
@@ -94,7 +99,8 @@ class _Play:
         self._has_copies = False
 
     def enact(self, scenario: y.Scenario) -> Enacted:
-        initial, _ = self._machine.initial()
+        initial, violated = self._machine.initial()
+        self._has_error = self._machine.error in violated
         stages = [_Stage({start: (start, None) for start in map(_Position, initial)}, {})]
         for number, line in enumerate(scenario.steps):
             stage = self._after(stages[-1], line, loosely=scenario.impossible)
