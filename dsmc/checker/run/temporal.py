@@ -63,8 +63,9 @@ def check_temporal(
         labelled = replace(labelled, stopped=stopped)
     built = _BuiltGraph(labelled)
     decider = Decider(lambda: built.labelled.graph, tick=tick)
-    results = _check_all(machine.system, built, decider, _describe_method("Python", fair=fair))
-    return _withdraw_proofs(results) if machine.error in machine.initial()[1] else results
+    method = _describe_method("Python", fair=fair)
+    lacks_initial = machine.error in machine.initial()[1]
+    return _check_all(machine.system, built, decider, method, lacks_initial=lacks_initial)
 
 
 def check_temporal_in_c(
@@ -73,21 +74,15 @@ def check_temporal_in_c(
     """Check them on the states that a C search has stored. `stopped` is why it ended early."""
     from dsmc.backends.c.liveness.whole import WholeRuns
 
+    method = _describe_method("C", fair=fair)
+    at_start = (system.properties[n] for n, (level, _) in driver.decided().items() if level == 0)
+    lacks_initial = any(isinstance(prop, NoError) for prop in at_start)
     whole = WholeRuns(driver, system, stopped, fair=fair, limits=limits)
     try:
         decider = Decider(lambda: whole.labelled.graph, whole.breaking, _make_limit_check(limits))
-        results = _check_all(system, whole, decider, _describe_method("C", fair=fair))
+        return _check_all(system, whole, decider, method, lacks_initial=lacks_initial)
     finally:
         whole.close()
-    at_start = (system.properties[n] for n, (level, _) in driver.decided().items() if level == 0)
-    return _withdraw_proofs(results) if any(isinstance(p, NoError) for p in at_start) else results
-
-
-def _withdraw_proofs(results: TemporalResults) -> TemporalResults:
-    """Keep only the violations, because a range error has removed initial states from the graph."""
-    unknown = TemporalResult(Verdict.UNKNOWN, _CUT_OFF)
-    proved = (n for n, result in results.found.items() if result.verdict is Verdict.HOLDS)
-    return replace(results, found={**results.found, **dict.fromkeys(proved, unknown)})
 
 
 def decide_reduced(
@@ -208,13 +203,18 @@ class _BuiltGraph(Frozen):
         return self.labelled.graph.told
 
 
-def _check_all(system: System, source: _Graph, decider: Decider, method: str) -> TemporalResults:
+def _check_all(
+    system: System, source: _Graph, decider: Decider, method: str, *, lacks_initial: bool = False
+) -> TemporalResults:
+    """Check each property. None holds on a graph that `lacks_initial` states due to a range error."""
     asked = temporal(system)
     numbers = {condition: n for n, condition in enumerate(conditions_of(system))}
     found: dict[int, TemporalResult] = {}
     try:
         for number, prop in asked:
             found[number] = _check_property(source, decider, prop, numbers)
+            if lacks_initial and found[number].verdict is Verdict.HOLDS:
+                found[number] = TemporalResult(Verdict.UNKNOWN, _CUT_OFF)
     except (KeyboardInterrupt, MemoryError) as end:
         found = {n: TemporalResult(Verdict.UNKNOWN, stop_of(end)) for n, _ in asked} | found
     return TemporalResults(found, _describe_graph(source, asked, found, method))

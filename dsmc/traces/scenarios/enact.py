@@ -100,6 +100,8 @@ class _Play:
 
     def enact(self, scenario: y.Scenario) -> Enacted:
         initial, violated = self._machine.initial()
+        if not initial:
+            return Enacted((), (), 0, complete=True, undefined=(_CUT_SHORT,), vacuous=True)
         self._has_error = self._machine.error in violated
         stages = [_Stage({start: (start, None) for start in map(_Position, initial)}, {})]
         for number, line in enumerate(scenario.steps):
