@@ -29,7 +29,7 @@ def assign(
         e = expressions.check(scope, value, env, place.type, "the value")
     else:
         e = _changed(scope, place, op, value, env, span)
-    return () if isinstance(e.type, t.Unknown) else (places.write(place, e),)
+    return () if isinstance(e.type, t.Unknown) else (places.write(scope, place, e),)
 
 
 def update(
@@ -48,7 +48,7 @@ def update(
     if places.is_ghost(scope, place):
         env = replace(env, ghost=True)
     e = expressions.check(scope, call, env, place.type, f"the result of `{ident.text}`")
-    return () if isinstance(e.type, t.Unknown) else (places.write(place, e),)
+    return () if isinstance(e.type, t.Unknown) else (places.write(scope, place, e),)
 
 
 def _changed(scope: Scope, place: x.Expr, op: str, value: ast.Expr, env: Env, span: Span) -> x.Expr:

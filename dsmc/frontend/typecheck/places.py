@@ -165,17 +165,22 @@ def find_place(target: x.Expr) -> s.Place | None:
     return place and s.Place(place.base, (*place.path, step)).at(target.span)
 
 
-def write(target: x.Expr, value: x.Expr) -> s.Statement:
+def write(scope: Scope, target: x.Expr, value: x.Expr) -> s.Statement:
     """`target := value`. A target without a place is written by replacing the value around it."""
     if place := find_place(target):
         return s.Assign(place, value)
     match target:
         case x.Apply(Op.GET, (outer, key)):
-            return write(outer, x.Apply(Op.PUT, (outer, key, value), outer.type))
+            return write(scope, outer, x.Apply(Op.PUT, (outer, key, value), outer.type))
         case x.Field(outer, case, index):
             types = enumerate(t.field_types(outer.type, case))
             fields = tuple(value if i == index else x.Field(outer, case, i, of) for i, of in types)
-            return write(outer, x.Make(outer.type, fields, case))
+            whole: x.Expr = x.Make(outer.type, fields, case)
+            in_entry = any(t.is_entry(part.type) for part in x.walk(outer))
+            if in_entry and len(fields) == 1 and not t.is_entry(outer.type):
+                # No other field is read, but a missing entry is a range error all the same.
+                whole = x.Let(scope.fresh("record"), outer, whole, outer.type)
+            return write(scope, outer, whole)
     assert isinstance(target, x.Local)
     return s.SetLocal(target.name, target.type, value)
 
