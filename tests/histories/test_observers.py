@@ -147,3 +147,18 @@ def test_misuse(observer: Observer) -> None:
     crash = Happening("crash", (0, 0))
     after = [begin, crash, begin, Happening("end", (0, 0), None, "read", None)]
     assert remembered(observer, after) is not BROKEN
+
+
+@pytest.mark.parametrize("guarantee", ["read_your_writes", "sequential", "causal"])
+@pytest.mark.parametrize(("guard", "verdict"), [("fresh", "holds"), ("true", "violated")])
+def test_client_that_restarts_between_operations_is_new(checked, guarantee, guard, verdict):
+    text = f"""history h: register<0..1> = 0
+role A {{
+  var fresh: bool = true
+  stable left: 0..2 = 2
+  action put when left == 2 {{ begin h.write(1); end h.write; left := 1; fresh := false }}
+  action get when left == 1 and {guard} {{ begin h.read; end h.read -> 0; left := 0 }}
+}}
+faults {{ restart A at most 1 between steps }}
+guarantee {guarantee}(h)"""
+    assert [result.word for result in checked(text).results] == [verdict]

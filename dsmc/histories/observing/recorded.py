@@ -35,8 +35,8 @@ class Call(Frozen):
 
 
 class Session(Frozen):
-    """What a client asked, in its order. A client that crashed while it waited begins a new session, the
-    next `life`: this one is `over`, and its last operation may still take effect, at any time.
+    """What a client asked, in its order. A client that crashed begins a new session, the next `life`:
+    this one is `over`, and an operation that was open may still take effect, at any time.
     """
 
     client: tuple[Value, Value]
@@ -70,9 +70,9 @@ class Recorded:
         assert isinstance(memory, frozenset)
         if what.kind == "crash":
             for session in memory:
-                if session.client[0] == what.client[0] and _waits(session):
-                    lost = replace(_ended(session, PENDING, Status.INFO), over=True)
-                    memory = _with(memory, session, lost)
+                if session.client[0] == what.client[0]:
+                    closed = _ended(session, PENDING, Status.INFO) if _waits(session) else session
+                    memory = _with(memory, session, replace(closed, over=True))
             return memory
         last = None
         for session in memory:

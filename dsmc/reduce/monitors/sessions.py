@@ -109,9 +109,9 @@ class SessionMonitor(Monitor):
         return disj(is_some(read(self._writing, *client)), is_some(read(self._reading, *client)))
 
     def _crash(self, client: Client) -> s.Block:
-        """A crash during an operation ends the session."""
+        """A crash ends the session."""
         variables = (self._writing, self._reading, self._known, self._stale)
-        return (s.If(self._is_busy(client), tuple(clear(v, *client) for v in variables)),)
+        return tuple(clear(v, *client) for v in variables)
 
     def _known_at(self, client: Client, key: x.Expr) -> x.Expr:
         known = read(self._known, *client)
