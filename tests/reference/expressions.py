@@ -409,7 +409,7 @@ def evaluate_quantified(node, context):
     first = next(found, None)
     if node.word == "exists":
         return first is not None
-    if first is None or (node.word == "the" and next(found, None) is not None):
+    if first is None or (node.word == "the" and any(other != first for other in found)):
         raise RangeError("`the` needs exactly one value, and `choose` at least one")
     return first[0] if len(first) == 1 else first
 

@@ -10,8 +10,9 @@ from tests.reference.state import FAULT, WORK
 class Graph:
     """States are numbered. `steps[n]` lists (step, target) pairs; a range error has no target."""
 
-    def __init__(self, spec, max_states):
+    def __init__(self, spec, max_states, is_constrained=True):
         self.spec, self.max_states = spec, max_states
+        self.is_constrained = is_constrained
         self.states, self.numbers, self.steps = [], {}, []
         #: The states that fail an `explore while`. They have no steps.
         self.outside = set()
@@ -36,7 +37,7 @@ class Graph:
             if number >= self.max_states:
                 raise TooLarge(f"more than {self.max_states} states")
             self.states.append(state)
-            if not is_inside(self.spec, state):
+            if self.is_constrained and not is_inside(self.spec, state):
                 self.outside.add(number)
         return number
 

@@ -55,6 +55,8 @@ def check_guarantee(graph, code):
         states = [graph.states[number] for number in graph.list_quiescent()]
         pairs = [(recorder.get(one), list_correct(recorder, one, variants)) for one in states]
         parts.append({AT_REST[key](recorder, record, correct) for record, correct in pairs})
+        if decide:  # a violation of the invariant part lasts
+            parts[-1].update(decide(recorder, record, variants) for record, _ in pairs)
     verdicts = [
         "violated" if False in part else "unknown" if None in part else "holds" for part in parts
     ]

@@ -101,15 +101,14 @@ def list_contexts(code):
 
 
 def list_values(graph, code, formula, situations):
-    """Evaluate a formula in each (state, state before). None stands for a range error."""
+    """Evaluate a formula in each (state, state before). An undefined one is false."""
     values = set()
     for state, before in situations:
         for context in list_contexts(code):
             try:
                 values.add(bool(evaluate(formula, context._replace(state=state, before=before))))
             except RangeError:
-                graph.has_range_error = True
-                values.add(None)
+                values.add(False)
     return values
 
 
@@ -188,8 +187,7 @@ def check_law(graph, code):
         choices = expressions.bind_all(code.node.binders, Context(code.scope))
         return HOLDS if all(evaluate(code.node.value, inner) for inner in choices) else VIOLATED
     except RangeError:
-        graph.has_range_error = True
-        return UNKNOWN
+        return VIOLATED
 
 
 @PROPERTIES(ast.NoDeadlock)

@@ -6,6 +6,7 @@ from dsmc.ir.ops import RangeError
 from tests.reference import expressions, faults, scopes
 from tests.reference.dispatch import PROPERTIES, SCENARIO_STEPS, Unsupported
 from tests.reference.expressions import Context, evaluate
+from tests.reference.graph import Graph
 
 
 def split_path(path, scope):
@@ -179,6 +180,8 @@ class Script:
 
 @PROPERTIES(ast.Scenario)
 def check_scenario(graph, code):
+    if graph.outside:
+        graph = Graph(graph.spec, graph.max_states, is_constrained=False)
     script, is_cut_short = Script(code), False
     pending, seen = [(number, 0) for number in graph.initial], set()
     while pending:

@@ -29,6 +29,9 @@ class Recording:
         self._history = history
         self._open: dict[Client, int] = {}  # the number of its operation
         self._time = 0
+        self._lives: dict[
+            int, int
+        ] = {}  # for each node with operations, its crashes since the first
         self._calls: list[str] = []
         self.operations: list[Operation] = []
         self.bars: list[Bar] = []
@@ -39,6 +42,8 @@ class Recording:
 
     def _event(self, number: int, event: Event) -> None:
         of, _, method = event.text.rpartition(".")
+        if event.kind == "crash" and event.values and event.values[0] in self._lives:
+            self._lives[event.values[0]] += 1
         if of != self._history.name or event.kind not in OPERATION_KINDS:
             return
         self._time += 1
@@ -47,6 +52,8 @@ class Recording:
         if event.kind == "begin":
             lane = node if isinstance(event.types[0], t.NodeId) else None
             name = "" if lane is None else name_client(plain(event.types[0], node), thread)
+            if restarts := self._lives.setdefault(node, 0):
+                name = Name(f"{name} (after restart {restarts})")
             one = Operation(
                 len(self.operations), name, what.object, what.f, what.value, PENDING, Status.INFO,
                 self._time, None,
