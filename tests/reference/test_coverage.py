@@ -98,9 +98,10 @@ def test_every_keyword_is_told_apart(rule):
     assert list_words(rule) - IMPLIED.get(rule, set()) - texts == set()
 
 
-#: Fields that only label traces, that the expansion of components sets, or that state expectations.
+#: Fields that only label traces or reports, that the expansion of components sets, or that state expectations.
 UNREAD = {
     "Many": {"items"},
+    "Assumption": {"description"},
     "Procedure": {"is_hidden", "is_callback", "is_handler"},
     "Variable": {"is_hidden"},
     "Timer": {"is_hidden"},
