@@ -98,7 +98,7 @@ def test_every_keyword_is_told_apart(rule):
     assert list_words(rule) - IMPLIED.get(rule, set()) - texts == set()
 
 
-#: Fields that only label traces or reports, that the expansion of components sets, or that state expectations.
+#: Fields that only label output, that the expansion of components sets, or that state expectations.
 UNREAD = {
     "Many": {"items"},
     "Assumption": {"description"},
