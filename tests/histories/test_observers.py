@@ -162,3 +162,16 @@ role A {{
 faults {{ restart A at most 1 between steps }}
 guarantee {guarantee}(h)"""
     assert [result.word for result in checked(text).results] == [verdict]
+
+
+def test_explanation_names_the_session_after_a_restart(checked):
+    text = """history h: register<0..1> = 0
+role A {
+  on start { begin h.read; end h.read -> 0 }
+  on restart { begin h.write(1); end h.write; begin h.read; end h.read -> 0 }
+  stable ready: bool
+  timeout settle { ready := true }
+}
+faults { restart A at most 1 between steps when ready }
+guarantee read_your_writes(h)"""
+    assert "A (after restart 1)" in repr(checked(text).results[0].trace)

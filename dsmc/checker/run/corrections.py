@@ -11,6 +11,7 @@ import enum
 from collections.abc import Callable, Collection
 
 from dsmc.backends.codec import width
+from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import Frozen
 from dsmc.checker.cache.key import write_out
 from dsmc.ir import stmt as s
@@ -73,6 +74,21 @@ def _has_nested_values(system: y.System) -> bool:
     )
 
 
+def _has_restarted_session(system: y.System) -> bool:
+    def invokes(action: y.Action) -> bool:
+        return any(isinstance(st, s.Mark) and st.kind == "begin" for st in s.walk(action.body))
+
+    clients = {action.origin.role for action in system.actions if invokes(action)}
+    restarted = {a.origin.role for a in system.actions if a.origin.fault in ("restart", "outage")}
+    has_sessions = any(one.promise.guarantee != "linearizable" for one in system.observers)
+    return has_sessions and not clients.isdisjoint(restarted)
+
+
+def _has_liveness_after_start_error(system: y.System) -> bool:
+    has_temporal = any(isinstance(prop, y.Temporal) for prop in system.properties)
+    return has_temporal and PythonMachine(system).start_error is not None
+
+
 _CORRECTIONS = (
     Correction(
         _FIRST, Scope.SEARCH, "the C engine could miss states with 64 adjacent ones", _may_fill_word
@@ -121,6 +137,24 @@ _CORRECTIONS = (
         Scope.OBSERVER,
         "`all_or_compensated` accepted a compensation after success",
         lambda system: any(one.history.object == "saga" for one in system.observers),
+    ),
+    Correction(
+        _SECOND,
+        Scope.OBSERVER,
+        "a client that restarted between operations kept its session",
+        _has_restarted_session,
+    ),
+    Correction(
+        _SECOND,
+        Scope.SEARCH,
+        "liveness ignored the initial states that a range error removed",
+        _has_liveness_after_start_error,
+    ),
+    Correction(
+        _SECOND,
+        Scope.LOWERING,
+        "assigning the only field of a missing entry created the entry",
+        lambda system: any(t.is_entry(of) for v in system.variables for of in t.inside(v.type)),
     ),
     Correction(
         _SECOND,
