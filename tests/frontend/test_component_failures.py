@@ -178,6 +178,10 @@ def test_a_topic_replays_from_the_committed_offset(checked):
     }
 
 
+def test_a_topic_rejects_concurrent_deliveries(checked):
+    assert "assert_line_2" in list_violated(checked(REPLAY.replace("on events", "on[2] events")))
+
+
 def test_each_group_reads_every_partition(checked):
     text = """import "std/topic.dsm"
         use events: Topic<Worker, 0..1> { const GROUPS = 2; const PARTITIONS = 2; const REBALANCES = 0 }

@@ -170,11 +170,6 @@ def list_handlers(clause, spec):
     return handlers and ([] if scopes.list_names(clause.when) & {"from", "to"} else handlers)
 
 
-def locate_assertion(handler, span):
-    """In a component with `hide`, an assertion of a `shared on` is shown at the `use`."""
-    return handler.scope.instance.place if scopes.has_hide_line(handler.scope) else span, span
-
-
 def strike_components(clause, spec, state):
     for handler in list_handlers(clause, spec):
         if spent := clause.strike(state):

@@ -61,18 +61,17 @@ def name_assertions(spec):
     """Map the name of each assertion to what the steps that violate it report."""
     routines = [(one, None) for one in (*spec.actions, *spec.inits)]
     routines += [(one, role) for role in spec.roles for one in role.routines]
+    routines += [(one, None) for line in spec.clauses for one in faults.list_handlers(line, spec)]
     found, named = set(), {}
     for routine, role in routines:
         for body in scopes.list_reached(routine.scope.locate(routine.node.body), role)[0]:
-            if scopes.has_hide_line(routine.scope) or not scopes.has_hide_line(body.scope):
+            if not scopes.has_hide_line(body.scope):
                 found.update(list_assertions(body, role))
+            elif scopes.has_hide_line(routine.scope):
+                place = routine.scope.instance.place
+                found.update((place, span) for _, span in list_assertions(body, role))
         if isinstance(routine.node, ast.Deadline):
             named[timing.name_deadline(routine)] = timing.name_deadline(routine)
-    struck = (one for clause in spec.clauses for one in faults.list_handlers(clause, spec))
-    for handler in struck:
-        found.update(
-            faults.locate_assertion(handler, span) for _, span in list_assertions(handler, None)
-        )
     for key in sorted(found, key=lambda pair: (pair[0] != pair[1], pair[0].start, pair[1].start)):
         name = f"assert_line_{key[0].line}"
         while name in named:

@@ -285,16 +285,19 @@ def run_require(run, node, context):
 
 @STATEMENTS(ast.AssertStatement)
 def run_assert(run, node, context):
-    """An assertion of a component with a `hide` line is a property for each call by the user."""
+    """An assertion of a component with a `hide` line is a property for each call by the user.
+
+    In the component's own steps, it is one for the `use`.
+    """
     if not evaluate(node.condition, context._replace(is_code=False)):
         callers = [frame for frame in run.stack if frame.kind == "statement"]
         callers = [frame for frame in callers if not scopes.has_hide_line(frame.code.scope)]
-        place = node
+        place = node.span
         if callers and scopes.has_hide_line(context.scope):
-            place, _ = list_calls(callers[-1].code, run.node)[len(callers[-1].data)]
-        key, routine = (place.span, node.span), run.stack[0].code
-        is_fault = isinstance(routine and routine.node, ast.FaultHandler)
-        run.failures |= {faults.locate_assertion(routine, node.span) if is_fault else key}
+            place = list_calls(callers[-1].code, run.node)[len(callers[-1].data)][0].span
+        elif scopes.has_hide_line(context.scope):
+            place = context.scope.instance.place
+        run.failures |= {(place, node.span)}
     return [run]
 
 
