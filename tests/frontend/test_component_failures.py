@@ -165,6 +165,23 @@ def test_a_handler_is_cancelled_between_statements(checked, threads, body, viola
     assert list_violated(checked(text)) == violated
 
 
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("begin", "commit", "violated"), [("", "", {"kept"}), ("db.begin();", "db.commit();", set())]
+)
+def test_a_cancellation_rolls_back(checked, begin, commit, violated):
+    text = f"""import "std/rpc.dsm"
+        import "std/database.dsm"
+        use rpc: RemoteCall<Shop, Bank, bool, bool> {{ const CANCELLATIONS = 1; const RETRIES = 1 }}
+        use db: Database<0..1, 0..1>
+        init {{ db.rows[0] := 1; db.rows[1] := 0 }}
+        role Shop {{ process {{ rpc.call(Bank.1, true) }} }}
+        role Bank {{ on rpc.serve(_, _) {{ {begin} db.write(0, 0); db.write(1, 1); {commit} return true }} }}
+        faults {{ lose at most 1 }}
+        quiescent kept {{ db.rows[0] + db.rows[1] == 1 }}"""
+    assert list_violated(checked(text)) == violated
+
+
 def test_no_handler_is_cancelled_by_default(checked):
     assert not list_violated(
         checked(TRANSFER.replace("BODY", "move()").replace("const CANCELLATIONS = 1;", ""))
