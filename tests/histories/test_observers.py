@@ -174,4 +174,4 @@ role A {
 }
 faults { restart A at most 1 between steps when ready }
 guarantee read_your_writes(h)"""
-    assert "A (after restart 1)" in repr(checked(text).results[0].trace)
+    assert "A (after restart 1)" in checked(text).results[0].trace.diagnosis.sentence
