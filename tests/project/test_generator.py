@@ -278,7 +278,8 @@ def test_tiny_specs_use_the_whole_language():
     missing = list_constructs(exempt=("Many", "Broken")) | set(re.findall(r'"([a-z]+)"', grammar))
     for seed in range(3_000):
         spec = tiny.generate(seed)
-        with open_text(spec.text) as sample:
+        found = set()
+        with open_text(spec.text) as sample, suppress(Mistakes):
             found = find_constructs(sample.load(), imports=True)
         found = missing & found.union(re.findall(r"\w+", spec.text))
         if found and accept_tiny(spec):
