@@ -140,3 +140,8 @@ def test_the_states_of_a_corrected_observer_are_not_loaded(resume):
     report = resume("plain/cf67bfbe", "saga", Reductions.none())
     assert not report.statistics.earlier
     assert words(report)["all_or_compensated"] == "violated"
+
+
+@pytest.mark.slow
+def test_an_unreduced_search_is_not_ignored_silently(resume):
+    assert has_note(resume("plain/cf67bfbe", "observed"), "was reduced differently (none)")

@@ -60,11 +60,12 @@ _OLD_REDUCTIONS = (
 )
 #: The reductions of release 246d402c that cannot be rebuilt, as it described them.
 _LOST_REDUCTIONS = r"partial order|requests saturated| removed"
-_RESTARTED = "the search started again"
+#: A note with one of these says that saved work is done again.
+_RESTARTED, _OTHER_VERSION = "the search started again", "from another version of dsmc"
 #: By whether this version wrote the proof.
 _UNUSED = {
     True: "a finished proof in the checkpoint was not used: it is for another spec or other options",
-    False: "a finished proof from another version of dsmc was not used",
+    False: f"a finished proof {_OTHER_VERSION} was not used",
 }
 _LIVENESS = "the liveness analysis started again, on the saved states"
 #: Precedes the path of the spec, relative to the directory of checkpoints.
@@ -146,6 +147,8 @@ class CheckFolder:
         self._label = Provenance(
             hash_text(f"{model} {options.to_the_end}"), hash_text(write_out(options.reductions))
         )
+        allowed = options.reductions
+        self._begins_unreduced = bool(allowed.after or options.to_the_end or not allowed.any)
         self._notes: list[str] = []
         self._has_recalled = False
         #: The saved searches that this check may be unable to continue: their transitions, by reductions.
@@ -221,6 +224,7 @@ class CheckFolder:
         if not (generation.is_narrow and re.search(_LOST_REDUCTIONS, reductions)):
             self._generations.add(generation)
         is_first = folder == self.path or folder.name.startswith("migrated-")
+        is_first &= self._begins_unreduced  # then its `Keeper` reports on it
         is_current = is_ours and whose["allowed"] == self._label.allowed
         if saved.mark.transitions and not (is_first or is_current):
             self._outdated[reductions] = saved.mark.transitions
@@ -293,7 +297,7 @@ class CheckFolder:
         if self._applied or not is_resumable:  # else it stopped before it could compare them
             notes += map(self._explain_restart, self._outdated)
             notes += (_UNUSED[self._results[path].is_ours] for path in sorted(self._unused))
-        is_discarded = _UNUSED[False] in notes or any(n.endswith(_RESTARTED) for n in notes)
+        is_discarded = any(_RESTARTED in note or _OTHER_VERSION in note for note in notes)
         if is_discarded and (corrections := "; ".join(dict.fromkeys(self._corrections))):
             notes.append(f"corrected since then, and possibly relevant to this spec: {corrections}")
         if is_resumable and self._generation < Generation.CURRENT and self._applied - {""}:
@@ -312,6 +316,8 @@ class CheckFolder:
             if reductions in self._applied
             else f"was reduced differently ({listed})"
         )
+        if Generation.RELEASE_246D402C in self._releases and re.search(_LOST_REDUCTIONS, listed):
+            reason += ", by a reduction that has since been rewritten or removed"
         return (
             f"migrated the checkpoint: it {reason}, so its states were left intact and {_RESTARTED}"
         )
