@@ -48,5 +48,6 @@ def test_the_model_does_not_allow_everything(is_ordered, events):
 
 @pytest.mark.slow
 @pytest.mark.skipif(not find_server(), reason="RabbitMQ is not installed")
+@pytest.mark.filterwarnings("ignore:BlockingConnection is deprecated")
 def test_a_real_server():
     assert_none_missing(collect_runs(seed=7, count=100))
