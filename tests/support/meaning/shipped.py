@@ -51,6 +51,7 @@ SIZES = {
     "semaphore_lost_wakeup": "",
     "sequential_store": "const READS = 1",
     "session_guarantees": "const OPERATIONS = 2",
+    "stale_offset_store": "const events.REBALANCES = 1",
     "std_causal_broadcast": "const N = 2",
     "std_database": "",
     "std_queue": "",
