@@ -74,6 +74,7 @@ def list_needs(report, name):
     return [need.text for need in result.trace.needs]
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize(
     ("faults", "violated"),
     [
@@ -119,6 +120,7 @@ def test_a_report_names_the_failures_that_a_run_uses(checked):
     assert need.startswith("uses a failure that a component allows by itself: jobs: timeout of")
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize(
     ("faults", "is_answered"),
     [
@@ -149,6 +151,7 @@ def test_a_loop_of_calls_is_pointed_to_the_right_form(checked):
     assert "call_until_answered" in result.trace.render("text")
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize("threads", ["", "[1]"])
 @pytest.mark.parametrize(
     ("body", "violated"),
@@ -199,6 +202,7 @@ def test_a_topic_rejects_concurrent_deliveries(checked):
     assert "assert_line_2" in list_violated(checked(REPLAY.replace("on events", "on[2] events")))
 
 
+@pytest.mark.slow
 def test_each_group_reads_every_partition(checked):
     text = """import "std/topic.dsm"
         use events: Topic<Worker, 0..1> { const GROUPS = 2; const PARTITIONS = 2; const REBALANCES = 0 }
@@ -213,6 +217,7 @@ def test_each_group_reads_every_partition(checked):
     assert not list_violated(checked(text))
 
 
+@pytest.mark.slow
 def test_a_consumer_that_lost_its_partition_works_but_cannot_commit(checked):
     text = """import "std/topic.dsm"
         use events: Topic<Worker, bool> { const COMMIT = events.manual }
