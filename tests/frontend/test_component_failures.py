@@ -104,6 +104,13 @@ def test_a_scenario_names_the_fault_of_a_queue(checked):
     assert (verdicts["lost"], verdicts["copied"]) == ("possible", "holds")
 
 
+def test_coverage_counts_the_fault_of_a_queue(spec):
+    path = spec(QUEUE + "faults { duplicate jobs at most 1 }")
+    lines = CliRunner().invoke(main, ["check", str(path), "--coverage"]).stdout.splitlines()
+    (line,) = (line for line in lines if line.endswith("faults { duplicate jobs at most 1 }"))
+    assert line.split()[0].isdigit()
+
+
 def test_lineage_driven_search_refuses_the_faults_of_a_queue(spec):
     (job,) = load(spec(QUEUE + "faults { lose at most 1 }"))
     with pytest.raises(Mistakes, match="faults of components"):

@@ -158,7 +158,7 @@ class Instrument:
     def _point_of(self, action: y.Action) -> Point | None:
         """What the whole action is a step of, if no mark in it says so."""
         origin = action.origin
-        if origin.fault:
+        if origin.fault or origin.component_fault:
             return self._fault_of(action)
         if origin.span in self._hidden:
             return None
