@@ -175,6 +175,8 @@ class Proc(Node):
     handles: str = ""
     #: Its last parameter is not declared: it is the sender, for `reply`.
     takes_sender: bool = False
+    #: It is one of a node's `on start` blocks: `stop` and exceptions end only this block.
+    is_hook: bool = False
 
 
 class ComponentInstance(Node):

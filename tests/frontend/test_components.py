@@ -416,7 +416,10 @@ def test_which_roles_get_an_instance_outside_the_roles(checked, text, verdict):
     assert words(checked(f"{ACTING}{text}\nreachable runs {{ S.1 in ran }}"))["runs"] == verdict
 
 
-@pytest.mark.parametrize(("body", "faults"), [("throw", None), ("here: v := true", "fail c.here")])
+@pytest.mark.parametrize(
+    ("body", "faults"),
+    [("throw", None), ("here: v := true", "fail c.here"), ("try { v := true } or { skip }", None)],
+)
 def test_an_exception_ends_only_its_own_on_start(checked, body, faults):
     text = f"""component C {{ var v: bool\non start {{ {body} }} }}
     role R {{ use c: C\nvar v: bool\non start {{ v := true }} }}

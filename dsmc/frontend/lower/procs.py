@@ -15,7 +15,7 @@ from dsmc.ir import stmt as s
 from dsmc.ir.access import reads_state
 from dsmc.ir.faults import THROWING
 from dsmc.ir.fresh import Fresh, code_of, rename_locals
-from dsmc.ir.names import ON_START, RESULT, own
+from dsmc.ir.names import RESULT, own
 from dsmc.ir.protocol import Handler, Process, Program, QuorumHandler, RoleAction, RoleCode
 from dsmc.ir.simplify import simplify
 
@@ -68,7 +68,9 @@ class _Inliner:
             return (step.at(call.span), *kept)
         if call.result:
             body = s.rename_in(body, {result: call.result})
-        exits = (s.Return, s.Stop) if ON_START in proc.name else (s.Return,)
+        if proc.is_hook and any(isinstance(st, s.Throw) for st in s.walk(body)):
+            body = (s.Try(body, ()).at(call.span),)
+        exits = (s.Return, s.Stop) if proc.is_hook else (s.Return,)
         return (*lets, s.Scoped(scope, redirect_returns(body, scope, exits)).at(call.span))
 
 

@@ -670,6 +670,8 @@ class Procedure(Node):
     threads: Expr | None = None
     #: It is the user's handler of a callback.
     is_handler: bool = False
+    #: It is one of a node's `on start` blocks.
+    is_hook: bool = False
 
     @property
     def needs_thread(self) -> bool:

@@ -124,9 +124,8 @@ def _checked(scope: Scope, node: ast.Procedure, name: str, frame: Frame) -> Proc
     body = (s.Atomic(body),) if node.is_atomic else body
     handles = node.name.text if node.is_handler else ""
     traits = node.is_atomic, node.is_hidden, node.is_callback, handles, frame.sender is not None
-    return Proc(name, tuple(parameters), body, result.type if result else t.UNKNOWN, *traits).at(
-        node.span
-    )
+    of = result.type if result else t.UNKNOWN
+    return Proc(name, tuple(parameters), body, of, *traits, is_hook=node.is_hook).at(node.span)
 
 
 def changes_ghosts_only(

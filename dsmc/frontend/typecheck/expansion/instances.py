@@ -15,7 +15,6 @@ from dsmc.frontend.typecheck.expansion.namespaces import PER_NODE, SHARED, Names
 from dsmc.frontend.typecheck.expansion.networks import assign_network, find_network
 from dsmc.frontend.typecheck.expansion.renaming import Renamer
 from dsmc.frontend.typecheck.expansion.threads import calls
-from dsmc.frontend.typecheck.traffic import inside
 from dsmc.ir.names import ON_START, numbered
 
 _JOINT = ast.Const | ast.Variable | ast.Function
@@ -77,8 +76,7 @@ class RoleExpander:
         for hook in _list_starts(role.members)[1:]:
             self._problems.add("D202", hook.span, "a role can have only one `on start`")
         members = list(self._expand_members((*common, *role.members), outer.enter(role.members)))
-        merged = _merge_starts(members, self._project.items[outer.space])
-        return [*self._shared, outer.rewrite_fields(role, members=merged)]
+        return [*self._shared, outer.rewrite_fields(role, members=_merge_starts(members))]
 
     def _expand_members(self, members: tuple[Node, ...], user: Renamer) -> Iterator[Any]:
         handlers: dict[str, ast.Handler] = {}
@@ -308,27 +306,16 @@ def _list_starts(members: Iterable[Node]) -> list[ast.Hook]:
     return [m for m in members if isinstance(m, ast.Hook) and m.event == "start"]
 
 
-def _merge_starts(members: list[Any], outer: Iterable[Node]) -> tuple[Any, ...]:
-    """A node has one `on start`. It runs those of the role and its instances in the order of the text.
-
-    An exception ends only the block in which it is thrown. The inliner does the same for `stop`.
-    """
+def _merge_starts(members: list[Any]) -> tuple[Any, ...]:
+    """A node has one `on start`. It runs those of the role and its instances in the order of the text."""
     hooks = _list_starts(members)
     if len(hooks) < 2:
         return tuple(members)
-    code = (*members, *(item for item in outer if isinstance(item, ast.Procedure)))
-    may_throw = any(
-        isinstance(n, ast.ThrowStatement | ast.Labelled) for m in code for n in inside(m)
-    )
     procedures, calls = [], []
     for number, hook in enumerate(hooks):
         name = ast.Ident(numbered(ON_START, number)).at(hook.span)
-        procedures.append(ast.Procedure(name, (), hook.body).at(hook.span))
-        call: ast.Statement = ast.CallStatement(ast.Call(ast.Name(name), ()).at(hook.span)).at(
-            hook.span
-        )
-        if may_throw and hook is not hooks[-1]:
-            call = ast.TryStatement(ast.Block((call,)), (), ast.Block(())).at(hook.span)
+        procedures.append(ast.Procedure(name, (), hook.body, is_hook=True).at(hook.span))
+        call = ast.CallStatement(ast.Call(ast.Name(name), ()).at(hook.span)).at(hook.span)
         guarded = hook.when and ast.IfStatement(hook.when, ast.Block((call,)), None).at(hook.span)
         calls.append(guarded or call)
     merged = ast.Hook("start", None, ast.Block(tuple(calls))).at(hooks[-1].span)
