@@ -195,9 +195,11 @@ def list_diagnosed():
         for code in (
             "process { atomic { here: v := true } }",
             "action a { here: v := true }",
-            "process { either { here: v := true } or { w := true } }",
         ):
             yield f"{STATE}role R {{ @ }}\n{asked}", "process { here: v := true }", code, "D842"
+    for code in ("process { either { @ } or { w := true } }", "timeout[1] t { @ }"):
+        text = f"{STATE}role R {{ {code} }}\ninvariant i {{ not R.1.at(here) }}"
+        yield text, "w := true; here: v := true", "here: v := true", "D842"
     yield FAULTY + "faults { partition {1} | {2} @ }", "", "{2} | {3}", "D840"
     for misplaced in ("{1} | {2}", "over 1", "in 1..2", "heals", "at most 2"):
         yield FAULTY + "faults { crash R at most 1 @ }", "", misplaced, "D405"

@@ -5,6 +5,7 @@ import pytest
 from dsmc import check, load
 from dsmc.base.diagnostics import Mistakes
 from dsmc.checker.api import compile_job
+from dsmc.frontend.compile import warnings
 from dsmc.frontend.project import Overrides
 from tests.support.common import words
 
@@ -189,3 +190,30 @@ def test_a_jump_ends_only_its_own_start_block(checked, jump):
     role A {{ use c: C; var ready: bool; on start {{ ready := true }} }}
     quiescent started {{ A.1.ready }}"""
     assert words(checked(text))["started"] == "holds"
+
+
+@pytest.mark.parametrize(
+    ("loop", "deadlock"),
+    [("loop { await x < 2; x += 1 }", "violated"), ("while x < 2 { await true; x += 1 }", "holds")],
+)
+def test_a_timeout_is_not_idle_at_the_head_of_its_first_loop(checked, loop, deadlock):
+    text = f"""role A {{ var x: 0..2; timeout t {{ {loop} }} }}
+    invariant busy {{ A.1.x == 1 implies not A.1.finished and not enabled(A.1.t) }}"""
+    found = words(checked(text))
+    assert (found["busy"], found["no_deadlock"]) == ("holds", deadlock)
+
+
+def test_an_idle_timeout_is_at_no_label(checked):
+    text = """role A { var x: bool; timeout[1] t { first: x := true } }
+    invariant nowhere { not A.1.at(first) }"""
+    assert words(checked(text))["nowhere"] == "holds"
+
+
+@pytest.mark.parametrize(
+    "code",
+    ["timeout[1] t { here: x := true }", "process { either { here: x := true } or { skip } }"],
+)
+def test_a_scenario_names_a_label_at_which_no_thread_pauses(spec, code):
+    (job,) = load(spec(f"role A {{ var x: bool; {code} }}\nscenario s {{ A.1 step here }}"))
+    assert check(job).results[0].verdict.value == "holds"
+    assert not warnings(job)

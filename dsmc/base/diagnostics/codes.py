@@ -1060,7 +1060,8 @@ CODES: dict[str, Page] = {
     "D842": Page(
         "a label at which no thread pauses",
         "`p.at(label)` and a scenario's `step label` refer to the point before a step. There is none"
-        " inside `atomic`, in a handler that runs as one step, or at the beginning of an `either` branch.",
+        " inside `atomic` or in a handler that runs as one step. `at` also misses the first statement of"
+        " an `either` branch, or of a timeout without guard or parameters.",
         "role A { var v: bool\n  process { atomic { here: v := true } } }\ninvariant i { not A.1.at(here) }",
         "role A { var v: bool\n  process { here: atomic { v := true } } }\ninvariant i { not A.1.at(here) }",
     ),

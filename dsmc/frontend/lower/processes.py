@@ -144,7 +144,7 @@ class _Lowered:
         if process.is_task:  # returning, throwing or stopping ends only one run
             once = s.Scoped(THREAD, redirect_returns(body, THREAD, (s.Return, s.Stop)))
             body = (s.Loop((s.Try((once,), ()),)).at(process.span),)
-        self._graph: Graph = flow(body, holder, process.thread, program)
+        self._graph: Graph = flow(body, holder, process.thread, program, is_task=process.is_task)
         self._idle = self._graph.entry if process.is_task else DONE
         names = tuple(self._graph.names())
         self._locations = t.Enum(f"{self._prefix}point", names)

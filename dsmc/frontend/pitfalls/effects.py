@@ -59,12 +59,13 @@ def check_histories(program: Program) -> Iterator[Diagnostic]:
 
 def check_labels(program: Program) -> Iterator[Diagnostic]:
     """Properties see only the labels at which a thread pauses."""
-    pauses = {
-        f"{code.role.name}.{AT}.{label}"
+    bodies = [  # a task chooses to run, so it is idle rather than at its first statement
+        (f"{code.role.name}.{AT}.", (s.Choose((one.body,)),) if one.is_task else one.body)
         for code in program.codes
-        for process in code.processes
-        for label in _list_pauses(process.body)
-    }
+        for one in code.processes
+    ]
+    pauses = {role + label for role, body in bodies for label in _list_labels(body, paused=True)}
+    starts = {role + label for role, body in bodies for label in _list_labels(body, paused=False)}
     asked: list[tuple[str, x.Expr | Take]] = []
 
     def visit(e: x.Expr) -> x.Expr:
@@ -81,7 +82,9 @@ def check_labels(program: Program) -> Iterator[Diagnostic]:
         for line in prop.steps if isinstance(prop, Scenario) else ():
             if isinstance(line, Take) and line.sort == "process" and line.name:
                 asked.append((f"{line.role}.{AT}.{line.name}", line))
-    for name, place in (pair for pair in asked if pair[0] not in pauses):
+    for name, place in asked:
+        if name in (starts if isinstance(place, Take) else pauses):
+            continue
         yield Diagnostic(
             "D842",
             f"no thread ever pauses at `{name.partition(f'.{AT}.')[2]}`",
@@ -91,13 +94,14 @@ def check_labels(program: Program) -> Iterator[Diagnostic]:
         )
 
 
-def _list_pauses(block: s.Block) -> Iterator[str]:
+def _list_labels(block: s.Block, *, paused: bool) -> Iterator[str]:
+    """Yield the labels at which a step starts, or only those at which a thread is `paused` before it."""
     for statement in block:
         if isinstance(statement, s.Labelled):
             yield statement.label
         for inner in () if isinstance(statement, s.Atomic) else s.blocks_of(statement):
             match statement, inner:
                 case s.Choose(), (s.Labelled(_, (s.Assign() | s.Send() | s.Atomic(),)), *rest):
-                    yield from _list_pauses(tuple(rest))
+                    yield from _list_labels(tuple(rest) if paused else inner, paused=paused)
                 case _:
-                    yield from _list_pauses(inner)
+                    yield from _list_labels(inner, paused=paused)

@@ -9,8 +9,10 @@ from dsmc.ir import stmt as s
 from dsmc.ir.protocol import Program
 
 
-def flow(body: s.Block, holder: x.Expr, thread: str, program: Program) -> Graph:
+def flow(
+    body: s.Block, holder: x.Expr, thread: str, program: Program, *, is_task: bool = False
+) -> Graph:
     """The graph of a process's code; `holder` is the thread as the holder of a mutex, `thread` the
-    name of its number.
+    name of its number. The code of a task is one loop, at whose entry the thread is idle.
     """
-    return Builder(holder, thread, program).whole(body)
+    return Builder(holder, thread, program, is_task=is_task).whole(body)

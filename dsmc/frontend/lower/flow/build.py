@@ -78,12 +78,14 @@ class _Context(Frozen):
 class Builder:
     """Builds the graph backwards: a statement knows the point after it."""
 
-    def __init__(self, holder: x.Expr, thread: str, program: Program) -> None:
+    def __init__(self, holder: x.Expr, thread: str, program: Program, *, is_task: bool) -> None:
         self.graph = Graph()
         self._program = program
         self._holder = holder
         self._constants = Constants(thread, program)
         self._count = 0
+        self._is_task = is_task
+        self._loop_heads: set[int] = set()
 
     def whole(self, body: s.Block) -> Graph:
         """The graph of the process."""
@@ -253,6 +255,7 @@ class Builder:
 
     def _while(self, statement: s.While, after: int, context: _Context) -> int:
         at = self._point(statement)
+        self._loop_heads.add(at)
         body = self._block(statement.body, at, context.looping(after))
         return self._forked(at, statement, statement.condition, body, after)
 
@@ -267,7 +270,13 @@ class Builder:
     def _loop(self, statement: s.Loop | s.While, after: int, context: _Context) -> int:
         again = self._point(statement)
         start, emits, first, _ = self._enter(statement.body, again, context.looping(after))
-        if self.graph.resolve(first) == again:
+        head, is_run = self.graph.resolve(first), self._is_task and context.loop is None
+        if is_run and (emits or head in self._loop_heads or self.graph.points[head].labels):
+            # Being idle differs from being at the first statement, so it needs a point of its own.
+            self.graph.points[again].choices.append((emits, first))
+            return again
+        self._loop_heads.add(head)
+        if head == again:
             self._edge(again, statement, Edge(again, body=emits))
             return again
         self.graph.points[again].same_as = start
