@@ -108,3 +108,9 @@ def test_a_variable_of_the_user_does_not_capture_a_shipped_pattern(checked, ship
 def test_a_name_in_two_of_the_users_files_is_still_an_error(spec, shipped):
     with pytest.raises(Mistakes, match="declared twice"):
         compile_job(*load(spec(shipped("std_rpc", "# changed\n") + "const RETRIES = 7")))
+
+
+def test_a_shipped_spec_sees_the_values_of_a_changed_one_that_it_imports(spec, shipped):
+    shipped("saga", "# changed\n")
+    system = compile_job(*load(spec(shipped("saga_ends"))))
+    assert "settled" in [prop.name for prop in system.properties]

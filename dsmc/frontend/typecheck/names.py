@@ -64,8 +64,9 @@ def _declared(scope: Scope, ident: ast.Ident, env: Env, hint: Type | None) -> x.
     name = ident.text
     declared = scope.declared.get(name)
     is_value = declared and isinstance(declared.node, ast.Const | ast.Variable)
-    if is_value and not _is_alike(scope, name, ident) and is_library(ident.span.source):
-        declared = None  # a shipped spec does not see the importer's values
+    is_ambiguous = is_value and name in scope.members and not _is_alike(scope, name, ident)
+    if is_ambiguous and is_library(ident.span.source):
+        declared = None  # a shipped spec means its own enum member, not the importer's value
     match declared.node if declared else None:
         case ast.Const():
             return misconfigured.read(scope, ident, env)
