@@ -23,6 +23,12 @@ def is_library(source: Source) -> bool:
     return is_prelude(source) or source.text in _read_shipped(PurePath(source.name).name)
 
 
+def can_see(user: Source, declaring: Source) -> bool:
+    """May code use the values of another file? A shipped spec sees only others, changed or not."""
+    is_shipped = is_prelude(declaring) or bool(_read_shipped(PurePath(declaring.name).name))
+    return user is declaring or is_shipped or not is_library(user)
+
+
 @functools.cache
 def _read_shipped(name: str) -> tuple[str, ...]:
     paths = (SHIPPED / "specs").rglob("*.dsm")

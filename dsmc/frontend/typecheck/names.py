@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from dsmc.base.source import Span
-from dsmc.frontend.prelude.library import is_library, is_prelude
+from dsmc.frontend.prelude.library import can_see, is_library, is_prelude
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck import calls, in_flight, misconfigured, types, variables
 from dsmc.frontend.typecheck.conversion import POISON, as_only_node
@@ -64,9 +64,8 @@ def _declared(scope: Scope, ident: ast.Ident, env: Env, hint: Type | None) -> x.
     name = ident.text
     declared = scope.declared.get(name)
     is_value = declared and isinstance(declared.node, ast.Const | ast.Variable)
-    is_ambiguous = is_value and name in scope.members and not _is_alike(scope, name, ident)
-    if is_ambiguous and is_library(ident.span.source):
-        declared = None  # a shipped spec means its own enum member, not the importer's value
+    if declared and is_value and not can_see(ident.span.source, declared.node.span.source):
+        declared = None
     match declared.node if declared else None:
         case ast.Const():
             return misconfigured.read(scope, ident, env)
