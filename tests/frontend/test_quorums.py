@@ -363,3 +363,16 @@ def test_an_event_may_have_the_name_of_an_agreed_field(checked):
     invariant disagree { not Learner.1.done }
     """
     assert words(checked(text)) == {"disagree": "holds"}
+
+
+@pytest.mark.parametrize("head", ["on", "on[2]"])
+def test_a_quorum_and_a_handler_of_a_counted_message_may_bind_the_same_name(checked, head):
+    text = f"""message M(v: 0..1) counted
+    role A[2] {{
+      var n: 0..1
+      start {{ broadcast M(1) to A }}
+      on 2 of M(_) from p in {{k for k in A if k != self or n == 0}} {{ n := 1 }}
+      {head} M(k) {{ assert k == 1 }}
+    }}
+    quiescent complete {{ A.1.n == 1 }}"""
+    assert set(words(checked(text)).values()) == {"holds"}

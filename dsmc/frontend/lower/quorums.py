@@ -75,10 +75,8 @@ class Collection:
         """Those who said something, and what each said."""
         voter = x.Local(_VOTER, self.said.key)
         entry = apply(Op.GET, self.held, voter, type=self.said.value)
-        matches, is_member = (
-            self._counts(voter),
-            x.substitute(self._membership, {self._sender: voter}),
-        )
+        matches = self._counts(voter)
+        is_member = x.substitute(self._membership, {self._sender: voter})
         # A sender's own value may be defined only for members.
         counts = conj(is_member, matches) if self._is_per_sender else conj(matches, is_member)
         binder = x.Binder(_VOTER, self.said.key, x.whole(self.said.key), counts)
@@ -185,10 +183,8 @@ def quorums(program: Program) -> Program:
         processes = list(code.processes)
         for decl, group in counting.items():
             arrival = _Arrival(decl, group)
-            steps, processes = (
-                list(map(arrival.add_to_step, steps)),
-                list(map(arrival.add_to_thread, processes)),
-            )
+            steps = list(map(arrival.add_to_step, steps))
+            processes = list(map(arrival.add_to_thread, processes))
             steps.append(arrival.build_step())
         codes.append(replace(code, quorum_handlers=(), processes=tuple(processes)))
     return replace(
@@ -281,7 +277,7 @@ class _Arrival:
                 )
                 pattern = bind_all(pattern, self._decl)
                 body = (replace(receive, arms=(replace(arm, pattern=pattern),)),)
-                return replace(process, body=body, on_receipt=self._count(pattern))
+                return replace(process, body=body, on_receipt=self._count(pattern, thread.name))
         return process
 
     def build_step(self) -> Step:
@@ -293,8 +289,11 @@ class _Arrival:
     def _exclude(self, is_handled: x.Expr) -> None:
         self._unhandled = conj(self._unhandled, x.negation(is_handled))
 
-    def _count(self, pattern: s.Pattern) -> s.Block:
-        return tuple(quorum.count(pattern) for quorum in self._group)
+    def _count(self, pattern: s.Pattern, *outer: str) -> s.Block:
+        """Return the code that counts, for a handler that binds a pattern and some `outer` names."""
+        taken = {*s.pattern_binds(pattern), *outer}
+        code = tuple(quorum.count(pattern) for quorum in self._group)
+        return s.map_exprs(code, lambda e: x.avoid_names(e, taken))
 
 
 def guard_quorum(handler: QuorumHandler | s.Collect, enough: x.Expr, everything: x.Expr) -> x.Expr:
