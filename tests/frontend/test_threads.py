@@ -106,6 +106,20 @@ def test_an_explicit_count_makes_threads(checked, code, verdict):
     assert words(checked(write_race(code)))["once"] == verdict
 
 
+@pytest.mark.parametrize(
+    ("line", "verdict"), [("", "violated"), ("const rpc.WORKERS = 2", "holds")]
+)
+def test_workers_can_be_set_in_a_refinement(spec, checked, line, verdict):
+    spec(write_race(write_rpc()), "abstract.dsm")
+    text = f"""var posts: 0..2
+    action post when posts < 2 {{ posts += 1 }}
+    refines racy of "abstract.dsm" {{
+      {line}
+      hide seen, m, C.rpc.calls, C.rpc.pending, R.rpc.cancellations
+    }}"""
+    assert words(checked(text))["racy"] == verdict
+
+
 def test_workers_can_be_set_from_outside(spec):
     (job,) = load(spec(write_race(write_rpc())), Overrides(("rpc.WORKERS=2",)))
     assert words(check(job))["once"] == "violated"

@@ -39,26 +39,31 @@ def check_refinements(
     scope: Scope, declared: Iterable[tuple[ast.Refines, Parsed]]
 ) -> Iterator[tuple[y.Transition, Abstraction]]:
     """Yield the placeholder of each property (see `Abstraction`) that has no error."""
-    specs: dict[str, _AbstractSpec] = {}
+    specs: dict[object, _AbstractSpec] = {}
     for node, parsed in declared:
         homes = parsed.files if isinstance(parsed, Expanded) else (parsed,)
         home = next(one for one in homes if one.source is node.span.source)
         files = dict(home.refined).get(node.path.text)
         if files is None or any(isinstance(item, ast.Broken) for item in node.items):
             continue  # already reported
-        if (name := files[-1].source.name) not in specs:
-            specs[name] = _AbstractSpec(files)
+        given = tuple(item.name for item in node.items if isinstance(item, ast.Const))
+        if (key := (files[-1].source.name, given)) not in specs:
+            specs[key] = _AbstractSpec(files, given)
         with scope.unit():
-            checked = _Refines(scope, node, specs[name]).check(parsed.doc(node))
+            checked = _Refines(scope, node, specs[key]).check(parsed.doc(node))
         if checked:
             yield checked
 
 
 class _AbstractSpec:
-    """An expanded spec, and its valid instances by their constants and types."""
+    """An expanded spec, and its valid instances by their constants and types.
 
-    def __init__(self, files: tuple[Parsed, ...]) -> None:
-        self.files, _, self.errors = expand(files)
+    The expansion depends on which constants are `given`, such as a thread count, but not on their values.
+    """
+
+    def __init__(self, files: tuple[Parsed, ...], given: tuple[ast.Ident, ...]) -> None:
+        instance = Instance(tuple((name, ast.Number(0)) for name in given))
+        self.files, _, self.errors = expand(files, instance)
         self.instances: dict[object, tuple[Scope, Program]] = {}
 
 
