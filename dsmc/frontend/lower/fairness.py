@@ -24,7 +24,7 @@ from dsmc.frontend.lower.trial import build_trial, declare_passed
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
-from dsmc.ir.build import any_of, assign, conj, internal, picks, ranging, read
+from dsmc.ir.build import any_of, assign, build_head, conj, internal, ranging, read
 from dsmc.ir.fresh import Fresh
 from dsmc.ir.names import FROM, SELF, own
 from dsmc.ir.protocol import Program
@@ -184,8 +184,7 @@ def restrict_to_enabled(
     is_same = [x.equal(x.Local(held, e.type), x.Local(name, e.type)) for held, (name, e) in pairs]
 
     def inline(step: Action) -> s.Block:
-        lets = (s.Let(*named) for named in step.names)
-        return (*picks(step.params), *lets, s.Require(conj(*is_same, step.guard)), *step.body)
+        return (*build_head(replace(step, guard=conj(*is_same, step.guard))), *step.body)
 
     if all(always_changes(step, program) for step in steps):
         with suppress(Mistakes):

@@ -319,9 +319,7 @@ class _Lowered:
     def _body(self, edge: Edge, point: Point, reads: dict[str, x.Expr], ending: s.Block) -> s.Block:
         """The code of a step with its `ending`, and where it goes on if it throws."""
         body = s.substitute_in(s.map_local_writes(edge.body, self._set_local), reads)
-        ends_inside = (
-            bool(edge.sets) or not edge.exits
-        )  # the ending reads names that the body binds
+        ends_inside = edge.sets or not edge.exits  # the ending reads names that the body binds
         body, leave = ((*body, *ending), s.Leave()) if ends_inside else (body, s.Leave("done"))
         for one in edge.exits:
             caught = (*s.substitute_in(one.emits, reads), *self._to(one.point, point))
@@ -350,9 +348,8 @@ class _Lowered:
             edge.receives,
             edge.labels,
         )
-        return replace(origin, starts_at=tuple(dict.fromkeys((*point.labels, *edge.starts_at)))).at(
-            edge.span
-        )
+        labels = tuple(dict.fromkeys((*point.labels, *edge.starts_at)))
+        return replace(origin, starts_at=labels).at(edge.span)
 
     def _params(self) -> tuple[Param, ...]:
         params: tuple[Param, ...] = (all_nodes(self._role),)

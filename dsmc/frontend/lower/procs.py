@@ -10,10 +10,10 @@ from collections.abc import Callable
 
 from dsmc.base.frozen import replace
 from dsmc.base.source import Span
+from dsmc.frontend.lower.enabled import is_fault
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir.access import reads_state
-from dsmc.ir.faults import THROWING
 from dsmc.ir.fresh import Fresh, code_of, rename_locals
 from dsmc.ir.names import RESULT, own
 from dsmc.ir.protocol import Handler, Process, Program, QuorumHandler, RoleAction, RoleCode
@@ -81,7 +81,7 @@ def _is_false(condition: x.Expr) -> bool:
 def _can_interrupt(statement: s.Statement) -> bool:
     """Does a statement have an effect or wait? The step of a fault is no statement of the spec."""
     if isinstance(statement, s.Atomic):
-        return not any(isinstance(st, s.Mark) and st.kind in THROWING for st in statement.body)
+        return not any(map(is_fault, statement.body))
     effects = s.Assign | s.Send | s.Broadcast | s.Sync
     return isinstance(statement, effects | s.Await | s.Require | s.Lock | s.Receive)
 
@@ -90,9 +90,8 @@ def _offer(block: s.Block, interrupts: s.Block) -> s.Block:
     """Return the code of one statement with the interrupts as alternatives. Bindings stay outside."""
 
     def offer(statement: s.Statement) -> s.Statement:
-        return s.Choose(((statement,), *((one, s.Throw()) for one in interrupts))).at(
-            statement.span
-        )
+        branches = ((statement,), *((one, s.Throw()) for one in interrupts))
+        return s.Choose(branches).at(statement.span)
 
     return tuple(offer(st) if interrupts and not isinstance(st, s.Let) else st for st in block)
 

@@ -19,7 +19,7 @@ from dsmc.ir import stmt as s
 from dsmc.ir import system as y
 from dsmc.ir import types as t
 from dsmc.ir.access import variables_in
-from dsmc.ir.build import any_of, apply, assign, conj, default, internal, picks, read
+from dsmc.ir.build import any_of, apply, assign, build_head, conj, default, internal, read
 from dsmc.ir.fresh import Fresh, code_of, rename_locals
 from dsmc.ir.history import BROKEN, INITIAL, MOST, History, Observer, Occasion, Promise
 from dsmc.ir.names import own
@@ -112,10 +112,7 @@ def _relate(
     relation = Relation(after, functions, fresh)
     steps = [relation.relate((), before)]
     for a in abstract.actions:
-        lets = (s.Let(name, value) for name, value in a.names)
-        steps.append(
-            relation.relate(adopt(*picks(a.params), *lets, s.Require(a.guard), *a.body), before)
-        )
+        steps.append(relation.relate(adopt(*build_head(a), *a.body), before))
     initial = relation.relate(adopt(*abstract.init), defaults)
     made = replace(
         prop,

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dsmc.base.source import Span
+from dsmc.frontend.prelude.library import is_prelude
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck import calls, expressions, functions, messages, names, types
 from dsmc.frontend.typecheck.conversion import POISON, convert, poisoned
@@ -18,7 +19,7 @@ _ENDS = ("from", "to")
 
 def select(scope: Scope, arguments: calls.Arguments, env: Env, span: Span) -> x.Expr:
     """`network`, or `network(from: p, to: q)`. A standard component may read it in a guard."""
-    if env.mode is Mode.CODE and not span.source.name.startswith("prelude/"):
+    if env.mode is Mode.CODE and not is_prelude(span.source):
         help = "a node learns of a message only by receiving it"
         scope.problems.add("D604", span, "only properties can read `network`", help=help)
         return POISON

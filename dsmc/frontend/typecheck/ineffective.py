@@ -31,7 +31,7 @@ def find_ineffective(
     yield from _check_given_types(files, instance)
     network = next((item for item in reversed(items) if isinstance(item, ast.Network)), None)
     yield from _check_messages(nodes, instance.network or network)
-    yield from _check_assumptions(nodes)
+    yield from _check_declarations(nodes)
     yield from _check_instances(files)
     for item in items:
         match item:
@@ -71,7 +71,7 @@ def _check_messages(nodes: Sequence[Node], network: ast.Network | None) -> Itera
         yield report_ineffective("this network", network.span, reason)
 
 
-def _check_assumptions(nodes: Sequence[Node]) -> Iterator[Diagnostic]:
+def _check_declarations(nodes: Sequence[Node]) -> Iterator[Diagnostic]:
     checks_deadlock = any(isinstance(node, ast.NoDeadlock | ast.Process) for node in nodes)
     for node in nodes:
         match node:

@@ -24,9 +24,8 @@ def check_call(scope: Scope, call: TransactionCall, frame: Frame) -> s.Block:
     kind, arguments = call.kind, [a for a in call.arguments if not isinstance(a, ast.NamedArgument)]
     undo = arguments[1].ident if arguments[1:] and isinstance(arguments[1], ast.Name) else None
     has_undo = undo is not None and procedures.find(scope, undo.text, frame.env) is not None
-    if not _PARAMETERS.get(kind) == len(arguments) == len(call.arguments) or has_undo != (
-        kind == "begin"
-    ):
+    fits = _PARAMETERS.get(kind) == len(arguments) == len(call.arguments)
+    if not fits or has_undo != (kind == "begin"):
         help = (
             "write `begin(key, procedure)`, `commit(key)`, `abort(key)`, `detach()` or `expect()`"
         )
@@ -40,11 +39,8 @@ def check_call(scope: Scope, call: TransactionCall, frame: Frame) -> s.Block:
     mark = s.Mark(Transact[kind.upper()], keys, call.instance).at(call.span)
     if undo is None:
         return (mark,)
-    return (
-        s.Try(
-            (mark,), (s.Atomic(procedures.call(scope, undo, (), frame, call.span)).at(call.span),)
-        ),
-    )
+    rollback = s.Atomic(procedures.call(scope, undo, (), frame, call.span)).at(call.span)
+    return (s.Try((mark,), (rollback,)),)
 
 
 def _check_key(scope: Scope, instance: str, key: ast.Expr, frame: Frame) -> x.Expr:

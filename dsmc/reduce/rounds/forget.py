@@ -16,6 +16,7 @@ from dsmc.ir.access import list_conditions, reads, variables_in
 from dsmc.ir.build import (
     any_of,
     assign,
+    build_head,
     conj,
     default,
     implies,
@@ -131,9 +132,7 @@ class _Liveness:
         #: Each action's code, and the same with the shadows.
         self._actions: list[tuple[s.Block, s.Block]] = []
         for action in system.actions:
-            names = (s.Let(name, value) for name, value in action.names)
-            head = (*picks(action.params), *names, s.Require(action.guard))
-            code = (*head, *followed_by(action.body, END))
+            code = (*build_head(action), *followed_by(action.body, END))
             self._actions.append((code, (*nodes, *start, *self._mirror(code))))
 
     def _mirror(self, block: s.Block) -> s.Block:

@@ -10,7 +10,7 @@ from dsmc.ir import stmt as s
 from dsmc.ir import system as y
 from dsmc.ir import types as t
 from dsmc.ir.access import list_conditions, variables_in
-from dsmc.ir.build import conj, implies, picks
+from dsmc.ir.build import build_head, conj, implies
 from dsmc.ir.names import own
 from dsmc.ir.ops import Op
 from dsmc.ir.total import total
@@ -113,8 +113,7 @@ def list_sends(block: s.Block, channels: Collection[str]) -> list[Send]:
 
 def flatten(action: y.Action) -> s.Block:
     """Return an action as one block, which begins by picking its parameters."""
-    lets = (s.Let(name, value) for name, value in action.names)
-    return (*picks(action.params), *lets, s.Require(action.guard), *action.body)
+    return (*build_head(action), *action.body)
 
 
 def get_inbox(action: y.Action) -> str:

@@ -155,7 +155,8 @@ class _Process:
         # What is collected is told where it is known.
         reasons = [r for r in reasons if not any(o != r and o.startswith(r) for o in reasons)]
         text = "; ".join(map(str.strip, reasons)).replace(":; ", ": ")
-        named = tuple((action.name, who.partition(" ")[0]) for action, _ in steps)
+        assert self._pc.owner is not None
+        named = tuple((action.name, node_name(self._pc.owner, self._node)) for action, _ in steps)
         return Wait(who, f"{told}: {text}" if reasons else told, holders, named)
 
     def _point(self) -> str:

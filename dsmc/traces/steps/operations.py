@@ -29,9 +29,8 @@ class Recording:
         self._history = history
         self._open: dict[Client, int] = {}  # the number of its operation
         self._time = 0
-        self._lives: dict[
-            int, int
-        ] = {}  # for each node with operations, its crashes since the first
+        #: For each node with operations, its crashes since the first.
+        self._lives: dict[int, int] = {}
         self._calls: list[str] = []
         self.operations: list[Operation] = []
         self.bars: list[Bar] = []

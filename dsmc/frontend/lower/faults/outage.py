@@ -12,7 +12,7 @@ from dsmc.frontend.lower.procs import redirect_exits
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
-from dsmc.ir.build import apply, default, me
+from dsmc.ir.build import apply, build_head, conj, default, me
 from dsmc.ir.fresh import Fresh, code_of, rename_locals
 from dsmc.ir.names import CUT_BY, SELF, own
 from dsmc.ir.ops import Op
@@ -60,12 +60,8 @@ def _interrupt_nodes(role: t.Role, cuts: list[Action], fresh: Fresh) -> s.Block:
 
 def _begin(action: Action, role: t.Role, busy: x.Local, suffix: str) -> s.Block:
     """The code of an interrupted action, without the outage, for a node that is not yet `busy`."""
-    head: s.Block = (
-        *(s.Pick(p.name, p.type, p.domain, p.where) for p in action.params),
-        *(s.Let(name, value) for name, value in action.names),
-        s.Require(x.negation(apply(Op.IN, me(role), busy))),
-        s.Require(action.guard),
-    )
+    is_free = x.negation(apply(Op.IN, me(role), busy))
+    head = build_head(replace(action, guard=conj(is_free, action.guard)))
     scope = f"begun{suffix}"
     body = s.Scoped(scope, redirect_exits(_without_outage(action.body, role), scope))
     node = x.Make(busy.type, (x.Local(SELF + suffix, role),))
@@ -76,10 +72,8 @@ def _begin(action: Action, role: t.Role, busy: x.Local, suffix: str) -> s.Block:
 def _without_outage(block: s.Block, role: t.Role) -> s.Block:
     """Of each outage only its mark stays. Its condition precedes that, and a loop over the nodes ends it."""
     for place, statement in enumerate(block):
-        if isinstance(statement, s.Mark) and (statement.kind, statement.args) == (
-            _OUTAGE,
-            (me(role),),
-        ):
+        mark = (statement.kind, *statement.args) if isinstance(statement, s.Mark) else ()
+        if mark == (_OUTAGE, me(role)):
             end = next(n for n in range(place, len(block)) if isinstance(block[n], s.For))
             return (*block[: place - 1], statement, *block[end + 1 :])
     return tuple(s.map_parts(st, lambda e: e, lambda b: _without_outage(b, role)) for st in block)

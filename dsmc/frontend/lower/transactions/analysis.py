@@ -6,10 +6,10 @@ from collections import defaultdict
 from collections.abc import Iterator
 
 from dsmc.base.frozen import Frozen, replace
+from dsmc.frontend.lower.enabled import is_fault
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir.access import looked_at
-from dsmc.ir.faults import THROWING
 from dsmc.ir.protocol import Process, Program
 from dsmc.ir.stmt import Transact
 from dsmc.ir.system import Storage
@@ -127,8 +127,8 @@ class Transactions:
             case s.Receive(arms):
                 blocks = [arm.body for arm in arms]
             case s.Atomic(body):
-                is_fault = any(isinstance(one, s.Mark) and one.kind in THROWING for one in body)
-                blocks, context = [body], context if is_fault else replace(context, is_atomic=True)
+                blocks = [body]
+                context = context if any(map(is_fault, body)) else replace(context, is_atomic=True)
             case s.Scoped(_, body) | s.Labelled(_, body) | s.Lock(_, _, body):
                 return self._run(body, facts, context.enter(st)) | self._jumps[id(st)]
             case _:

@@ -55,11 +55,8 @@ def expand(
     if not any(map(_needs_expansion, written)) and not list_overridden(written):
         made = iter(make_threads(written, instance))
         parts = (replace(one.file, items=tuple(islice(made, len(one.file.items)))) for one in files)
-        return (
-            tuple(replace(one, file=p) for one, p in zip(files, parts, strict=True)),
-            instance,
-            (),
-        )
+        changed = tuple(replace(one, file=p) for one, p in zip(files, parts, strict=True))
+        return changed, instance, ()
     problems = Problems()
     project = Project(files, problems)
     roles = RoleExpander(project)
@@ -105,14 +102,14 @@ def list_instances(files: Iterable[Parsed]) -> tuple[ComponentInstance, ...]:
 def list_items(files: tuple[Parsed, ...], instance: Instance = Instance()) -> list[ast.Declaration]:  # noqa: B008
     """Return the expanded declarations of a spec, or those as written if it is too large."""
     known, key = _get_expansions(files[-1]), (id(files), id(instance))
-    if key not in known:
+    if (found := known.get(key)) is None:  # one lookup, because another thread may clear it
         made = files
         with suppress(Mistakes), limit_size("expanding it", (parsed.source for parsed in files)):
             made = expand(files, instance)[0]
         if len(known) > 2:
             known.clear()
-        known[key] = made, (files, instance)  # their ids stay in use
-    return [item for parsed in known[key][0] for item in parsed.file.items]
+        found = known[key] = made, (files, instance)  # their ids stay in use
+    return [item for parsed in found[0] for item in parsed.file.items]
 
 
 @cache_on_node

@@ -197,11 +197,8 @@ class RoleExpander:
         members: list[Any] = []
         for member in component.members:
             if not isinstance(member, ast.Side):
-                members += (
-                    []
-                    if isinstance(member, SHARED | ast.Shared | ast.Hide | ast.Joint)
-                    else [member]
-                )
+                if not isinstance(member, SHARED | ast.Shared | ast.Hide | ast.Joint):
+                    members.append(member)
             elif member.role not in component.type_parameters:
                 message = f"`{member.role.text}` is not a type parameter of `{component.name.text}`"
                 self._problems.add("D217", member.role.span, message)
