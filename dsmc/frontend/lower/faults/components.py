@@ -24,9 +24,7 @@ def component_faults(program: Program) -> Program:
     variables, faults = program.variables, list(program.faults)
     taken = names_of(actions)
     for number, line in enumerate(program.faults):
-        instances = [line.message] if line.message else [one.name for one in program.instances]
-        names = dict.fromkeys(name_component_fault(line.name, one) for one in instances)
-        struck = [handlers[name] for name in names if name in handlers]
+        struck = [handler for handler in handlers.values() if _applies(line, handler)]
         if not struck or x.free_names(line.when) & {FROM, TO}:
             continue
         if not line.message:
@@ -35,6 +33,12 @@ def component_faults(program: Program) -> Program:
         variables += budget.variables
         actions += [_limit(handler, line, budget, taken) for handler in struck]
     return replace(program, actions=tuple(actions), variables=variables, faults=tuple(faults))
+
+
+def _applies(line: Fault, handler: Action) -> bool:
+    if line.message:
+        return handler.name == name_component_fault(line.name, line.message)
+    return handler.origin.component_fault == line.name
 
 
 def _limit(handler: Action, line: Fault, budget: Budget, taken: set[str]) -> Action:
