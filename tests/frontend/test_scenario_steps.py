@@ -213,3 +213,11 @@ def test_unlimited_duplication_allows_what_a_budget_allows(checked, network, scr
     for budget in ("", "at most 2"):
         found = words(checked(text, f"duplicate {budget}; lose at most 1"))
         assert found["s"] == ("violated" if is_possible else "holds")
+
+
+def test_an_outage_within_a_step_is_a_fault_of_every_node(checked):
+    report = checked("""role R[2] { stable n: 0..2; on start { n := 1; n := 2 } }
+        faults { outage R at most 1 }
+        scenario other { R.1.start; fault R.2; expect R.1.n == 1 and R.2.n == 0 }
+        scenario both { ...; outage R.1; expect R.1.n == 1 and R.2.n == 1 }""")
+    assert (words(report)["other"], words(report)["both"]) == ("possible", "possible")

@@ -180,7 +180,8 @@ def _is_part(system: y.System, event: Event, line: y.Take) -> bool:
     if line.sort != "fault" or line.name not in (word, "fault") or not line.role:
         return False
     node = event.values[0]
-    return event.types[0] == _find_role(system, line) and wanted.get(SELF, node) == node
+    is_struck = word == "outage" or wanted.get(SELF, node) == node
+    return event.types[0] == _find_role(system, line) and is_struck
 
 
 def _find_role(system: y.System, line: y.Take) -> t.Role:
