@@ -96,6 +96,37 @@ def test_faults_of_a_queue(checked, faults, violated):
     assert "D816" not in [warning.code for warning in report.warnings]
 
 
+@pytest.mark.parametrize(
+    ("fault", "violated"), [("lose", "handled"), ("duplicate", "at_most_once")]
+)
+def test_a_fault_without_a_target_strikes_an_imported_queue(checked, tmp_path, fault, violated):
+    library = tmp_path / "library.dsm"
+    library.write_text(QUEUE)
+    report = checked(f'import "{library}" as east\nfaults {{ {fault} at most 1 }}')
+    assert f"east.{violated}" in list_violated(report)
+
+
+def test_a_fault_without_a_target_strikes_a_nested_instance(checked):
+    report = checked("""component Inner { shared var lost: bool; shared on lose { lost := true } }
+        component Outer { use inner: Inner }
+        role R { use outer: Outer }
+        faults { lose at most 1 }
+        invariant kept { not outer.inner.lost }""")
+    assert list_violated(report) == {"kept"}
+
+
+@pytest.mark.parametrize(("body", "warns"), [("stop", True), ("quit()", True), ("return", False)])
+def test_stop_in_a_delivery_gets_a_warning(checked, body, warns):
+    report = checked(f"""import "std/queue.dsm"
+        use jobs: Queue<Worker, bool>
+        role Worker {{
+          proc quit() {{ stop }}
+          process {{ quit() }}
+          on jobs.deliver(_) {{ {body} }}
+        }}""")
+    assert ("D843" in [warning.code for warning in report.warnings]) == warns
+
+
 def test_a_scenario_names_the_fault_of_a_queue(checked):
     scenarios = """faults { lose jobs; duplicate jobs }
         scenario lost { Api.1.start; lose jobs; expect jobs.items() == [] }

@@ -1065,6 +1065,13 @@ CODES: dict[str, Page] = {
         "role A { var v: bool\n  process { atomic { here: v := true } } }\ninvariant i { not A.1.at(here) }",
         "role A { var v: bool\n  process { here: atomic { v := true } } }\ninvariant i { not A.1.at(here) }",
     ),
+    "D843": Page(
+        "`stop` in a callback",
+        "`stop` ends the thread's run at once, so the component's code after the callback does not run."
+        " A queue then neither acknowledges the item nor puts it back.",
+        'import "std/queue.dsm"\nrole A { use q: Queue<A, bool>\n  on q.deliver(_) { stop } }',
+        'import "std/queue.dsm"\nrole A { use q: Queue<A, bool>\n  on q.deliver(_) { return } }',
+    ),
     "D850": Page(
         "a locking read outside a transaction",
         "Outside a transaction a statement commits at once, which releases its lock. Two instances of"

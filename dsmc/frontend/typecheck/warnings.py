@@ -11,6 +11,7 @@ from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.parser import Parsed
 from dsmc.frontend.typecheck.comparisons import find_comparisons
 from dsmc.frontend.typecheck.expansion import list_items
+from dsmc.frontend.typecheck.expansion.threads import add_callers
 from dsmc.frontend.typecheck.ineffective import find_ineffective
 from dsmc.frontend.typecheck.instance import Instance
 from dsmc.frontend.typecheck.traffic import ANY, inside, kind_of
@@ -41,6 +42,7 @@ def warnings_of(
         *find_comparisons(items),
         *find_ineffective(files, items, instance),
         *_find_stray_processes(items),
+        *_find_stopping_callbacks(items),
     )
     return tuple(sorted(dict.fromkeys(found), key=lambda d: d.order))
 
@@ -86,3 +88,22 @@ def _find_stray_processes(items: Sequence[Node]) -> Iterator[Diagnostic]:
                 "this code never runs, so no verdict covers it",
                 "move it into a role: `role R { process { … } }`",
             )
+
+
+def _find_stopping_callbacks(items: Sequence[Node]) -> Iterator[Diagnostic]:
+    """A component can catch a `throw` in its callback, but not a `stop`."""
+    for role in (item for item in items if isinstance(item, ast.Role)):
+        procedures = {
+            one.name.text: one for one in (*items, *role.members) if isinstance(one, ast.Procedure)
+        }
+        callbacks = {name for name, one in procedures.items() if one.is_callback}
+        for name, procedure in procedures.items() if callbacks else ():
+            stop = next((n for n in inside(procedure) if isinstance(n, ast.StopStatement)), None)
+            if stop and (callers := add_callers({name}, procedures) & callbacks):
+                yield Diagnostic(
+                    "D843",
+                    f"this `stop` also skips the code that follows the callback `{min(callers)}`",
+                    stop.span,
+                    "the component neither completes its work nor undoes it",
+                    "use `return` or `throw`",
+                )

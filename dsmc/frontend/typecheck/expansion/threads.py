@@ -43,10 +43,8 @@ def _convert_role(role: ast.Role, outer: dict[str, ast.Procedure], defaults: set
     """A count among the `defaults` of standard components applies only to code that waits."""
     procedures = outer | {m.name.text: m for m in role.members if isinstance(m, ast.Procedure)}
     blocking = {name for name, p in procedures.items() if p.needs_thread or _blocks(p)}
-    waiting = _add_callers(blocking, procedures)
-    counts = [
-        (_add_callers({n}, procedures), p.threads) for n, p in procedures.items() if p.threads
-    ]
+    waiting = add_callers(blocking, procedures)
+    counts = [(add_callers({n}, procedures), p.threads) for n, p in procedures.items() if p.threads]
     names: Counter[str] = Counter()
 
     def convert(member: Node) -> Iterator[Node]:
@@ -69,7 +67,7 @@ def _blocks(code: Node) -> bool:
     return any(isinstance(node, _BLOCKING) for node in inside(code))
 
 
-def _add_callers(names: set[str], procedures: dict[str, ast.Procedure]) -> set[str]:
+def add_callers(names: set[str], procedures: dict[str, ast.Procedure]) -> set[str]:
     """Return the names of some procedures, and of all that call them, also indirectly."""
     found, new = set(names), names
     callees = {name: _list_callees(p) for name, p in procedures.items()} if names else {}
