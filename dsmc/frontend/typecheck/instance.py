@@ -2,8 +2,17 @@
 
 from __future__ import annotations
 
+import functools
+from collections import deque
+from collections.abc import Callable
+from typing import TypeVar
+
+from dsmc.base import budget
 from dsmc.base.frozen import Frozen
 from dsmc.frontend.syntax import ast
+from dsmc.frontend.syntax.parser import Parsed
+
+_T = TypeVar("_T")
 
 
 class Instance(Frozen):
@@ -20,3 +29,24 @@ class Instance(Frozen):
     detector: ast.Detector | None = None
     #: The lines that set a constant and also give it a type.
     typed: tuple[ast.Const, ...] = ()
+
+
+def cache_per_instance(
+    function: Callable[[tuple[Parsed, ...], Instance], _T],
+) -> Callable[[tuple[Parsed, ...], Instance], _T]:
+    """Keep the results for the latest arguments, by identity. One check asks for them many times."""
+    latest: deque[tuple[tuple[Parsed, ...], Instance, int, _T]] = deque(maxlen=2)
+
+    @functools.wraps(function)
+    def call(files: tuple[Parsed, ...], instance: Instance) -> _T:
+        if budget.is_counting():  # the count must not depend on earlier calls
+            return function(files, instance)
+        allowed = budget.find_budget(0)
+        for known_files, known_instance, steps, result in tuple(latest):
+            if known_files is files and known_instance is instance and steps == allowed:
+                return result
+        result = function(files, instance)
+        latest.append((files, instance, allowed, result))
+        return result
+
+    return call

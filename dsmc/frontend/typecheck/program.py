@@ -32,7 +32,7 @@ from dsmc.frontend.typecheck import (
 )
 from dsmc.frontend.typecheck.declare import declare
 from dsmc.frontend.typecheck.expansion import annotate, expand, list_instances
-from dsmc.frontend.typecheck.instance import Instance
+from dsmc.frontend.typecheck.instance import Instance, cache_per_instance
 from dsmc.frontend.typecheck.protocol import Items, declared_as
 from dsmc.frontend.typecheck.roles import role_env
 from dsmc.frontend.typecheck.scope import CONSTANT, Env, Mode, Scope
@@ -54,6 +54,7 @@ class Checked(Frozen):
     assumptions: tuple[tuple[str, str], ...] = ()
 
 
+@cache_per_instance
 def check_spec(files: tuple[Parsed, ...], instance: Instance) -> Checked:
     """Check a spec, given as its files in order (those it imports first)."""
     try:

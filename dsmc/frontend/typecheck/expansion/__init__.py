@@ -13,7 +13,7 @@ from itertools import islice
 from typing import Any
 
 from dsmc.base.diagnostics import Diagnostic, Mistakes, Note, Problems
-from dsmc.base.frozen import Node, cache_on_node, replace
+from dsmc.base.frozen import Node, replace
 from dsmc.base.source import Span
 from dsmc.frontend.prelude.library import is_library
 from dsmc.frontend.sizes import limit_size
@@ -31,7 +31,7 @@ from dsmc.frontend.typecheck.expansion.networks import (
 from dsmc.frontend.typecheck.expansion.precedence import list_overridden
 from dsmc.frontend.typecheck.expansion.renaming import Renamer
 from dsmc.frontend.typecheck.expansion.threads import make_threads
-from dsmc.frontend.typecheck.instance import Instance
+from dsmc.frontend.typecheck.instance import Instance, cache_per_instance
 from dsmc.ir.protocol import ComponentInstance
 
 
@@ -101,21 +101,14 @@ def list_instances(files: Iterable[Parsed]) -> tuple[ComponentInstance, ...]:
 
 def list_items(files: tuple[Parsed, ...], instance: Instance = Instance()) -> list[ast.Declaration]:  # noqa: B008
     """Return the expanded declarations of a spec, or those as written if it is too large."""
-    known, key = _get_expansions(files[-1]), (id(files), id(instance))
-    if (found := known.get(key)) is None:  # one lookup, because another thread may clear it
-        made = files
-        with suppress(Mistakes), limit_size("expanding it", (parsed.source for parsed in files)):
-            made = expand(files, instance)[0]
-        if len(known) > 2:
-            known.clear()
-        found = known[key] = made, (files, instance)  # their ids stay in use
-    return [item for parsed in found[0] for item in parsed.file.items]
+    return [item for parsed in _try_expanding(files, instance) for item in parsed.file.items]
 
 
-@cache_on_node
-def _get_expansions(_: Parsed) -> dict[tuple[int, int], tuple[tuple[Parsed, ...], object]]:
-    """One check asks for the same expansion many times."""
-    return {}
+@cache_per_instance
+def _try_expanding(files: tuple[Parsed, ...], instance: Instance) -> tuple[Parsed, ...]:
+    with suppress(Mistakes), limit_size("expanding it", (parsed.source for parsed in files)):
+        return expand(files, instance)[0]
+    return files
 
 
 def _needs_expansion(item: ast.Declaration) -> bool:
