@@ -1,6 +1,6 @@
 """Compares the verdicts by id with those of the whole system, on generated services and mutated logs.
 
-`python -m tests.support.id_trials FIRST COUNT` runs more seeds than the tests do.
+`python -m tests.support.id_trials FIRST COUNT [SHAPE]` runs more seeds than the tests do.
 """
 
 # ruff: noqa: T201
@@ -8,6 +8,7 @@
 import sys
 import tempfile
 from collections import Counter
+from functools import partial
 from pathlib import Path
 from random import Random
 
@@ -18,7 +19,7 @@ from dsmc.analyses.conformance.search import Search
 from dsmc.analyses.conformance.timeline import Timeline
 from dsmc.analyses.conformance.whole import SystemChecker
 from tests.support.generator import load_text
-from tests.support.log_trials import mutate, simulate, write_log
+from tests.support.log_trials import has_run, mutate, simulate, write_log
 
 MOST_STATES = 1500
 IDS = ("symbols Id[SIZE]", "symbols Id[SIZE]", "type Id = 1..SIZE", "role Id[SIZE] {}")
@@ -97,6 +98,79 @@ faults {{ {"; ".join({f.split()[0]: f for f in rng.sample(FAULTS, rng.randint(0,
     return text, shares or (ids.startswith("role") and "partition" in text)
 
 
+def write_backend(rng, has_database):
+    """Return a spec whose threads pass two ids through a queue, and whether the ids share state."""
+
+    def choose(*texts):
+        return rng.choice(texts)
+
+    store = choose("done += i", "done += i; emit got(i, false)")
+    work = "if i in done { emit got(i, false) } else { done += i; emit ended(i, true) }"
+    sharing = ["jobs.publish_ordered(0, i)", "last := not last", "pick j in Id; done -= j"]
+    if has_database:
+        level = choose("", "snapshot_isolation")
+        store = choose(
+            "db.insert(left(i), true)",
+            f"db.begin({level}); db.write(left(i), true); emit got(i, false); db.commit()",
+            f"db.begin({level}); db.write(right(i), true); db.write(left(i), true); db.rollback()",
+        )
+        work = choose(
+            "let ok = db.insert_if_absent(right(i), true); emit ended(i, ok)",
+            "let row = db.read(left(i)); emit got(i, row != none); db.delete(left(i))",
+            f"try {{ db.begin({level}); db.update(left(i), false); db.insert(right(i), true);"
+            " db.commit(); emit ended(i, true) } catch { emit ended(i, false) }",
+            "db.begin(); db.read_for_update(left(i)); emit got(i, true); count[i] := true;"
+            " either { throw } or { db.commit() }",
+        )
+        sharing += [
+            "db.scan()",
+            "db.claim(true)",
+            "db.begin(serializable); db.commit()",
+            "db.begin()",
+        ]
+    shares = rng.random() < 0.15
+    steps = rng.sample(["jobs.publish(i)", "emit began(i)", store], 3)
+    text = f"""spec backend
+import "std/queue.dsm"
+{'import "std/database.dsm"' * has_database}
+symbols Id[2]
+enum Row {{ left(i: Id), right(i: Id) }}
+use jobs: Queue<B, Id> {{ const TIMEOUTS = {choose(0, 1)}; const WORKERS = {choose(1, 1, 2)} }}
+{"use db: Database<Row, bool>" * has_database}
+var done: set<Id>
+var last: bool
+ghost count: map<Id, bool>
+event up
+event began(i: Id)
+event got(i: Id, ok: bool)
+event ended(i: Id, ok: bool)
+role A {{
+ stable seen: set<Id>
+ on restart {{ emit up }}
+ {choose("action", "timeout[1]", "timeout[2]")} begin(i in Id) when i not in seen {{
+  seen += i; {"; ".join(steps)}; {rng.choice(sharing) if shares else "skip"}
+ }}
+}}
+role B[{choose(1, 2)}] {{
+ on restart {{ {choose("emit up", "emit up", "skip")} }}
+ on jobs.deliver(i) {{
+  {choose("", "emit got(i, true)", "jobs.ack()")}
+  {work}
+  {choose("", "", "either { throw } or { skip }")}
+ }}
+}}
+faults {{ {choose("", "restart A at most 1", "restart B at most 1", "restart A, B at most 2", "duplicate at most 1", "lose at most 1")} }}
+"""
+    return text, shares
+
+
+SHAPES = {
+    "service": write_spec,
+    "queue": partial(write_backend, has_database=False),
+    "database": partial(write_backend, has_database=True),
+}
+
+
 def scramble(lines, rng):
     """Mutate a log, or give one of its lines to another id."""
     at, other = rng.randrange(len(lines)), rng.choice(lines)
@@ -119,10 +193,10 @@ def can_finish(whole, paths, skew):
     return search.found is not None
 
 
-def run_trial(seed, folder):
+def run_trial(seed, folder, shape="service"):
     """Check the logs of one spec both ways. Returns how often each pair of verdicts occurred."""
     rng, counts = Random(seed), Counter()
-    text, shares = write_spec(rng)
+    text, shares = SHAPES[shape](rng)
     job, complete = load_text(text), rng.random() < 0.3
     whole = SystemChecker(job, complete=complete)
     # Without a declared count, a role of two or three ids is not taken for a fixed cluster.
@@ -130,8 +204,8 @@ def run_trial(seed, folder):
         job if shares else load_text(text.replace("Id[2]", "Id[1]").replace("Id[3]", "Id[1]")),
         complete=complete,
     )
-    for _ in range(2):
-        lines = simulate(whole.machine, rng, rng.randint(5, 12))
+    for _ in range(6 if shape == "database" else 2):  # that compiles slowly
+        lines = simulate(whole.machine, rng, rng.randint(5, 12) * (1 if shape == "service" else 2))
         for number in range(4 if lines else 0):
             log, skew = scramble(lines, rng) if number else lines, rng.choice((None, None, 0, 2))
             if not log:
@@ -142,6 +216,7 @@ def run_trial(seed, folder):
             if shares:
                 assert found.ids is None, context
                 return Counter(["shared"])
+            assert found.ids or shape == "service" or not found.sharing, context
             expected = whole.check(read_logs(paths, whole.system), skew, MOST_STATES)
             verdict = (
                 "skipped" if found.ids and found.ids.skipped and found.conforms else found.verdict
@@ -151,7 +226,12 @@ def run_trial(seed, folder):
                 verdict = "conforms"  # but for the work that is left
             verdict = "skipped" if any("late" in text for text in found.assumptions) else verdict
             pair = str(verdict), "limit" if "limit" in expected.reason else str(expected.verdict)
-            agreeing = {"skipped": ("conforms", "unknown")}.get(pair[0], (pair[0],))
+            if pair == ("diverges", "unknown") and shape != "service":  # its search may give up
+                assert not has_run(whole.machine, log, skew, may_overrun=True), context
+                pair = "diverges", "limit"
+            # The whole system looks for a late start only if its first line is stuck.
+            late = ("diverges",) * (shape != "service" and not complete)
+            agreeing = {"skipped": ("conforms", "unknown", *late)}.get(pair[0], (pair[0],))
             assert pair[0] == "unknown" or pair[1] in (*agreeing, "limit"), f"{context}\n{expected}"
             assert number or (
                 verdict != "skipped" and (verdict == "conforms" or not expected.conforms)
@@ -165,7 +245,7 @@ if __name__ == "__main__":
     with tempfile.TemporaryDirectory() as name:
         for seed in range(int(sys.argv[1]), int(sys.argv[1]) + int(sys.argv[2])):
             try:
-                total += run_trial(seed, Path(name))
+                total += run_trial(seed, Path(name), *sys.argv[3:])
             except AssertionError as error:
                 total["failed"] += 1
                 print(error)

@@ -66,7 +66,8 @@ class Moves:
     A `guide` omits what it finds useless, so the moves prove nothing. Without one, they include every
     run. To be finite more often they then treat `many` copies of a message as unlimited, which adds runs.
     The actions whose numbers are in `omitted` are never taken, and `starts` replace the initial states.
-    A run ends only at a point that it `accepts`. If it `keeps_messages`, the bags are exact.
+    A run takes only steps that it `allows`, and ends only at a point that it `accepts`.
+    If it `keeps_messages`, the bags are exact.
     """
 
     def __init__(
@@ -81,9 +82,10 @@ class Moves:
         omitted: Container[int] = (),
         starts: Sequence[Start] | None = None,
         accepts: Callable[[Point], bool] = lambda _: True,
+        allows: Callable[[RawStep], bool] | None = None,
         keeps_messages: bool = False,
     ) -> None:
-        self.accepts = accepts
+        self.accepts, self._allows = accepts, allows
         self._starts = machine.raw_starts if starts is None else starts
         self._machine, self._timeline, self._guide = machine, timeline, guide
         self.many, self._may_overrun, self.goal = many, may_overrun, goal or timeline.ends
@@ -180,7 +182,7 @@ class Moves:
                 run(point.state, steps, scratch)
             except RangeError as error:
                 self.error = self.error or error.reason
-        return steps
+        return list(filter(self._allows, steps)) if self._allows else steps
 
     def _strikes_next_message(self, step: RawStep, due: int) -> bool:
         """Does a fault strike a message to the node whose line is due, and none that others are ahead of?"""

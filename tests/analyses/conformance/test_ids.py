@@ -3,11 +3,15 @@
 import functools
 import json
 from collections import Counter
+from contextlib import nullcontext
 
 import pytest
 
 import dsmc
 from dsmc.analyses.conformance.api import LogChecker
+from dsmc.analyses.conformance.ids import finding
+from dsmc.analyses.conformance.ids.resizing import list_id_types
+from dsmc.analyses.conformance.ids.sharing import Sharing, SharingError
 from tests.support.generator import load_text
 from tests.support.id_trials import run_trial
 
@@ -146,6 +150,84 @@ def test_resent_and_dropped_spans_do_not_diverge(tmp_path):
     assert judge([span(1), span(3)]) == "diverges"
     assert judge([span(1), span(3), span(4, name="x", droppedEventsCount=1)]) == "unknown"
     assert judge([span(1), span(2, attributes=[], droppedAttributesCount=1)]) == "conforms"
+
+
+OUTBOX = """spec outbox
+import "std/database.dsm"
+import "std/queue.dsm"
+type Order = 1..2
+enum Row { unsent(o: Order), shipment(o: Order) }
+use db: Database<Row, bool>
+use jobs: Queue<Worker, Order>
+event up
+event ordered(o: Order)
+event shipped(o: Order)
+event repeated(o: Order)
+role Shop {
+  stable seen: set<Order>
+  action place(o in Order) when o not in seen { seen += o; emit ordered(o); jobs.publish(o) }
+}
+role Worker[2] {
+  on restart { emit up }
+  on jobs.deliver(o) {
+    if db.insert_if_absent(shipment(o), true) { emit shipped(o) } else { emit repeated(o) }
+  }
+}
+faults { restart Worker at most 1 }
+"""
+
+
+def shipments(*ids):
+    return ",".join(f"Shop ordered {id}, Worker.{id % 2 + 1} shipped {id}" for id in ids)
+
+
+@pytest.mark.slow
+def test_ids_in_a_queue_and_a_database_are_checked_alone(check):
+    many = shipments(*range(1, 21))
+    assert count(check(OUTBOX, many, 0, True)) == (20, 0, 0, 0, 0)
+    assert count(check(OUTBOX, f"{many}, Worker.1 shipped 7", 0, True)) == (19, 1, 0, 0, 0)
+    lost = check(OUTBOX, f"Shop ordered 30, {many}", 0, True)
+    assert (lost.conforms, *lost.ids.last_lines) == (False, "30")
+    # The queue's one timeout explains one repetition, and the restart another.
+    twice = f"{shipments(1)}, Worker.1 repeated 1, {shipments(3)}, Worker.1 repeated 3"
+    assert check(OUTBOX, f"{twice}, Worker.2 up", 0, True).conforms
+    assert not check(OUTBOX, f"{twice}, {shipments(2, 5)}, Worker.1 repeated 5", 0, True).conforms
+
+
+THREADS = """spec threads
+symbols Order[2]
+event began(o: Order)
+event ended(o: Order)
+role A { stable seen: set<Order>
+  timeout[1] work(o in Order) when o not in seen { seen += o; emit began(o); seen -= o; emit ended(o) } }
+"""
+
+
+def test_a_thread_works_for_one_id_at_a_time(check):
+    overlapping = "A began a, A began b, A ended a, A ended b"
+    assert count(check(THREADS, "A began a, A ended a, A began b, A ended b")) == (2, 0, 0, 0, 0)
+    assert check(THREADS, overlapping).verdict == "diverges"
+    assert count(check(THREADS.replace("[1]", "[2]"), overlapping)) == (2, 0, 0, 0, 0)
+
+
+@pytest.mark.parametrize(
+    ("code", "reason"),
+    [
+        ("jobs.publish_ordered(0, o)", "they share the order of `jobs`"),
+        ("db.claim(true)", "they share the other rows of `db`"),
+        ("db.begin(serializable); db.commit()", "they share the predicate locks of `db`"),
+        ("db.begin(); either { db.commit() } or { skip }", "may end within a transaction"),
+        ("db.read(unsent(o)); pick p in Order; db.delete(unsent(p))", "takes a second id"),
+        ("require jobs.items().len < 2", "they share the waiting items of `jobs`"),
+        ("db.begin(); db.insert(unsent(o), true); either { db.commit() } or { throw }", None),
+    ],
+)
+def test_what_ids_share_through_components(code, reason):
+    job = load_text(OUTBOX.replace("jobs.publish(o)", code))
+    of = next(list_id_types(job))
+    sharing = Sharing(*finding._lower_footprints(job, of, complete=False))
+    with pytest.raises(SharingError, match=reason) if reason else nullcontext():
+        sharing.prove_independence()
 
 
 JOBS = """spec jobs
@@ -447,6 +529,12 @@ def test_only_properties_of_each_id_are_checked(check):
 def test_verdicts_by_id_agree_with_the_whole_system(tmp_path):
     counts = sum((run_trial(seed, tmp_path) for seed in range(12)), Counter())
     assert min(counts[verdict, verdict] for verdict in ("conforms", "diverges", "unknown")) > 0
+
+
+@pytest.mark.slow
+def test_verdicts_through_a_queue_agree_with_the_whole_system(tmp_path):
+    counts = sum((run_trial(seed, tmp_path, "queue") for seed in range(3)), Counter())
+    assert counts["conforms", "conforms"] > 0
 
 
 def test_a_late_file_may_lack_the_line_that_names_its_node(tmp_path):

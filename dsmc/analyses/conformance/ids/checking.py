@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import math
 import re
-from collections.abc import Collection, Hashable, Iterator, Sequence
+from collections.abc import Collection, Hashable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from itertools import islice
 from typing import NamedTuple, cast
@@ -13,6 +13,7 @@ from dsmc.analyses.conformance.explain import show_event
 from dsmc.analyses.conformance.gaps import find_lost_batches, find_lost_lines, make_line
 from dsmc.analyses.conformance.ids.beginning import Beginning, add_start_lines
 from dsmc.analyses.conformance.ids.merging import Merger
+from dsmc.analyses.conformance.ids.ownership import Ownership
 from dsmc.analyses.conformance.ids.resizing import IdType, resize
 from dsmc.analyses.conformance.ids.scripting import Script, Scripter
 from dsmc.analyses.conformance.ids.splitting import COMMON, Split, widen
@@ -42,14 +43,26 @@ _CLUSTER = 8
 
 
 class IdChecker:
-    """A spec with independent ids. The `omitted` properties are not about each id. Raises `Mistakes`."""
+    """A spec with independent ids. The `omitted` properties are not about each id. Raises `Mistakes`.
 
-    def __init__(self, job: Job, of: IdType, omitted: Collection[str], *, complete: bool) -> None:
+    `is_owned` says which variables of the system in the proof of independence belong to the ids.
+    """
+
+    def __init__(
+        self,
+        job: Job,
+        of: IdType,
+        omitted: Collection[str],
+        is_owned: Mapping[str, bool],
+        *,
+        complete: bool,
+    ) -> None:
         self.declaration, self._job = of, job
         self.single = SystemChecker(resize(job, of, 1), complete=complete, omitted=omitted)
         self._groups: dict[int, SystemChecker] = {}
         self.lowered = self.single.lowered
         self.type = cast("t.Role | t.Symbols", of.find(self.single.system))
+        self.ownership = Ownership(self.single.system, self.type, is_owned)
         #: What the logs are read for, and the type of its ids.
         self.system, self.wide = widen(self.single.system, self.type)
 
@@ -61,7 +74,7 @@ class IdChecker:
         """Return the lines that lost batches may have had, each with the line that follows its batch."""
         single, batches, lost = self.single, find_lost_batches(logs), []
         split = Split(single.system, self.type, logs, skew)
-        scripter = Scripter(single, self.type, split)
+        scripter = Scripter(single, self.ownership, split)
         for id in split.ids if scripter.find(COMMON) else ():
             if not scripter.find(id):
                 found = find_lost_lines(single.machine, single.offer(split.select(id)), batches)
@@ -227,7 +240,7 @@ class _Check:
 
     @cached_property
     def _scripter(self) -> Scripter:
-        return Scripter(self._single, self._spec.type, self._split)
+        return Scripter(self._single, self._spec.ownership, self._split)
 
     @property
     def _is_common_at_fault(self) -> bool:

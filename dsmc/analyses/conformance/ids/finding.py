@@ -5,15 +5,17 @@ from __future__ import annotations
 from typing import NamedTuple
 
 from dsmc.analyses.conformance.ids.checking import IdChecker
+from dsmc.analyses.conformance.ids.footprints import is_in_footprint, use_footprints
 from dsmc.analyses.conformance.ids.resizing import IdType, find_total_use, list_id_types, resize
 from dsmc.analyses.conformance.ids.sharing import Sharing, SharingError
 from dsmc.analyses.conformance.whole import lower_for_logs
 from dsmc.base.diagnostics import Mistakes
+from dsmc.base.frozen import replace
 from dsmc.frontend.project import Job
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck.program import check_spec
 from dsmc.ir import types as t
-from dsmc.ir.system import Purpose, System
+from dsmc.ir.system import Purpose, Storage, System
 
 
 class Refusal(NamedTuple):
@@ -40,7 +42,8 @@ def find_independent_ids(job: Job, *, complete: bool) -> tuple[IdChecker | None,
             refusals.append(Refusal(of.title, total, is_notable=False))
             continue
         try:
-            found = _lower(job, of, complete=complete)
+            found = _lower_footprints(job, of, complete=complete)
+            found = found or _lower(job, of, complete=complete)
         except Mistakes:
             continue  # compiling the spec as written reports them
         if found is None:
@@ -48,7 +51,7 @@ def find_independent_ids(job: Job, *, complete: bool) -> tuple[IdChecker | None,
         system, type = found
         sharing = Sharing(system, type)
         is_indexed = any(
-            isinstance(part, t.Map | t.Set) and sharing.has_id(t.parts(part)[0])
+            isinstance(part, t.Map | t.Set | t.Bag) and sharing.has_id(t.parts(part)[0])
             for variable in Purpose.DECLARED.select(system.variables).values()
             for part in t.inside(variable.type)
         )
@@ -61,8 +64,27 @@ def find_independent_ids(job: Job, *, complete: bool) -> tuple[IdChecker | None,
             continue
         if is_indexed or is_role or any(sharing.has_id(v.type) for v in system.variables):
             omitted = {p.name for p in system.properties if not sharing.concerns_each_id(p)}
-            return IdChecker(job, of, omitted, complete=complete), []
+            return IdChecker(job, of, omitted, sharing.classify_variables(), complete=complete), []
     return None, refusals
+
+
+def _lower_footprints(job: Job, of: IdType, *, complete: bool) -> tuple[System, t.Type] | None:
+    """Lower the spec with the footprints of its components, if the ids can be inside one of them."""
+    simpler = use_footprints(job)
+    program = simpler and check_spec(resize(simpler, of, 2).files, job.instance).program
+    if not (program and (type := of.find(program))):
+        return None
+    inner = (v.type for v in program.variables if is_in_footprint(v))
+    if not any(isinstance(type, t.Role) or type in t.inside(one) for one in inner):
+        return None
+    # A transaction defers the updates of ghosts. That does not change whose entries they write.
+    variables = tuple(
+        replace(v, storage=Storage.STABLE if v.owner else Storage.SHARED)
+        if v.storage is Storage.GHOST
+        else v
+        for v in program.variables
+    )
+    return lower_for_logs(replace(program, variables=variables), complete=complete)[1], type
 
 
 def _lower(job: Job, of: IdType, *, complete: bool) -> tuple[System, t.Type] | None:

@@ -31,7 +31,7 @@ class Finisher:
 
     def is_unfinished(self, state: State) -> bool:
         """Would the id emit more, and then stop? Some ids never stop."""
-        return bool(self.find_next(state) or self.find_next(state, may_request=True))
+        return self.find_next(state, may_request=True) is not None
 
     def find_next(self, state: State, *, may_request: bool = False) -> RawMark | None:
         """Return the next event of an unfinished id. Unless it `may_request`, no optional action runs.

@@ -7,11 +7,14 @@ serve as scripts: each step is taken again, from the id's own state and the stat
 
 from __future__ import annotations
 
+import functools
 import heapq
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
+from itertools import islice
 from typing import Any, TypeAlias
 
+from dsmc.analyses.conformance.ids.ownership import Slot
 from dsmc.analyses.conformance.ids.scripting import Script, Scripter
 from dsmc.analyses.conformance.ids.splitting import COMMON
 from dsmc.analyses.conformance.moves import find_plain_bags, locate_actor
@@ -26,6 +29,8 @@ from dsmc.ir import types as t
 
 #: A lane and a position in it.
 Line: TypeAlias = tuple[int, int]
+#: The states after which the search for the end of a thread's run gives up.
+_MOST_EXIT_STATES = 200
 
 
 @dataclass(eq=False, slots=True)
@@ -37,6 +42,7 @@ class _Task:
     node: int
     lines: list[Line]
     until: Line | None
+    slot: Slot | None
 
 
 @dataclass(eq=False, slots=True)
@@ -52,16 +58,16 @@ class Merger:
     """Takes the steps of the scripts in the order of the lines. `scripts` includes the common one."""
 
     def __init__(self, scripter: Scripter, scripts: dict[int, Script]) -> None:
-        checker, sharing, of = scripter.checker, scripter.sharing, scripter.type
+        checker, self._ownership, of = scripter.checker, scripter.ownership, scripter.type
         self._machine, self._choices, self._split = checker.machine, checker.choices, scripter.split
         self._scripter, self._scripts, self._whole = scripter, dict(scripts), scripter.split.whole
         system, layout = checker.system, checker.machine.layout
-        owned = {v.name for v in system.variables if sharing.has_id(v.type)}
+        owned = self._ownership.variables
         self._mask = sum(mask(of) << offset for name, of, offset in layout.packed if name in owned)
         self._is_owned = [name in owned for name, _ in layout.boxed]
         self._actions, self._bags = system.actions, find_plain_bags(checker.machine)
         self._actors = list(map(locate_actor, system.actions))
-        self._is_common = [n not in scripter.own_actions for n in range(len(system.actions))]
+        self._is_common = [n not in self._ownership.actions for n in range(len(system.actions))]
         self._writes_ids = [bool(s.assigned(action.body) & owned) for action in system.actions]
         self._own_role = of.name if isinstance(of, t.Role) else ""
         self._has_common_choices = any(
@@ -76,6 +82,11 @@ class Merger:
         deadlines = ((time, lane, at) for lane, own in latest for at, time in enumerate(own))
         self._deadlines = sorted(deadlines, reverse=True)
         self._active: dict[int, _Actor] = {}
+        #: The id that last took a step on each thread.
+        self._holders: dict[Slot, _Actor] = {}
+        self._insists = False
+        self._list_busy = functools.cache(functools.partial(self._ownership.list_busy, layout))
+        self._find_exit = functools.cache(self._search_exit)
         self.steps: list[RawStep] = []
         #: The ids that got stuck or that needed faults, the most suspicious last.
         self.suspects: list[int] = []
@@ -138,11 +149,16 @@ class Merger:
             may_lapse = is_common or (self._actions[step[0]].origin.is_interrupted and not lines)
             if is_common or id != COMMON:
                 last = until.get(node) if may_lapse else None
-                tasks.append(_Task(run.states[number], step, node, lines, last))
+                tasks.append(
+                    _Task(
+                        run.states[number], step, node, lines, last, self._ownership.find_slot(step)
+                    )
+                )
         state = self._active[COMMON].state if id != COMMON else self._start
         if is_whole and not self._has_common_choices:
             state = run.states[0]
-        actor = self._active[id] = _Actor(id, state, tasks[::-1])
+        actor = self._active.setdefault(id, _Actor(id, state, []))
+        actor.tasks = tasks[::-1]
         return actor
 
     def _emit(self, lane: int, *, insists: bool) -> bool:
@@ -156,25 +172,31 @@ class Merger:
         goal = next((task for task in actor.tasks if line in task.lines), None)
         if goal is None or not self._is_due(goal):
             return False
+        self._insists = insists
         waits = self._advance(actor, goal, lambda task: task.node == goal.node)
         if self._positions[lane] == line[1] and (insists or not waits):
             self._advance(actor, goal, lambda _: True)
-        if id != COMMON and not any(
-            task.lines and not self._is_common[task.step[0]] for task in actor.tasks
-        ):
-            del self._active[id]
+        self._retire(actor)
         return self._positions[lane] > line[1]
+
+    def _retire(self, actor: _Actor) -> None:
+        """Forget an id that has no line left, and no thread."""
+        has_lines = any(task.lines and not self._is_common[task.step[0]] for task in actor.tasks)
+        if not (actor.id == COMMON or has_lines or self._list_busy(actor.state)):
+            self._active.pop(actor.id, None)
 
     def _rewrite(self, lane: int) -> bool:
         """Emit a line with a new script. The old one may wait for a message although another would do."""
         old = self._active.get(id := self._split.owners[lane][self._positions[lane]])
         if id == COMMON or old is None:
             return False
-        script = self._scripter.resume(id, self._combine(old.state), self._positions, lane)
+        slots = [slot for slot in self._holders if slot.node == lane]
+        taken = {slot for slot in slots if not self._release(slot, old)}
+        script = self._scripter.resume(id, self._combine(old.state), self._positions, lane, taken)
         if script is None:
             return False
         self._scripts[id] = script
-        self._begin(id).state = old.state
+        self._begin(id)
         return self._emit(lane, insists=True)
 
     def _advance(
@@ -196,6 +218,8 @@ class Merger:
                 stopped.add(task.node)
             elif task is not goal and self._concerns_all(task) and not may_share(task):
                 stopped.add(task.node)
+            elif task.slot and not (self._insists and goal) and self._is_early(actor, task):
+                stopped.add(task.node)
             elif not self._take(actor, task):
                 if self._is_common[task.step[0]] and not task.lines:
                     actor.tasks.remove(task)
@@ -203,11 +227,59 @@ class Merger:
                     stopped.add(task.node)
         return waits
 
+    def _is_early(self, actor: _Actor, task: _Task) -> bool:
+        """Would the step occupy a thread of a node that must first emit the line of another id?"""
+        if task.slot in self._list_busy(actor.state):
+            return False
+        line = next(
+            (one.lines[0] for one in actor.tasks if one.node == task.node and one.lines), None
+        )
+        return line is not None and self._positions[line[0]] < line[1]
+
+    def _release(self, slot: Slot, actor: _Actor) -> bool:
+        """Let another id finish its work on a thread, without a line. Returns whether the thread is free."""
+        holder = self._holders.get(slot, actor)
+        while holder is not actor and slot in self._list_busy(holder.state):
+            task = next((one for one in holder.tasks if one.node == slot.node), None)
+            if task and task.slot in (slot, None) and not (task.lines or self._concerns_all(task)):
+                if not self._take(holder, task):
+                    return False
+                continue
+            steps = self._find_exit(self._combine(holder.state), slot)
+            if not steps or (task and task.slot == slot and not self._concerns_all(task)):
+                return False
+            self.steps += steps
+            holder.state = steps[-1][3]
+        if holder is not actor:
+            self._retire(self._holders.pop(slot))
+        return True
+
     def _concerns_all(self, task: _Task) -> bool:
         origin = self._actions[task.step[0]].origin
         return self._is_common[task.step[0]] or (
             origin.is_interrupted and origin.role != self._own_role
         )
+
+    def _search_exit(self, start: State, slot: Slot) -> list[RawStep]:
+        """Return the fewest steps that make a thread idle, and that emit nothing and change nothing shared."""
+        paths: list[tuple[State, list[RawStep]]] = [(start, [])]
+        seen = {start}
+        for state, path in islice(paths, _MOST_EXIT_STATES):
+            if slot not in self._list_busy(state):
+                return path
+            for number in self._ownership.list_steps(slot):
+                for step in list_steps(self._machine, number, state):
+                    is_silent = (
+                        not _list_emits(step[2]) and self._combine(step[3], start) == step[3]
+                    )
+                    if (
+                        is_silent
+                        and step[3] not in seen
+                        and self._ownership.find_slot(step) == slot
+                    ):
+                        seen.add(step[3])
+                        paths.append((step[3], [*path, step]))
+        return []
 
     def _is_due(self, task: _Task) -> bool:
         """Are the step's lines next, and does no line precede them by the clocks?"""
@@ -223,6 +295,8 @@ class Merger:
 
     def _take(self, actor: _Actor, task: _Task) -> bool:
         number, labels, marks, _ = task.step
+        if task.slot and not self._release(task.slot, actor):
+            return False
         source = self._combine(actor.state)
         target = self._repeat(actor, task, source)
         if target is None:
@@ -237,13 +311,17 @@ class Merger:
                 if task in actor.tasks:
                     actor.tasks.remove(task)
                 return True
-            # The other ids may have spent faults meanwhile.
+            # The other ids may have taken the thread or spent faults meanwhile.
+            if task.slot and not self._release(task.slot, actor):
+                return False
             target = self._repeat(actor, task, self._combine(actor.state))
             if target is None or not self._spread(task, target, others):
                 return False
         if changes_shared and not (self._is_common[number] and task.until):
             self.suspects.append(actor.id)
         self._shared = actor.state = target
+        if task.slot:
+            self._holders[task.slot] = actor
         self.steps.append((number, labels, marks, target))
         actor.tasks.remove(task)
         for lane, _ in task.lines:

@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from typing import Any, NamedTuple
 
 from dsmc.base.frozen import Node, replace
+from dsmc.frontend.prelude.library import is_prelude
 from dsmc.frontend.project import Job
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck.traffic import children, inside
@@ -16,7 +17,7 @@ from dsmc.ir.system import System
 #: The name of the symbols that replace a range which has no name.
 _UNNAMED = "LoggedId"
 #: Where the name of a type stands for one of its values at a time.
-_USES = (ast.TypeName, ast.GenericType, ast.Binder, ast.Pick, ast.ForStatement, ast.Sender)
+_USES = (ast.TypeName, ast.GenericType, ast.Binder, ast.Pick, ast.ForStatement, ast.Sender, ast.Use)
 #: The declarations that do not affect which runs a spec has.
 _IGNORED = (ast.Formula, ast.Final, ast.Law, ast.LeadsTo, ast.Witness, ast.Explore, ast.Model)
 
@@ -51,6 +52,14 @@ def list_id_types(job: Job) -> Iterator[IdType]:
         if isinstance(node, ast.GenericType) and node.name != "option"
         for key in inside(node.arguments[0])
     }
+    keys |= {key.span.text for use in nodes if isinstance(use, ast.Use) for key in inside(use)}
+    keys |= {
+        part.span.text
+        for item in items
+        if isinstance(item, ast.Enum | ast.Record | ast.TypeAlias_) and item.name.text in keys
+        for part in inside(item)
+        if isinstance(part, ast.TypeName)
+    }
     declared = [
         item
         for item in items
@@ -68,7 +77,7 @@ def list_id_types(job: Job) -> Iterator[IdType]:
 
 def find_total_use(job: Job, of: IdType) -> Node | None:
     """Return an expression such as `majority(Order)`. As a constant, it leaves no trace after checking."""
-    for parsed in job.files:
+    for parsed in (parsed for parsed in job.files if not is_prelude(parsed.source)):
         for item in parsed.file.items:
             for node in () if isinstance(item, _IGNORED) else inside(item):
                 parts = inside(node) if isinstance(node, ast.Const) else children(node)

@@ -5,13 +5,13 @@ from __future__ import annotations
 import math
 import operator
 from bisect import bisect_left
-from collections.abc import Callable, Hashable, Sequence
+from collections.abc import Container, Hashable, Sequence
 from itertools import compress
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 from dsmc.analyses.conformance.choices import is_wide
 from dsmc.analyses.conformance.ids.finishing import Finisher
-from dsmc.analyses.conformance.ids.sharing import Sharing
+from dsmc.analyses.conformance.ids.ownership import Ownership, Slot
 from dsmc.analyses.conformance.ids.splitting import COMMON, Split
 from dsmc.analyses.conformance.moves import Moves, Point, Start
 from dsmc.analyses.conformance.replay import Replay, list_steps, replay
@@ -19,7 +19,6 @@ from dsmc.analyses.conformance.search import Search
 from dsmc.analyses.conformance.timeline import Selection, Timeline
 from dsmc.analyses.conformance.whole import SystemChecker
 from dsmc.engine.machine import State
-from dsmc.ir import types as t
 from dsmc.ir.stmt import EMIT
 from dsmc.ir.system import Kind
 
@@ -41,14 +40,14 @@ class Script(NamedTuple):
 class Scripter:
     """Searches without interrupted steps, and only among the common lines between an id's own."""
 
-    def __init__(self, checker: SystemChecker, of: t.Type, split: Split) -> None:
-        self.checker, self._machine, self.split, self.type = checker, checker.machine, split, of
-        system, self.states = checker.system, 0
-        self.sharing, actions = Sharing(system, of), list(enumerate(system.actions))
-        self.own_actions = {n for n, action in actions if self.sharing.is_for_one_id(action)}
+    def __init__(self, checker: SystemChecker, ownership: Ownership, split: Split) -> None:
+        self.checker, self._machine, self.split = checker, checker.machine, split
+        self.ownership, self.type, self.states = ownership, ownership.type, 0
+        system, actions = checker.system, list(enumerate(checker.system.actions))
         self._interrupted = {n for n, action in actions if action.origin.is_interrupted}
         self._faults = {n for n, action in actions if action.origin.kind is Kind.FAULT}
-        self.finisher = Finisher(checker, self.own_actions)
+        self._faults |= ownership.failures
+        self.finisher = Finisher(checker, ownership.actions - ownership.failures)
         self._is_narrow = {e.name: [not is_wide(f) for _, f in e.fields] for e in system.events}
         self._common: Replay | None = None
         #: By the shape of its lines, the run of the first id and its values.
@@ -62,7 +61,7 @@ class Scripter:
             for state, marks in self._machine.raw_starts
         ]
         timeline = self.split.whole.select(self.checker.system, parts)
-        omitted = self.own_actions | self._interrupted
+        omitted = self.ownership.actions | self._interrupted
         self._common = self._search(timeline.constrain(), starts, omitted)
         self._common = self._common or self._search(timeline, starts, omitted)
         return self._common and Script(self._common, parts, is_whole=True)
@@ -94,15 +93,25 @@ class Scripter:
                 self._known[shape] = run or known, values if run or not known else same
         return run and Script(run, parts, is_whole=False)
 
-    def resume(self, id: int, state: State, positions: Sequence[int], lane: int) -> Script | None:
-        """Return a run from a state for an id's lines after some positions. That of one lane comes first."""
+    def resume(
+        self, id: int, state: State, positions: Sequence[int], lane: int, taken: Container[Slot]
+    ) -> Script | None:
+        """Return a run from a state for an id's lines after some positions. That of one lane comes first.
+
+        It does not use the threads that are `taken`.
+        """
         parts = []
         for node, own, lines in self.split.select_lines(id, last=self.split.spans[id][1]):
             done = bisect_left(own, positions[node])
             parts.append(Selection(node, own[done:], lines[done:]))
         timeline = self.split.whole.select(self.checker.system, parts)
         first = [part.node for part in parts].index(lane)
-        run = self._search(timeline.constrain(first), [(state, ())], self._interrupted)
+        run = self._search(
+            timeline.constrain(first),
+            [(state, ())],
+            self._interrupted,
+            allows=lambda step: self.ownership.find_slot(step) not in taken,
+        )
         return run and Script(run, parts, is_whole=False)
 
     def finish(
@@ -118,7 +127,7 @@ class Scripter:
             return faults <= most and not self.finisher.is_unfinished(last.state)
 
         omitted = omitted if most else self._faults
-        return self._search(timeline, starts, omitted, accepts) or run
+        return self._search(timeline, starts, omitted, accepts=accepts) or run
 
     def _find_start(self, before: tuple[int, ...]) -> State:
         """Return the state of the common run once it has emitted so many lines."""
@@ -144,10 +153,10 @@ class Scripter:
         timeline: Timeline,
         starts: Sequence[Start] | None,
         omitted: set[int],
-        accepts: Callable[[Point], bool] = lambda _: True,
+        **filters: Any,
     ) -> Replay | None:
         self.checker.offer(timeline)
-        moves = Moves(self._machine, timeline, omitted=omitted, starts=starts, accepts=accepts)
+        moves = Moves(self._machine, timeline, omitted=omitted, starts=starts, **filters)
         search = Search(moves)
         search.resume(_PATIENCE, math.inf)
         self.states += search.states

@@ -1,24 +1,36 @@
 """Proves that the ids of a type share no state, or says what they share.
 
-A *key* is an id, or a record that has one. A *table* is a set or bag of keys, a map from keys, or a map
+A *key* is an id, or a record or enum that always has one. A *table* is a set or bag of keys, a map from keys, or a map
 to tables. An id *owns* its entries of the tables. The ids are independent if every variable is a table or
 has no id, and every step is one of these:
 
 * A step for one id. It names no other, writes only what the id owns and fault budgets, and puts the id in
   each event.
 * A common step. It treats the entries of all ids alike and separately, and emits no id.
+
+A thread whose first step chooses an id works for that id until it is idle again. Its variables are like the
+locals of one long step.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterable
 
-from dsmc.base.frozen import Node
+from dsmc.analyses.conformance.ids.footprints import is_in_footprint
+from dsmc.analyses.conformance.ids.threads import (
+    Position,
+    list_locals,
+    localise,
+    locate_steps,
+    may_leave_open,
+)
+from dsmc.base.frozen import Node, replace
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
 from dsmc.ir import types as t
 from dsmc.ir.access import head_of, looked_at
+from dsmc.ir.faults import STOPPING
 from dsmc.ir.ops import Op
 
 _LOOKUPS = (Op.GET, Op.IN, Op.BAG_HAS)
@@ -37,6 +49,23 @@ class Sharing:
         self._system, self._id = system, of
         self._functions = {function.name: function for function in system.functions}
         self._variables = {variable.name: variable for variable in system.variables}
+        steps = locate_steps(system)
+        counters = {
+            at.counter.name: at.counter
+            for number, at in steps.items()
+            if at.is_first and self.chooses_id(system.actions[number])
+            if not self.has_id(at.counter.type)
+        }
+        #: The steps of the threads that work for one id at a time, and the variables of those threads.
+        self._steps = {number: at for number, at in steps.items() if at.counter.name in counters}
+        self._locals = {name: list_locals(system, one) for name, one in counters.items()}
+        self._private = set[str]().union(*self._locals.values())
+        self._scratch = y.Purpose.SCRATCH.select(system.variables)
+        self._flags = {
+            v.name
+            for v in system.variables
+            if is_in_footprint(v) and v.name.endswith(".in_transaction")
+        }
 
     def has_id(self, of: t.Type) -> bool:
         """Can a value of the type contain an id?"""
@@ -45,20 +74,37 @@ class Sharing:
             for part in t.inside(of)
         )
 
-    def is_for_one_id(self, action: y.Action) -> bool:
-        """Is it not a common step?"""
+    def chooses_id(self, action: y.Action) -> bool:
+        """Does a parameter or a `pick` give it an id?"""
         return bool(self._list_choices(action))
+
+    def classify_variables(self) -> dict[str, bool]:
+        """Return whether each id has its own copy of a variable."""
+        variables = self._variables.items()
+        return {name: self.has_id(v.type) or name in self._private for name, v in variables}
 
     def prove_independence(self) -> None:
         """Raise `SharingError` unless the ids are independent. The system must have at least two."""
-        for action in self._system.actions:
+        actions = self._system.actions
+        for number, action in enumerate(actions):
             # An interrupted step is a part of a step and then a crash, and both are checked.
             if not action.origin.is_interrupted:
-                self._check_action(action)
-        for variable in self._system.variables:
-            if self.has_id(variable.type) and not self._is_table(variable.type):
+                self._check_action(action, self._steps.get(number))
+        for name in self._locals:
+            steps = [(actions[n], at) for n, at in self._steps.items() if at.counter.name == name]
+            if may_leave_open(
+                [one for one in steps if not one[0].origin.is_interrupted], self._flags
+            ):
+                raise SharingError(f"{self._describe(name)} may end within a transaction")
+        for name, variable in self._variables.items():
+            is_local = name in self._private or name in self._scratch
+            if self.has_id(variable.type) and not (is_local or self._is_table(variable.type)):
+                raise self._blame_variable(name)
+        inner = [v for v in self._system.variables if is_in_footprint(v) and v.is_in_component]
+        for variable in inner:
+            if not any(v.subject == variable.subject and self.has_id(v.type) for v in inner):
                 raise self._blame_variable(variable.name)
-        self._check_block(self._system.init, is_common=True, is_start=True)
+        self._check_block(self._remove_resets(self._system.init), is_common=True, is_start=True)
         for event in self._system.events:
             if any(of != self._id and self.has_id(of) for _, of in event.fields):
                 raise SharingError(f"`{event.name}` has an id inside a field")
@@ -81,10 +127,10 @@ class Sharing:
     # ------------------------------------------------------------ types
 
     def _is_key(self, of: t.Type) -> bool:
-        if not isinstance(of, t.Tuple | t.Record):
+        if not isinstance(of, t.Tuple | t.Record | t.Message):
             return of == self._id
-        parts = [part for part in t.parts(of) if self.has_id(part)]
-        return bool(parts) and all(map(self._is_key, parts))
+        cases = [[part for _, part in fields if self.has_id(part)] for _, fields in t.cases(of)]
+        return bool(cases) and all(parts and all(map(self._is_key, parts)) for parts in cases)
 
     def _is_table(self, of: t.Type) -> bool:
         match of:
@@ -119,18 +165,37 @@ class Sharing:
         choices += (st for st in s.walk(action.body) if isinstance(st, s.Pick))
         return [one for one in choices if self.has_id(one.type)]
 
-    def _check_action(self, action: y.Action) -> None:
-        choices = self._list_choices(action)
-        if len(choices) > 1:
-            raise self._blame(choices[1], [choices[1].domain], "takes a second id")
+    def _check_action(self, action: y.Action, at: Position | None) -> None:
+        choices, most = self._list_choices(action), int(at is None or at.is_first)
+        if len(choices) > most:
+            raise self._blame(choices[most], [choices[most].domain], "takes a second id")
         if choices and not self._is_table(choices[0].domain.type):
             raise self._blame(choices[0], [choices[0].domain], "chooses among them")
-        self._check_block(action.body, is_common=not choices)
+        if at and at.is_first and not choices:
+            raise self._blame_variable(at.counter.name)
+        if at:
+            keys = dict.fromkeys(self._locals[at.counter.name], at.keys)
+            action = localise(action, keys | dict.fromkeys((*self._scratch, *self._flags)))
+        elif choices:
+            action = localise(action, dict.fromkeys(self._scratch))
+        elif action.origin.fault in STOPPING:
+            action = replace(action, body=self._remove_resets(action.body))
+        self._check_block(action.body, is_common=not (choices or at))
         self._check_all(head_of(action))
+
+    def _remove_resets(self, block: s.Block) -> s.Block:
+        """A start or a crash makes the threads of its node idle, whichever ids they work for."""
+        return tuple(
+            s.map_parts(st, lambda e: e, self._remove_resets)
+            for st in block
+            if not (isinstance(st, s.Assign) and st.place.base.name in self._private)
+        )
 
     def _check_block(self, block: s.Block, *, is_common: bool, is_start: bool = False) -> None:
         for statement in s.walk(block):
             match statement:
+                case s.Assign(place) if place.base.name in self._private:
+                    raise self._blame_variable(place.base.name)
                 case s.Assign() if not is_common:
                     self._check_write(statement)
                 case s.Mark(s.EMIT, args, event):
@@ -173,10 +238,7 @@ class Sharing:
                 statement.value, place.value
             )
         else:
-            is_own = self._variables[place.base.name].purpose in (
-                y.Purpose.BUDGET,
-                y.Purpose.SCRATCH,
-            )
+            is_own = self._variables[place.base.name].purpose is y.Purpose.BUDGET
         if not is_own:
             raise self._blame_variable(place.base.name)
 
@@ -205,6 +267,8 @@ class Sharing:
             if copies := self._find_counted_key(e):
                 waiting += copies
                 continue
+            if isinstance(e, x.Global) and e.name in self._private:
+                raise self._blame_variable(e.name)
             if not self._is_entrywise(e):
                 raise self._blame(e, [e], "does not treat each id alone")
             waiting += x.children(e)
@@ -263,8 +327,14 @@ class Sharing:
         return SharingError(f"{line or 'a step'} {deed}")
 
     def _blame_variable(self, name: str) -> SharingError:
+        return SharingError(f"they share {self._describe(name)}")
+
+    def _describe(self, name: str) -> str:
         variable = self._variables[name]
         match variable.purpose:
+            case y.Purpose.DECLARED if is_in_footprint(variable):
+                part = name.removeprefix(f"{variable.subject}.").replace("_", " ")
+                what = f"the {part} of `{variable.subject}`"
             case y.Purpose.DECLARED:
                 what = f"`{variable.name}`"
             case y.Purpose.CHANNEL:
@@ -275,4 +345,4 @@ class Sharing:
                 )
             case _:
                 what = f"`{variable.name.replace('~', '')}`"
-        return SharingError(f"they share {what}")
+        return what
