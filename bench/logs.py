@@ -1,4 +1,4 @@
-"""`python -m bench.logs`: how `dsmc log check` scales on recordings of etcd and of an order saga."""
+"""`python -m bench.logs`: how `dsmc log check` scales on the logs of etcd, an order saga and an outbox."""
 
 from __future__ import annotations
 
@@ -25,6 +25,11 @@ MAX_SECONDS, MAX_RATIO = 8, 15
 SAGA = ROOT / "tests/data/logs/saga"
 #: What the saga may cost compared with etcd, and what ten times the orders may cost.
 MAX_SAGA_RATIO, MAX_ORDERS_RATIO = 3, 12
+
+
+SHOP = ROOT / "tests/data/logs/shop"
+#: The orders of the outbox service, and what the spec with components may cost compared with the flat one.
+ORDERS, MAX_COMPONENTS_RATIO = 2000, 2
 
 
 class Measurement(NamedTuple):
@@ -69,6 +74,37 @@ def write_copies(folder: Path, copies: int) -> list[Path]:
     return paths
 
 
+def write_orders(folder: Path) -> list[Path]:
+    """Write the logs of an outbox service. The relay and a worker are killed once, and repeat an order."""
+    lines = [(0.0, node, "starting", 0) for node in ("api", "relay", "worker1", "worker2")]
+    for order in range(1, ORDERS + 1):
+        time, worker = order / 50, f"worker{1 + order % 2}"
+        lines.append((time, "api", "accepted" if order % 17 else "rejected", order))
+        if order % 17:
+            lines.append((time + 0.004, "relay", "published", order))
+            lines.append((time + 0.008, worker, "shipped", order))
+        if order == ORDERS // 4:
+            lines += [
+                (time + 0.01, "relay", "starting", 0),
+                (time + 0.012, "relay", "published", order),
+            ]
+        if order == ORDERS // 2:
+            lines.append((time + 0.01, worker, "starting", 0))
+        if order in (ORDERS // 4, ORDERS // 2):
+            lines.append((time + 0.016, worker, "duplicate", order))
+    keys, path = ("time", "node", "event", "order"), folder / "shop.jsonl"
+    path.write_text(
+        "\n".join(json.dumps(dict(zip(keys, line, strict=True))) for line in lines),
+        encoding="utf-8",
+    )
+    return [path]
+
+
+def measure_shop(spec: str) -> Measurement:
+    """Measure one spec of the outbox service."""
+    return measure([str(SHOP / spec), "--skew", "100ms", "--complete"], write_orders)
+
+
 def measure_etcd(share: float, skew: str) -> Measurement:
     """Measure the beginning of the recording."""
     spec = ROOT / "specs/etcd_election.dsm"
@@ -103,9 +139,11 @@ def main() -> None:
     wanted, others = page_parser("bench.logs", "Measure log validation.").parse_args(), Others()
     rows = {skew: (measure_etcd(0.1, skew), measure_etcd(1, skew)) for skew in ("1s", "any")}
     few, many = measure_saga(1), measure_saga(10)
+    flat, shop = measure_shop("flat.dsm"), measure_shop("shop.dsm")
     labelled = {
         **{f"etcd, `--skew {skew}`": pair for skew, pair in rows.items()},
         "saga, `--skew 1s`": (few, many),
+        "outbox, `--skew 100ms`": (flat, shop),
     }
     cells = [
         [name, *(f"{digits(small)} → {digits(large)}" for small, large in zip(*pair, strict=True))]
@@ -115,12 +153,14 @@ def main() -> None:
     notes = (
         "The first tenth and the whole of a five-minute recording of three etcd members, including"
         " start-up and reading.\nThe saga has 3,000 orders with their amounts, and then ten copies of them."
+        f"\nThe outbox has {ORDERS:,} generated orders, and a spec without components and then with them."
     )
     method = [*heading(None), f"one run of each; {others}"]
     put(wanted.output, render_section("Log validation", method, body, notes))
     print(f"written: {wanted.output}")
     sys.exit(
         few.seconds > MAX_SAGA_RATIO * rows["1s"][1].seconds
+        or shop.seconds > MAX_COMPONENTS_RATIO * flat.seconds
         or many.seconds > MAX_ORDERS_RATIO * few.seconds
         or many.memory > MAX_ORDERS_RATIO * few.memory
         or any(

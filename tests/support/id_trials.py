@@ -27,6 +27,14 @@ FAULTS = (
     "restart A", "restart B", "restart A, B at most 1", "restart B at most 2 between steps",
     "crash B at most 1", "lose", "duplicate at most 1", "duplicate Ask", "partition",
 )  # fmt: skip
+BACKEND_FAULTS = (
+    "",
+    "restart A at most 1",
+    "restart B at most 1",
+    "restart A, B at most 2",
+    "duplicate at most 1",
+    "lose at most 1",
+)
 #: Members of role B that make the ids share state, or that just avoid it.
 SHARING = (
     "var total: 0..1 = 0\n action bump(i in Id) when total == 0 { total := 1; emit got(i, true) }",
@@ -159,7 +167,7 @@ role B[{choose(1, 2)}] {{
   {choose("", "", "either { throw } or { skip }")}
  }}
 }}
-faults {{ {choose("", "restart A at most 1", "restart B at most 1", "restart A, B at most 2", "duplicate at most 1", "lose at most 1")} }}
+faults {{ {choose(*BACKEND_FAULTS)} }}
 """
     return text, shares
 

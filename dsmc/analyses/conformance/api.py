@@ -10,7 +10,7 @@ from pathlib import Path
 
 from dsmc.analyses.conformance.gaps import find_lost_batches, insert_lines
 from dsmc.analyses.conformance.ids.checking import IdChecker
-from dsmc.analyses.conformance.ids.finding import find_independent_ids
+from dsmc.analyses.conformance.ids.finding import compile_together, find_independent_ids
 from dsmc.analyses.conformance.numbering import MOST_MAPPINGS, list_mappings, renumber
 from dsmc.analyses.conformance.reading import Logs, load_rules, read_logs
 from dsmc.analyses.conformance.reading.errors import OUT_OF_RANGE
@@ -81,7 +81,7 @@ class LogChecker:
     def __init__(self, job: Job, *, complete: bool = False) -> None:
         self._job, self._complete = job, complete
         by_id, self._sharing = find_independent_ids(job, complete=complete)
-        self._checker: IdChecker | SystemChecker = by_id or SystemChecker(job, complete=complete)
+        self._checker: IdChecker | SystemChecker = by_id or compile_together(job, complete=complete)
         self._system = self._checker.system
 
     def check(

@@ -12,7 +12,7 @@ from collections.abc import Sequence
 from contextlib import suppress
 from typing import NamedTuple
 
-from dsmc.analyses.conformance.guide import Guide
+from dsmc.analyses.conformance.guide import Advice, Guide
 from dsmc.analyses.conformance.local import LocalGraphs, TooWideError
 from dsmc.analyses.conformance.moves import Moves, Point
 from dsmc.analyses.conformance.nodes import Message, SlicedMachine
@@ -89,8 +89,10 @@ class Decider:
             return self.furthest.positions
         return tuple(self._graphs.fronts) if self._graphs else (0,) * len(self._timeline.ends)
 
-    def decide(self) -> Outcome:
-        """Raises `Stopped` at the limit of states, and whatever `poll` raises."""
+    def decide(self, advice: Advice | None = None) -> Outcome:
+        """Follow the advice first. Raises `Stopped` at the limit of states, and whatever `poll` raises."""
+        if run := self._follow_advice(advice):
+            return Outcome(Finding.RUN, run)
         guided = None
         if graphs := self._follow():
             if not graphs.stuck:
@@ -115,12 +117,25 @@ class Decider:
         may_go_on = exact.moves.met_end and not self._complete
         return self._overrun() if may_go_on else Outcome(Finding.NO_RUN)
 
-    def find_run(self) -> Replay | None:
+    def find_run(self, advice: Advice | None = None) -> Replay | None:
         """Look briefly for a run, without trying to prove that there is none."""
+        if run := self._follow_advice(advice):
+            return run
         graphs = self._follow(depth=4)
         if graphs and graphs.stuck:
             return None
         return self._resume(self._start(guide=Guide(graphs) if graphs else None), 4 * _PATIENCE)
+
+    def find_guide(self, *, interruptions: bool) -> Guide | None:
+        """Return a guide to the ends of the logs, if a brief search finds one."""
+        if self._sliced and self._starts:
+            graphs = LocalGraphs(
+                self._sliced, self._timeline, self._starts, interruptions=interruptions
+            )
+            with suppress(TooWideError):
+                graphs.follow(depth=16)
+                return None if graphs.stuck else Guide(graphs)
+        return None
 
     def find_prefix(self, guide: Guide, goal: Positions) -> Point | None:
         """Return the end of a run that gets as close to the goal as a short search can."""
@@ -130,8 +145,11 @@ class Decider:
         search.resume(_PATIENCE, math.inf)
         return search.found or search.best
 
+    def _follow_advice(self, advice: Advice | None) -> Replay | None:
+        return self._resume(self._start(guide=advice), 2 * _PATIENCE) if advice else None
+
     def _start(
-        self, *, guide: Guide | None = None, many: int = 0, may_overrun: bool = False
+        self, *, guide: Advice | None = None, many: int = 0, may_overrun: bool = False
     ) -> Search:
         moves = Moves(
             self._machine, self._timeline, guide=guide, many=many, may_overrun=may_overrun

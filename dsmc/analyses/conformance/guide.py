@@ -6,17 +6,34 @@ import heapq
 from bisect import bisect_left
 from collections import defaultdict
 from itertools import count
+from typing import Protocol
 
 from dsmc.analyses.conformance.local import LocalGraphs, Vertex
 from dsmc.analyses.conformance.nodes import Local, Message
 from dsmc.analyses.conformance.timeline import Positions
 from dsmc.base.limits import poll
+from dsmc.engine.machine import State
 from dsmc.ir.system import Action
 
 
 def weigh(action: Action) -> int:
     """Return the cost of a step. A whole step and then a crash is cheaper than an interrupted one."""
     return 1 if action.origin.kind.is_own else 5 if action.origin.is_interrupted else 3
+
+
+class Advice(Protocol):
+    """What a search asks of a guide. `ranks` says in which order to emit the lines."""
+
+    ranks: list[list[float]]
+
+    def measure(self, node: int, position: int, state: State) -> int | None:
+        """Return the least cost of a node's way to its front, or None if there is none."""
+
+    def count_uses(self, message: Message, positions: Positions) -> int:
+        """Return at how many of its remaining positions the receiver can use a message."""
+
+    def is_awaited(self, message: Message, node: int, positions: Positions) -> bool:
+        """Can a node use the message at its current position?"""
 
 
 class Guide:
@@ -37,13 +54,17 @@ class Guide:
                         uses[received].add(vertex.position)
         self._uses = {message: sorted(positions) for message, positions in uses.items()}
 
+    def measure(self, node: int, position: int, state: State) -> int | None:
+        """See `Advice`."""
+        return self.distances[node].get((position, self.nodes[node].project(state)))
+
     def count_uses(self, message: Message, positions: Positions) -> int:
-        """Return at how many of its remaining positions the receiver can use a message."""
+        """See `Advice`."""
         uses = self._uses.get(message)
         return len(uses) - bisect_left(uses, positions[self._find_receiver(message)]) if uses else 0
 
     def is_awaited(self, message: Message, node: int, positions: Positions) -> bool:
-        """Can a node use the message at its current position?"""
+        """See `Advice`."""
         return self._find_receiver(message) == node and positions[node] in self._uses.get(
             message, ()
         )

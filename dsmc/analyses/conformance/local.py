@@ -84,7 +84,10 @@ class _Postponed(NamedTuple):
 
 
 class LocalGraphs:
-    """The graphs of all nodes. Each `counted` message is received no more often than it is sent."""
+    """The graphs of all nodes. Each `counted` message is received no more often than it is sent.
+
+    Graphs without `interruptions` of steps by crashes are smaller, and prove nothing.
+    """
 
     def __init__(
         self,
@@ -92,8 +95,10 @@ class LocalGraphs:
         timeline: Timeline,
         starts: Iterable[tuple[State, Positions, Sequence[RawMark]]],
         counted: Sequence[Message] = (),
+        *,
+        interruptions: bool = True,
     ) -> None:
-        self.machine, self._timeline = machine, timeline
+        self.machine, self._timeline, self._interruptions = machine, timeline, interruptions
         count = len(timeline.ends)
         self.layers: list[dict[int, _Layer]] = [{} for _ in range(count)]
         #: For each node, the highest position with a vertex, and the first line that no step has emitted.
@@ -256,7 +261,10 @@ class LocalGraphs:
 
     def _may_crash(self, node: int, source: Vertex, step: RawStep) -> bool:
         """Hold back a long series of crashes. It can lead far, as when each crash skips a number."""
-        if source.crashes >= self.machine.slice.most_crashes:
+        origin = self.machine.slice.system.actions[step[0]].origin
+        if source.crashes >= self.machine.slice.most_crashes or (
+            origin.is_interrupted and not self._interruptions
+        ):
             return False
         layer = self.layers[node][source.position]
         if layer.held is None or source.crashes < layer.crashes + _CRASHES_IN_A_ROW:

@@ -6,7 +6,7 @@ from collections import Counter
 from collections.abc import Callable, Container, Iterator, Sequence
 from typing import Any, NamedTuple, TypeAlias
 
-from dsmc.analyses.conformance.guide import Guide, weigh
+from dsmc.analyses.conformance.guide import Advice, weigh
 from dsmc.analyses.conformance.nodes import Message
 from dsmc.analyses.conformance.timeline import Positions, RawMark, Timeline
 from dsmc.backends.acting import labels
@@ -75,7 +75,7 @@ class Moves:
         machine: PythonMachine,
         timeline: Timeline,
         *,
-        guide: Guide | None = None,
+        guide: Advice | None = None,
         many: int = 0,
         may_overrun: bool = False,
         goal: Positions | None = None,
@@ -198,18 +198,14 @@ class Moves:
     ) -> int | None:
         """Return how much longer a step makes its node's way, or None if a node can no longer finish."""
         assert self._guide is not None
-        nodes, distances = self._guide.nodes, self._guide.distances
-        is_fault = self._actions[step[0]].origin.kind is Kind.FAULT
+        measure, action = self._guide.measure, self._actions[step[0]]
         if node < 0:
-            alive = (
-                (positions[n], one.project(step[3])) in distances[n] for n, one in enumerate(nodes)
-            )
-            return 1 + is_fault if all(alive) else None
-        after = distances[node].get((positions[node], nodes[node].project(step[3])))
-        if after is None:
+            is_alive = all(measure(n, at, step[3]) is not None for n, at in enumerate(positions))
+            return 1 + (action.origin.kind is Kind.FAULT) if is_alive else None
+        if (after := measure(node, positions[node], step[3])) is None:
             return None
-        here = distances[node].get((point.positions[node], nodes[node].project(point.state)), after)
-        return max(0, after + weigh(self._actions[step[0]]) - here)
+        here = measure(node, point.positions[node], point.state)
+        return max(0, after + weigh(action) - (after if here is None else here))
 
     def _rate_sends(
         self, gained: Sequence[tuple[Message, int]], due: int, positions: Positions

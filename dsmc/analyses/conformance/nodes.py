@@ -29,13 +29,13 @@ class SlicedMachine:
         roles = sliced.system.roles
         self.nodes = [NodeMachine(self, role, n) for role in roles for n in range(role.size)]
         self._ids = t.NodeId(roles)
-        self._records: dict[str, Any] = {
+        self.records: dict[str, Any] = {
             name: of.of for name, of in self.machine.layout.boxed if isinstance(of, t.Bag)
         }
         self.find_receiver = functools.cache(self._find_receiver)
 
     def _find_receiver(self, message: Message) -> int:
-        record = self._records[message[0]]
+        record = self.records[message[0]]
         return int(convert(decode(record, message[1])[2], record.fields[1][1], self._ids))
 
     def list_messages(self, marks: Sequence[RawMark], wanted: str) -> Iterator[Message]:
@@ -46,7 +46,7 @@ class SlicedMachine:
             if kind == wanted:
                 case, *fields = decode(types[2], values[2])
                 if channel := channels.get(types[2].kinds[case].name):
-                    record = self._records[channel]
+                    record = self.records[channel]
                     ends = (convert(values[i], self._ids, record.fields[i][1]) for i in (0, 1))
                     yield channel, encode(record, (0, *ends, *fields))
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from bisect import bisect_right
-from collections.abc import Container, Hashable, Sequence
+from collections.abc import Callable, Container, Hashable, Sequence
 from contextlib import suppress
 from typing import NamedTuple
 
@@ -12,6 +12,7 @@ from dsmc.analyses.conformance.choices import Choices
 from dsmc.analyses.conformance.decide import Decider, Finding, Outcome
 from dsmc.analyses.conformance.explain import NO_MESSAGE, Explainer, show_event
 from dsmc.analyses.conformance.gaps import find_lost_batches, find_lost_lines
+from dsmc.analyses.conformance.guide import Advice, Guide
 from dsmc.analyses.conformance.late import explain_late_start, find_late_nodes
 from dsmc.analyses.conformance.moves import Point
 from dsmc.analyses.conformance.nodes import SlicedMachine
@@ -98,6 +99,8 @@ class SystemChecker:
             )
         refuse_no_start(len(self.machine.raw_starts), {})
         self.choices.attach(self.machine)
+        #: Makes a guide that is tried before the system's own.
+        self.advise: Callable[[SystemChecker, Timeline], Advice | None] = lambda *_: None
         self.names = [lane.name for lane in lanes(system)]
 
     @cached_property
@@ -105,7 +108,8 @@ class SystemChecker:
         return self.choices.narrow(lower_relaxed(self._program))
 
     @cached_property
-    def _sliced(self) -> SlicedMachine | None:
+    def sliced(self) -> SlicedMachine | None:
+        """What each node can do alone, if the nodes can be followed separately."""
         sliced = slice_system(self._program, self.system, self._relaxed)
         if sliced is None:
             return None
@@ -179,7 +183,7 @@ class SystemChecker:
         """Add the verdict to a report. Unless it `draws`, it has no traces, reasons or assumptions."""
         decider, run, ends_early = self._make_decider(self.offer(timeline), most), None, False
         try:
-            outcome = decider.decide()
+            outcome = decider.decide(self.advise(self, timeline))
             if not (outcome.run or self.choices.is_exact):
                 self.choices.offer_all()
                 outcome = (decider := self._make_decider(timeline, most)).decide()
@@ -202,7 +206,7 @@ class SystemChecker:
         most = most or BASE_STATES + STATES_PER_EVENT * sum(timeline.ends)
         can_count = not any(fault.name == "duplicate" for fault in self._program.faults)
         return Decider(
-            self.machine, self._sliced, timeline, most, can_count=can_count, complete=self.complete
+            self.machine, self.sliced, timeline, most, can_count=can_count, complete=self.complete
         )
 
     def _describe_run(self, report: LogReport, timeline: Timeline, run: Replay) -> LogReport:
@@ -279,7 +283,13 @@ class SystemChecker:
 
     def find_run(self, timeline: Timeline) -> Replay | None:
         """Search briefly for a run."""
-        return self._make_decider(self.offer(timeline), None).find_run()
+        return self._make_decider(self.offer(timeline), None).find_run(self.advise(self, timeline))
+
+    def find_guide(self, timeline: Timeline, *, interruptions: bool) -> Guide | None:
+        """Follow each node alone to the end of its lines, briefly."""
+        return self._make_decider(self.offer(timeline), None).find_guide(
+            interruptions=interruptions
+        )
 
     def _find_blamed(self, timeline: Timeline, last: Point | None) -> Positions:
         """Skip the lines that a step emits before it contradicts the log."""

@@ -4,6 +4,7 @@ import functools
 import json
 from collections import Counter
 from contextlib import nullcontext
+from pathlib import Path
 
 import pytest
 
@@ -14,6 +15,7 @@ from dsmc.analyses.conformance.ids.resizing import list_id_types
 from dsmc.analyses.conformance.ids.sharing import Sharing, SharingError
 from tests.support.generator import load_text
 from tests.support.id_trials import run_trial
+from tests.support.raft_groups import Cluster
 
 SHOP = """spec shop
 symbols Order[1]
@@ -535,6 +537,33 @@ def test_verdicts_by_id_agree_with_the_whole_system(tmp_path):
 def test_verdicts_through_a_queue_agree_with_the_whole_system(tmp_path):
     counts = sum((run_trial(seed, tmp_path, "queue") for seed in range(3)), Counter())
     assert counts["conforms", "conforms"] > 0
+
+
+GROUPS = (Path(__file__).parents[2] / "data/logs/raft_groups.dsm").read_text()
+RESTART = "on restart { emit up }"
+LOOP = "on restart { for g in Group { emit restarted(g, term[g]) } }"
+LOADS = """volatile loaded: set<Group>
+  start { for g in Group { loaded += g } }
+  action load(g in Group) when g not in loaded { loaded += g; emit restarted(g, term[g]) }"""
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("restart", [LOOP, LOADS], ids=["together", "unlogged crashes"])
+def test_long_lived_ids_guide_the_search(tmp_path, restart):
+    def judge(lines):
+        (tmp_path / "log").write_text("\n".join(map(json.dumps, lines)))
+        return compile_spec(GROUPS.replace(RESTART, restart), restart == LOOP).check(
+            [tmp_path / "log"], None, 0.1, 5000
+        )
+
+    lines = [line for line in Cluster(seed=2, groups=3, seconds=8).lines if line["event"] != "up"]
+    report = judge(lines)
+    assert report.conforms, report
+    assert (report.ids is None) == (restart == LOOP)
+    if restart == LOOP:
+        assert report.states < 2 * report.steps
+        won = next(line for line in lines if line["event"] == "won")
+        assert judge([*lines, won | {"time": 9}]).verdict == "diverges"
 
 
 def test_a_late_file_may_lack_the_line_that_names_its_node(tmp_path):

@@ -6,12 +6,14 @@ import math
 import re
 from collections.abc import Collection, Hashable, Iterator, Mapping, Sequence
 from contextlib import suppress
+from functools import partial
 from itertools import islice
 from typing import NamedTuple, cast
 
 from dsmc.analyses.conformance.explain import show_event
 from dsmc.analyses.conformance.gaps import find_lost_batches, find_lost_lines, make_line
 from dsmc.analyses.conformance.ids.beginning import Beginning, add_start_lines
+from dsmc.analyses.conformance.ids.guiding import guide_by_id, guide_one_id
 from dsmc.analyses.conformance.ids.merging import Merger
 from dsmc.analyses.conformance.ids.ownership import Ownership
 from dsmc.analyses.conformance.ids.resizing import IdType, resize
@@ -59,6 +61,7 @@ class IdChecker:
     ) -> None:
         self.declaration, self._job = of, job
         self.single = SystemChecker(resize(job, of, 1), complete=complete, omitted=omitted)
+        self.single.advise = guide_one_id
         self._groups: dict[int, SystemChecker] = {}
         self.lowered = self.single.lowered
         self.type = cast("t.Role | t.Symbols", of.find(self.single.system))
@@ -86,6 +89,7 @@ class IdChecker:
         if size not in self._groups:
             job = resize(self._job, self.declaration, size)
             self._groups[size] = SystemChecker(job, complete=self.single.complete)
+            self._groups[size].advise = partial(guide_by_id, lambda: self.single, self.type.name)
         return self._groups[size]
 
     @cached_property
@@ -183,7 +187,8 @@ class _Check:
         if self._failures:
             first = min(self._failures.values(), key=lambda one: (not one.diverges, one.rank))
             report = self._describe(first)
-        if self._report.skew is not None and not report.conforms and self._fits_without_clocks():
+        may_go_on = not report.conforms and cause_of(report.reason) in (None, Cause.STATE_LIMIT)
+        if self._report.skew is not None and may_go_on and self._fits_without_clocks():
             self._has_verdicts = False
             return blame_clocks(report)
         return (

@@ -2,13 +2,16 @@
 
 from __future__ import annotations
 
+import functools
+from contextlib import suppress
 from typing import NamedTuple
 
 from dsmc.analyses.conformance.ids.checking import IdChecker
 from dsmc.analyses.conformance.ids.footprints import is_in_footprint, use_footprints
+from dsmc.analyses.conformance.ids.guiding import guide_by_id
 from dsmc.analyses.conformance.ids.resizing import IdType, find_total_use, list_id_types, resize
 from dsmc.analyses.conformance.ids.sharing import Sharing, SharingError
-from dsmc.analyses.conformance.whole import lower_for_logs
+from dsmc.analyses.conformance.whole import SystemChecker, lower_for_logs
 from dsmc.base.diagnostics import Mistakes
 from dsmc.base.frozen import replace
 from dsmc.frontend.project import Job
@@ -66,6 +69,23 @@ def find_independent_ids(job: Job, *, complete: bool) -> tuple[IdChecker | None,
             omitted = {p.name for p in system.properties if not sharing.concerns_each_id(p)}
             return IdChecker(job, of, omitted, sharing.classify_variables(), complete=complete), []
     return None, refusals
+
+
+def compile_together(job: Job, *, complete: bool) -> SystemChecker:
+    """Return the checker of the spec as written. Its first symbols that look like ids guide the search."""
+    checker = SystemChecker(job, complete=complete)
+    if of := next(
+        (of for of in list_id_types(job) if isinstance(of.declaration, ast.Symbols)), None
+    ):
+
+        @functools.cache
+        def compile_single() -> SystemChecker | None:
+            with suppress(Mistakes):
+                return SystemChecker(resize(job, of, 1), complete=complete)
+            return None
+
+        checker.advise = functools.partial(guide_by_id, compile_single, of.name)
+    return checker
 
 
 def _lower_footprints(job: Job, of: IdType, *, complete: bool) -> tuple[System, t.Type] | None:

@@ -216,9 +216,9 @@ class Merger:
             elif task.node in stopped or (task.lines and task is not goal):
                 waits |= bool(task.lines) and task is not goal
                 stopped.add(task.node)
-            elif task is not goal and self._concerns_all(task) and not may_share(task):
-                stopped.add(task.node)
-            elif task.slot and not (self._insists and goal) and self._is_early(actor, task):
+            elif (task is not goal and self._concerns_all(task) and not may_share(task)) or (
+                task.slot and not (self._insists and goal) and self._is_early(actor, task)
+            ):
                 stopped.add(task.node)
             elif not self._take(actor, task):
                 if self._is_common[task.step[0]] and not task.lines:
@@ -261,7 +261,7 @@ class Merger:
         )
 
     def _search_exit(self, start: State, slot: Slot) -> list[RawStep]:
-        """Return the fewest steps that make a thread idle, and that emit nothing and change nothing shared."""
+        """Return the fewest steps that make a thread idle, emit nothing, and change nothing shared."""
         paths: list[tuple[State, list[RawStep]]] = [(start, [])]
         seen = {start}
         for state, path in islice(paths, _MOST_EXIT_STATES):

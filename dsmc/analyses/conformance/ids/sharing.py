@@ -1,8 +1,8 @@
 """Proves that the ids of a type share no state, or says what they share.
 
-A *key* is an id, or a record or enum that always has one. A *table* is a set or bag of keys, a map from keys, or a map
-to tables. An id *owns* its entries of the tables. The ids are independent if every variable is a table or
-has no id, and every step is one of these:
+A *key* is an id, or a record or enum that always has one. A *table* is a set or bag of keys, a map from
+keys, or a map to tables. An id *owns* its entries of the tables. The ids are independent if every variable
+is a table or has no id, and every step is one of these:
 
 * A step for one id. It names no other, writes only what the id owns and fault budgets, and puts the id in
   each event.

@@ -67,9 +67,9 @@ def localise(action: y.Action, keys: dict[str, tuple[x.Expr | None, ...] | None]
 
     def convert(e: x.Expr) -> x.Expr:
         read = next(reads(e), None) if isinstance(e, x.Global | x.Apply) else None
-        if read and read.e is e and is_local(read.variable, read.keys):
-            if len(read.keys) == len(keys[read.variable] or read.keys[:1]):
-                return x.Local(read.variable, e.type)
+        is_entry = read and read.e is e and is_local(read.variable, read.keys)
+        if read and is_entry and len(read.keys) == len(keys[read.variable] or read.keys[:1]):
+            return x.Local(read.variable, e.type)
         return x.map_children(convert, e)
 
     def convert_block(block: s.Block) -> s.Block:
