@@ -236,6 +236,35 @@ def test_a_topic_replays_from_the_committed_offset(checked):
     }
 
 
+@pytest.mark.slow
+def test_a_commit_in_revoked_may_succeed_or_be_too_late(checked):
+    text = """import "std/topic.dsm"
+        use events: Topic<Worker, bool> { const COMMIT = events.manual }
+        role Api { start { events.publish(0, true) } }
+        role Worker {
+          var answer: option<bool> = none
+          on events.deliver(_, _, _) { skip }
+          on events.revoked(part) { answer := some(events.commit(part, 1)) }
+        }
+        invariant never_accepted { Worker.1.answer != some(true) }
+        invariant never_refused { Worker.1.answer != some(false) }
+        quiescent assigned_again { Worker.1.events.has(0) }"""
+    assert list_violated(checked(text)) == {"never_accepted", "never_refused"}
+
+
+@pytest.mark.slow
+def test_a_consumer_that_throws_also_gives_up_a_partition_that_it_has_lost(checked):
+    text = """import "std/topic.dsm"
+        use events: Topic<Worker, 1..2>
+        role Api { start { events.publish(0, 1); events.publish(0, 2) } }
+        role Worker {
+          var has_skipped: bool = false
+          on events.deliver(_, _, n) { if n == 1 { throw } else { has_skipped := true } }
+        }
+        invariant in_order { not Worker.1.has_skipped }"""
+    assert not list_violated(checked(text))
+
+
 def test_a_topic_rejects_concurrent_deliveries(checked):
     assert "assert_line_2" in list_violated(checked(REPLAY.replace("on events", "on[2] events")))
 
