@@ -11,7 +11,7 @@ from dsmc.traces.explanation import turning_point
 from dsmc.traces.minimal import minimal
 from dsmc.traces.model import Message, Witness
 from dsmc.traces.page.trace_view import view_trace
-from dsmc.traces.render.captions import describe_traffic
+from dsmc.traces.render.captions import describe_state, describe_traffic
 from dsmc.traces.render.labels import abbreviate, list_labels
 from dsmc.traces.render.shapes import RED
 from dsmc.traces.replay import replay
@@ -413,3 +413,16 @@ quiescent p { exists q in Peer: not q.waiting }""")
         "Peer.2 does not accept Ask from Peer.1: `waiting` is true",
         "Peer.1 does not accept Ask from Peer.2: `waiting` is true",
     ]
+
+
+def test_instances_with_equal_state_keep_their_names(explain):
+    trace = explain(
+        """
+        component Counter { shared var n: 0..1 = 0; atomic proc bump() { n := 1 } }
+        use a: Counter
+        use b: Counter
+        role R { on start { a.bump(); b.bump() } }
+        invariant p { a.n + b.n < 2 }
+        """
+    )
+    assert [one.text for one in describe_state(trace, final=False)] == ["a: n = 0", "b: n = 0"]

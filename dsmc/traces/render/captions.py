@@ -129,7 +129,7 @@ def describe_state(trace: Trace, *, final: bool) -> Iterator[Caption]:
             values.setdefault(one.owner, []).append(text)
     for role, lanes in groupby(sorted(values), lambda lane: trace.lanes[lane].role):
         lines = {words.who(trace, lane): ", ".join(values[lane]) for lane in lanes}
-        if len(lines) > 1 and len(set(lines.values())) == 1:
+        if role and len(lines) > 1 and len(set(lines.values())) == 1:
             lines = {f"{role}.*": lines.popitem()[1]}
         yield from (Caption(f"{node}: {text}", Style(BROWN)) for node, text in lines.items())
 
