@@ -1,7 +1,8 @@
 """A checkpoint of every reduction resumes, and a finished proof is used unless it may be wrong.
 
 The version that a folder in `tests/data/reduced_checkpoints` is named after wrote it, with `OPTIONS` and a
-limit of states. Never regenerate one of a release. If a change breaks a test here, add a `Generation` or a `Correction`.
+limit of states. Never regenerate one of a release. If a change breaks a test here, add a `Generation` or a
+`Correction`.
 """
 
 import shutil
@@ -11,8 +12,9 @@ import pytest
 
 from dsmc import Limits, Options, Reductions, check, load
 from dsmc.base.frozen import replace
-from dsmc.reduce.plan import SWITCHES, at_once
-from tests.support.common import ROOT, words
+from dsmc.checker.run.corrections import Scope, list_corrections
+from dsmc.reduce.plan import SWITCHES, Generation, at_once
+from tests.support.common import ROOT, system_of, words
 
 DATA = ROOT / "tests/data/reduced_checkpoints"
 RELEASED = at_once(Reductions(partial_order=False, dead_steps=False, nonblocking=True))
@@ -134,6 +136,26 @@ def test_only_a_correction_discards_work_and_it_is_named(
     assert not report.statistics.earlier
     assert has_note(report, correction)
     assert words(report) == check_afresh(spec)
+
+
+@pytest.mark.parametrize(
+    ("declarations", "correction"),
+    [
+        ("eventually done { x }", "a liveness goal could capture"),
+        ("role B { process { await x } }\ninvariant no_deadlock { true }", "an implicit one"),
+        ("faults { fail setting at most 1 }", "`enabled` counted"),
+    ],
+)
+def test_a_correction_is_named_only_for_specs_that_it_may_affect(declarations, correction):
+    def is_named(text):
+        listed = list_corrections(Generation.RELEASE_CF67BFBE, Scope.ANY, system_of(text))
+        return any(correction in one for one in listed)
+
+    plain = (
+        "spec s\nvar x: bool\nrole A { action a { try { setting: x := true } catch { skip } } }\n"
+    )
+    assert is_named(plain + declarations)
+    assert not is_named(plain)
 
 
 def test_the_states_of_a_corrected_observer_are_not_loaded(resume):

@@ -8,7 +8,7 @@ of an observer, a reduction or an engine must be listed here, or a wrong proof w
 from __future__ import annotations
 
 import enum
-from collections.abc import Callable, Collection
+from collections.abc import Callable, Collection, Iterator
 
 from dsmc.backends.codec import width
 from dsmc.backends.python.machine import PythonMachine
@@ -17,7 +17,7 @@ from dsmc.checker.cache.key import write_out
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
 from dsmc.ir import types as t
-from dsmc.ir.faults import STOPPING
+from dsmc.ir.faults import STOPPING, THROWING
 from dsmc.ir.names import numbered
 from dsmc.reduce.plan import Generation
 from dsmc.reduce.protocol.passes import PROTOCOL
@@ -61,9 +61,16 @@ def _has_crashes(system: y.System) -> bool:
     return any(action.origin.fault in STOPPING for action in system.actions)
 
 
+def _list_statements(system: y.System) -> Iterator[s.Statement]:
+    return (st for action in system.actions for st in s.walk(action.body))
+
+
+def _has_throwing_fault(system: y.System) -> bool:
+    return any(isinstance(st, s.Mark) and st.kind in THROWING for st in _list_statements(system))
+
+
 def _has_irregular_step(system: y.System) -> bool:
-    statements = (st for action in system.actions for st in s.walk(action.body))
-    has_loop = any(isinstance(statement, s.While) for statement in statements)
+    has_loop = any(isinstance(statement, s.While) for statement in _list_statements(system))
     return has_loop or any(isinstance(p, y.Assertion | y.Fires) for p in system.properties)
 
 
@@ -84,9 +91,12 @@ def _has_restarted_session(system: y.System) -> bool:
     return has_sessions and not clients.isdisjoint(restarted)
 
 
+def _has_temporal(system: y.System) -> bool:
+    return any(isinstance(prop, y.Temporal) for prop in system.properties)
+
+
 def _has_liveness_after_start_error(system: y.System) -> bool:
-    has_temporal = any(isinstance(prop, y.Temporal) for prop in system.properties)
-    return has_temporal and PythonMachine(system).start_error is not None
+    return _has_temporal(system) and PythonMachine(system).start_error is not None
 
 
 _CORRECTIONS = (
@@ -160,12 +170,34 @@ _CORRECTIONS = (
         _SECOND,
         Scope.LOWERING,
         "fairness forced competing handlers and timeouts, and `leads to` tested `where` only once",
-        lambda system: any(isinstance(prop, y.Temporal) for prop in system.properties),
+        _has_temporal,
+    ),
+    # The restated system is searched as a model of its own, so its results have another identity.
+    Correction(
+        _SECOND, Scope.LOWERING, "a liveness goal could capture a parameter's name", _has_temporal
     ),
     Correction(
         _SECOND,
         Scope.LOWERING,
-        "processes and threads lacked steps at jumps, labels, calls and locks",
+        "a declared property hid an implicit one of the same name",
+        lambda system: any(prop.name.endswith("'") for prop in system.properties),
+    ),
+    Correction(
+        _SECOND,
+        Scope.LOWERING,
+        "`fail` and `lose reply of` hid labels and steps, and `enabled` counted their paths",
+        _has_throwing_fault,
+    ),
+    Correction(
+        _SECOND,
+        Scope.LOWERING,
+        "`lose` and `duplicate` spared the items of components",
+        lambda system: any(action.origin.component_fault for action in system.actions),
+    ),
+    Correction(
+        _SECOND,
+        Scope.LOWERING,
+        "processes and threads lacked steps at jumps, labels, calls and locks, and after `stop`",
         _has(y.Purpose.COUNTER),
     ),
     Correction(
