@@ -91,6 +91,22 @@ def test_a_receiver_crashes_between_two_synchronous_messages(checked):
 
 
 @pytest.mark.parametrize(
+    ("condition", "claim"),
+    [
+        ("when A.1.sent", "invariant p { A.1.sent implies B.1.got }"),
+        ("", "transition p { (A.1.sent != old(A.1.sent) and old(B.1.up)) implies B.1.got }"),
+    ],
+)
+def test_a_receiver_crashes_on_taking_a_synchronous_message(checked, condition, claim):
+    text = f"""network synchronous
+    message M
+    role A {{ var sent: bool = false; on start {{ sent := true; send M to B.1 }} }}
+    role B {{ stable got: bool = false; on M {{ got := true }} }}
+    {claim}"""
+    assert words(checked(text, f"crash B at most 1 {condition}"))["p"] == "violated"
+
+
+@pytest.mark.parametrize(
     ("trigger", "sender"),
     [("on start", ""), ("on Write", "start { broadcast Write to Disk }"), ("action write", "")],
 )

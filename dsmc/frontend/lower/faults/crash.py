@@ -30,13 +30,14 @@ from dsmc.frontend.lower.roles import set_first
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
+from dsmc.ir.access import reads_state
 from dsmc.ir.build import apply, assign, conj, lit, me, quantify, read, status_of, up_of
 from dsmc.ir.faults import BYZANTINE, CASCADE, FAULTS, FROM_START, MISCONFIGURE, STOPPING, Trait
 from dsmc.ir.fresh import Fresh, code_of
 from dsmc.ir.history import RECOVERED
 from dsmc.ir.names import CUT_BY, NETWORK, SELF, TO, own
 from dsmc.ir.ops import Op
-from dsmc.ir.protocol import Fault, Hook, Program, RoleCode, Step
+from dsmc.ir.protocol import Fault, Hook, NetworkKind, Program, RoleCode, Step
 from dsmc.ir.system import (
     LOST,
     Construct,
@@ -323,10 +324,21 @@ class _Crashing:
         seen = {part.name for part in parts if isinstance(part, x.Global)}
         ours = [v for v in self._program.variables if v.owner == self._role]
         volatile = {v.name for v in ours if v.storage is Storage.VOLATILE}
-        # A property that sees the crash can tell one in a step from one right after it.
+        return lasting | seen | (lost & self._followed) | (volatile if self._is_seen else set())
+
+    @cached_property
+    def _is_seen(self) -> bool:
+        """Can a property tell a crash in a step from one right before or after it?"""
+        hooks = tuple(st for hook in self._code.on_crash for st in _hooked(hook))
+        ours = [v for v in self._program.variables if v.owner == self._role]
         erased = {v.name for v in ours if v.storage in (*LOST, Storage.BUFFERED)}
-        sees_crash = self._followed & {self._up.name, *erased, *s.assigned(hooks)}
-        return lasting | seen | (lost & self._followed) | (volatile if sees_crash else set())
+        return not self._followed.isdisjoint({self._up.name, *erased, *s.assigned(hooks)})
+
+    def _splits_rendezvous(self, step: Step, fault: _Fault) -> bool:
+        """Does a crash on taking a synchronous message differ from one before the sender's step?"""
+        network = step.receive and self._program.message(step.receive.kind).network
+        is_visible = self._is_seen or reads_state(fault.fault.when)
+        return network is NetworkKind.SYNCHRONOUS and is_visible
 
     def _is_once(self, step: Step, fault: _Fault) -> bool:
         """Can a crash in the step be told from one before it, even if the step has had no effect?
@@ -359,7 +371,8 @@ class _Crashing:
         )
         begun = body[:is_once]  # the assignment that records it
         cut = (*begun, *cutter.cut(body[len(begun) :], taken)[0])
-        if taken and (moved or {NETWORK, self._up.name} <= self._followed):
+        is_visible = taken and (moved or {NETWORK, self._up.name} <= self._followed)
+        if is_visible or self._splits_rendezvous(step, fault):
             cut = (s.Choose(((), (STOP,))), *cut)  # the receipt alone is visible
         if not stops_in(cut):
             return None
