@@ -5,6 +5,7 @@ import re
 import pytest
 
 from dsmc.frontend.project import jobs_in
+from tests.reference import explore
 from tests.support.manual import EXAMPLES
 from tests.support.meaning.compare import compare
 from tests.support.meaning.sample import Sample, open_text
@@ -13,6 +14,53 @@ from tests.support.meaning.shipped import NAMES, open_shipped
 
 def name_example(text):
     return re.search(r"(?m)^spec (\w+)", text)[1]
+
+
+CUT = """role A { stable x: bool; stable y: bool; timeout late when not x { x := true; y := true } }
+faults { restart A at most 1 }
+scenario s { %s; expect A.1.x and not A.1.y }"""
+SAGA = "history s: saga\nrole A { on start { %s; s.end } }\nguarantee all_or_compensated(s)"
+#: Specs on which the two once differed, with a property and its verdict.
+CORNERS = [
+    (CUT % "A.1.late", "s", "unreachable"),
+    (CUT % "crash A.1", "s", "unreachable"),
+    (CUT % "A.1.late; crash A.1", "s", "reachable"),
+    (CUT % "A.1.late; ...", "s", "reachable"),
+    (CUT % "...; crash A.1", "s", "reachable"),
+    (
+        SAGA % ("s.step(1); " * 3 + "s.compensate(1); " * 2 + "skip"),
+        "all_or_compensated",
+        "violated",
+    ),
+    (SAGA % ("s.step(1); " * 3 + "s.compensate(1); " * 3 + "skip"), "all_or_compensated", "holds"),
+    (
+        SAGA % "s.step(1); s.compensate(1); s.step(2); s.compensate(2)",
+        "all_or_compensated",
+        "violated",
+    ),
+    (
+        """history b: broadcast<0..1>
+        role A { on start { b.deliver(0); b.send(0) } }
+        guarantee no_creation(b)""",
+        "no_creation",
+        "violated",
+    ),
+    (
+        """role A { timer t: 0..1 = 1; var d: bool; deadline f when not d { c: d := true } }
+        faults { fail c at most 1 }""",
+        "deadline_f",
+        "violated",
+    ),
+    ("var s: set<0..1>\nvar k: 0..2 = 2\naction a { s -= k }", "no_range_error", "violated"),
+]
+
+
+@pytest.mark.parametrize(("text", "name", "verdict"), CORNERS, ids=range(len(CORNERS)))
+def test_corner_cases(text, name, verdict):
+    with open_text(text) as sample:
+        outcome = compare(sample)
+        assert outcome.agrees, str(outcome)
+        assert explore(sample.path).verdicts[name] == verdict
 
 
 @pytest.mark.sampled

@@ -25,6 +25,9 @@ It raises `TooLarge` where dsmc abstracts from unbounded growth: channels that r
 the logs of clients or transactions that never end. It ignores `expect` lines and search settings.
 
 It leaves out one kind of run: between the steps that one outage interrupts, no node takes a whole step.
+
+It differs from dsmc in three known ways: `m.get(k)` does not narrow its key; an operation that ends at the
+very start of a process is a range error of the initialisation; and sequences are ordered lexicographically.
 """
 
 from collections import Counter

@@ -231,8 +231,7 @@ def has_no_duplication(recorder, record, variants):
 
 @ALWAYS(("broadcast", "no_creation"))
 def has_no_creation(recorder, record, variants):
-    sent, delivered = (set().union(*list_events(record, n).values()) for n in ("send", "deliver"))
-    return delivered <= sent
+    return not record.has_creation
 
 
 @ALWAYS(("broadcast", "exactly_once"))
@@ -314,7 +313,8 @@ def replay_saga(recorder, events, variants):
     has_members = recorder.types and isinstance(recorder.types[0], datatypes.Enum)
     for name, *step in events:
         if name == "step":
-            is_legal &= not has_ended and step[0] not in (*active, *compensated)
+            is_barred = step[0] in (*active, *compensated) if recorder.has_indices else compensated
+            is_legal &= not has_ended and not is_barred
             active += step
         elif name == "end":
             has_ended = True
@@ -325,7 +325,7 @@ def replay_saga(recorder, events, variants):
             compensated.update(step)
             if step[0] in active:
                 is_legal &= "any_order" in variants or active[-1] == step[0]
-                active.remove(step[0])
+                del active[-1 - active[::-1].index(step[0])]
             elif not recorder.has_indices:
                 is_legal = False
     return is_legal, active, has_ended

@@ -307,6 +307,8 @@ class EventRecord(NamedTuple):
     #: Transactions have one log, in which each event begins with its session.
     logs: frozenset = frozenset()
     crashed: frozenset = frozenset()
+    #: Whether a message has been delivered before it was sent.
+    has_creation: bool = False
 
     def add(self, owner, event):
         logs = dict(self.logs)
@@ -372,10 +374,14 @@ class Events(Recorder):
         event = (name, *values)
         owner = owner if self.kind == "saga" and self.has_indices else run.node
         log = dict(record.logs).get(owner, ())
-        if name == "send" and any(event in other for _, other in record.logs):
+        is_sent = any(("send", *values) in other for _, other in record.logs)
+        if name == "send" and is_sent:
             raise RangeError("the message has been sent before")
-        # A third repetition in a row tells no guarantee anything new.
-        is_stale = log[-2:] == (event, event) or (
+        if name == "deliver" and not is_sent:
+            record = record._replace(has_creation=True)
+        # A third repetition in a row tells no guarantee anything new, unless steps are counted.
+        is_counted = self.kind == "saga" and not self.has_indices and name != "end"
+        is_stale = (log[-2:] == (event, event) and not is_counted) or (
             name in ("deliver", "vote") and log.count(event) > 1
         )
         return record if is_stale else record.add(owner, event)

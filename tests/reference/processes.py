@@ -4,6 +4,7 @@ A continuation is a stack of frames and the local variables. `advance` works on 
 stack is empty or, in a thread outside `atomic`, until a second step would begin.
 """
 
+from contextlib import suppress
 from functools import cache
 from typing import Any, NamedTuple
 
@@ -13,6 +14,7 @@ from tests.reference import datatypes, declarations, faults, scopes, transaction
 from tests.reference.dispatch import STATEMENTS, Table, Unsupported, list_children, walk
 from tests.reference.expressions import Context, evaluate
 from tests.reference.state import FAULT, REQUEST, WORK, Event, Step, put
+from tests.reference.values import as_nodes
 
 #: The local that holds the sender of the message being handled.
 SENDER = "<sender>"
@@ -346,8 +348,23 @@ def is_observed(form):
         if isinstance(part, ast.Binary) and part.op in ("in", "not in"):
             left, right = (scopes.spell(getattr(s, "function", s)) for s in (part.left, part.right))
             other = left and spec.scope.find(left)
-            uses -= right == "network" and isinstance(other, scopes.Message) and other is not form
+            is_other = isinstance(other, scopes.Message) and other is not form
+            uses -= right == "network" and is_other and not excludes(part.right, form)
+        uses -= excludes(part, form)
     return uses > 0
+
+
+def excludes(node, form):
+    """Is this a `network(from: …, to: …)` with constant nodes that never exchange such messages?"""
+    if not (isinstance(node, ast.Call) and scopes.spell(node.function) == "network"):
+        return False
+    spec = form.scope.spec
+    for end in node.arguments:
+        roles = (spec.senders if end.name.text == "from" else spec.receivers)[form]
+        with suppress(Unsupported):  # the nodes are not constant
+            if roles and roles.isdisjoint(n.group for n in as_nodes(spec.scope.compute(end.value))):
+                return True
+    return False
 
 
 def is_fixed(run, code, results, *nodes, is_local=False):

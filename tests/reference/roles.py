@@ -21,7 +21,7 @@ from tests.reference.values import list_elements
 def prepare(spec):
     """Work out everything about a spec that does not depend on the state."""
     spec.senders, spec.replying, spec.misconfigured = defaultdict(set), set(), set()
-    slots = count()
+    spec.receivers, slots = defaultdict(set), count()
     for variable in spec.variables:
         variable.slots[None] = next(slots)
     for role in spec.roles:
@@ -46,6 +46,10 @@ def prepare_routine(spec, role, routine):
             if isinstance(part, ast.Send | ast.Broadcast | ast.Reply):
                 for form in messages.list_sent_forms(part, body, role):
                     spec.senders[form].add(role)
+            elif isinstance(part, ast.MessageArm | ast.Collect):
+                spec.receivers[messages.find_form(part, body.scope)].add(role)
+    if isinstance(routine.node, ast.Handler | ast.QuorumHandler):
+        spec.receivers[messages.find_form(routine.node, routine.scope)].add(role)
     if any(isinstance(part, ast.Reply) for part in routine.parts):
         spec.replying.add(routine.scope.locate(routine.node))
     hooks = role.list_hooks("start")

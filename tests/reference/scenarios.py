@@ -7,6 +7,7 @@ from tests.reference import expressions, faults, scopes
 from tests.reference.dispatch import PROPERTIES, SCENARIO_STEPS, Unsupported
 from tests.reference.expressions import Context, evaluate
 from tests.reference.graph import Graph
+from tests.reference.state import Event
 
 
 def split_path(path, scope):
@@ -157,25 +158,43 @@ class Script:
         context = self.context._replace(state=state)
         return any(SCENARIO_STEPS[type(line)](line, event, part, context) for event in part)
 
+    def is_gap(self, position):
+        return 0 <= position < len(self.lines) and isinstance(self.lines[position], ast.AnySteps)
+
     def follow(self, position, step, before):
         """Return the lines that can be next after a step. Lines may match its parts in turn."""
         if position == len(self.lines):
             return set()
-        line, reached = self.lines[position], set()
-        if isinstance(line, ast.AnySteps):
-            reached.add(position)
-        for number, part in enumerate(step.parts):
-            if not isinstance(line, ast.AnySteps) and self.matches(line, part, before):
-                reached.add(position + 1)
-            is_ahead = number + 1 < len(step.parts)
-            for start in sorted(reached) if is_ahead else ():
-                for later in self.skip(start, step.state):
-                    following = step.parts[number + 1]
-                    if later < len(self.lines) and self.matches(
-                        self.lines[later], following, before
-                    ):
-                        reached.add(later + 1)
-        return reached
+        if self.is_gap(position):
+            return {position}
+        is_crash = getattr(self.lines[position], "fault", "") in ("crash", "outage")
+        first = step.parts[:1] if is_crash and not self.is_gap(position - 1) else step.parts
+        # Pairs of the next line, and the number of parts that lie behind.
+        reached = [
+            (position + 1, count)
+            for count, part in enumerate(first, 1)
+            if self.matches(self.lines[position], part, before)
+        ]
+        found, required = set(), count_required_parts(step)
+        for start, behind in reached:
+            ahead = set(self.skip(start, step.state))
+            is_any_fault = getattr(self.lines[start - 1], "fault", "") == "fault"
+            found |= (
+                {start} if behind >= required or is_any_fault else {*filter(self.is_gap, ahead)}
+            )
+            reached += [
+                (later + 1, count)
+                for later in ahead - {len(self.lines)}
+                for count, part in enumerate(step.parts[behind:], behind + 1)
+                if self.matches(self.lines[later], part, before)
+            ]
+        return found
+
+
+def count_required_parts(step):
+    """Return how many parts a script must cover: all up to a crash of the node that takes the step."""
+    crashes = {Event("crash", event.node) for part in step.parts[:1] for event in part}
+    return max((n for n, part in enumerate(step.parts, 1) if crashes.intersection(part)), default=0)
 
 
 @PROPERTIES(ast.Scenario)

@@ -118,13 +118,20 @@ def is_element(value, collection, type):
     return any(isinstance(element, frozenset | Seq) for element in collection)
 
 
+def narrow(element, type):
+    """Return a key or element as the type of its collection stores it."""
+    if isinstance(type, datatypes.MapType):
+        return type.key.fit(element)
+    return type.element.fit(element) if isinstance(type, datatypes.SetType) else element
+
+
 def update(old, op, value, type):
     if isinstance(old, int):
         return old + value if op == "+=" else old - value
     change = expressions.add if op == "+=" else expressions.remove
     is_one = isinstance(old, Map) or is_element(value, old, type)
     for element in [value] if is_one else list_elements(value):
-        old = change(old, element)
+        old = change(old, narrow(element, type))
     return old
 
 

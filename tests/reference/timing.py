@@ -7,7 +7,7 @@ from dsmc.ir.ops import RangeError
 from tests.reference import expressions, faults, messages, processes, roles, scopes
 from tests.reference.dispatch import Unsupported, walk
 from tests.reference.expressions import evaluate
-from tests.reference.state import FAULT, WORK, Event, Fairness, make_fair_step, make_fault_step
+from tests.reference.state import WORK, Event, Fairness, make_fair_step, make_fault_step
 from tests.reference.values import Map, Some, as_node
 
 DETECTORS = ("perfect", "eventually perfect", "unreliable")
@@ -53,7 +53,7 @@ def name_deadline(deadline):
 
 def check_deadline(run, action, context):
     """A deadline must make its own guard false."""
-    is_checked = isinstance(action.node, ast.Deadline) and not run.has_failed and run.kind != FAULT
+    is_checked = isinstance(action.node, ast.Deadline) and not run.has_failed
     if is_checked and evaluate(action.node.when, context._replace(state=run.state)):
         run.failures |= {name_deadline(action)}
     return run

@@ -6,7 +6,10 @@ from collections.abc import Callable
 from dataclasses import dataclass, replace
 
 from dsmc.frontend.lower.faults.copies import is_copied
+from dsmc.ir.protocol import NetworkKind
 from dsmc.ir.system import Purpose
+
+_ASSERTIONS = ("assert_line_", "deadline_")
 
 
 @dataclass(frozen=True)
@@ -63,23 +66,30 @@ def _hide_unread_suspicions(lowered, *graphs):
     return _filter_values(graphs, ".suspects", is_read) if read else graphs
 
 
+def _split_crashes(graph, other, *, is_late):
+    """Drop a step with a crash if the other graph has that crash after, or before, a step."""
+    targets = {}
+    for source, target in other.steps:
+        targets.setdefault(source, []).append(target)
+    split = {
+        (source, target)
+        for source, target in graph.steps - other.steps
+        if (stopped := _find_stopped(source, target))
+        for between in targets.get(source, ())
+        if (between, target) in other.steps
+        and _find_stopped(*((between, target) if is_late else (source, between))) == stopped
+    }
+    return replace(graph, steps=graph.steps - split)
+
+
 def _split_late_crashes(_, *graphs):
-    """Drop a step that ends in a crash if the other graph has that step and that crash in turn."""
+    return tuple(_split_crashes(*pair, is_late=True) for pair in (graphs, graphs[::-1]))
 
-    def split(graph, other):
-        targets = {}
-        for source, target in other.steps:
-            targets.setdefault(source, []).append(target)
-        late = {
-            (source, target)
-            for source, target in graph.steps - other.steps
-            if (stopped := _find_stopped(source, target))
-            for between in targets.get(source, ())
-            if (between, target) in other.steps and _find_stopped(between, target) == stopped
-        }
-        return replace(graph, steps=graph.steps - late)
 
-    return split(*graphs), split(*reversed(graphs))
+def _split_early_crashes(lowered, expected, found):
+    if all(decl.network is not NetworkKind.SYNCHRONOUS for decl in lowered.program.messages):
+        return expected, found
+    return _split_crashes(expected, found, is_late=False), found
 
 
 def _find_stopped(source, target):
@@ -90,7 +100,7 @@ def _drop_idle_assertions(_, expected, found):
     kept = {
         name: word
         for name, word in expected.verdicts.items()
-        if name in found.verdicts or not (name.startswith("assert_line_") and word == "holds")
+        if name in found.verdicts or not (name.startswith(_ASSERTIONS) and word == "holds")
     }
     return replace(expected, verdicts=kept), found
 
@@ -125,9 +135,16 @@ RULES = (
         _split_late_crashes,
     ),
     Rule(
+        "early crash",
+        "design/semantics",
+        "a final crash on taking a synchronous message becomes a step before the sender's",
+        _split_early_crashes,
+    ),
+    Rule(
         "idle assertion",
         "design/semantics",
-        "An `assert` that is constantly true, or in code that cannot run, may be missing from the report",
+        "An `assert` or a deadline's check that is constantly true, or in code that cannot run, "
+        "may be missing from the report",
         _drop_idle_assertions,
     ),
     Rule(
