@@ -187,3 +187,13 @@ def test_errors(spec, text, code):
     with pytest.raises(Mistakes) as raised:
         compile_job(*load(spec(BOOK + text)))
     assert [one.code for one in raised.value.diagnostics] == [code]
+
+
+@pytest.mark.slow
+def test_gap_locks_apply_to_every_table_of_a_database(checked):
+    text = """import "std/database.dsm"
+    use left: Database<0..0, bool> { const GAP_LOCKS = true }
+    use right: Database<0..0, bool> with left
+    role R[2] { process { left.begin(); right.read_for_update(0); right.write(0, true); left.commit() } }
+    invariant no_victim { deadlock not in left.errors }"""
+    assert list_failed(checked(text)) == ["no_victim"]
