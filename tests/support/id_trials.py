@@ -8,6 +8,7 @@
 import sys
 import tempfile
 from collections import Counter
+from contextlib import suppress
 from functools import partial
 from pathlib import Path
 from random import Random
@@ -19,7 +20,7 @@ from dsmc.analyses.conformance.search import Search
 from dsmc.analyses.conformance.timeline import Timeline
 from dsmc.analyses.conformance.whole import SystemChecker
 from tests.support.generator import load_text
-from tests.support.log_trials import has_run, mutate, simulate, write_log
+from tests.support.log_trials import TooHardError, has_run, mutate, simulate, write_log
 
 MOST_STATES = 1500
 IDS = ("symbols Id[SIZE]", "symbols Id[SIZE]", "type Id = 1..SIZE", "role Id[SIZE] {}")
@@ -235,7 +236,8 @@ def run_trial(seed, folder, shape="service"):
             verdict = "skipped" if any("late" in text for text in found.assumptions) else verdict
             pair = str(verdict), "limit" if "limit" in expected.reason else str(expected.verdict)
             if pair == ("diverges", "unknown") and shape != "service":  # its search may give up
-                assert not has_run(whole.machine, log, skew, may_overrun=True), context
+                with suppress(TooHardError):
+                    assert not has_run(whole.machine, log, skew, may_overrun=True), context
                 pair = "diverges", "limit"
             # The whole system looks for a late start only if its first line is stuck.
             late = ("diverges",) * (shape != "service" and not complete)

@@ -23,6 +23,7 @@ from dsmc.frontend.lower.network.fifo import QUEUES
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
+from dsmc.ir.access import variables_in
 from dsmc.ir.evaluate import World, convert, evaluate, members
 from dsmc.ir.execute import Ends, Interpreter, update_variable
 from dsmc.ir.faults import BYZANTINE
@@ -38,6 +39,11 @@ from dsmc.traces.steps.titles import place
 _MOST_EXECUTIONS, _MOST_VALUES, _MOST_ACTIONS = 3000, 8, 3
 #: How far from the line an obstacle is: a message that is missing, a false condition, another event.
 NO_MESSAGE, _FALSE, _OTHER_EVENT, _OTHER_VALUE = 2, 3, 4, 20
+#: What a generated condition on a variable of a thread means.
+_IN_THREADS = {
+    Purpose.COUNTER: "the thread has not reached this statement",
+    Purpose.SCRATCH: "the call has another result",
+}
 
 
 class _Execution(NamedTuple):
@@ -236,6 +242,9 @@ class Explainer(Interpreter[_Execution]):
             found = explain_conjunct(self._system, at.origin, part, world, at.names)
             if found and not found["value"]:
                 text = f"`{found['text']}` is false" if part.span.text else found["text"]
+                purposes = (self._system.variable(name).purpose for name in variables_in((part,)))
+                if not part.span.text:
+                    text = next(filter(None, map(_IN_THREADS.get, purposes)), text)
                 at = at.add(
                     _FALSE, ": ".join(filter(None, (text, "; ".join(map(str.strip, found["why"])))))
                 )

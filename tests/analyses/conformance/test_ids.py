@@ -210,6 +210,8 @@ def test_a_thread_works_for_one_id_at_a_time(check):
     assert count(check(THREADS, "A began a, A ended a, A began b, A ended b")) == (2, 0, 0, 0, 0)
     assert check(THREADS, overlapping).verdict == "diverges"
     assert count(check(THREADS.replace("[1]", "[2]"), overlapping)) == (2, 0, 0, 0, 0)
+    handlers = SHOP.replace("role Bank", "role Bank[2]").replace("on Charge", "on[2] Charge")
+    assert count(check(handlers, orders(1, 2, 3).replace("Bank", "Bank.1"))) == (3, 0, 0, 0, 0)
 
 
 @pytest.mark.parametrize(

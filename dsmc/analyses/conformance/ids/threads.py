@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Container, Iterator
+from collections.abc import Container, Iterator, Mapping
 from typing import NamedTuple
 
 from dsmc.base.frozen import replace
@@ -21,7 +21,7 @@ class Position(NamedTuple):
     """The program counter that the guard of a step tests, the keys of the thread in it, and its value."""
 
     counter: y.Variable
-    keys: tuple[x.Expr | None, ...]
+    keys: tuple[x.Lit | x.Local, ...]
     point: int
 
     @property
@@ -34,7 +34,8 @@ class Position(NamedTuple):
 
 def locate_steps(system: y.System) -> dict[int, Position]:
     """Return the position of each action that is a step of a thread, by its number."""
-    counters, found = y.Purpose.COUNTER.select(system.variables), {}
+    counters = y.Purpose.COUNTER.select(system.variables)
+    found: dict[int, Position] = {}
     for number, action in enumerate(system.actions):
         tests = (
             c for e in (action.guard, *(p.where for p in action.params)) for c in x.conjuncts(e)
@@ -42,9 +43,12 @@ def locate_steps(system: y.System) -> dict[int, Position]:
         for test in tests:
             match test:
                 case x.Apply(Op.EQ, (x.Apply(Op.GET) as place, x.Lit(point))):
-                    if (read := next(reads(place), None)) and read.variable in counters:
-                        at = Position(counters[read.variable], read.keys, point)
-                        found.setdefault(number, at)
+                    read = next(reads(place), None)
+                    keys = [k for k in read.keys if isinstance(k, x.Lit | x.Local)] if read else []
+                    if read and read.variable in counters and len(keys) == len(read.keys):
+                        found.setdefault(
+                            number, Position(counters[read.variable], tuple(keys), point)
+                        )
     return found
 
 
@@ -58,7 +62,7 @@ def list_locals(system: y.System, counter: y.Variable) -> set[str]:
     }
 
 
-def localise(action: y.Action, keys: dict[str, tuple[x.Expr | None, ...] | None]) -> y.Action:
+def localise(action: y.Action, keys: Mapping[str, tuple[x.Expr, ...] | None]) -> y.Action:
     """Turn the given entry of some variables into a local name. With None for its keys, any entry is."""
 
     def is_local(name: str, path: tuple[x.Expr | None, ...]) -> bool:
