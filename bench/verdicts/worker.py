@@ -12,11 +12,14 @@ import resource
 import signal
 import sys
 import traceback
+from pathlib import Path
+from tempfile import TemporaryDirectory
 
 from dsmc import Mistakes, Options, check, load
 
 #: The CPU seconds in which an interrupted check must report what it has decided.
 _GRACE = 3
+_FIRST = "spec first\nvar x: bool\naction flip { x := not x }\ninvariant off { not x }\n"
 
 
 def decide(path: str, model: str, selected: list[str], seconds: int) -> dict[str, str] | None:
@@ -39,6 +42,9 @@ def decide(path: str, model: str, selected: list[str], seconds: int) -> dict[str
 
 def main() -> None:
     """Answer requests until the input ends."""
+    with TemporaryDirectory(prefix="bench-") as folder:  # loads what every check needs
+        (path := Path(folder, "first.dsm")).write_text(_FIRST, encoding="utf-8")
+        check(load(path)[0], Options())
     for line in sys.stdin:
         reader, writer = os.pipe()
         if not (child := os.fork()):
