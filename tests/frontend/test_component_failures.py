@@ -351,3 +351,18 @@ def test_the_reference_interpreter_agrees(text):
     with open_text(text) as sample:
         outcome = compare(sample)
     assert outcome.agrees, outcome
+
+
+def test_the_callbacks_of_a_topic_may_wait(checked):
+    report = checked("""import "std/topic.dsm"
+        use events: Topic<Worker, bool> { const CAPACITY = 1 }
+        role Api { start { events.publish(0, true) } }
+        role Worker[2] {
+          var is_loaded: bool
+          on events.assigned(_) { await true; is_loaded := true }
+          on events.revoked(_) { await true; is_loaded := false }
+          on events.deliver(_, _, _) { assert is_loaded and events.is_current() }
+        }
+        quiescent one_owner { count(w for w in Worker if w.is_loaded and w.events.has(0)) == 1 }
+        eventually consumed { events.committed[0][0] == 1 }""")
+    assert list_violated(report) == set()
