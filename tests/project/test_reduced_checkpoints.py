@@ -27,6 +27,7 @@ SAVED = {
     "ballots": ("rejections", BOTH),
     "calls": ("local_steps unobserved_faults", ("cf67bfbe",)),
     "counting": ("tallies", BOTH),
+    "crashing": ("monitors", ("cf67bfbe",)),
     "ending": ("quiescence", BOTH),
     "jobs": ("subsystems", BOTH),
     "lasso": ("slices", BOTH),

@@ -19,6 +19,7 @@ from dsmc.ir import system as y
 from dsmc.ir import types as t
 from dsmc.ir.faults import STOPPING, THROWING
 from dsmc.ir.names import numbered
+from dsmc.reduce.monitors.rewrite import has_restarting_client
 from dsmc.reduce.plan import Generation
 from dsmc.reduce.protocol.passes import PROTOCOL
 
@@ -82,13 +83,8 @@ def _has_nested_values(system: y.System) -> bool:
 
 
 def _has_restarted_session(system: y.System) -> bool:
-    def invokes(action: y.Action) -> bool:
-        return any(isinstance(st, s.Mark) and st.kind == "begin" for st in s.walk(action.body))
-
-    clients = {action.origin.role for action in system.actions if invokes(action)}
-    restarted = {a.origin.role for a in system.actions if a.origin.fault in ("restart", "outage")}
     has_sessions = any(one.promise.guarantee != "linearizable" for one in system.observers)
-    return has_sessions and not clients.isdisjoint(restarted)
+    return has_sessions and has_restarting_client(system)
 
 
 def _has_temporal(system: y.System) -> bool:

@@ -50,10 +50,13 @@ class Monitor(abc.ABC):
         clients: tuple[t.Type, ...],
         *,
         is_sequential: bool = False,
+        may_restart: bool = True,
     ) -> None:
         self.observer, self.checks, self.clients = observer, checks, clients
         #: Whether all events of a client are recorded by one process of its own node.
         self.is_sequential = is_sequential
+        #: Whether a client can go on after a crash.
+        self.may_restart = may_restart
         self.variables: list[y.Variable] = []
         self.init: list[s.Statement] = []
         self._numbers = itertools.count()

@@ -104,11 +104,28 @@ def add_monitors(
             if failures and attempts[failures][0] is not kind:
                 kind, checks = attempts[failures]
             alarms |= own
-        monitor = kind(observer, checks, clients, is_sequential=is_sequential(system, observer))
+        monitor = kind(
+            observer,
+            checks,
+            clients,
+            is_sequential=is_sequential(system, observer),
+            may_restart=has_restarting_client(system),
+        )
         monitors[observer.variable] = shared.setdefault((observer.history.name, checks), monitor)
     if not monitors:
         return None
     return Monitored(_Rewriter(monitors).rewrite(system), frozenset(alarms), frozenset(removable))
+
+
+def has_restarting_client(system: y.System) -> bool:
+    """Can a node that begins operations recover from a crash?"""
+
+    def invokes(action: y.Action) -> bool:
+        return any(isinstance(st, s.Mark) and st.kind == "begin" for st in s.walk(action.body))
+
+    clients = {action.origin.role for action in system.actions if invokes(action)}
+    restarted = {a.origin.role for a in system.actions if a.origin.fault in ("restart", "outage")}
+    return not clients.isdisjoint(restarted)
 
 
 def _find_clients(system: y.System, observer: Observer) -> tuple[t.Type, ...]:

@@ -109,9 +109,10 @@ class SessionMonitor(Monitor):
         return disj(is_some(read(self._writing, *client)), is_some(read(self._reading, *client)))
 
     def _crash(self, client: Client) -> s.Block:
-        """A crash ends the session."""
+        """A crash ends the session. That matters for an idle client only if it restarts."""
         variables = (self._writing, self._reading, self._known, self._stale)
-        return tuple(clear(v, *client) for v in variables)
+        end = tuple(clear(v, *client) for v in variables)
+        return end if self.may_restart else (s.If(self._is_busy(client), end),)
 
     def _known_at(self, client: Client, key: x.Expr) -> x.Expr:
         known = read(self._known, *client)
