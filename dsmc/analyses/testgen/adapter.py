@@ -298,7 +298,9 @@ class Cluster:
 
     def _is_played(self, node: Node, name: str) -> bool:
         """Is it a member of a component for whose messages and actions the object has no method?"""
-        instance = next((one for one in self._adapter.instances if name.startswith(f"{one}.")), "")
+        parts = name.split(".")  # the names of imports may come first
+        ends = (n for n, part in enumerate(parts[:-1], 1) if part in self._adapter.instances)
+        instance = ".".join(parts[: next(ends, 0)])
         if not instance or node not in self._objects:
             return False
         messages = self._adapter.messages
