@@ -51,6 +51,27 @@ CORNERS = [
         "deadline_f",
         "violated",
     ),
+    (
+        """var m: mutex
+        role A { process { lock m { here: stop } } }
+        transition t { old(A.1.at(here)) implies m.holder == none }""",
+        "t",
+        "holds",
+    ),
+    (
+        """message M
+        role A { start { send M to self }; on M { skip } }
+        scenario s { A.1 step }""",
+        "s",
+        "reachable",
+    ),
+    (
+        """component C { var x: 0..2 = 1; action a when x == 1 { x := self.x + 1 } }
+        role A { use c: C; var x: 0..2 = 0 }
+        reachable r { A.1.c.x == 2 }""",
+        "r",
+        "reachable",
+    ),
     ("var s: set<0..1>\nvar k: 0..2 = 2\naction a { s -= k }", "no_range_error", "violated"),
 ]
 

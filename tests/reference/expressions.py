@@ -162,12 +162,18 @@ def read(entity, context, name):
     raise Unsupported(f"{name} has no value")
 
 
-def find_on_node(owner, name):
-    """Return the node of `p` or `p.c`, and the member of that name. Either may be None."""
+def find_on_node(owner, name, context):
+    """Return the node of `p` or `p.c`, and the member of that name. Either may be None.
+
+    In a component, `p.x` is the instance's variable if it has one of that name.
+    """
     owner = as_node(owner)
     if isinstance(owner, View):
         return owner.node, scopes.find_member(owner.instance, name, owner.node.group)
     if isinstance(owner, Individual) and isinstance(owner.group, scopes.Role):
+        own = scopes.find_member(context.scope.instance, name, owner.group)
+        if isinstance(own, scopes.Variable) and owner in own.slots:
+            return owner, own
         scope = owner.group.scope
         found = scope.names.get(name) or scope.find(name)
         return owner, found if name in scope.names or isinstance(found, scopes.Namespace) else None
@@ -182,7 +188,7 @@ def evaluate_member(node, context):
     owner = evaluate(node.of, context)
     if isinstance(owner, Record) and name in owner.names:
         return owner[owner.names.index(name)]
-    holder, member = find_on_node(owner, name)
+    holder, member = find_on_node(owner, name, context)
     if member is not None and not isinstance(member, scopes.Functions | scopes.Procedure):
         return read(member, context._replace(node=holder), name)
     if holder and name not in MEMBERS:
@@ -554,7 +560,7 @@ def evaluate_call(node, context):
     if isinstance(found, scopes.Functions):
         return call(found, (), arguments, context, context.node)
     name, owner = callee.name.text, evaluate(callee.of, context)
-    holder, member = find_on_node(owner, name)
+    holder, member = find_on_node(owner, name, context)
     if isinstance(member, scopes.Functions):
         return call(member, (), arguments, context, holder)
     if holder and name in NODE_METHODS:

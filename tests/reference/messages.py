@@ -109,9 +109,14 @@ def list_arrivals(run, forms):
             continue
         yield take(run.fork(state=run.state.splice(position), letter=letter), letter), letter
         if faults.is_duplicated_freely(run.spec, letter):
-            yield run.fork(kind=FAULT), letter
+            yield make_faulty(run), letter
     for letter in faults.list_forgeries(run.spec, run.state, run.node, forms):
-        yield run.fork(kind=FAULT), letter
+        yield make_faulty(run), letter
+
+
+def make_faulty(run):
+    """Taking a copy or a forgery is a fault, which a scenario does not call a `step`."""
+    return run.fork(kind=FAULT, events=tuple(e for e in run.events if e.kind != "step"))
 
 
 def take(run, letter):

@@ -195,6 +195,8 @@ def advance(start):
                     complete.append(run)
                 elif isinstance(statement, ast.Either | ast.Receive):  # these act by themselves
                     pending += FRAMES[frame.kind](run, run.pop())
+                elif not run.offer and begins_with_release(run):
+                    pending += unwind(run.act().fork(has_acted=False, stack=run.stack[:-1]), frame)
                 elif not run.offer or isinstance(statement, ast.Atomic):
                     pending += FRAMES[frame.kind](run, run.act().pop())
             else:
@@ -266,6 +268,19 @@ def takes_step(run, frame):
     elif frame.kind in ("for", "invoke"):  # a `for` tests whether elements remain
         return True
     return frame.kind == "lock" or (frame.kind == "label" and frame.data.is_fresh)
+
+
+def begins_with_release(run):
+    """Is a jump at a label about to leave a lock? The release is then the step of that label."""
+    if run.stack[-1].kind != "jump" or run.stack[-2].kind != "label":
+        return False
+    kind, value = run.stack[-1].data
+    ends = {"break": ("loop", "for"), "return": ("call", "resume")}.get(kind, ())
+    for frame in reversed(run.stack):
+        is_caught = (kind, frame.kind) == ("throw", "try") and frame.code.find_handler(value)
+        if frame.kind in ("lock", *ends) or is_caught:
+            return frame.kind == "lock"
+    return False
 
 
 def is_step(run, code, results):

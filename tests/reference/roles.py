@@ -235,8 +235,11 @@ def list_node_runs(spec, state, node):
         run.note(Event("start", node)).oblige(Fairness(node, "start"))
         yield from run_hooks(run, role.list_hooks("start"))
         return
+    request, run = run, run.fork().note(Event("step", node))
     for action in role.list_routines(ast.Action, ast.Timeout):
-        yield from list_action_runs(run, action)
+        yield from list_action_runs(
+            run if isinstance(action.node, ast.Timeout) else request, action
+        )
     handlers = role.list_routines(ast.Handler, ast.QuorumHandler)
     forms = {messages.find_form(handler.node, handler.scope) for handler in handlers}
     for arrival, letter in messages.list_arrivals(run, forms):
@@ -248,9 +251,7 @@ def list_node_runs(spec, state, node):
             yield run.fork(has_failed=True)
     for thread, continuation in enumerate(own.threads):
         if continuation:
-            yield from resume(
-                run.fork().note(Event("step", node)).oblige(Fairness(node, thread)), thread
-            )
+            yield from resume(run.fork().oblige(Fairness(node, thread)), thread)
 
 
 def list_outcomes(runs):

@@ -47,7 +47,7 @@ def find_place(target, context):
         case ast.Opened(of):
             selector = 0
         case ast.Member(of, name):
-            node, variable = expressions.find_on_node(evaluate(of, context), name.text)
+            node, variable = expressions.find_on_node(evaluate(of, context), name.text, context)
             if variable is not None:
                 return Place(variable, node)
             selector = name.text
