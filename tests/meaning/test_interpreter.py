@@ -16,6 +16,8 @@ def name_example(text):
     return re.search(r"(?m)^spec (\w+)", text)[1]
 
 
+#: The largest model in the manual, `certified.outvoted`, has more than the usual limit.
+MANUAL_STATES = 10_000
 CUT = """role A { stable x: bool; stable y: bool; timeout late when not x { x := true; y := true } }
 faults { restart A at most 1 }
 scenario s { %s; expect A.1.x and not A.1.y }"""
@@ -72,6 +74,20 @@ CORNERS = [
         "r",
         "reachable",
     ),
+    (
+        """role A { var x: bool; proc f() { inner: x := true }; process { call: f() } }
+        faults { lose reply of call at most 1 }
+        transition t { old(A.1.at(inner)) implies A.1.x }""",
+        "t",
+        "violated",
+    ),
+    (
+        """history b: broadcast<0..1>
+        role A { on start { b.send(0); b.deliver(1); b.send(0) } }
+        guarantee no_creation(b)""",
+        "no_range_error",
+        "holds",
+    ),
     ("var s: set<0..1>\nvar k: 0..2 = 2\naction a { s -= k }", "no_range_error", "violated"),
 ]
 
@@ -89,7 +105,7 @@ def test_corner_cases(text, name, verdict):
 def test_every_model_in_the_manual(text):
     with open_text(text) as sample:
         for job in jobs_in(sample.path):
-            outcome = compare(Sample(sample.path, job.name))
+            outcome = compare(Sample(sample.path, job.name), MANUAL_STATES)
             assert outcome.agrees, f"{job.name}: {outcome}"
 
 

@@ -291,7 +291,8 @@ def test_tiny_specs_use_the_whole_language():
 
 @pytest.mark.slow
 def test_tiny_specs_pair_every_two_constructs():
-    missing = {frozenset(pair): pair for pair in tiny.list_pairs()}
+    """`make test-many` covers all pairs, and `make test-slow` a sample."""
+    missing = {frozenset(pair): pair for pair in tiny.list_pairs()[:: 1 if is_evening() else 80]}
     for key, pair in list(missing.items()):
         for seed in range(40):
             if key in missing and accept_tiny(spec := tiny.generate(f"{pair} {seed}", pair)):

@@ -4,7 +4,7 @@ from dsmc.frontend.syntax import ast
 from dsmc.ir import faults as table
 from dsmc.ir.ops import RangeError
 from tests.reference import expressions, histories, processes, roles, scopes, transactions
-from tests.reference.dispatch import FAULTS, Unsupported, walk
+from tests.reference.dispatch import FAULTS, STATEMENTS, Unsupported, list_children, walk
 from tests.reference.expressions import UNSET, Context, evaluate
 from tests.reference.state import (
     FAULT,
@@ -564,11 +564,34 @@ def decide_labels(run):
                     Event("fault", run.node)
                 )
                 if clause.kind != "fail":
-                    runs.append(struck.set_mark(position, fate="loses reply"))
+                    runs.append(lose_reply(struck, position))
                 elif not run.offer:
                     runs.append(throw_from(struck.act(), position))
             return runs
     return []
+
+
+def lose_reply(run, position):
+    """Doom a labelled statement. If it has several steps, this is one before them."""
+    code = run.stack[position].code
+    if run.can_pause and not run.offer and count_steps(code.node.statement, code.scope, run) > 1:
+        run.has_acted = True
+        for label in processes.list_labels(run.stack):
+            run.note(Event("label", run.node, label))
+    return run.set_mark(position, fate="loses reply")
+
+
+def count_steps(node, scope, run):
+    """Count the statements that a thread runs one by one, and the labels between them."""
+    if isinstance(node, ast.Atomic):
+        return 1
+    callee = isinstance(node, ast.Call) and scope.resolve(node.function, run.node.group)
+    if isinstance(callee, scopes.Procedure) and callee.body:
+        return 1 if callee.is_atomic else count_steps(callee.body.node, callee.body.scope, run)
+    inner = sum(count_steps(child, scope, run) for child in list_children(node))
+    if isinstance(node, ast.CallStatement):
+        return max(inner, 1)
+    return inner + (type(node) in STATEMENTS)
 
 
 def throw_from(run, position):

@@ -8,6 +8,7 @@ from dsmc.histories import check, model, objects
 from dsmc.histories.budget import Budget
 from dsmc.histories.isolation import levels
 from dsmc.histories.verdict import Holds, Violated
+from dsmc.ir.ops import RangeError
 from tests.reference import datatypes, histories, liveness, scopes
 from tests.reference.dispatch import PROPERTIES, Table, Unsupported
 from tests.reference.expressions import Context
@@ -36,18 +37,11 @@ def check_guarantee(graph, code):
     if sum(list_words(node) == [word, *variants] for node in guarantees) > 1:
         name += f"_{recorder.code.scope.prefix}{recorder.code.node.name.text}"
     is_object = isinstance(recorder, histories.Operations)
-    if is_object and word in ("available", "convergent"):
+    if is_liveness(recorder, word):
         negate = negate_available if word == "available" else negate_convergent
         return {name: liveness.check_each(graph, negate(recorder, variants))}
     key, parts = ("object" if is_object else recorder.kind, word), []
-    if is_object and key not in ALWAYS:
-        decide = lambda recorder, record, _: check_operations(recorder, record, word)  # noqa: E731
-    elif recorder.kind == "transactions":
-        decide = lambda recorder, record, _: check_transactions(recorder, record, word)  # noqa: E731
-    else:
-        decide = (
-            None if "ac5" in variants or (key in AT_REST and key not in ALWAYS) else ALWAYS[key]
-        )
+    decide = find_invariant(recorder, word, variants)
     if decide:
         records = {recorder.get(state) for state in graph.states}
         parts.append({decide(recorder, record, variants) for record in records})
@@ -61,6 +55,34 @@ def check_guarantee(graph, code):
         "violated" if False in part else "unknown" if None in part else "holds" for part in parts
     ]
     return dict(zip([name, f"{name}_at_rest"], verdicts, strict=False))
+
+
+def is_liveness(recorder, word):
+    return isinstance(recorder, histories.Operations) and word in ("available", "convergent")
+
+
+def find_invariant(recorder, word, variants):
+    """Return the function that decides the invariant part of a guarantee, or None if it has none."""
+    is_object = isinstance(recorder, histories.Operations)
+    key = ("object" if is_object else recorder.kind, word)
+    if is_object and key not in ALWAYS:
+        return lambda recorder, record, _: check_operations(recorder, record, word)
+    if recorder.kind == "transactions":
+        return lambda recorder, record, _: check_transactions(recorder, record, word)
+    return None if "ac5" in variants or (key in AT_REST and key not in ALWAYS) else ALWAYS[key]
+
+
+def report_misuse(recorder, record, text):
+    """Raise a range error, unless the run has violated every safety guarantee on the history."""
+    for code in recorder.spec.properties:
+        if isinstance(code.node, _GUARANTEE) and histories.find_recorder(code) is recorder:
+            word, *variants = list_words(code.node)
+            if is_liveness(recorder, word):
+                continue
+            decide = find_invariant(recorder, word, variants)
+            if decide is None or decide(recorder, record, variants) is not False:
+                raise RangeError(text)
+    return record
 
 
 def list_correct(recorder, state, variants):

@@ -3,8 +3,7 @@
 from typing import Any, NamedTuple
 
 from dsmc.frontend.syntax import ast
-from dsmc.ir.ops import RangeError
-from tests.reference import datatypes, scopes
+from tests.reference import datatypes, guarantees, scopes
 from tests.reference.dispatch import Table, Unsupported
 from tests.reference.expressions import Context, evaluate
 from tests.reference.state import Event, put
@@ -271,16 +270,16 @@ def record_operation(run, node, context):
     record, client = recorder.get(run.state), (run.node, run.thread or 0)
     pending, context = dict(record.pending).get(client), context._replace(is_code=False)
     run.note(Event("operation", *client))
-    if node.kind == "begin":
-        if pending:
-            raise RangeError("an operation is already pending")
+    if node.kind == "begin" and pending:
+        guarantees.report_misuse(recorder, record, "an operation is already pending")
+    elif node.kind == "begin":
         call = recorder.make_call(name, node.arguments, context)
         recorder.update(run, record._replace(pending=record.pending | {(client, call)}))
     elif node.kind in ("end", "refused", "unknown") and pending and pending.name == name:
         result = node.result and recorder.make_result(name, evaluate(node.result, context))
         recorder.update(run, recorder.close(record, client, node.kind, result))
     else:
-        raise RangeError("no such operation is pending")
+        guarantees.report_misuse(recorder, record, "no such operation is pending")
 
 
 def record_send(run, receiver):
@@ -365,7 +364,7 @@ class Events(Recorder):
             owner = (index, 0) if isinstance(index, Individual) else index
         if self.kind == "transactions":
             if (name == "begin") == (owner in list_open_sessions(record)):
-                raise RangeError("the session's transaction has not ended, or has not begun")
+                return guarantees.report_misuse(self, record, "the event is out of turn")
             if values:
                 values[:2] = self.types[0].fit(values[0]), self.wrap(values[1])
             return record.add(None, (owner, name, *values))
@@ -376,7 +375,7 @@ class Events(Recorder):
         log = dict(record.logs).get(owner, ())
         is_sent = any(("send", *values) in other for _, other in record.logs)
         if name == "send" and is_sent:
-            raise RangeError("the message has been sent before")
+            return guarantees.report_misuse(self, record, "the message has been sent before")
         if name == "deliver" and not is_sent:
             record = record._replace(has_creation=True)
         # A third repetition in a row tells no guarantee anything new, unless steps are counted.

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import dataclass, replace
+from itertools import chain
 
 from dsmc.frontend.lower.faults.copies import is_copied
 from dsmc.ir.protocol import NetworkKind
@@ -105,6 +106,22 @@ def _drop_idle_assertions(_, expected, found):
     return replace(expected, verdicts=kept), found
 
 
+def _sort_assertions(_, *graphs):
+    """Hand out the verdicts of the assertions on each line in a fixed order, violations first."""
+
+    def sort(verdicts):
+        lines = {}
+        for name in sorted(name for name in verdicts if name.startswith("assert_line_")):
+            lines.setdefault(name.rstrip("'"), []).append(name)
+        pairs = (
+            zip(names, sorted(map(verdicts.get, names), reverse=True), strict=True)
+            for names in lines.values()
+        )
+        return verdicts | dict(chain.from_iterable(pairs))
+
+    return tuple(replace(graph, verdicts=sort(graph.verdicts)) for graph in graphs)
+
+
 def _allow_missing_states(lowered, expected, found):
     """dsmc may lack what follows a range error. It may add nothing, and decide nothing differently."""
     if not lowered.has_range_error:
@@ -139,6 +156,12 @@ RULES = (
         "design/semantics",
         "a final crash on taking a synchronous message becomes a step before the sender's",
         _split_early_crashes,
+    ),
+    Rule(
+        "primed assertions",
+        "design/semantics",
+        "Several assertions on one line get primes, in no particular order",
+        _sort_assertions,
     ),
     Rule(
         "idle assertion",
