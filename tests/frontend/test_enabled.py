@@ -215,6 +215,25 @@ def test_every_step_was_enabled_unless_it_ignored_its_guard(checked, name):
     assert wrong == ({"call_was_enabled"} if name == MUTATE else set())
 
 
+@pytest.mark.parametrize(
+    "code",
+    [
+        "action a when n == 1 { n := 2 }",
+        "role R { timeout a when n == 1 { n := 2 } }",
+        "role R { action a when n == 1 { n := 2; await n == 2; n := 0 } }",
+    ],
+)
+def test_a_mutated_action_is_taken_but_not_enabled(checked, code):
+    name = "R.a" if "role" in code else "a"
+    text = f"""var n: 0..2
+    {code}
+    reachable taken by action a
+    invariant disabled {{ not enabled({name}) }}"""
+    assert words(checked(text))["taken"] == "unreachable"
+    found = words(checked(text, "mutate a at most 1"))
+    assert (found["taken"], found["disabled"]) == ("reachable", "holds")
+
+
 def test_the_action_of_a_slow_node_can_fire(checked):
     text = """role R { var n: 0..1; timeout finish when n == 0 { n := 1 } }
     faults { slow R at most 1 }

@@ -75,6 +75,11 @@ def _has_irregular_step(system: y.System) -> bool:
     return has_loop or any(isinstance(p, y.Assertion | y.Fires) for p in system.properties)
 
 
+def _names_mutated_action(system: y.System) -> bool:
+    named = {name for p in system.properties if isinstance(p, y.Fires) for name in p.actions}
+    return any(a.name in named and y.Variant.UNGUARDED in a.origin.variants for a in system.actions)
+
+
 def _has_nested_values(system: y.System) -> bool:
     inner = (of for v in system.variables for of in t.inside(v.type))
     return any(
@@ -183,6 +188,12 @@ _CORRECTIONS = (
         Scope.LOWERING,
         "`fail` and `lose reply of` hid labels and steps, and `enabled` counted their paths",
         _has_throwing_fault,
+    ),
+    Correction(
+        _SECOND,
+        Scope.LOWERING,
+        "`reachable … by action` ignored the steps of `mutate`",
+        _names_mutated_action,
     ),
     Correction(
         _SECOND,

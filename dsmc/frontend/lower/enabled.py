@@ -44,9 +44,9 @@ def enabled(program: Program) -> Program:
         name = f"{origin.role}.{origin.starts}" if is_first else action.name
         actions.setdefault(ENABLED + name, []).append(action)
 
-    def list_parts(name: str) -> list[Action]:
+    def list_parts(name: str, *allowed: Variant) -> list[Action]:
         declared = actions.get(name, ())
-        return [one for one in program.actions if any(_is_part(one, d) for d in declared)]
+        return [one for one in program.actions if any(_is_part(one, d, allowed) for d in declared)]
 
     def ask(action: Action, choice: x.Binder, span: Span, *, old: bool) -> x.Expr:
         if action.names:
@@ -69,8 +69,8 @@ def enabled(program: Program) -> Program:
     def expand(prop: Property) -> Property:
         if not isinstance(prop, Fires):
             return map_property(prop, rewrite)
-        parts = (one.name for name in prop.actions for one in list_parts(ENABLED + name))
-        return replace(prop, actions=tuple(parts))
+        parts = (a for name in prop.actions for a in list_parts(ENABLED + name, Variant.UNGUARDED))
+        return replace(prop, actions=tuple(part.name for part in parts))
 
     properties = tuple(map(expand, program.properties))
     return replace(program, properties=properties, within=rewrite(program.within))
@@ -88,10 +88,12 @@ def block_faults(block: s.Block) -> s.Block:
     return tuple(s.map_parts(statement, lambda e: e, block_faults) for statement in block)
 
 
-def _is_part(action: Action, declared: Action) -> bool:
-    """Is it the declared action, or a copy that takes over some of its steps, as for a slow node?"""
-    origin = replace(action.origin, kind=declared.origin.kind)
-    origin = replace(origin, variants=tuple(v for v in origin.variants if v is not Variant.SLOW))
+def _is_part(action: Action, declared: Action, allowed: tuple[Variant, ...]) -> bool:
+    """Is it the declared action, its copy for a slow node, or a copy with an `allowed` variant?"""
+    origin = action.origin
+    others = tuple(v for v in origin.variants if v not in (Variant.SLOW, *allowed))
+    fault = declared.origin.fault if any(v in allowed for v in origin.variants) else origin.fault
+    origin = replace(origin, kind=declared.origin.kind, fault=fault, variants=others)
     return origin == declared.origin and origin.span == declared.origin.span
 
 
