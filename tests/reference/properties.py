@@ -203,7 +203,7 @@ def check_deadlock(graph, code):
             for node in spec.nodes
             for thread, continuation in enumerate(state.of(node).threads)
         )
-        is_final = any(
+        is_final = spec.finals and all(
             True in list_values(graph, f, f.node.value, [(state, None)]) for f in spec.finals
         )
         if not is_final and (is_blocked or not has_threads):
