@@ -35,7 +35,7 @@ def decide(path: str, model: str, selected: list[str], seconds: int) -> dict[str
     options = Options(tuple(selected), threads=1, minimise=False, handler_coverage=False)
     try:
         job = next((job for job in load(path) if job.name == model), None)
-        return job and {r.name: r.verdict.value for r in check(job, options).results}
+        return {r.name: r.verdict.value for r in check(job, options).results} if job else None
     except (Mistakes, KeyboardInterrupt):
         return None
 

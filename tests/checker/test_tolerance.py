@@ -124,14 +124,13 @@ def test_a_throw_in_a_blocked_process(spec, code):
     assert compare_with_every_point(spec(text), "fail wait at most 2")["ends"].smallest == ((0,),)
 
 
-def test_enabled_sees_a_spare_budget(spec):
+def test_enabled_ignores_a_spare_budget(spec):
     text = """var done: bool
     action call { try { wait: require false } catch { done := true } }
     invariant ready { done or enabled(call) }
     """
-    assert compare_with_every_point(spec(text), "fail wait at most 1")["ready"].exceptions == (
-        (1,),
-    )
+    profile = compare_with_every_point(spec(text), "fail wait at most 1")["ready"]
+    assert (profile.smallest, profile.exceptions) == (((0,),), ())
 
 
 def test_a_crash_in_a_synchronous_handler_does_not_end_quiescence(spec):

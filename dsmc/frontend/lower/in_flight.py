@@ -16,7 +16,7 @@ from dsmc.frontend.lower.faults.copies import is_copied
 from dsmc.frontend.lower.network.wire import record_of
 from dsmc.ir import expr as x
 from dsmc.ir import types as t
-from dsmc.ir.access import of_property, variables_in
+from dsmc.ir.access import of_property
 from dsmc.ir.build import conj, internal, read
 from dsmc.ir.names import NETWORK, own
 from dsmc.ir.ops import Op
@@ -38,10 +38,7 @@ def in_flight(program: Program) -> Program:
     within = rewriter.rewrite(program.within)
     # Guards only ask whether a message is in flight, so merged copies make no difference to them.
     guards = _Rewriter(replace(program, faults=()))
-    actions = tuple(
-        replace(a, guard=guards.rewrite(a.guard)) if NETWORK in variables_in([a.guard]) else a
-        for a in program.actions
-    )
+    actions = tuple(replace(a, guard=guards.rewrite(a.guard)) for a in program.actions)
     rewriter.observed |= guards.observed
     watched = (*program.watched, *sorted(rewriter.observed))  # these may be bounded
     properties = tuple(map_property(prop, rewriter.rewrite) for prop in program.properties)
