@@ -198,6 +198,23 @@ def test_traces_show_values_as_written(checked):
     assert "too many {entries}" in text
 
 
+@pytest.mark.parametrize("style", ["on start", "process"])
+def test_calls_in_ranges_maps_and_updates_run_in_order(checked, style):
+    text = f"""record R {{ a: 0..9, b: 0..9 }}
+    var n: 0..9
+    var r: R
+    var m: map<0..1, 0..9>
+    var s: set<0..9>
+    proc draw(): 0..9 {{ n += 1; return n }}
+    role A {{ {style} {{
+      m := [0: draw(), 1: 0] with [draw() - 1: draw()]
+      r := r with {{ b: draw(), a: draw() }}
+      for i in draw()..draw() {{ s += i }}
+    }} }}
+    quiescent ordered {{ m == [0: 1, 1: 3] and r == R(5, 4) and s == {{6, 7}} and n == 7 }}"""
+    assert words(checked(text))["ordered"] == "holds"
+
+
 def test_formatting_keeps_the_forms():
     for text in (VALUES, RPC, fill(LOCALS, WITH_LOCALS)):
         assert format_source("s", text) == text

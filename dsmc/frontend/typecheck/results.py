@@ -33,7 +33,12 @@ _EAGER: dict[Any, tuple[str, ...]] = {
     ast.Member | ast.Numbered: ("of",),
     ast.Index: ("of", "key"),
     ast.OpenSlice: ("of", "low", "high"),
-    ast.TupleValue | ast.SetValue | ast.SeqValue: ("items",),
+    ast.Interval: ("low", "high"),
+    ast.TupleValue | ast.SetValue | ast.SeqValue | ast.MapValue: ("items",),
+    ast.Entry: ("key", "value"),
+    ast.MapUpdate: ("of", "entries"),
+    ast.RecordUpdate: ("of", "updates"),
+    ast.Update: ("value",),
 }
 
 
