@@ -53,11 +53,7 @@ def replay(machine: PythonMachine, timeline: Timeline, last: Point) -> Replay | 
     run = Replay([first.state], [first.positions], [])
     for point in _omit_unneeded(rest, bags):
         poll()
-        number, labels, marks = point.step
-        steps = list_steps(machine, number, run.states[-1])
-        wanted = (labels, without_joins(marks), without_bags(point.state, bags))
-        same = (s for s in steps if (s[1], without_joins(s[2]), without_bags(s[3], bags)) == wanted)
-        step = next(same, None)
+        step = _repeat(machine, run.states[-1], (*point.step, point.state), bags)
         moved = step and timeline.advance(run.positions[-1], step[2])
         if not step or not moved:
             return None
@@ -65,6 +61,25 @@ def replay(machine: PythonMachine, timeline: Timeline, last: Point) -> Replay | 
         run.states.append(run.steps[-1][3])
         run.positions.append(moved[0])
     return run if run.positions[-1] == last.positions else None
+
+
+def restore_end(machine: PythonMachine, run: Replay) -> State:
+    """Return the last state of a run, with the messages that were set aside."""
+    bags, state = find_plain_bags(machine), run.states[0]
+    for step in run.steps:
+        poll()
+        state = (_repeat(machine, state, step, bags) or step)[3]
+    return state
+
+
+def _repeat(
+    machine: PythonMachine, state: State, step: RawStep, bags: dict[int, str]
+) -> RawStep | None:
+    """Return the same step from a state that may have other messages in its bags."""
+    wanted = (step[1], without_joins(step[2]), without_bags(step[3], bags))
+    steps = list_steps(machine, step[0], state)
+    same = (s for s in steps if (s[1], without_joins(s[2]), without_bags(s[3], bags)) == wanted)
+    return next(same, None)
 
 
 def _omit_unneeded(points: Sequence[Point], bags: dict[int, str]) -> list[Point]:

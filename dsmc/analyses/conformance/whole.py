@@ -101,6 +101,8 @@ class SystemChecker:
         self.choices.attach(self.machine)
         #: Makes a guide that is tried before the system's own.
         self.advise: Callable[[SystemChecker, Timeline], Advice | None] = lambda *_: None
+        #: Revises the report on complete logs that a run emits, if that may have work left.
+        self.finish: Callable[[SystemChecker, LogReport, Timeline, Replay], LogReport] | None = None
         self.names = [lane.name for lane in lanes(system)]
 
     @cached_property
@@ -127,7 +129,12 @@ class SystemChecker:
         self, report: LogReport, timeline: Timeline, max_states: int | None
     ) -> LogReport:
         """Add the verdict. It is unknown if the clocks or a late start may be the only obstacle."""
-        report = self.decide(report, timeline, max_states).report
+        report, run, _ = self.decide(report, timeline, max_states)
+        if run and report.conforms and self.complete and self.finish:
+            try:
+                return self.finish(self, report, timeline, run)
+            except (KeyboardInterrupt, MemoryError) as error:
+                return report.retract(stop_of(error))
         if timeline.skew is not None and not (report.conforms or isinstance(report.reason, Stop)):
             with suppress(LimitReached, Stopped, MemoryError):
                 if self.find_run(timeline.ignore_clocks()):

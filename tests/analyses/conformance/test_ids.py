@@ -116,11 +116,38 @@ def test_a_lost_order_is_named_and_fails_complete_logs(check):
     assert report.reason == "2 never finishes, unless a fault lost it"
 
 
+@pytest.mark.parametrize("ids", ["symbols Order[4]", "type Order = 1..4"])
+def test_a_lost_order_fails_complete_logs_whose_ids_are_checked_together(check, ids):
+    text = SHOP.replace("symbols Order[1]", ids).replace("0..50000", "0..21")
+    text = text.replace("paid += o;", "paid := {o};")
+    lines = f"{orders(1)}, Shop ordered 2 5, {orders(3)}"
+    report = check(text, orders(1, 2), complete=True)
+    assert (report.verdict, report.ids, report.assumptions) == ("conforms", None, ())
+    report = check(text, lines, skew=0, complete=True)
+    assert (report.verdict, report.unexplained[0].line) == ("diverges", 4)
+    assert "Bank has yet to emit charged(" in str(report)
+    report = check(text + "faults { lose }", lines, complete=True)
+    assert report.reason.endswith("2 never finishes, unless a fault lost it")
+
+
+def test_complete_logs_state_the_assumption_if_the_joint_system_never_stops(check):
+    text = SHOP.replace("paid += o;", "paid := {o};")
+    text = text.replace("on Charge", "var odd: bool\ntimeout tick { odd := not odd }\non Charge")
+    report = check(text, "Shop ordered 1 5", complete=True)
+    assert "assumed: no id has work left; that is undecided" in str(report)
+
+
 def test_complete_logs_need_no_optional_action(check):
     refund = "action refund(o in paid) { paid -= o; emit charged(o, 0) }"
     assert check(
         SHOP.replace("on Charge", f"{refund}\non Charge"), orders(1), complete=True
     ).conforms
+
+
+def test_an_optional_action_that_stays_enabled_hides_no_lost_order(check):
+    look = "action look(o in Order) { emit charged(o, 0) }"
+    text = SHOP.replace("on Paid", f"{look}\non Paid")
+    assert check(text, "Shop ordered 1 5", complete=True).verdict == "diverges"
 
 
 def test_skew_without_times_is_reported(tmp_path):

@@ -10,9 +10,9 @@ from functools import partial
 from itertools import islice
 from typing import NamedTuple, cast
 
-from dsmc.analyses.conformance.explain import show_event
-from dsmc.analyses.conformance.gaps import find_lost_batches, find_lost_lines, make_line
+from dsmc.analyses.conformance.gaps import find_lost_batches, find_lost_lines
 from dsmc.analyses.conformance.ids.beginning import Beginning, add_start_lines
+from dsmc.analyses.conformance.ids.finishing import finish_together
 from dsmc.analyses.conformance.ids.guiding import guide_by_id, guide_one_id
 from dsmc.analyses.conformance.ids.merging import Merger
 from dsmc.analyses.conformance.ids.ownership import Ownership
@@ -22,7 +22,7 @@ from dsmc.analyses.conformance.ids.splitting import COMMON, Split, widen
 from dsmc.analyses.conformance.late import ADVICE, LATE, find_late_nodes
 from dsmc.analyses.conformance.reading import Entry, Logs
 from dsmc.analyses.conformance.replay import find_violations
-from dsmc.analyses.conformance.report import IdCounts, LogReport, LogVerdict, Unexplained, Violation
+from dsmc.analyses.conformance.report import IdCounts, LogReport, LogVerdict, Violation
 from dsmc.analyses.conformance.timeline import Timeline
 from dsmc.analyses.conformance.whole import STATES_PER_EVENT, Result, SystemChecker, blame_clocks
 from dsmc.base.caching import cached_property
@@ -90,6 +90,7 @@ class IdChecker:
             job = resize(self._job, self.declaration, size)
             self._groups[size] = SystemChecker(job, complete=self.single.complete)
             self._groups[size].advise = partial(guide_by_id, lambda: self.single, self.type.name)
+            self._groups[size].finish = partial(finish_together, self._job)
         return self._groups[size]
 
     @cached_property
@@ -207,17 +208,9 @@ class _Check:
         suspects = islice(pending, _MOST_SUSPECTS)
         proved = next((id for id in suspects if finisher.cannot_finish(split.select(id))), None)
         id = next(iter(pending)) if proved is None else proved
-        last, (_, (node, *_), (role, *_), _) = split.find_last_line(id), pending[id]
-        line = make_line(pending[id], last, None)
-        event = show_event(self._single.system, line.event, line.values)
-        why = f"this is the last line of {self._name_id(id)}, although the logs are complete"
-        name = self._single.names[role.first + node]
-        missing = Unexplained(last.file, last.line, name, event, last.text, (why,), is_missing=True)
-        ids = IdCounts("", names=self._name_ids([id]))
-        report = replace(report, unexplained=(missing,), ids=ids, assumptions=(), unexercised=())
-        if proved is None:
-            return report.retract(f"{self._name_id(id)} never finishes, unless a fault lost it")
-        return replace(report, verdict=LogVerdict.DIVERGES)
+        report = replace(report, ids=IdCounts("", names=self._name_ids([id])))
+        name, last = self._name_id(id), split.find_last_line(id)
+        return finisher.blame(report, name, last, pending[id], is_proved=proved is not None)
 
     def _decide_each(self) -> None:
         single, split = self._single, self._split

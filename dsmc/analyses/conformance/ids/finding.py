@@ -7,6 +7,7 @@ from contextlib import suppress
 from typing import NamedTuple
 
 from dsmc.analyses.conformance.ids.checking import IdChecker
+from dsmc.analyses.conformance.ids.finishing import finish_together
 from dsmc.analyses.conformance.ids.footprints import is_in_footprint, use_footprints
 from dsmc.analyses.conformance.ids.guiding import guide_by_id
 from dsmc.analyses.conformance.ids.resizing import IdType, find_total_use, list_id_types, resize
@@ -74,6 +75,7 @@ def find_independent_ids(job: Job, *, complete: bool) -> tuple[IdChecker | None,
 def compile_together(job: Job, *, complete: bool) -> SystemChecker:
     """Return the checker of the spec as written. Its first symbols that look like ids guide the search."""
     checker = SystemChecker(job, complete=complete)
+    checker.finish = functools.partial(finish_together, job)
     if of := next(
         (of for of in list_id_types(job) if isinstance(of.declaration, ast.Symbols)), None
     ):

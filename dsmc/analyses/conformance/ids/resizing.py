@@ -75,6 +75,19 @@ def list_id_types(job: Job) -> Iterator[IdType]:
     yield from (IdType(role.name.text, role) for role in roles)
 
 
+def list_id_fields(job: Job) -> dict[tuple[str, str], str]:
+    """Return the type of each field that holds an id other than a node, by its event and its name."""
+    titles = {of.title for of in list_id_types(job) if not isinstance(of.declaration, ast.Role)}
+    nodes = (node for parsed in job.files for item in parsed.file.items for node in inside(item))
+    return {
+        (node.name.text, field.name.text): field.type.span.text
+        for node in nodes
+        if isinstance(node, ast.EventDeclaration)
+        for field in node.fields
+        if field.type.span.text in titles
+    }
+
+
 def find_total_use(job: Job, of: IdType) -> Node | None:
     """Return an expression such as `majority(Order)`. As a constant, it leaves no trace after checking."""
     for parsed in (parsed for parsed in job.files if not is_prelude(parsed.source)):
