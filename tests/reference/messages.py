@@ -204,7 +204,8 @@ def handle(run, letter):
         else:
             for quorum in quorums:
                 if after := collect(run.fork(), quorum, letter):
-                    is_complete = any(list_held_quorums(after, quorum, letter))
+                    is_new = after.state != run.state  # a repeat completes nothing
+                    is_complete = is_new and any(list_held_quorums(after, quorum, letter))
                     yield from fire_quorum(after, quorum, letter) if is_complete else [after]
         accepted, is_busy = [], False
         for handler in role.list_routines(ast.Handler):
@@ -375,7 +376,8 @@ def run_receive(run, node, context, collected):
                 if bound is not None and passes(arm.when, context, bound):
                     choose(after, arm, bound)
             elif (more := add_to_quorum(held, number, arm, letter, context)) is not None:
-                complete = list(list_quorums(more, number, arm, context, letter))
+                quorums = list_quorums(more, number, arm, context, letter)
+                complete = list(quorums) if more != held else []
                 for _, bound in complete:
                     choose(after.fork(), arm, bound)
                 if not complete:

@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Callable
 from dataclasses import dataclass, replace
-from itertools import chain
+from itertools import chain, pairwise
 
 from dsmc.frontend.lower.faults.copies import is_copied
+from dsmc.ir.faults import LOSE_REPLY
 from dsmc.ir.protocol import NetworkKind
 from dsmc.ir.system import Purpose
 
@@ -67,30 +69,71 @@ def _hide_unread_suspicions(lowered, *graphs):
     return _filter_values(graphs, ".suspects", is_read) if read else graphs
 
 
-def _split_crashes(graph, other, *, is_late):
-    """Drop a step with a crash if the other graph has that crash after, or before, a step."""
-    targets = {}
-    for source, target in other.steps:
-        targets.setdefault(source, []).append(target)
-    split = {
-        (source, target)
-        for source, target in graph.steps - other.steps
-        if (stopped := _find_stopped(source, target))
-        for between in targets.get(source, ())
-        if (between, target) in other.steps
-        and _find_stopped(*((between, target) if is_late else (source, between))) == stopped
-    }
-    return replace(graph, steps=graph.steps - split)
+def _map_targets(graph):
+    targets = defaultdict(set)
+    for source, target in graph.steps:
+        targets[source].add(target)
+    return targets
 
 
 def _split_late_crashes(_, *graphs):
-    return tuple(_split_crashes(*pair, is_late=True) for pair in (graphs, graphs[::-1]))
+    """Drop a step that ends in a crash if the other graph has the crash after the step.
+
+    An outage may come after one step of each node that it stops.
+    """
+
+    def split(graph, other):
+        targets = _map_targets(other)
+
+        def is_late(source, target):
+            stopped, before = _find_stopped(source, target), {source}
+            for _ in stopped:
+                before |= {v for u in before for v in targets[u] if not _find_stopped(u, v)}
+            return any(target in targets[between] for between in before - {source})
+
+        late = {step for step in graph.steps - other.steps if is_late(*step)}
+        return replace(graph, steps=graph.steps - late)
+
+    return split(*graphs), split(*reversed(graphs))
 
 
 def _split_early_crashes(lowered, expected, found):
+    """Drop a step of the interpreter with a crash if dsmc has the crash before the step."""
     if all(decl.network is not NetworkKind.SYNCHRONOUS for decl in lowered.program.messages):
         return expected, found
-    return _split_crashes(expected, found, is_late=False), found
+    targets = _map_targets(found)
+    early = {
+        (source, target)
+        for source, target in expected.steps - found.steps
+        if (stopped := _find_stopped(source, target))
+        for between in targets[source]
+        if target in targets[between] and _find_stopped(source, between) == stopped
+    }
+    return replace(expected, steps=expected.steps - early), found
+
+
+def _merge_lost_calls(lowered, expected, found):
+    """Match a step of dsmc from a call that may lose its reply with several of the interpreter.
+
+    All but one of those may only move a thread.
+    """
+    labels = {fault.label for fault in lowered.program.faults if fault.name == LOSE_REPLY}
+    if not labels or expected.steps == found.steps:
+        return expected, found
+    targets, matched = _map_targets(expected), set()
+
+    def hide_places(valuation):
+        return {entry for entry in valuation if not entry[0].endswith((".at", ".finished"))}
+
+    for source, target in found.steps:
+        if any(name.endswith(".at") and value & labels for name, value in source):
+            ends, paths = (hide_places(source), hide_places(target)), [(source,)]
+            for _ in range(2):  # the thread leaves the label, and has its effect
+                paths = [(*p, v) for p in paths for v in targets[p[-1]] if hide_places(v) in ends]
+                for path in (path for path in paths if target in targets[path[-1]]):
+                    matched.update([(source, target), *pairwise((*path, target))])
+    matched -= expected.steps & found.steps
+    return tuple(replace(graph, steps=graph.steps - matched) for graph in (expected, found))
 
 
 def _find_stopped(source, target):
@@ -156,6 +199,12 @@ RULES = (
         "design/semantics",
         "a final crash on taking a synchronous message becomes a step before the sender's",
         _split_early_crashes,
+    ),
+    Rule(
+        "merged call",
+        "design/semantics",
+        "The steps are merged into one only if at most one has an effect",
+        _merge_lost_calls,
     ),
     Rule(
         "primed assertions",
