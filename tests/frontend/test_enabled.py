@@ -10,6 +10,7 @@ from dsmc.base.diagnostics import Mistakes
 from dsmc.checker.api import compile_job
 from dsmc.ir.faults import FAULTS, MUTATE, Takes
 from dsmc.ir.ops import RangeError
+from dsmc.ir.system import Purpose
 from tests.support.agreement import assert_c_agrees
 from tests.support.common import is_evening, system_of, words
 from tests.support.generator import draw_draft, forms, load_text
@@ -53,6 +54,7 @@ def compare(system, probes, limit=150):
     oracle, answers = Oracle(system), set()
     actions = {action.name: action for action in system.actions}
     properties = {prop.name: prop for prop in system.properties}
+    budgets = Purpose.BUDGET.select(system.variables)  # a path that needs a fault does not count
     states = oracle.initial()
     seen = set(states)
     for state in islice(states, limit):
@@ -68,6 +70,7 @@ def compare(system, probes, limit=150):
                     for one in found
                     if wanted.items() <= one.names.items()
                     for end in oracle.run(actions[action].body, one)
+                    if all(end.state[budget] == now.state[budget] for budget in budgets)
                 ]
                 if "no_range_error" not in violated:
                     assert oracle.value(properties[name].expr, now) == bool(runs), (name, now)

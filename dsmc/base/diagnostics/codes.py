@@ -309,9 +309,9 @@ CODES: dict[str, Page] = {
         " only. A user-defined object supports the guarantees that are defined for arbitrary"
         " operations.",
         "object cell {\n  var value: bool = false\n  fun write(v: bool) = v\n}\n"
-        "history c: cell\nguarantee causal(c)",
+        "history c: cell\nrole A { process { begin c.write(true); end c.write } }\nguarantee causal(c)",
         "object cell {\n  var value: bool = false\n  fun write(v: bool) = v\n}\n"
-        "history c: cell\nguarantee sequential(c)",
+        "history c: cell\nrole A { process { begin c.write(true); end c.write } }\nguarantee sequential(c)",
     ),
     "D320": Page(
         "invalid assignment target",
@@ -515,8 +515,8 @@ CODES: dict[str, Page] = {
         "incompatible timing assumptions",
         "Timers and delay bounds count real time, which drifting clocks do not keep. Replace such a clock"
         " with a timer. A synchronous message is never in flight, so it cannot have a delay bound.",
-        "network synchronous delay at most 1",
-        "network fifo delay at most 1",
+        "network synchronous delay at most 1\nmessage Beat",
+        "network fifo delay at most 1\nmessage Beat",
     ),
     "D540": Page(
         "`emit` outside a role",
