@@ -107,6 +107,12 @@ class Timeline:
         times = (time for earliest in self.earliest for time in earliest)
         return tuple(bisect_left(latest, time) for time in times for latest in self.latest)
 
+    def sort_lines(self) -> list[Entry]:
+        """Return all lines in the order of their ranks."""
+        places = ((node, at) for node, end in enumerate(self.ends) for at in range(end))
+        ranked = sorted((self.ranks[node][at], node, at) for node, at in places)
+        return [self.lines[node][at] for _, node, at in ranked]
+
     def list_values(self) -> list[Value]:
         """Return the values in the lines. A cut number adds the bounds of its completions."""
         lines = [line for own in self.lines for line in own]

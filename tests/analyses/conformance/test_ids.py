@@ -137,6 +137,14 @@ def test_complete_logs_state_the_assumption_if_the_joint_system_never_stops(chec
     assert "assumed: no id has work left; that is undecided" in str(report)
 
 
+@pytest.mark.parametrize("write", ["paid += o;", "paid := {o};"], ids=["alone", "together"])
+def test_complete_logs_may_end_with_the_line_of_an_order_in_progress(check, write):
+    text = SHOP.replace("Order[1]", "Order[2]").replace("paid += o;", write)
+    report = check(text, f"{orders(1)}, Shop ordered 2 5", complete=True)
+    assert report.conforms
+    assert "2 was in progress, and not lost" in str(report)
+
+
 def test_complete_logs_need_no_optional_action(check):
     refund = "action refund(o in paid) { paid -= o; emit charged(o, 0) }"
     assert check(
@@ -147,7 +155,7 @@ def test_complete_logs_need_no_optional_action(check):
 def test_an_optional_action_that_stays_enabled_hides_no_lost_order(check):
     look = "action look(o in Order) { emit charged(o, 0) }"
     text = SHOP.replace("on Paid", f"{look}\non Paid")
-    assert check(text, "Shop ordered 1 5", complete=True).verdict == "diverges"
+    assert check(text, f"Shop ordered 1 5, {orders(2)}", complete=True).verdict == "diverges"
 
 
 def test_skew_without_times_is_reported(tmp_path):

@@ -12,7 +12,7 @@ from typing import NamedTuple, cast
 
 from dsmc.analyses.conformance.gaps import find_lost_batches, find_lost_lines
 from dsmc.analyses.conformance.ids.beginning import Beginning, add_start_lines
-from dsmc.analyses.conformance.ids.finishing import finish_together
+from dsmc.analyses.conformance.ids.finishing import assume_in_progress, finish_together
 from dsmc.analyses.conformance.ids.guiding import guide_by_id, guide_one_id
 from dsmc.analyses.conformance.ids.merging import Merger
 from dsmc.analyses.conformance.ids.ownership import Ownership
@@ -203,6 +203,10 @@ class _Check:
             (id, self._scripts[id].run.states[-1]) for id in split.ids if id in self._unfinished
         )
         pending = {id: mark for id, end in ends if (mark := finisher.find_next(end))}
+        final = split.whole.sort_lines()[-1]
+        for id in [id for id in pending if split.find_last_line(id) == final]:
+            del pending[id]
+            report = assume_in_progress(report, self._name_id(id))
         if not pending:
             return report
         suspects = islice(pending, _MOST_SUSPECTS)

@@ -125,6 +125,12 @@ class Finisher:
         return report.retract(f"{id} never finishes, unless a fault lost it")
 
 
+def assume_in_progress(report: LogReport, id: str) -> LogReport:
+    """Excuse the work left of the id of the very last line. Nothing shows that the system went on."""
+    assumed = f"{id} was in progress, and not lost, when the logs ended with its line"
+    return replace(report, assumptions=(*report.assumptions, assumed))
+
+
 def finish_together(
     job: Job, checker: SystemChecker, report: LogReport, timeline: Timeline, run: Replay
 ) -> LogReport:
@@ -142,19 +148,17 @@ def finish_together(
             if (title := titles.get((line.event.rpartition(".")[2], field)))
         ]
 
-    ranked = sorted(
-        (timeline.ranks[node][at], node, at)
-        for node, end in enumerate(timeline.ends)
-        for at in range(end)
-    )
-    lines = [timeline.lines[node][at] for _, node, at in ranked]
+    lines = timeline.sort_lines()
     lasts = {id: line for line in lines for id in list_ids(line)}
-    has_doubt = not all(name for _, name in lasts)
+    has_doubt, latest = not all(name for _, name in lasts), ""
 
     def is_for_logged_ids(mark: RawMark) -> bool:
-        nonlocal has_doubt
+        nonlocal has_doubt, latest
         ids = list_ids(make_line(mark, lines[-1], None))
         has_doubt |= not ids
+        if ids and all(lasts.get(id) is lines[-1] for id in ids):
+            latest = ids[0][1]
+            return False
         return bool(ids) and all(id in lasts for id in ids)
 
     finisher = Finisher(checker, range(len(checker.system.actions)), is_for_logged_ids)
@@ -165,6 +169,7 @@ def finish_together(
             is_proved = finisher.cannot_finish(timeline)
             return finisher.blame(report, id[1], lasts[id], mark, is_proved=is_proved)
         end = found.state
+    report = assume_in_progress(report, latest) if latest else report
     if end in finisher.endless or has_doubt:
         why = "some events name no id" if has_doubt else "the spec goes on after the logs"
         assumed = f"no id has work left; that is undecided, because {why}"

@@ -107,7 +107,7 @@ class Split:
     def find_last_line(self, id: int) -> Entry:
         """Return the line of an id that has the highest rank."""
         ends = ((lane, own[-1]) for lane, own in self.positions[id].items())
-        lane, at = max(ends, key=lambda end: self.whole.ranks[end[0]][end[1]])
+        lane, at = max(ends, key=lambda end: (self.whole.ranks[end[0]][end[1]], end))
         return self.whole.lines[lane][at]
 
     def list_lanes(self, ids: Sequence[int]) -> list[int]:
