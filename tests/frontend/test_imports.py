@@ -199,9 +199,10 @@ COMMANDS = [
 )
 def test_an_imported_example_gets_the_same_results(tmp_path, name, command):
     shutil.copy(ROOT / "specs" / "guide" / f"{name}.dsm", tmp_path / "example.dsm")
+    network = "" if name == "write_skew" else OTHER_NETWORK  # without messages, it is warned of
     importers = {
         "": 'import "example.dsm"\n',
-        "imported.": f'import "example.dsm" as imported\n{OTHER_NETWORK}',
+        "imported.": f'import "example.dsm" as imported\n{network}',
     }
     results = []
     for prefix, text in importers.items():
