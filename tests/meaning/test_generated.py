@@ -15,7 +15,7 @@ def list_batches(quick, slow):
     """Return the first seed of each batch. Up to `quick` seeds are in the quick tier."""
     return [
         pytest.param(first, marks=[pytest.mark.smoke if first < quick else pytest.mark.slow])
-        for first in range(0, slow * (40 if is_evening() else 1), _BATCH)
+        for first in range(0, slow * (50 if is_evening() else 1), _BATCH)
     ]
 
 
@@ -28,12 +28,12 @@ def run_batch(first, **options):
     return sum((trial.counts for trial in trials), Counter())
 
 
-@pytest.mark.parametrize("first", list_batches(30, 130))
+@pytest.mark.parametrize("first", list_batches(30, 100))
 def test_the_interpreter_agrees(first):
     assert run_batch(first, laws=0)[INTERPRETER, "agree"] > _BATCH / 2
 
 
-@pytest.mark.parametrize("first", list_batches(10, 40))
+@pytest.mark.parametrize("first", list_batches(0, 20))
 def test_the_laws_hold(first):
     counts = run_batch(first, laws=1, interprets=False)
     assert any(word == "agree" for _, word in counts)

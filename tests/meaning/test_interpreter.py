@@ -16,8 +16,8 @@ def name_example(text):
     return re.search(r"(?m)^spec (\w+)", text)[1]
 
 
-#: The largest model in the manual, `certified.outvoted`, has more than the usual limit.
-MANUAL_STATES = 10_000
+#: Byzantine voters make the leader of this model send for ever, so it needs a bound.
+UNBOUNDED = "model outvoted {"
 CUT = """role A { stable x: bool; stable y: bool; timeout late when not x { x := true; y := true } }
 faults { restart A at most 1 }
 scenario s { %s; expect A.1.x and not A.1.y }"""
@@ -103,9 +103,10 @@ def test_corner_cases(text, name, verdict):
 @pytest.mark.sampled
 @pytest.mark.parametrize("text", EXAMPLES, ids=name_example)
 def test_every_model_in_the_manual(text):
-    with open_text(text) as sample:
+    bounded = text.replace(UNBOUNDED, f"{UNBOUNDED} explore while network.len <= 1;")
+    with open_text(bounded) as sample:
         for job in jobs_in(sample.path):
-            outcome = compare(Sample(sample.path, job.name), MANUAL_STATES)
+            outcome = compare(Sample(sample.path, job.name))
             assert outcome.agrees, f"{job.name}: {outcome}"
 
 

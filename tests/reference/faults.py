@@ -3,7 +3,15 @@
 from dsmc.frontend.syntax import ast
 from dsmc.ir import faults as table
 from dsmc.ir.ops import RangeError
-from tests.reference import expressions, histories, processes, roles, scopes, transactions
+from tests.reference import (
+    datatypes,
+    expressions,
+    histories,
+    processes,
+    roles,
+    scopes,
+    transactions,
+)
 from tests.reference.dispatch import FAULTS, STATEMENTS, Unsupported, list_children, walk
 from tests.reference.expressions import UNSET, Context, evaluate
 from tests.reference.state import (
@@ -619,6 +627,14 @@ def lose_result(run):
         if is_losing(frame):
             lost = throw_from(run.fork(), position)
             is_direct = all(one.kind == "label" for one in outer[position:])
-            binds = isinstance(caller.code.node, ast.Assign | ast.Let | ast.ReturnStatement)
-            return [lost] if is_last and is_direct and binds else [run, lost]
+            is_final = is_last and is_direct and not has_inner_result(caller.code, run.node)
+            return [lost] if is_final else [run, lost]
     return [run]
+
+
+def has_inner_result(code, node):
+    """Does a block of the statement call a procedure that returns a value?"""
+    blocks = tuple(part for part in walk(code.node) if isinstance(part, ast.Block))
+    calls = (part for part in walk(blocks) if isinstance(part, ast.Call))
+    callees = (code.scope.resolve(call.function, node and node.group) for call in calls)
+    return any(isinstance(p, scopes.Procedure) and p.result is not datatypes.ANY for p in callees)

@@ -124,7 +124,8 @@ def negate_leads_to(graph, node, context):
         choices = set().union(*map(list_choices, graph.states))
     except RangeError as error:
         raise Unsupported("the domain of a `leads to` is undefined") from error
-    return [negate_for(choice) for choice in choices]
+    # Values that have not been seen may still appear beyond a bound.
+    return [*map(negate_for, choices)] or [eventually(make_test(lambda state: False, True))]
 
 
 # ---------------------------------------------------------------- the product

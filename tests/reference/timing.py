@@ -255,4 +255,4 @@ def list_detector_steps(spec, state, node):
         if is_early or status == "byzantine" or (spec.detector == "unreliable" and status == "up"):
             yield make_fault_step(after, event)
         elif is_suspected == (status == "up"):
-            yield make_fair_step(after, event, Fairness(None, (node, other)))
+            yield make_fair_step(after, event, Fairness(node, ("suspects", other)))

@@ -15,6 +15,7 @@ from dsmc.engine import judge
 from dsmc.engine.outcome import Limits
 from dsmc.frontend.compile import compile_program, executable, program_of
 from dsmc.frontend.lower import PASSES, lower
+from dsmc.frontend.lower.faults.unforced import unforce_faults
 from dsmc.frontend.lower.processes import processes
 from dsmc.frontend.typecheck.variables import at_label
 from dsmc.ir import expr as x
@@ -64,7 +65,8 @@ class Lowered:
         self._places = {}
         #: Whether `graph` lacks a step because of a range error.
         self.has_range_error = False
-        passes = tuple(self._lower_processes if one is processes else one for one in PASSES)
+        probing = {processes: self._lower_processes, unforce_faults: _unforce_at_rest}
+        passes = tuple(probing.get(one, one) for one in PASSES)
         self.system = lower(self.program, passes)
 
     def _lower_processes(self, program):
@@ -135,6 +137,13 @@ class Lowered:
         options = replace(options, limits=Limits(states=20 * self.max_states))
         check = Check(self.job, options, Runner(options.limits, None))
         return decide(check, Variant(program, system=system))
+
+
+def _unforce_at_rest(program):
+    """Run the pass as if a property asked for quiescent states, since the comparison does."""
+    probe = y.Quiescent("probe", x.TRUE)
+    made = unforce_faults(replace(program, properties=(probe, *program.properties)))
+    return replace(made, properties=made.properties[1:])
 
 
 def _list_verdicts(report):

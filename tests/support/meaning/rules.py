@@ -79,17 +79,17 @@ def _map_targets(graph):
 def _split_late_crashes(_, *graphs):
     """Drop a step that ends in a crash if the other graph has the crash after the step.
 
-    An outage may come after one step of each node that it stops.
+    An outage may come after one step of each node that it stops. A crash in a restart stops none.
     """
 
     def split(graph, other):
         targets = _map_targets(other)
 
         def is_late(source, target):
-            stopped, before = _find_stopped(source, target), {source}
-            for _ in stopped:
+            before = {source}
+            for _ in range(max(1, len(_find_stopped(source, target)))):
                 before |= {v for u in before for v in targets[u] if not _find_stopped(u, v)}
-            return any(target in targets[between] for between in before - {source})
+            return any(target in targets[v] and _find_stopped(v, target) for v in before - {source})
 
         late = {step for step in graph.steps - other.steps if is_late(*step)}
         return replace(graph, steps=graph.steps - late)
@@ -144,7 +144,7 @@ def _drop_idle_assertions(_, expected, found):
     kept = {
         name: word
         for name, word in expected.verdicts.items()
-        if name in found.verdicts or not (name.startswith(_ASSERTIONS) and word == "holds")
+        if name in found.verdicts or not (name.startswith(_ASSERTIONS) and word != "violated")
     }
     return replace(expected, verdicts=kept), found
 
