@@ -106,7 +106,7 @@ def test_every_model_in_the_manual(text):
     bounded = text.replace(UNBOUNDED, f"{UNBOUNDED} explore while network.len <= 1;")
     with open_text(bounded) as sample:
         for job in jobs_in(sample.path):
-            outcome = compare(Sample(sample.path, job.name))
+            outcome = compare(Sample(sample.path, job.name), max_states=6_000)
             assert outcome.agrees, f"{job.name}: {outcome}"
 
 
