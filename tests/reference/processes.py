@@ -189,6 +189,10 @@ def advance(start):
         try:
             if not is_over and (choices := faults.decide_labels(run)):
                 pending += choices
+            elif is_over and frame.kind == "statement" and any(list_interrupts(run, frame)):
+                complete.append(
+                    run
+                )  # an interrupt is a step, even if the statement begins with none
             elif (run.can_pause or run.offer) and takes_step(run, frame):
                 statement = frame.code.node if frame.kind == "statement" else None
                 if is_over:

@@ -100,7 +100,7 @@ def matches_partition(line, event, part, context):
     if context.locals["<impossible>"]:  # unlisted nodes may be on either side
         listed = set().union(*groups)
         cut = frozenset(pair for pair in cut if listed.issuperset(pair))
-    return cut in (faults.separate(groups), faults.separate(groups, is_one_way=True))
+    return cut == faults.separate(groups)
 
 
 @SCENARIO_STEPS(ast.Expects, ast.AnySteps)
