@@ -528,7 +528,8 @@ def run_or_interrupt(run, frame):
 
 def run_statement(run, frame):
     code, results = frame.code, frame.data
-    if run.has_begun and not results and run.thread is None and run.can_be_cut:
+    has_effect = not results or isinstance(code.node, ast.Assign | ast.Send | ast.Broadcast)
+    if run.has_begun and has_effect and run.thread is None and run.can_be_cut:
         run.add_cut(run)
     calls = list_calls(code, run.node)
     if len(results) < len(calls):

@@ -102,7 +102,7 @@ def test_every_keyword_is_told_apart(rule):
 UNREAD = {
     "Many": {"items"},
     "Assumption": {"description"},
-    "Procedure": {"is_hidden", "is_callback", "is_handler"},
+    "Procedure": {"is_hidden", "is_callback", "is_handler", "is_hook"},
     "Variable": {"is_hidden"},
     "Timer": {"is_hidden"},
     "Expect": {"words", "budgets"},
