@@ -27,8 +27,9 @@ SATURATING = 50_000
 _FIRST = frozenset({"symmetry", "dead_values", "slices", "partial_order", "late", "dead_steps"})
 _SECOND = _FIRST | {"dead_messages", "quorums", "local_steps", "monitors", "safe_states"}
 _THIRD = _SECOND | {"quiescence", "subsystems"}
+_FOURTH = (_THIRD - {"partial_order", "safe_states", "dead_steps"}) | {"nonblocking"}
 #: For each release, the switches that together turned off all of its reductions.
-_RELEASED = (_FIRST | {"schedules"}, _SECOND, _THIRD)
+_RELEASED = (_FIRST | {"schedules"}, _SECOND, _THIRD, _FOURTH)
 #: The switches of reductions that no longer exist. Their flags are still accepted.
 RETIRED = ("schedules", "dead_steps")
 

@@ -102,14 +102,6 @@ def quorum(short, long):
 
 EXPIRE = each("deadline expire# when # in held and lease[#] == 0 { held -= # }")
 PAIRS = [
-    pair(  # one choice that is always enabled must not starve the other
-        TIMEOUTS,
-        "timeout retry(n in 0..1) { done += n; flip := not flip }",
-        each("timeout retry# { done += #; flip := not flip }"),
-        faults,
-    )
-    for faults in ("", "crash R at most 1")
-] + [
     *(
         pair(DEADLINES, f"deadline expire({head} {{ held -= n }}", EXPIRE, faults)
         for head in (
@@ -185,6 +177,16 @@ def test_a_timeout_arm_fires_only_while_its_guard_is_true(checked, guard, ends):
     arms = f"Ack(false) from Peer.1 {{ skip }} timeout when {guard} {{ done := true }}"
     found = words(checked(ASKING.replace("HERE", f"process {{ receive {{ {arms} }} }}")))
     assert found == {"finishes": ends, "waits": "holds", "no_deadlock": ends}
+
+
+@pytest.mark.parametrize("faults", ["", "crash R at most 1"])
+def test_a_timeout_with_parameters_has_one_fairness_constraint(checked, faults):
+    short = "timeout retry(n in 0..1) { done += n; flip := not flip }"
+    long = each("timeout retry# { done += #; flip := not flip }")
+    joint, apart = (checked(TIMEOUTS.replace("HERE", code), faults) for code in (short, long))
+    assert size(joint) == size(apart)
+    assert words(joint)["both"] == "violated"
+    assert words(apart)["both"] == ("violated" if faults else "holds")
 
 
 def test_a_deadline_must_disable_the_choice_that_ran(checked):
