@@ -366,8 +366,8 @@ def is_observed(form):
         uses += isinstance(part, ast.Name) and part.ident.text == "network"
         if isinstance(part, ast.Binary) and part.op in ("in", "not in"):
             left, right = (scopes.spell(getattr(s, "function", s)) for s in (part.left, part.right))
-            other = left and spec.scope.find(left)
-            is_other = isinstance(other, scopes.Message) and other is not form
+            named = [one for one in spec.messages if f".{one.name}".endswith(f".{left}")]
+            is_other = bool(named) and form not in named
             uses -= right == "network" and is_other and not excludes(part.right, form)
         uses -= excludes(part, form)
     return uses > 0
