@@ -25,6 +25,7 @@ from dsmc.checker.api import Options, Report, check, compile_job, load
 from dsmc.cli import main
 from dsmc.engine.outcome import Limits, Verdict
 from dsmc.frontend.project import Overrides
+from dsmc.reduce.plan import NO_REDUCTIONS
 from dsmc.reports.commands.check import report_text
 from dsmc.reports.json import as_data
 from tests.support import agreement
@@ -168,11 +169,14 @@ def test_threads(compiled: None, ties: Callable[..., Any]) -> None:
 
 # ---------------------------------------------------------------- limits
 
+#: Reductions would decide the property before a limit is reached.
+ENDLESS: dict[str, Any] = {"properties": ("not_all",), "reductions": NO_REDUCTIONS}
+
 
 def test_time_is_limited(compiled: None, ties: Callable[..., Any]) -> None:
     deadline = time.perf_counter() + 0.5
     began = time.process_time()
-    report = in_c(ties(16), limits=Limits(seconds=0.5), properties=("not_all",))
+    report = in_c(ties(16), limits=Limits(seconds=0.5), **ENDLESS)
     assert time.process_time() - began < 20
     statistics = report.statistics
     assert report.result("not_all").verdict is Verdict.UNKNOWN
@@ -185,7 +189,7 @@ def test_time_is_limited(compiled: None, ties: Callable[..., Any]) -> None:
 @pytest.mark.slow
 def test_time_is_that_of_both_engines(ties: Callable[..., Any]) -> None:
     """What the reference took before is a part of it."""
-    report = check(ties(16), Options(limits=Limits(seconds=0.5), properties=("not_all",)))
+    report = check(ties(16), Options(limits=Limits(seconds=0.5), **ENDLESS))
     statistics = report.statistics
     assert statistics.stopped == "the limit of 0.5 seconds"
     searches = [a.statistics.seconds for a in report.attempts if a.statistics]
@@ -202,7 +206,7 @@ def test_states_are_limited(compiled: None, ties: Callable[..., Any]) -> None:
 @pytest.mark.slow
 def test_memory_is_limited(compiled: None, ties: Callable[..., Any]) -> None:
     limit = resident_bytes() + (20 << 20)
-    report = in_c(ties(16), limits=Limits(memory=limit), properties=("not_all",))
+    report = in_c(ties(16), limits=Limits(memory=limit), **ENDLESS)
     assert report.result("not_all").verdict is Verdict.UNKNOWN
     assert report.statistics.stopped == f"the limit of {limit >> 20} MiB of memory"
     assert report.statistics.complete_depth > 0

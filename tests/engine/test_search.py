@@ -92,7 +92,7 @@ def test_a_limit_that_is_not_met(checked: Checked) -> None:
 @pytest.mark.parametrize("limit", ["--max-states=1000", "--max-time=0.2", "--max-memory=1M"])
 def test_exit_code_of_a_limit(spec: Callable[[str], Path], limit: str) -> None:
     """3, and what was covered."""
-    process = dsmc("check", spec(ODOMETER), limit)
+    process = dsmc("check", spec(ODOMETER), "--no-reductions", limit)
     out, err = process.communicate(timeout=60)
     assert process.returncode == 3
     assert "in_range        unknown (the limit of" in out
@@ -102,8 +102,8 @@ def test_exit_code_of_a_limit(spec: Callable[[str], Path], limit: str) -> None:
 
 @pytest.mark.slow
 def test_control_c(spec: Callable[[str], Path]) -> None:
-    """What is known so far is printed. There are a billion states, and no search is led."""
-    process = dsmc("check", spec(ODOMETER.replace("N = 7", "N = 9")))
+    """What is known so far is printed. There are a billion states, and none is left out."""
+    process = dsmc("check", spec(ODOMETER.replace("N = 7", "N = 9")), "--no-reductions")
     until(lambda: worked(process.pid) > 3)
     process.send_signal(signal.SIGINT)
     out, err = process.communicate(timeout=60)

@@ -46,6 +46,7 @@ SIZES = {
     "raft": "const SERVERS = 2; const TERMS = 1",
     "redlock": "const NODES = 1; const TTL = 1",
     "retry_behind_queue": "",
+    "saga_barrier": _NONE,
     "saga_late_compensation": "",
     "saga_publish_before_save": "",
     "semaphore_lost_wakeup": "",
