@@ -65,8 +65,8 @@ _NOTES = f"""\
 * Each row of the ladder is checked once with default options, on one thread. Each reduction is then
   disabled alone on the rows where it took effect, cheapest first, with {FACTOR} times their
   CPU time as the limit.
-* *needed by* is the first row that exceeds that limit or is left undecided. Its figures are those with all
-  reductions. If no row needs a reduction, the ladder may lack a kind of spec: see the
+* *took effect on* and *tried on* count rows. *needed by* is the first row that exceeds the limit or is left
+  undecided. If no row needs a reduction, the ladder may lack a kind of spec: see the
   [rule for removing one](../docs/design/reductions.md#removing-a-reduction)."""
 
 
@@ -92,7 +92,7 @@ def main() -> None:
         sys.exit("no row matches the selection")
     runs = [run for case in cases if (run := measure(case, "", _LIMIT))]
     rows = [ablate(name, runs, measure) for name in names]
-    head = ["reduction", "needed by", "took effect on", "tried on", "states", "CPU seconds"]
+    head = ["reduction", "needed by", "took effect on", "tried on"]
     method = [*heading(None), f"rows decided: {len(runs)} of {len(cases)}"]
     lines = table(head, rows, texts=2)
     put(wanted.output, render_section("Each reduction left out", method, lines, _NOTES))
@@ -107,15 +107,8 @@ def ablate(
     title, count = SWITCHES[name].title if name in SWITCHES else name, str(len(affected))
     for tried, run in enumerate(affected, 1):
         if repeat(run.case, name, FACTOR * run.seconds) is None:
-            return [
-                title,
-                run.case.name,
-                count,
-                str(tried),
-                f"{run.states:,}",
-                f"{run.seconds:.1f}",
-            ]
-    return [title, "none", count, count, "—", "—"]
+            return [title, run.case.name, count, str(tried)]
+    return [title, "none", count, count]
 
 
 def measure(case: Case, disabled: str, limit: float) -> Run | None:
