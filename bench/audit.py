@@ -15,11 +15,10 @@ import click
 
 from bench.ladder.cases import Case, list_verdict_cases
 from bench.peers.machine import heading
-from bench.peers.page import digits, put, render_section, table
+from bench.peers.page import put, render_section, table
 
-_COLUMNS = ("Model", "Check (s)", "Audit (s)", "Share")
-_NOTES = """Each check is a whole process with default options, one thread and no cache. Both times are wall
-times of the same run."""
+_COLUMNS = ("Model", "Audit (s)", "Share of the check")
+_NOTES = """Each check is a whole process with default options, one thread and no cache. Times are wall times."""
 
 
 def measure(case: Case, folder: Path) -> list[str]:
@@ -38,7 +37,7 @@ def measure(case: Case, folder: Path) -> list[str]:
     (report,) = json.loads(done.stdout)
     audits = [attempt for attempt in report["attempts"] if attempt["reason"] == "audit"]
     seconds = sum(audit["seconds"] for audit in audits)
-    return [case.name, digits(total), f"{seconds:.2f}", f"{seconds / total:.0%}"]
+    return [case.name, f"{seconds:.2f}", f"{seconds / total:.0%}"]
 
 
 @click.command()

@@ -16,10 +16,16 @@ _VERDICT_NOTES = """\
 * *size* gives the model's numeric constants and its faults.
 * *searching* is the share of the time spent in searches. The rest is start-up, analyses and traces.
 * Bold marks a verdict that contradicts the model's `expect` lines.
-* The *untuned* protocols were written from their papers, without regard to the reductions.
-* The *core* specs have no roles, and keep their messages in plain variables, as is usual in TLA+.
-* *figure 8* is Raft with four terms, where a leader also commits entries of earlier terms by counting
-  replicas."""
+* The first word of a row is its group:
+  * *protocol*, *larger*: the core of a well-known protocol. In *figure 8*, a Raft leader also commits
+    entries of earlier terms by counting replicas.
+  * *design*, *study*: a real system's design with a known bug, and its fix. The designs are in
+    `bench/ladder/designs/`; the studies are separate specs of the same systems in `specs/`.
+  * *production*: a whole protocol, with its recovery. *bug*: the same with a mistake.
+  * *style*: a *protocol* row written in another way, or with other faults.
+  * *liveness*: a protocol with a liveness property.
+  * *untuned*: written from its paper, without regard to the reductions.
+  * *core*: no roles; messages are kept in plain variables, as is usual in TLA+."""
 
 _SPIN_NOTES = """\
 * Times are from text to verdict, without faults. dsmc uses its default options, including all cores. SPIN
@@ -33,13 +39,12 @@ _SPIN_NOTES = """\
 * The Raft and Paxos models have the state spaces of the unreduced dsmc specs. The ABD model has its own."""
 
 _FLAG_NOTES = """\
-* The rows are the protocols and designs that take over five seconds with default options. Times are in
-  seconds. A run with flags has the best time so far as its limit; `—` means no verdict within it.
-* *ratio* is the default time divided by the best time."""
+* The rows are the protocols and designs that take over five seconds with default options.
+* Each figure is the speed-up that the flags give. `—` means that they give none."""
 
 _THROUGHPUT_NOTES = """\
-* Each `protocol` model is searched on one thread without reductions, up to a limit of states or time.
-  Compilation is excluded. The baseline is the hand-packed `bench/peers/paxos.dsm`.
+* Each `protocol` model is searched on one thread without reductions, for 3 million states or half the
+  time limit. Compilation is excluded. The baseline is the hand-packed `bench/peers/paxos.dsm`.
 * Role-level states are wider, so lookups in the state store dominate. Without reductions,
   `causal_broadcast`, `sessions` and `transactions` also call their observers in Python; default checks
   use monitors in C."""
@@ -72,14 +77,12 @@ def render_verdicts(heading: Sequence[str], results: Sequence[Result]) -> str:
 
 
 def render_flags(heading: Sequence[str], runs: Sequence[Sequence[Result]]) -> str:
-    """Render each default check beside its repetitions with `HAND_PICKED` flags."""
+    """Render the speed-up of each default check when it is repeated with `HAND_PICKED` flags."""
     rows = []
-    for results in runs:
-        default = results[0]
-        times = [r.seconds if r.outcome is default.outcome else None for r in results]
-        ratio = default.seconds / min(filter(None, times))
-        rows.append([default.case.name, *(digits(t) if t else "—" for t in times), f"{ratio:.2f}"])
-    lines = table(["model", "defaults", *(f"`{flags}`" for flags in HAND_PICKED), "ratio"], rows)
+    for default, *others in runs:
+        gains = [default.seconds / r.seconds if r.outcome is default.outcome else 0 for r in others]
+        rows.append([default.case.name, *(f"{gain:.2f}×" if gain >= 1 else "—" for gain in gains)])
+    lines = table(["model", *(f"`{flags}`" for flags in HAND_PICKED)], rows)
     return render_section("Default options and hand-picked flags", heading, lines, _FLAG_NOTES)
 
 
@@ -114,10 +117,9 @@ def render_throughput(heading: Sequence[str], searches: Mapping[str, Statistics]
     rates = {name: s.transitions / s.seconds if s.seconds else 0 for name, s in searches.items()}
     core = rates[CORE_PAXOS.name]
     rows = [
-        [name, f"{searches[name].states:,}", digits(r / 1e6), f"{r / core:.0%}" if core else "—"]
-        for name, r in rates.items()
+        [name, digits(r / 1e6), f"{r / core:.0%}" if core else "—"] for name, r in rates.items()
     ]
-    lines = table(["model", "states", "M transitions/s", "of core Paxos"], rows)
+    lines = table(["model", "M transitions/s", "of core Paxos"], rows)
     return render_section("Unreduced throughput", heading, lines, _THROUGHPUT_NOTES)
 
 

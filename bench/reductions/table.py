@@ -19,9 +19,9 @@ SPINS = ("SPIN, none", "SPIN, partial order")
 NOTES = """\
 * Each cell gives the states searched and the time from text to verdict on one thread, including code
   generation and compilation. *over* means that a limit stopped the run.
-* Only the named reductions are enabled, from the first state. By default, `dsmc check` enables a
+* Symmetry is the only reduction, and is enabled from the first state. By default, `dsmc check` enables a
   reduction only when it is likely to save time.
-* *factor* is the unreduced state count divided by the fully reduced one.
+* *fewer states* is dsmc's state count without reductions, divided by that with symmetry.
 * SPIN is compiled with `gcc -O2 -DSAFETY`, plus `-DNOREDUCE` for *none*. `—` means that there is no
   Promela model.
 * Bold marks a row whose verdicts or state counts are inconsistent."""
@@ -38,7 +38,7 @@ class Row:
 def render(heading: Sequence[str], rows: Sequence[Row]) -> str:
     """The Markdown page."""
     spins = tuple(name for name in SPINS if any(name in row.found for row in rows))
-    columns = ["system", "verdict", *OURS, "factor", *spins, *["factor"] * (len(spins) == 2)]
+    columns = ["system", "verdict", *OURS, "fewer states", *spins]
     lines = table(columns, [list(_cells(row, spins)) for row in rows], texts=2)
     said = [f"* **{row.case.name}**: {why}" for row in rows for why in complaints(row)]
     return render_section(TITLE, heading, lines, "\n".join([*said, NOTES]))
@@ -51,8 +51,6 @@ def _cells(row: Row, spins: Sequence[str]) -> Iterator[str]:
     yield from (_cell(row.found.get(column)) for column in OURS)
     yield _fewer(row.found.get("none"), row.found.get("symmetry"))
     yield from (_cell(row.found.get(column)) for column in spins)
-    if len(spins) == 2:
-        yield _fewer(*(row.found.get(column) for column in spins))
 
 
 def _verdicts(row: Row) -> str:

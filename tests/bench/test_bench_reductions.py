@@ -59,7 +59,7 @@ def test_states_seconds_and_how_many_times_fewer() -> None:
     )  # fmt: skip
     assert cells(found) == [
         CASE.name, "holds", "1,000, 0.5 s", "50, 2 s", "20×",
-        "1,000, 1.5 s", "800, 1.25 s", "1.25×",
+        "1,000, 1.5 s", "800, 1.25 s",
     ]  # fmt: skip
     assert not list(complaints(found))
 
@@ -189,7 +189,7 @@ def test_the_ablation_stops_at_the_cheapest_row_that_needs_a_reduction() -> None
         limits.append(limit)
         return runs[0] if case.name == "a" else None
 
-    assert ablation.ablate("rounds", runs, repeat) == ["rounds", "b", "3", "2", "1,000", "2.0"]
+    assert ablation.ablate("rounds", runs, repeat) == ["rounds", "b", "3", "2"]
     assert limits == [1.5, 3]
     assert ablation.ablate("tallies", runs, repeat)[1:3] == ["none", "0"]
 

@@ -183,7 +183,7 @@ def test_one_clock_covers_all_slots():
         ("styles/paxos_peers", ("Peer.promised",)),
         ("styles/paxos_counter", ("Acceptor.promised",)),
         ("styles/paxos_nack", ("Acceptor.promised",)),
-        ("styles/raft_base", ("Server.term",)),
+        ("styles/raft_duplicate", ("Server.term",)),
     ],
 )
 def test_the_clocks_of_real_protocols_are_found(name, clocks):
