@@ -18,7 +18,8 @@ from bench.peers.machine import heading
 from bench.peers.page import put, render_section, table
 
 _COLUMNS = ("Model", "Audit (s)", "Share of the check")
-_NOTES = """Each check is a whole process with default options, one thread and no cache. Times are wall times."""
+_NOTES = """Each check is a whole process with default options, one thread and no cache. Times are
+wall times."""
 
 
 def measure(case: Case, folder: Path) -> list[str]:
