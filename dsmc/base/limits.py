@@ -92,6 +92,21 @@ def enforce(
 
 
 @contextmanager
+def enforce_instead(seconds: float | None, memory: int | None) -> Iterator[None]:
+    """Enforce these limits in place of the enclosing ones, which the block does not count against."""
+    canceller, began = _local.canceller, time.monotonic()
+    with enforce(seconds, memory):
+        outer, canceller.scopes = canceller.scopes[:-1], canceller.scopes[-1:]
+        try:
+            with no_overtime():
+                yield
+        finally:
+            for scope in outer:
+                scope.began += time.monotonic() - began
+                scope.baseline = resident_bytes()
+
+
+@contextmanager
 def overtime(seconds: float = _OVERTIME) -> Iterator[None]:
     """Extend the time limit for work without which a result would be lost, such as its trace."""
     canceller = _local.canceller
@@ -189,7 +204,7 @@ class _Scope:
     """The limits of one `enforce` block."""
 
     def __init__(self, seconds: float | None, memory: int | None, spent: float) -> None:
-        self._began = time.monotonic() - spent
+        self.began = time.monotonic() - spent
         self.seconds = math.inf if seconds is None else seconds
         self.memory: float = memory or (math.inf if seconds is None else most_bytes())
         #: Freed memory often stays resident, so only growth beyond this size counts.
@@ -197,7 +212,7 @@ class _Scope:
 
     def find_deadline(self, extension: float) -> float:
         share = _OVERTIME_SHARE if extension else _SLACK
-        return self._began + self.seconds + max(share * self.seconds, _SLACK_SECONDS, extension)
+        return self.began + self.seconds + max(share * self.seconds, _SLACK_SECONDS, extension)
 
     def find_ceiling(self) -> float:
         return max(self.memory, self.baseline) + max(_SLACK * self.memory, _SLACK_BYTES)
@@ -207,7 +222,7 @@ class _Scope:
         if now > self.find_deadline(extension):
             return LimitReached("time", self.seconds)
         if self.memory == math.inf:
-            if now < self._began + _DEFAULT_MEMORY_AFTER:
+            if now < self.began + _DEFAULT_MEMORY_AFTER:
                 return None
             self.memory = most_bytes()
         is_full = resident_bytes() > self.find_ceiling()

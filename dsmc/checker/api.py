@@ -107,7 +107,7 @@ def check(
         runner, schedule = Runner(options.limits, watch), None
         if options.hunt and on_smaller and options.engine != "z3" and options.strategy == "states":
             runner.companion = schedule = Schedule(job, options, runner, known, on_smaller)
-        report = _dispatch(job, options, runner, cache, known, bool(announce))
+        report = _dispatch(job, options, runner, cache, known, schedule, bool(announce))
         if list_pins(job):
             from dsmc.checker.tolerance.pins import add_pins
 
@@ -115,7 +115,7 @@ def check(
             report = add_pins(report, rest, check_program, watch)
     rest = replace(options, limits=options.limits.with_left(seconds_left()))
     report = add_basis(report, rest, cache)
-    report = schedule.finish(report) if schedule else report
+    report = schedule.explain(report) if schedule else report
     if report.statistics.stopped:
         from dsmc.checker.review.explosion import explain_explosion
 
@@ -155,6 +155,7 @@ def _dispatch(
     runner: Runner,
     cache: Cache | None,
     known: KnownResults,
+    schedule: Schedule | None,
     announces_early: bool,
 ) -> Report:
     if options.engine == "z3":
@@ -168,9 +169,15 @@ def _dispatch(
         with phase("lineage-driven search"):
             return lineage.check(job, options, known.add, known.begin)
     context = Check(job, options, runner, cache, announce=known.add if announces_early else None)
-    program, system = _compile(job, options.properties)
-    known.begin(system)
-    report = _decide(context, program, system, analyses_faults=True)
+    try:
+        program, system = _compile(job, options.properties)
+        known.begin(system)
+        report = _decide(context, program, system, analyses_faults=True)
+    except (KeyboardInterrupt, MemoryError) as error:
+        runner.notice(stop_of(error))
+        if schedule:  # `limited` reports the runs that this adds to the known results
+            schedule.proceed_after_limit()
+        raise
     runner.companion = None
     try:
         for result in () if runner.interrupted else report.results:

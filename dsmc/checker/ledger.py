@@ -39,8 +39,7 @@ retracted if its audit, a random test, does not finish (`plan.auditing`), or if 
 another doubt touches it (`plan.retry`). The searches for required faults and for bug hunts are not
 audited; they decide no property by a proof.
 
-Smaller instances may be checked after the report is built, so that they cannot cost it. A run of theirs
-that replays is judged in a ledger of its own, and added to the report (`smaller.confirming`).
+A run of a smaller instance enters the ledger if it replays (`smaller.confirming`). Their proofs never do.
 
 A report omits `no_range_error` if it is proved, and also if it is `Skipped`. So its absence is no proof.
 
@@ -209,6 +208,12 @@ class Ledger(Frozen):
     def runs(self) -> dict[int, Run]:
         """The runs of this system that decide properties."""
         return {n: e.run for n, e in self.entries.items() if isinstance(e, RunFound)}
+
+    @property
+    def with_run(self) -> frozenset[int]:
+        """The properties that a run decides, of this system or of another."""
+        found = {n: e.entry if isinstance(e, Transferred) else e for n, e in self.entries.items()}
+        return frozenset(Ledger(found).runs)
 
     @property
     def proved(self) -> frozenset[int]:

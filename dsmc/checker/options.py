@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Iterable
 from typing import TYPE_CHECKING
 
 from dsmc.base.diagnostics import Diagnostic, did_you_mean
@@ -242,8 +243,7 @@ class Report(Frozen):
     @property
     def most_states(self) -> int:
         """The states of the reported search, or of a larger one that a limit stopped."""
-        stopped = (a.statistics.states for a in self.attempts if a.statistics and a.too_large)
-        return max((self.statistics.states, *stopped))
+        return count_most_states(self.statistics, self.attempts)
 
     @property
     def within(self) -> str:
@@ -278,6 +278,12 @@ class Report(Frozen):
             *(f"expected: {s.expected}; found: {s.found}" for s in self.surprises),
         ]
         return "\n  ".join([": ".join(filter(None, (self.system.title, self.job.name))), *lines])
+
+
+def count_most_states(reported: Statistics, attempts: Iterable[LogEntry]) -> int:
+    """Return the states of the reported search, or of a larger one that a limit stopped."""
+    stopped = (a.statistics.states for a in attempts if a.statistics and a.too_large)
+    return max((reported.states, *stopped))
 
 
 def within(system: System) -> str:

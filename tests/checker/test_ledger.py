@@ -214,7 +214,7 @@ def test_only_the_ledger_puts_a_verdict_into_a_result():
     builder = texts[ROOT / "dsmc/checker/verdicts.py"]
     assert not re.search(r"(?<!is )Verdict\.[A-Z]|verdict=", builder)
     editors = {path.name for path, text in texts.items() if re.search(r"\bresults=", text)}
-    assert editors == {"confirming.py"}  # it adds late runs, which `judge_run` has judged
+    assert not editors
 
 
 def test_only_the_ledger_and_its_stored_form_make_proofs():

@@ -6,6 +6,7 @@ import shlex
 import pytest
 from click.testing import CliRunner
 
+from dsmc.base import limits
 from dsmc.base.frozen import replace
 from dsmc.checker.api import Options, check, load
 from dsmc.checker.options import Growth, SmallerInstance
@@ -15,6 +16,7 @@ from dsmc.checker.smaller import schedule, trial
 from dsmc.checker.smaller.dimensions import list_dimensions
 from dsmc.checker.smaller.order import FIRST_WORK, plan_trials
 from dsmc.checker.smaller.sizes import Size
+from dsmc.checker.strategies import explicit
 from dsmc.cli import main
 from dsmc.engine.outcome import Limits, Statistics
 from dsmc.frontend.project import Overrides
@@ -109,6 +111,28 @@ def test_a_violation_that_replays_decides_the_property(spec):
     assert len(low.trace.states[-1]["digits"]) == 4
     assert [one.property for one in report.surprises] == ["deep", "no_range_error"]
     assert "smaller instance with" not in report_text(report)
+
+
+@pytest.mark.parametrize("is_abandoned", [False, True])
+def test_instances_after_the_time_limit_decide_and_keep_the_report(spec, monkeypatch, is_abandoned):
+    def search_until_the_limit(*arguments):
+        found = search(*arguments)
+        if not expired:
+            expired.append(True)
+            arguments[0].runner.seconds_left = lambda: 0
+            limits._local.canceller.scopes[0].began -= 1e6 + 1e3  # only its overtime is left
+            if is_abandoned:
+                raise limits.LimitReached("time", 1e6)
+        return found
+
+    expired, search = [], explicit._search
+    monkeypatch.setattr(explicit, "_search", search_until_the_limit)
+    monkeypatch.setattr(limits, "_SLACK", 0)
+    options = replace(LIMITED, limits=Limits(1_000, seconds=1e6))
+    report = check(*load(spec(DIGITS + REPLAYS + DEEP)), options)
+    assert (report.result("low").steps, report.result("deep").word) == (12, "unknown")
+    assert report.smaller[0].flags == "-D DIGITS=3"
+    assert (report.statistics.states == 0) == is_abandoned
 
 
 @pytest.mark.parametrize(("guard", "word"), [("d == 1", "violated"), ("true", "unknown")])

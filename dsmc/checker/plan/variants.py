@@ -23,7 +23,7 @@ from collections.abc import Callable, Collection, Generator, Iterable, Iterator
 from typing import TypeAlias
 
 from dsmc.base.frozen import Frozen, replace
-from dsmc.checker.ledger import Ledger, Open, Relation, RunFound, Source, Transferred, is_witness
+from dsmc.checker.ledger import Ledger, Open, Relation, Source, Transferred, is_witness
 from dsmc.checker.plan import unordered
 from dsmc.checker.plan.requests import Hunt, Supervisor
 from dsmc.checker.results import Result
@@ -158,12 +158,8 @@ class Decision(Frozen):
     @property
     def has_counterexample(self) -> bool:
         """Whether a run violates some property."""
-        entries = self.ledger.entries.items()
-        return any(
-            isinstance(entry.entry if isinstance(entry, Transferred) else entry, RunFound)
-            and not is_witness(self.evidence.system.properties[number])
-            for number, entry in entries
-        )
+        properties = self.evidence.system.properties
+        return not all(is_witness(properties[number]) for number in self.ledger.with_run)
 
     def select(self, numbers: Collection[int]) -> Decision:
         """Keep the entries of some properties."""

@@ -7,10 +7,11 @@ from typing import Protocol
 
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.checker.findings import Outcome
-from dsmc.checker.ledger import record_runs
+from dsmc.checker.ledger import Ledger, record_runs
 from dsmc.checker.plan.requests import Attempt, Query, Reason, Snapshot
 from dsmc.checker.plan.supervisors import expect_work
-from dsmc.engine.outcome import Run
+from dsmc.checker.verdicts import Evidence
+from dsmc.engine.outcome import Run, Statistics
 from dsmc.engine.progress import Progress
 from dsmc.engine.stop import FIRST_FOUND, Cause
 
@@ -23,6 +24,9 @@ class Companion(Protocol):
 
     def replay(self, machine: PythonMachine, numbers: Collection[int]) -> dict[int, Run]:
         """Return the valid runs of a system that the companion knows for some of its properties."""
+
+    def conclude(self, ledger: Ledger, own: Evidence, statistics: Statistics) -> Ledger:
+        """Return the ledger with which the searches have ended, and the companion's runs in it."""
 
 
 class Pacer:

@@ -11,15 +11,13 @@ from contextlib import suppress
 
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.caching import cached_property
-from dsmc.base.frozen import replace
 from dsmc.checker.cache.last import list_lassos, taken
-from dsmc.checker.expectations import unexpected
+from dsmc.checker.findings import Findings, skip_search
 from dsmc.checker.known import KnownResults
-from dsmc.checker.ledger import is_witness
-from dsmc.checker.options import Options, Report, SmallerInstance
-from dsmc.checker.results import Result
+from dsmc.checker.ledger import Entry, Ledger, Relation, is_witness, record_runs
+from dsmc.checker.options import Options, SmallerInstance
 from dsmc.checker.subject import Subject, subject
-from dsmc.checker.verdicts import judge_run
+from dsmc.checker.verdicts import Evidence, build_results
 from dsmc.engine.outcome import Run
 from dsmc.frontend.project import Job
 from dsmc.ir import system as y
@@ -30,16 +28,17 @@ from dsmc.traces.validate import validate
 
 
 class ConfirmedRuns:
-    """The results of the requested instance whose runs came from smaller ones."""
+    """The runs of the requested instance that came from smaller ones."""
 
     def __init__(self, job: Job, options: Options, known: KnownResults) -> None:
         self._job, self._options, self._known = job, options, known
-        self._results: dict[str, Result] = {}
-        self._find_run = functools.cache(self._replay_result)
+        #: The evidence for each property by name, and the property's number in it.
+        self._found: dict[str, tuple[Evidence, int]] = {}
+        self._find_run = functools.cache(self._replay_found)
 
     def add(self, found: SmallerInstance) -> None:
         """Decide the properties whose traces replay, unless a model expects the shortest trace."""
-        traces = {r.name: r.trace for r in found.results if r.name not in self._results}
+        traces = {r.name: r.trace for r in found.results if r.name not in self._found}
         if not (any(traces.values()) and self._known.system):
             return
         machine = self._target.machine
@@ -48,33 +47,35 @@ class ConfirmedRuns:
             if is_wanted and (run := _replay(machine, number, traces.get(prop.name))):
                 if self._options.minimise and not is_witness(prop):
                     run = minimal(machine, number, run).run
-                result = judge_run(self._job, machine, number, run, options=self._options)
-                result = replace(result, shortest=False)
+                findings = Findings(skip_search().add(record_runs({number: run})))
+                evidence = Evidence(self._target, findings, self._options)
+                (result,) = build_results(evidence.conclude([number]), evidence)
                 if result.trace is not None:
-                    self._results[prop.name] = result
+                    self._found[prop.name] = evidence, number
                     self._known.add(self._known.decided.get(prop.name, result))
 
     def list_runs(self, machine: PythonMachine, numbers: Collection[int]) -> dict[int, Run]:
         """Return the confirmed runs as runs of a variant of the requested instance."""
-        wanted = (n for n in numbers if machine.system.properties[n].name in self._results)
+        wanted = (n for n in numbers if machine.system.properties[n].name in self._found)
         return {n: run for n in wanted if (run := self._find_run(machine, n))}
 
-    def add_results(self, report: Report) -> Report:
-        """Add the runs that no search has taken over."""
-        without_run = (r.name for r in report.results if r.steps is None)
-        new = {name: self._results[name] for name in without_run if name in self._results}
-        unmet = (surprise for surprise in report.surprises if surprise.property not in new)
-        changed = (one for one in unexpected(self._job, tuple(new.values())) if one.property in new)
-        results = tuple(new.get(result.name, result) for result in report.results)
-        return replace(report, results=results, surprises=(*changed, *unmet))
+    def enter(self, ledger: Ledger, system: y.System) -> Ledger:
+        """Return the ledger of the requested instance with the runs that no search has taken over."""
+        entries: dict[int, Entry] = {}
+        for evidence, n in self._found.values():
+            entries |= (
+                evidence.conclude([n]).transfer(Relation.REFINEMENT, evidence, system).entries
+            )
+        return Ledger({**ledger.entries, **entries, **ledger.select(ledger.with_run).entries})
 
     @cached_property
     def _target(self) -> Subject:
         assert self._known.system is not None
         return subject(self._job, self._known.system)
 
-    def _replay_result(self, machine: PythonMachine, number: int) -> Run | None:
-        return _replay(machine, number, self._results[machine.system.properties[number].name].trace)
+    def _replay_found(self, machine: PythonMachine, number: int) -> Run | None:
+        evidence, own = self._found[machine.system.properties[number].name]
+        return _replay(machine, number, evidence.find_trace(own))
 
 
 def _replay(machine: PythonMachine, number: int, trace: Trace | None) -> Run | None:

@@ -6,19 +6,22 @@ A check that never comes to that loads no other module of this package.
 from __future__ import annotations
 
 import math
-from collections.abc import Callable, Collection
+from collections.abc import Callable, Collection, Iterable
 from typing import TYPE_CHECKING
 
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
-from dsmc.base.limits import enforce
+from dsmc.base.limits import enforce_instead
 from dsmc.base.work import measure_work
 from dsmc.checker.known import KnownResults
-from dsmc.checker.options import Options, Report, SmallerInstance
+from dsmc.checker.ledger import Ledger
+from dsmc.checker.options import Options, Report, SmallerInstance, count_most_states
+from dsmc.checker.results import Result
 from dsmc.checker.run.costs import estimate_overhead
 from dsmc.checker.run.runner import Runner
-from dsmc.engine.outcome import Run
-from dsmc.engine.stop import Cause, cause_of, stop_of
+from dsmc.checker.verdicts import Evidence, build_results
+from dsmc.engine.outcome import Run, Statistics
+from dsmc.engine.stop import RESUMABLE, cause_of, stop_of
 from dsmc.engine.time_left import TimeLeft
 from dsmc.frontend.project import Job
 
@@ -55,6 +58,7 @@ class Schedule:
         self._trials: Trials | None = None
         self._searched = self._allowance = 0.0
         self._metered = measure_work()
+        self._has_ended = False
         # An exhaustive or unreduced search is left alone, as by hunts. A resumed one would repeat the
         # instances of every earlier run before it made progress.
         self._may_pause = options.reductions.any and not (options.to_the_end or options.resume)
@@ -76,27 +80,44 @@ class Schedule:
         """See `Companion`."""
         return self._trials.confirmed.list_runs(machine, numbers) if self._trials else {}
 
-    def finish(self, report: Report) -> Report:
-        """Check more instances if a limit has ended the check, and add all their results."""
-        limits = self._options.limits
-        is_long = (limits.seconds or 0) >= _LEAST_SECONDS and self._runner.seconds_left() == 0
-        if report.is_limited and (is_long or report.most_states >= _LEAST_STATES):
-            is_interrupted = cause_of(self._proceed_after_limit(report)) is Cause.INTERRUPTED
-            report = replace(report, interrupted=report.interrupted or is_interrupted)
-        return self._trials.add_results(report) if self._trials else report
+    def conclude(self, ledger: Ledger, own: Evidence, statistics: Statistics) -> Ledger:
+        """See `Companion`. If a limit has left a property open, check more instances first."""
+        stops = (statistics.stopped, *(entry.note for entry in ledger.open.values()))
+        if ledger.open and any(cause_of(stop) in RESUMABLE for stop in stops):
+            states = count_most_states(statistics, self._runner.log)
+            # Runs were announced when they were found, but not every proof was.
+            proofs = ledger.select(ledger.decided - ledger.with_run)
+            self.proceed_after_limit(states, lambda: build_results(proofs, own))
+        return self._trials.confirmed.enter(ledger, own.system) if self._trials else ledger
 
-    def _proceed_after_limit(self, report: Report) -> str:
-        """Check instances in the time that is left, or briefly after it. Return what stopped that."""
-        limits, seconds = self._options.limits, self._runner.seconds_left()
-        late = max(_LATE_SECONDS, 0 if report.interrupted else _LATE_SHARE * (limits.seconds or 0))
-        is_late = report.interrupted or (seconds is not None and seconds < late)
-        seconds = late if is_late else seconds
+    def proceed_after_limit(
+        self, states: int = 0, list_decided: Callable[[], Iterable[Result]] = tuple
+    ) -> None:
+        """Check instances, unless the check was a quick look. What is decided is announced first.
+
+        They get half of the time that is left, or a little beyond it, and cannot cost the report.
+        """
+        runner, limits, left = self._runner, self._options.limits, self._runner.seconds_left()
+        is_long = (limits.seconds or 0) >= _LEAST_SECONDS and left == 0
+        if self._has_ended or not (is_long or states >= _LEAST_STATES):
+            return
+        self._has_ended = True
+        late = max(_LATE_SECONDS, 0 if runner.interrupted else _LATE_SHARE * (limits.seconds or 0))
+        is_late = runner.interrupted or (left is not None and left < late)
+        seconds = late if is_late else left and max(late, left / 2)
         allowance = max(self._allowance, _FINAL_WORK)
         try:
-            with enforce(seconds, limits.memory):
-                return self._load().proceed(allowance, TimeLeft(seconds), needs_one=is_late)
+            with enforce_instead(seconds, limits.memory):
+                for result in list_decided():
+                    self._known.add(result)
+                runner.notice(self._load().proceed(allowance, TimeLeft(seconds), needs_one=is_late))
         except (KeyboardInterrupt, MemoryError) as error:
-            return stop_of(error)
+            runner.notice(stop_of(error))
+
+    def explain(self, report: Report) -> Report:
+        """Add what the instances say about the properties that are unknown."""
+        report = replace(report, interrupted=report.interrupted or self._runner.interrupted)
+        return self._trials.explain(report) if self._trials else report
 
     def _load(self) -> Trials:
         if self._trials is None:

@@ -10,6 +10,7 @@ from dsmc.base.frozen import replace
 from dsmc.base.phases import phase
 from dsmc.base.work import measure_work
 from dsmc.checker.configuration import format_flags
+from dsmc.checker.ledger import Ledger
 from dsmc.checker.options import Options, SmallerInstance
 from dsmc.checker.plan.variants import Variant
 from dsmc.checker.results import Result
@@ -17,7 +18,8 @@ from dsmc.checker.run.costs import estimate_overhead
 from dsmc.checker.run.runner import Runner
 from dsmc.checker.smaller.sizes import Size
 from dsmc.checker.strategies.explicit import Check, decide
-from dsmc.engine.outcome import Run
+from dsmc.checker.verdicts import Evidence
+from dsmc.engine.outcome import Run, Statistics
 from dsmc.engine.progress import Progress, Watcher
 from dsmc.engine.stop import INTERRUPTED, Cause, Stop, cause_of
 from dsmc.frontend.compile import compile_program, executable, unchosen
@@ -81,6 +83,10 @@ class Trial:
     def replay(self, machine: PythonMachine, numbers: Collection[int]) -> dict[int, Run]:
         """See `Companion`."""
         return {}
+
+    def conclude(self, ledger: Ledger, own: Evidence, statistics: Statistics) -> Ledger:
+        """See `Companion`."""
+        return ledger
 
     def _label(self, result: Result) -> Result:
         """Name the instance in a trace, and call a result that ran out of work abandoned."""

@@ -1,4 +1,4 @@
-"""Checks smaller instances in the planned order, and adds their results to the report of a check."""
+"""Checks smaller instances in the planned order, and explains unknown results by them."""
 
 from __future__ import annotations
 
@@ -87,12 +87,10 @@ class Trials:
             return stop_of(error)
         return ""
 
-    def add_results(self, report: Report) -> Report:
-        """Add the confirmed runs, and the smaller instances if a property is still unknown."""
+    def explain(self, report: Report) -> Report:
+        """Add the attempts, and the smaller instances if a property is unknown."""
         requested = Size(report.attempts)
-        report = replace(
-            self.confirmed.add_results(report), attempts=(*report.attempts, *self._log)
-        )
+        report = replace(report, attempts=(*report.attempts, *self._log))
         unknown = (r for r in report.results if r.verdict is Verdict.UNKNOWN)
         names = {r.name for r in unknown if cause_of(r.note) is not Cause.FIRST_FOUND}
         if not (names and self._instances):

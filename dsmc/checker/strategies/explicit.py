@@ -19,7 +19,7 @@ from dsmc.checker.cache.store import Cache
 from dsmc.checker.fault_analysis import explain, minimise, violations
 from dsmc.checker.fault_analysis.needs import QUESTIONS, STATES, Answer
 from dsmc.checker.findings import Findings, Outcome, skip_search
-from dsmc.checker.ledger import Ledger, Relation, RunFound, Transferred, record_runs, record_stop
+from dsmc.checker.ledger import Ledger, Relation, Transferred, record_runs, record_stop
 from dsmc.checker.options import Options, Report
 from dsmc.checker.plan import variants
 from dsmc.checker.plan.requests import Query, follow
@@ -114,12 +114,15 @@ def _follow_plan(check: Check, original: Variant) -> Report:
         ledger = _keep_announced(ledger, announced)
     cited = {own, *(e.source for e in ledger.entries.values() if isinstance(e, Transferred))}
     notes = _explain(check, [one for one in done if one.checked.evidence in cited])
+    statistics = decision.reported.evidence.statistics
+    if check.runner.companion and not check.optional:
+        ledger = check.runner.companion.conclude(ledger, own, statistics)
     results = _finish_replay(check, lambda: build_results(ledger, own))
     return Report(
         check.job,
         own.system,
         results,
-        decision.reported.evidence.statistics,
+        statistics,
         (),
         (*decision.notes, *dict.fromkeys((*notes, *decision.remarks))),
         decision.reported.is_cached,
@@ -130,12 +133,7 @@ def _follow_plan(check: Check, original: Variant) -> Report:
 def _keep_announced(ledger: Ledger, announced: Ledger) -> Ledger:
     """Decide open properties by the announced runs, and by the proofs that only a stop has lost."""
     stopped = {number for number, entry in ledger.open.items() if cause_of(entry.note)}
-    runs = {
-        number
-        for number, found in announced.entries.items()
-        if isinstance(found, Transferred) and isinstance(found.entry, RunFound)
-    }
-    return ledger.fill(announced.select(stopped | runs))
+    return ledger.fill(announced.select(stopped | announced.with_run))
 
 
 def _explain(check: Check, cited: Sequence[_Done]) -> list[str]:
