@@ -210,6 +210,20 @@ def test_ctrl_c_while_it_is_asked(monkeypatch: pytest.MonkeyPatch) -> None:
     assert not report.result("agreement").trace.needs  # type: ignore[union-attr]
 
 
+def test_an_assertion_keeps_its_needs_if_its_name_shifts(spec: Write) -> None:
+    """Without the fault, the first assertion is not compiled, and the second takes its name."""
+    text = """spec shifting
+    var n: 0..3 = 0
+    action go when n < 3 {
+      try { work: n += 1 } catch { assert n > 0 }; assert n < 3
+    }
+    faults { fail work at most 1 }
+    """
+    report = check(*load(spec(text)), Options(to_the_end=True))
+    needs = {r.steps: r.trace.needs[0].verdict for r in report.results if r.trace}
+    assert needs == {1: "holds", 3: "violated"}
+
+
 #: A crash is enough, and so is a partition.
 EITHER = """spec either_fault
 message M

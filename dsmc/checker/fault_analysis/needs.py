@@ -35,7 +35,7 @@ QUESTIONS = 6
 
 
 class Answer(Frozen):
-    """What was found of each property; `stopped`: why not everything was seen."""
+    """The results by the names that the properties have with all faults, and why the search stopped."""
 
     results: dict[str, Result]
     stopped: str = ""
@@ -85,12 +85,10 @@ class _Searches:
 
     def not_longer(self, traces: Traces) -> dict[str, Trace]:
         """Of the runs that were found and are not longer those with the fewest faults."""
-        found = [one.trace for answer in self._answers.values() for one in answer.results.values()]
-        runs = sorted(filter(None, found), key=fault_count, reverse=True)
-        return {
-            run.name: run for run in runs
-            if run.name in traces and run.length <= traces[run.name].length
-        }  # fmt: skip
+        answers = (answer.results.items() for answer in self._answers.values())
+        runs = [(name, one.trace) for results in answers for name, one in results if one.trace]
+        runs.sort(key=lambda found: fault_count(found[1]), reverse=True)
+        return {n: run for n, run in runs if n in traces and run.length <= traces[n].length}
 
 
 def _needs(faults: Faults, trace: Trace, searches: _Searches) -> Iterable[Need]:

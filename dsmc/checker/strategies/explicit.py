@@ -19,7 +19,14 @@ from dsmc.checker.cache.store import Cache
 from dsmc.checker.fault_analysis import explain, minimise, violations
 from dsmc.checker.fault_analysis.needs import QUESTIONS, STATES, Answer
 from dsmc.checker.findings import Findings, Outcome, skip_search
-from dsmc.checker.ledger import Ledger, Relation, Transferred, record_runs, record_stop
+from dsmc.checker.ledger import (
+    Ledger,
+    Relation,
+    Transferred,
+    match_properties,
+    record_runs,
+    record_stop,
+)
 from dsmc.checker.options import Options, Report
 from dsmc.checker.plan import variants
 from dsmc.checker.plan.requests import Query, follow
@@ -143,12 +150,13 @@ def _explain(check: Check, cited: Sequence[_Done]) -> list[str]:
     """
     runner, notes = check.runner, list[str]()
     visited = _count_states(runner)
-    ask = functools.partial(decide_with_fewer_faults, check, last=2 * visited + QUESTIONS * STATES)
+    last = 2 * visited + QUESTIONS * STATES
     effort = min(1 + visited // _STATES_PER_EFFORT, _MOST_EFFORT)
     for variant, checked, target, memory, may_keep in cited:
         evidence, found = checked.evidence, checked.evidence.findings
         unexplained = violations(found, target.system).keys() - found.needs
         if variant.analyses_faults and check.options.minimise and unexplained:
+            ask = functools.partial(decide_with_fewer_faults, check, target.system, last=last)
             found, cut_short = _try_to_explain(
                 check, found, explain, target.machine, effort, variant.program, ask
             )
@@ -214,8 +222,10 @@ def _is_counted(job: Job) -> bool:
     )
 
 
-def decide_with_fewer_faults(check: Check, program: Program, last: float = math.inf) -> Answer:
-    """Answer a question of the fault analysis, unless the check has visited `last` states in all."""
+def decide_with_fewer_faults(
+    check: Check, system: y.System, program: Program, last: float = math.inf
+) -> Answer:
+    """Answer a question of a system's fault analysis, unless the check has visited `last` states in all."""
     if check.runner.seconds_left() == 0:
         return Answer({}, time_limit(check.options.limits.all_seconds))
     if _count_states(check.runner) >= last:
@@ -227,7 +237,9 @@ def decide_with_fewer_faults(check: Check, program: Program, last: float = math.
     report = decide(replace(check, options=options, cache=None, optional=True), variant)
     if report.interrupted:
         raise KeyboardInterrupt
-    return Answer({r.name: r for r in report.results}, report.statistics.stopped)
+    matches = match_properties([result.prop for result in report.results], system.properties)
+    results = {system.properties[own].name: report.results[n] for n, own in matches.items()}
+    return Answer(results, report.statistics.stopped)
 
 
 def _check_variant(

@@ -192,7 +192,8 @@ class _Checking:
 
     def _without(self, program: Program) -> Answer:
         """What a search of all states finds of the program with fewer faults, within a budget."""
-        return decide_with_fewer_faults(Check(self._job, Options(), self._runner), program)
+        check = Check(self._job, Options(), self._runner)
+        return decide_with_fewer_faults(check, self._machine.system, program)
 
 
 def _runs(count: int) -> str:
