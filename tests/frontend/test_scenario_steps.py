@@ -92,6 +92,42 @@ def test_a_partition_gets_a_warning_exactly_if_it_cannot_occur(checked, fault, g
     assert [w.code for w in warnings(report.job)] == ["D812"] * (words(report)["s"] == never)
 
 
+@pytest.mark.parametrize("other", ["", "; partition", "; flap {3} | {2}", "; partition at most 0"])
+def test_a_partition_line_matches_a_one_way_fault_whatever_else_is_declared(checked, other):
+    text = """message M
+    role A[3] { on start { send M to A.1 }; on M { skip } }
+    scenario s impossible { ...; partition {1} | {2, 3}; A.1 on M from A.2 }"""
+    report = checked(text, f"partition asymmetric at most 1{other}")
+    assert (words(report)["s"], warnings(report.job)) == ("violated", ())
+
+
+BOTH_WAYS = """message M
+role A[2] {{ on start {{ send M to B.1 }}; on M {{ skip }} }}
+role B {{ var n: 0..1 = 0; on M when n == 0 {{ n := 1; reply M }} }}
+network {}
+scenario s impossible {{ ...; {} }}"""
+
+
+@pytest.mark.parametrize(
+    ("network", "faults", "possible", "never"),
+    [
+        ("fifo", "omit send B", "lose M from B to A.1", "lose M from A.1"),
+        ("fifo", "omit receive B", "lose M to B", "lose M to A.2"),
+        ("unordered", "omit send B", "lose M from B to A.1", "lose M from A.1"),
+        ("unordered", "omit receive A", "lose M to A.2", "lose M to B"),
+        ("unordered", "crash B", "fault B", "fault A.1"),
+        ("unordered", "outage A at most 1", "outage A.1", "crash B"),
+    ],
+)
+def test_a_line_that_the_faults_rule_out_is_named(checked, network, faults, possible, never):
+    result = checked(BOTH_WAYS.format(network, possible), faults).result("s")
+    assert result.word == "violated"
+    assert not list(find_unmatchable(result.trace.execution.system, result.prop))
+    vacuity = checked(BOTH_WAYS.format(network, never), faults).result("s").vacuity
+    assert vacuity.whole
+    assert f"`{never}`" in vacuity.text
+
+
 PARTS = """message Erase synchronous
 message Log(n: 0..1) synchronous
 message Commit

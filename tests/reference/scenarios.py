@@ -101,7 +101,7 @@ def matches_partition(line, event, part, context):
         listed = set().union(*groups)
         cut = frozenset(pair for pair in cut if listed.issuperset(pair))
     clauses = faults.list_clauses(context.scope.spec, "partition", "flap")
-    return cut == faults.separate(groups, all("asymmetric" in c.modifiers for c in clauses))
+    return any(cut == faults.separate(groups, "asymmetric" in c.modifiers) for c in clauses)
 
 
 @SCENARIO_STEPS(ast.Expects, ast.AnySteps)

@@ -916,9 +916,10 @@ CODES: dict[str, Page] = {
     ),
     "D812": Page(
         "a scenario's partition cannot occur",
-        "A `partition` step matches a fault that cuts exactly the links between its groups, in both"
-        " directions. A fault without groups splits all nodes in two, so a step that omits a node"
-        " never matches. Only an `impossible` scenario tries the omitted nodes on either side.",
+        "A `partition` step matches a fault that cuts exactly the links between its groups: in both"
+        " directions, or from the first to the second if it is `asymmetric`. A fault without groups"
+        " splits all nodes in two, so a step that omits a node never matches."
+        " Only an `impossible` scenario tries the omitted nodes on either side.",
         "role A[3] {}\nfaults { partition }\nscenario split { partition {A.1} | {A.2} }",
         "role A[3] {}\nfaults { partition }\nscenario split { partition {A.1} | {A.2, A.3} }",
     ),

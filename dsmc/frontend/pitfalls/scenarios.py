@@ -17,9 +17,9 @@ def check_partitions(program: Program) -> Iterator[Diagnostic]:
     steps = ((p, st) for p in program.properties if isinstance(p, Scenario) for st in p.steps)
     for scenario, step in steps:
         match step:
-            case Take("fault", "partition", _, (("cut", cut),)):
-                among = list_ends(cut) if scenario.impossible else nodes
-                if faults and not any(_can_cut(fault, cut, among) for fault in faults):
+            case Take("fault", "partition", _, (("cut", first), *_) as cuts):
+                among = list_ends(first) if scenario.impossible else nodes
+                if faults and not any(_can_cut(f, cut, among) for f in faults for _, cut in cuts):
                     yield Diagnostic(
                         "D812",
                         "no fault of this model forms this partition",

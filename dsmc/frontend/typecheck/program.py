@@ -123,7 +123,7 @@ def check_items(scope: Scope, items: Items, instance: Instance) -> Program:
     faults.check_in_flight(scope, messages, found_faults)
     actions += tuple(components.check_fault_handlers(scope, items, found_faults))
     kinds = {"asymmetric" in fault.flags for fault in found_faults if fault.name in SEPARATING}
-    scope.cuts_one_way = kinds == {True}
+    scope.cuts_one_way = kinds or {False}
     found = tuple(p for item, of in items for p in properties.check_property(scope, item, of))
     refined = dict(refinement.check_refinements(scope, declared_as(items, ast.Refines)))
     declared = frozenset(prop.name for prop in (*found, *refined))

@@ -195,8 +195,9 @@ def _step(scope: Scope, step: ast.ScenarioStep) -> y.ScriptStep | None:
         case ast.TakesHeal():
             made = y.Take("fault", "heal", "", ())
         case ast.TakesPartition(groups):
-            cut = separated(split(scope, groups), one_way=scope.cuts_one_way)
-            made = y.Take("fault", "partition", "", (("cut", cut),))
+            sides = split(scope, groups)  # the line matches any one of its cuts
+            cuts = (("cut", separated(sides, one_way=kind)) for kind in sorted(scope.cuts_one_way))
+            made = y.Take("fault", "partition", "", tuple(cuts))
         case ast.Broken():
             return None
     return made.at(step.span) if made else None

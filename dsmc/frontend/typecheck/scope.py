@@ -111,8 +111,8 @@ class Scope:
         self.procs: dict[str, Proc] = {}
         self.fields: dict[str, Fields] = {}  # of each record that was made, and each message
         self.messages: tuple[t.MessageKind, ...] = ()
-        #: Are all partitions of the model asymmetric? Those of its scenarios then are too.
-        self.cuts_one_way = False
+        #: Whether the model's partitions are asymmetric. It may have both kinds.
+        self.cuts_one_way = {False}
         #: The `shared on` of components, by fault and instance.
         self.fault_handlers: dict[tuple[str, str], ast.FaultHandler] = {}
         self.events: dict[str, EventDecl] = {}

@@ -138,17 +138,40 @@ def find_unmatchable(system: y.System, scenario: y.Scenario) -> Iterator[y.Take]
 
 def _may_commit(system: y.System, line: y.Take, action: y.Action) -> bool:
     marks = [st for st in s.walk(action.body) if isinstance(st, s.Mark)]
+    wanted, origin = dict(line.labels), action.origin
     if line.name == "fault":
-        return bool(action.origin.fault) or any(mark.kind in THROWING for mark in marks)
+        role, kinds = _find_role(system, line), {mark.kind for mark in marks}
+        receivers = (mark.args[1] for mark in marks if mark.kind == "receive")
+        is_reached = any(_may_be(action, node, role.first + wanted[SELF]) for node in receivers)
+        is_near = origin.role in ("", line.role) or origin.fault == OMIT_SEND or "outage" in kinds
+        return bool(origin.fault or kinds.intersection(THROWING)) and (is_near or is_reached)
     if not _may_fit(line, action):
         return False
-    wanted = dict(line.labels)
     if SELF in wanted:
         node = x.Lit(wanted[SELF], _find_role(system, line))
         return simplify(x.substitute(action.guard, {SELF: node})) != x.FALSE
-    messages = [mark.args[2] for mark in marks if mark.kind in _OF_MESSAGES]
-    kinds = {_find_kind(message) for message in messages}
-    return "message" not in wanted or not kinds or bool(kinds & {"", wanted["message"]})
+    messages = [mark.args for mark in marks if mark.kind in _OF_MESSAGES]
+    return not ("message" in wanted and messages) or any(
+        _find_kind(message) in ("", wanted["message"])
+        and _may_be(action, sender, wanted.get("from"))
+        and _may_be(action, receiver, wanted.get("to"))
+        for sender, receiver, message in messages
+    )
+
+
+def _may_be(action: y.Action, node: x.Expr, ordinal: int | None) -> bool:
+    """Do its type and the action's guard allow an expression to be this node, or any if it is None?"""
+    if ordinal is None:
+        return True
+    while isinstance(node, x.Convert):
+        node = node.of
+    value = x.Lit(ordinal - (node.type.first if isinstance(node.type, t.Role) else 0), node.type)
+
+    def bind(e: x.Expr) -> x.Expr:
+        return value if e == node else x.map_children(bind, e)
+
+    is_of_type = not isinstance(node.type, t.Role) or 0 <= value.value < node.type.size
+    return is_of_type and simplify(bind(action.guard)) != x.FALSE
 
 
 def _find_kind(message: x.Expr) -> str:
@@ -238,8 +261,9 @@ def _fits(line: y.Take, step: TracedStep, loosely: bool) -> bool:
         return True
     wanted = dict(line.labels)
     known = _labels(step) if line.sort == "fault" else _parameters(step)
-    if loosely and wanted.get("cut") and "cut" in known:
-        known["cut"] = restrict_cut(known["cut"], list_ends(wanted["cut"]))
+    if line.sort == "fault" and wanted.get("cut") and "cut" in known:
+        cut = restrict_cut(known["cut"], list_ends(wanted["cut"])) if loosely else known["cut"]
+        return ("cut", cut) in line.labels
     return wanted.items() <= known.items()
 
 
