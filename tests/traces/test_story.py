@@ -240,4 +240,4 @@ def test_the_headline_is_a_sentence(explain, prop, title):
 def test_a_long_value_shows_only_what_changes():
     was = "Lease(holder: some(Candidate.1), version: 1, renewed: false)"
     change = Change("lease", was, was.replace("version: 1", "version: 2"), None)
-    assert words.brief(None, change, None) == "lease: (version: 1 → 2)"
+    assert words.brief(None, change, None) == "lease.version: 1 → 2"

@@ -76,9 +76,12 @@ def shown(text: ET.Element) -> str:
     return (text.text or "") + "".join(child.tail or "" for child in text)
 
 
-def test_a_lane_for_each_node(trace: Trace) -> None:
-    found = [texts(lane) for lane in of_class(drawn(trace), "lane")]
-    assert found == [[lane.name or trace.spec] for lane in trace.lanes]
+def test_each_node_has_a_lane_or_is_listed_as_idle(trace: Trace) -> None:
+    picture = drawn(trace)
+    found = [texts(lane) for lane in of_class(picture, "lane")]
+    idle = "".join(text for text in texts(of_class(picture, "legend")[0]) if "(idle)" in text)
+    names = [lane.name or trace.spec for lane in trace.lanes]
+    assert found == [[name] for name in names if name not in idle]
 
 
 def test_a_bar_for_each_step(trace: Trace) -> None:
@@ -162,7 +165,7 @@ def test_a_forged_message_leaves_its_real_sender(tmp_path):
     assert trace.steps[-1].title == "on Pay(amount: 2) from Client, forged by Thief.2"
     picture = drawn(trace)
     (arrow,) = of_class(picture, "forged")
-    assert abs(find_ends(arrow)[0].real - find_lanes(picture)[4]) < 10
+    assert abs(find_ends(arrow)[0].real - find_lanes(picture)[-1]) < 10
     genuine, forged = json.loads(RENDERERS["json"](trace))["messages"]
     assert (forged["text"], forged["sender"], forged["forger"]) == ("Pay(2)", 0, 4)
     assert "forger" not in genuine
@@ -270,9 +273,8 @@ def test_long_text_is_folded(tmp_path: Path) -> None:
     picture = drawn(trace_of(tmp_path, LONG, "p"))
     steps = of_class(picture, "step")
     assert all(len(text) <= 76 for step in steps for text in texts(step))
-    (whole,) = {e.text for e in of_class(picture, "final")[0].iter(f"{SVG}title")}
-    assert whole.count("Entry(") == 6
-    assert "log: […] + [Entry(first: 1" in "".join(texts(steps[2]))
+    assert "".join(texts(of_class(picture, "final")[0])).count("Entry(") == 6
+    assert "log gains Entry(1, 2, 3, 4)" in "".join(texts(steps[2]))
 
 
 def test_ghosts_look_like_ghosts(everything: Trace) -> None:

@@ -12,7 +12,7 @@ from dsmc.traces.render import words
 from dsmc.traces.render.labels import abbreviate
 from dsmc.traces.render.shapes import BLUE, BROWN, GREEN, GREY, INK, ORANGE, PURPLE, RED, Style
 
-DETAIL, _CODE = Style("#4b5563"), Style("#0f766e")
+DETAIL, CODE = Style("#4b5563"), Style("#0f766e")
 COLUMNS = 76  # longer text is wrapped
 _SOON = 8  # an arrow across more steps is hard to follow back
 _FEW = 4  # so many messages without an arrow are still named where they are sent
@@ -108,7 +108,7 @@ def describe_step(trace: Trace, step: Step, tagged: Collection[Change] = ()) -> 
         (step.number,),
     )
     if step.code:
-        yield Caption(f"code: {step.code}", _CODE)
+        yield Caption(f"code: {step.code}", CODE)
     is_idle = step.received and not any(change.was for change in step.changes)
     if is_idle or step.is_summary or step.number in find_marked(trace):
         yield from (Caption(text, DETAIL) for text in step.branches[-2:])
@@ -268,7 +268,7 @@ def describe_state(trace: Trace, *, final: bool) -> Iterator[Caption]:
 def describe_traffic(trace: Trace, step: Step, hidden: Collection[int] = ()) -> Iterator[Caption]:
     """What a step sends, then the earlier messages that it drops.
 
-    If all its messages arrive soon, they are left to their arrows and to the receiving steps' titles.
+    A message that arrives soon is left to its arrow and to the title of the receiving step.
     """
 
     def identify(m: Message) -> tuple[int, str, tuple[int, ...]]:
@@ -279,9 +279,11 @@ def describe_traffic(trace: Trace, step: Step, hidden: Collection[int] = ()) -> 
         m for m in map(trace.message, step.sent) if m.forger is None and m.number not in omitted
     )
     shown = [m for m in sent if m.copy_of is None or m.ended == step.number]
-    is_plain = all(m.fate == "received" and 0 < (m.ended or 0) - m.sent <= _SOON for m in shown)
-    is_plain &= not words.is_faulty(trace, step)
-    for (sender, label, ending), messages in groupby(shown, identify):
+    for (sender, label, ending), group in groupby(shown, identify):
+        messages = list(group)
+        is_plain = not words.is_faulty(trace, step) and all(
+            m.fate == "received" and 0 < (m.ended or 0) - m.sent <= _SOON for m in messages
+        )
         ends = [(words.who(trace, m.receiver), _FATES[m.fate]) for m in messages]
         text = words.sending(trace, step, sender, label, [name for name, _ in ends])
         if ending or not (is_plain or text in step.stated):

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Sequence
+from collections.abc import Callable, Collection, Iterable, Sequence
 
 from dsmc.base.frozen import replace
 from dsmc.ir.system import Construct
@@ -17,9 +17,12 @@ ROWS = 20
 _FINAL = 4
 
 
-def fold_steps(trace: Trace) -> list[list[Step]]:
-    """Return the steps to draw, row by row. Branches on local names are in the last and marked rows."""
-    omitted, kept = set(captions.find_folded(trace)), {*captions.find_marked(trace), trace.length}
+def fold_steps(trace: Trace, named: Collection[int] = ()) -> list[list[Step]]:
+    """Return the steps to draw, row by row. They include those that a text has `named`. Branches on local
+    names are in the last and marked rows.
+    """
+    omitted = {n for n in captions.find_folded(trace) if n not in named or trace.steps[n].is_merged}
+    kept = {*captions.find_marked(trace), trace.length}
     # The branches and loop tests after this step tell how the run came to its end.
     before_end = max((n for n in range(trace.length) if n not in omitted), default=0)
     before_end = max(before_end, trace.length - _FINAL)
@@ -86,14 +89,26 @@ def _is_control(trace: Trace, step: Step) -> bool:
     return step.is_branch or (taken is not None and taken.action.origin.construct in loops)
 
 
-def describe_row(trace: Trace, row: Sequence[Step], hidden: Collection[int]) -> tuple[Caption, ...]:
-    """Return what the steps of a row do. Their titles share a line where they can."""
+def describe_row(
+    trace: Trace,
+    row: Sequence[Step],
+    hidden: Collection[int],
+    named: Collection[int] = (),
+    shorten: Callable[[str], str] = str,
+) -> tuple[Caption, ...]:
+    """Return what the steps of a row do. Their titles share a line where they can, but a line shows only
+    its first number, so a `named` step begins one.
+    """
+
+    def adapt(found: Iterable[Caption]) -> list[Caption]:
+        return [c if c.style == captions.CODE else replace(c, text=shorten(c.text)) for c in found]
+
     lines: list[Caption] = []
     for step in row:
         tagged = [one for one in find_tagged(trace, step) if one.owner is not None]
-        title, *details = captions.describe_step(trace, step, tagged)
+        title, *details = adapt(captions.describe_step(trace, step, tagged))
         joined = _join_titles(trace, lines[-1], title) if lines and lines[-1].steps else ""
-        if joined:
+        if joined and step.number not in named:
             last = lines.pop()
             steps, messages = last.steps + title.steps, last.messages + title.messages
             title = Caption(joined, last.style, messages, steps)
@@ -103,7 +118,7 @@ def describe_row(trace: Trace, row: Sequence[Step], hidden: Collection[int]) -> 
             if lines[-1].style == detail.style == captions.DETAIL and len(text) <= COLUMNS:
                 detail = replace(lines.pop(), text=text)
             lines.append(detail)
-        lines += captions.describe_traffic(trace, step, hidden)
+        lines += adapt(captions.describe_traffic(trace, step, hidden))
     return tuple(lines)
 
 

@@ -8,7 +8,7 @@ from itertools import accumulate, groupby, pairwise
 
 from dsmc.traces.model import Message
 
-_LONGEST = 30
+LONGEST = 30
 
 
 def list_labels(messages: Iterable[Message]) -> dict[int, list[str]]:
@@ -36,19 +36,23 @@ def _shorten(kind: str, fields: list[str], others: list[list[str]]) -> list[str]
         if all(any(other[k] != fields[k] for k in needed if k != n) for other in others):
             needed.remove(n)
     choices = (range(len(fields)), differing, needed)
-    texts = [_join(kind, fields, kept) for kept in choices]
+    # Without such fields, the first one is better than none.
+    texts = [_join(kind, fields, kept or [0]) for kept in choices]
     is_plain = needed and not any("(" in abbreviate(fields[n]) for n in needed)
     texts += [_join("", fields, needed)] if is_plain else []  # the receiving step names the type
-    texts = [form for text in texts for form in (text, abbreviate(text))]
-    return list(dict.fromkeys((*(text for text in texts if len(text) <= _LONGEST), f"{kind}(…)")))
+    texts = [form for text in texts for form in (abbreviate(text), _omit_types(abbreviate(text)))]
+    return list(dict.fromkeys((*(text for text in texts if len(text) <= LONGEST), f"{kind}(…)")))
 
 
 def abbreviate(text: str) -> str:
     """Omit `some`, the field names of records, and the keys of a map from the first nodes of a role."""
     text = re.sub(r"\[\w+\.1: [^\[\]]*\]", _omit_keys, text)
-    return re.sub(
-        r"some\(([^()]*)\)", r"\1", re.sub(r"(?<=[( ])[a-z_]\w*: (?=[^\[\]]*\))", "", text)
-    )
+    text = re.sub(r"(?<=[( ])[a-z_]\w*: (?=(?:[^\[\]]|\[[^\[\]]*\])*\))", "", text)
+    return re.sub(r"some\(((?:[^()]|\([^()]*\))*)\)", r"\1", text)
+
+
+def _omit_types(text: str) -> str:
+    return re.sub(r"(?<=[( {\[])[A-Z]\w*\(", "(", text)
 
 
 def _omit_keys(found: re.Match[str]) -> str:

@@ -24,9 +24,10 @@ class Lanes:
         names = [trace.lanes[lane].name or trace.spec for lane in self.order]
         cuts = [step.cut for step in trace.steps if step.cut is not None and step.cut.groups]
         threads = {story.nodes[lane]: place for place, lane in reversed([*enumerate(self.order)])}
-        #: A node without a lane of its own is represented by its first thread.
+        #: A node without a lane of its own is represented by its first thread. An idle one has no use
+        #: for its place.
         self._places = [
-            self.order.index(lane) if lane in self.order else threads[lane]
+            self.order.index(lane) if lane in self.order else threads.get(lane, 0)
             for lane in range(len(trace.lanes))
         ]
         self._splits = {cut: self._find_splits(cut) for cut in cuts}

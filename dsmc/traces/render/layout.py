@@ -12,7 +12,7 @@ from collections import Counter
 from collections.abc import Iterable
 from itertools import pairwise
 
-from dsmc.base.frozen import Frozen
+from dsmc.base.frozen import Frozen, replace
 from dsmc.traces.model import Step
 from dsmc.traces.render import captions, words
 from dsmc.traces.render.captions import COLUMNS, Caption
@@ -65,9 +65,12 @@ class Layout:
         self.arrivals: dict[int, float] = {}
         self.ys: dict[int, float] = {}
         self.rows = {row.number: self._add_band(row.captions) for row in story.rows}
-        late = list(captions.describe_late(trace))
+        late, end = (
+            [replace(line, text=story.shorten(line.text)) for line in describe(trace)]
+            for describe in (captions.describe_late, captions.describe_end)
+        )
         self.epilogue = self._add_band(late, self._count_tags([None]), padding=10.0 * bool(late))
-        self.final = self._add_band(captions.describe_end(trace))
+        self.final = self._add_band(end)
         rows = (*self.rows.values(), self.epilogue, self.final)
         self.width = max(
             LEAST_WIDTH, max(t.x + t.width for r in rows for t in r.texts) + MARGIN + 8

@@ -5,7 +5,8 @@ A row has the uninterrupted steps of one thread. Steps keep the numbers that the
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+import re
+from collections.abc import Callable, Collection, Iterator, Sequence
 
 from dsmc.base.frozen import Frozen, replace
 from dsmc.traces.model import Step, Tag, Trace
@@ -13,8 +14,10 @@ from dsmc.traces.render import captions, words
 from dsmc.traces.render.captions import Caption
 from dsmc.traces.render.excerpts import add_excerpts, describe_constants
 from dsmc.traces.render.folding import describe_row, fold_steps
+from dsmc.traces.render.labels import LONGEST
 from dsmc.traces.render.state_tags import list_state_tags
 from dsmc.traces.render.thread_lanes import split_lanes
+from dsmc.traces.render.values import Shortener
 from dsmc.traces.steps.components import hide_internals
 
 RACE = "race"
@@ -61,6 +64,8 @@ class Story(Frozen):
     edges: tuple[Edge, ...]
     hidden: frozenset[int]
     notes: tuple[str, ...]
+    #: Shortens the values in a line below the rows.
+    shorten: Callable[[str], str] = str
 
     def index_rows(self) -> dict[int, Row]:
         """Return the row of each drawn step, by its number."""
@@ -71,21 +76,62 @@ def build_story(trace: Trace) -> Story:
     """Return the story of a picture: folded rows, without what has no bearing on the property."""
     needs = tuple(need for need in trace.needs if need.verdict != "unknown")
     trace = add_excerpts(hide_internals(replace(trace, needs=needs)), captions.find_marked(trace))
-    hidden, groups = captions.find_hidden(trace), fold_steps(trace)
+    hidden = captions.find_hidden(trace)
+    groups, texts, shorten = _write_rows(trace, hidden)
     drawn = [step for group in groups for step in group]
-    texts = [describe_row(trace, group, hidden) for group in groups]
     notes = captions.describe_omitted(trace, {step.number for step in drawn}, hidden)
     lines = (words.title(trace), *trace.reasons, *(c.text for row in texts for c in row))
     notes += describe_constants(trace, lines)
     trace = replace(trace, tags=(*trace.tags, *list_state_tags(trace, drawn)))
     trace, repeated = _join_calls(trace, [caption for row in texts for caption in row])
     trace, lanes, nodes = split_lanes(trace, drawn)
+    if idle := _find_idle(trace, lanes, drawn, hidden, " ".join((*lines, *words.why(trace)))):
+        lanes = tuple(lane for lane in lanes if lane not in idle)
+        notes = (f"not drawn (idle): {', '.join(words.who(trace, n) for n in idle)}", *notes)
     rows = tuple(
         Row(tuple(trace.steps[step.number] for step in group), text)
         for group, text in zip(groups, texts, strict=True)
     )
     edges = tuple(_list_edges(trace))
-    return Story(trace, lanes, nodes, rows, trace.tags, edges, frozenset(hidden | repeated), notes)
+    hidden |= repeated
+    return Story(trace, lanes, nodes, rows, trace.tags, edges, frozenset(hidden), notes, shorten)
+
+
+def _write_rows(
+    trace: Trace, hidden: Collection[int]
+) -> tuple[list[list[Step]], list[tuple[Caption, ...]], Callable[[str], str]]:
+    """Return the steps and text of each row, and what shortens the values below them. Every step that a
+    text refers to has a line with its number.
+    """
+    others = [
+        words.title(trace),
+        *words.why(trace),
+        *(c.text for c in captions.describe_end(trace)),
+    ]
+    others += [trace.witness.context] if trace.witness else []
+    named: set[int] = set()
+    while True:
+        groups, shorten = fold_steps(trace, named), Shortener(trace).shorten
+        texts = [describe_row(trace, group, hidden, named, shorten) for group in groups]
+        text = "\n".join((*others, *(caption.text for row in texts for caption in row)))
+        found = set(map(int, re.findall(r"\b[Ss]tep (\d+)", text)))
+        if found <= named:
+            return groups, texts, shorten
+        named |= found
+
+
+def _find_idle(
+    trace: Trace, lanes: Sequence[int], drawn: Sequence[Step], hidden: Collection[int], text: str
+) -> list[int]:
+    """Return the lanes on which nothing is drawn, and which the text does not mention."""
+    steps = [trace.steps[step.number] for step in drawn]
+    used = {one.lane for group in (steps, trace.tags, trace.operations) for one in group}
+    used |= {n for m in trace.messages if m.number not in hidden for n in (m.source, m.receiver)}
+    used |= {n for step in steps for n in (*step.crashed, *step.restarted)}
+    used |= {n for step in steps if step.cut for pair in step.cut.pairs for n in pair}
+    names = set(re.findall(r"\w+(?:\.\d+)?", text))
+    idle = [n for n in lanes if n not in used and words.who(trace, n) not in names]
+    return idle if len(idle) < len(lanes) and trace.lanes[0].name else []
 
 
 def build_full_story(trace: Trace) -> Story:
@@ -106,10 +152,10 @@ def _join_calls(trace: Trace, lines: Sequence[Caption]) -> tuple[Trace, set[int]
             if not trace.lanes[m.receiver].role:
                 calls.setdefault(m.receiver, []).append(m.number)
         for first, *others in calls.values():
-            label = messages[first].label
-            if others:
-                gap = " … " if others[1:] else ", "
-                label = f"{messages[first].kind}{gap}{messages[others[-1]].kind}"
+            labels = [messages[n].label for n in (first, *others)]
+            label = ", ".join(labels)
+            if len(label) > LONGEST:  # one that names its key or value says most
+                label = next((one for one in labels if re.match(r"(?!begin )\w+ ", one)), labels[0])
             messages[first] = replace(messages[first], kind=label, text=label, label=label)
             repeated.update(others)
     return replace(trace, messages=tuple(messages)), repeated

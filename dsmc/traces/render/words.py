@@ -6,10 +6,10 @@ import re
 
 from dsmc.ir.faults import BYZANTINE
 from dsmc.traces.model import Change, Message, Step, Trace
-from dsmc.traces.render.labels import split_value
+from dsmc.traces.render.labels import abbreviate, split_value
 
 ARROW = "→"
-_LONG = 56  # of the old and the new value together; longer ones are compared part by part
+_LONG = 36  # of the old and the new value together; longer ones are compared part by part
 
 
 def summarise(doc: str) -> str:
@@ -77,27 +77,32 @@ def change(trace: Trace, one: Change, lane: int | None) -> str:
 
 def brief(trace: Trace, one: Change, lane: int | None) -> str:
     """A change as short as it can be: of a long value only the parts that differ."""
-    if not one.was or len(one.was + one.now) <= _LONG or one.was == one.now:
+    if not one.was or one.was == one.now:
         return change(trace, one, lane)
     name = change(trace, one, lane).removesuffix(f": {one.was} {ARROW} {one.now}")
-    return f"{name}: {_compare(one.was, one.now)}"
+    return _compare(name, one.was, one.now)
 
 
-def _compare(was: str, now: str) -> str:
-    """The elements that a set or sequence gains, or the fields and entries that change."""
+def _compare(name: str, was: str, now: str) -> str:
+    """The fields and entries that change, or the elements that a set or sequence gains or loses."""
     (head, old), (other, new) = split_value(was), split_value(now)
-    if head == other and old and len(was + now) > _LONG:
-        if head == "{" and set(old) < set(new):
-            return f"{{…}} + {{{', '.join(part for part in new if part not in old)}}}"
-        if head == "[" and new[: len(old)] == old:
-            return f"[…] + [{', '.join(new[len(old) :])}]"
-        before, after = (dict(part.partition(": ")[::2] for part in parts) for parts in (old, new))
-        if before.keys() == after.keys() and all(
-            re.fullmatch(r"[\w.]+", key) and before[key] for key in before
-        ):
-            keys = [key for key in before if before[key] != after[key]]
-            return f"({', '.join(f'{key}: {_compare(before[key], after[key])}' for key in keys)})"
-    return f"{was} {ARROW} {now}"
+    is_long = len(abbreviate(was) + abbreviate(now)) > _LONG
+    before, after = (dict(part.partition(": ")[::2] for part in parts) for parts in (old, new))
+    keys = [key for key in before | after if before.get(key) != after.get(key)]
+    is_keyed = head == other and all(re.match(r"[\w.]+: ", part) for part in (*old, *new))
+    if is_keyed and old and new and (is_long or len(keys) < len(after)):
+        paths = [f"[{key}]" if head == "[" else f".{key}" for key in keys]
+        parts = (
+            _compare(path, before.get(key, "absent"), after.get(key, "absent"))
+            for path, key in zip(paths, keys, strict=True)
+        )
+        return name + ", ".join(parts)
+    if is_long and head == other == "{" and new and (set(old) < set(new) or set(new) < set(old)):
+        parts = (part for part in (*old, *new) if (part in old) != (part in new))
+        return f"{name} {'gains' if len(new) > len(old) else 'loses'} {', '.join(parts)}"
+    if is_long and head == other == "[" and old and new[: len(old)] == old:
+        return f"{name} gains {', '.join(new[len(old) :])}"
+    return f"{name}: {was if len(abbreviate(was)) <= _LONG else '…'} {ARROW} {now}"
 
 
 #: What a node is, once it has committed a fault that stops it.

@@ -96,7 +96,7 @@ def add_lanes(trace: Trace) -> Trace:
     """Return the trace with a lane, without a role, for each instance that has shared variables.
 
     The lane owns these variables, and each operation is a message to it that arrives at once. The
-    message is named by the first word of the description, and labelled by its first clause.
+    message is named by the first word of the description, and labelled by as much of it as fits.
     """
     if trace.execution is None:
         return trace
@@ -122,8 +122,13 @@ def add_lanes(trace: Trace) -> Trace:
         for name in dict.fromkeys(one.instance for one in step.operations):
             if name in lanes and name in firsts and step.lane is not None:
                 new, when, verb = len(messages), step.number, re.split(r"\W", firsts[name])[0]
-                label = re.split(" →| :=", firsts[name])[0]
-                label = label if len(label) <= _LONGEST_LABEL else verb
+                text = re.sub(r"some\((\w+)\)", r"\1", firsts[name])
+                forms = (
+                    text,
+                    re.sub(r"^(\w+ \S+) [\w ]+ →", r"\1 →", text),
+                    re.split(" →| :=", text)[0],
+                )
+                label = next((one for one in forms if len(one) <= _LONGEST_LABEL), verb)
                 ends = step.lane, lanes[name], when, when
                 messages.append(Message(new, verb, verb, *ends, "received", label=label))
                 stated = (*made.stated, f"sends {label} to {name}")
