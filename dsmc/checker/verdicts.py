@@ -259,7 +259,9 @@ class Evidence:
         from dsmc.traces.explanation.causes import add_causes, drop_untested
 
         is_tested = self._options.minimise
-        trace = add_causes(trace, self._machine, prop) if is_tested else drop_untested(trace)
+        trace = (
+            add_causes(trace, self._machine, prop, self._job) if is_tested else drop_untested(trace)
+        )
         trace = replace(add_lanes(trace), constants=read_configuration(self._job).constants)
         if number in self.findings.needs:
             trace = replace(trace, needs=self.findings.needs[number])

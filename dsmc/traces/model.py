@@ -162,12 +162,14 @@ class Culprit(Frozen):
     """A step without which the violation does not occur in a replay: a failure, or the loser of a race.
 
     If the run never takes the loser, this is the winner of the race, and `pending` describes the loser.
+    If the step's own code is at fault, `decision` says what it does.
     """
 
     step: int
     sentence: str
     overtaken_by: int | None = None
     pending: str = ""
+    decision: str = ""
 
 
 class Step(Frozen):

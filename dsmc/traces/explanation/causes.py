@@ -5,16 +5,23 @@ from __future__ import annotations
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
 from dsmc.base.limits import LimitReached, no_overtime
+from dsmc.frontend.project import Job
 from dsmc.ir import system as y
 from dsmc.traces.explanation.counterfactual import confirm_chain, mark_missed
 from dsmc.traces.explanation.culprits import find_culprits, mark_interrupted
 from dsmc.traces.explanation.replays import Replays
+from dsmc.traces.explanation.reversals import find_decision
 from dsmc.traces.explanation.turning_point import mark_turning_point
 from dsmc.traces.model import Trace
 
 
-def add_causes(trace: Trace, machine: PythonMachine, prop: y.Property) -> Trace:
-    """Return the trace with the causes that pass their tests, as far as time allows."""
+def add_causes(
+    trace: Trace, machine: PythonMachine, prop: y.Property, job: Job | None = None
+) -> Trace:
+    """Return the trace with the causes that pass their tests, as far as time allows.
+
+    Decisions in the code are tested only with the `job`.
+    """
     number, suspected = machine.system.properties.index(prop), trace
     trace = drop_untested(trace)
     if not isinstance(prop, (y.Invariant, y.Transition, y.Assertion, y.Temporal, *y.AT_REST)):
@@ -32,6 +39,9 @@ def add_causes(trace: Trace, machine: PythonMachine, prop: y.Property) -> Trace:
                 causes = (*trace.causes, *(one.sentence for one in culprits))
                 trace = replace(trace, culprits=culprits, causes=causes)
             trace = mark_interrupted(trace, replays)
+            if job and trace.length and (one := find_decision(trace, job, prop, replays.claim)):
+                causes = (*trace.causes, one.sentence)
+                trace = replace(trace, culprits=(*trace.culprits, one), causes=causes)
     except LimitReached:
         return trace
     return trace

@@ -13,7 +13,8 @@ from dsmc.engine.machine import State
 from dsmc.ir import system as y
 from dsmc.ir.evaluate import World, evaluate
 from dsmc.ir.ops import RangeError
-from dsmc.traces.broken import find_goal
+from dsmc.ir.types import Value
+from dsmc.traces.broken import Goal, find_goal
 from dsmc.traces.explanation.forever import takes_message
 from dsmc.traces.minimal.budget import Budget, Spent, weigh_state
 from dsmc.traces.model import Message, Trace
@@ -40,38 +41,101 @@ class Outcome(NamedTuple):
     is_harmless: bool
 
 
-class Replays:
-    """The replays of one trace share a budget: every method may raise `Spent`."""
+class Stepper:
+    """Takes and judges the steps of changed runs within a budget: every method may raise `Spent`."""
 
-    def __init__(self, trace: Trace, machine: PythonMachine, number: int) -> None:
-        assert trace.execution is not None
-        self._trace, self._machine, self._number = trace, machine, number
-        self._steps = trace.execution.steps
-        self._states = (trace.execution.first, *(step.target for step in self._steps))
+    def __init__(self, machine: PythonMachine, number: int) -> None:
+        self._machine, self._number = machine, number
         self._budget, self._transitions = Budget(machine.system), 0
         self._known: dict[tuple[State, str], list[TracedStep]] = {}
-        complete = (step for step in self._steps if step.target is not None)
-        self._violated = set().union(*map(self._find_violated, self._states, complete))
-        prop = machine.system.properties[number]
-        self.is_about_end = isinstance(prop, (y.Temporal, *y.AT_REST))
+        self.is_about_end = isinstance(machine.system.properties[number], (y.Temporal, *y.AT_REST))
         #: Of a lasso: the condition that never becomes true in it.
-        self.goal = None
-        if isinstance(prop, y.Temporal) and trace.loop is not None:
-            self.goal = find_goal(
-                machine.system, prop.shown or prop.formula, trace.states, trace.loop
-            )
-        #: What a change that passes the test achieves.
-        self.claim = (
-            "the run could have ended without this violation"
-            if self.is_about_end
-            else "this violation would not have occurred"
-        )
+        self.goal: Goal | None = None
+
+    def _set_goal(self, states: Sequence[dict[str, Value]], loop: int | None) -> None:
+        prop = self._machine.system.properties[self._number]
+        if isinstance(prop, y.Temporal) and loop is not None:
+            self.goal = find_goal(self._machine.system, prop.shown or prop.formula, states, loop)
 
     def reaches_goal(self, state: State) -> bool:
         """Is the goal of the lasso true in a state? Raises `RangeError`."""
         assert self.goal is not None
         functions = {function.name: function for function in self._machine.system.functions}
         return bool(evaluate(self.goal.condition, World(functions, self._machine.decode(state))))
+
+    def _take(self, state: State, action: y.Action) -> list[TracedStep]:
+        self._spend(1)
+        if (state, action.name) not in self._known:
+            self._budget.step(action.name)
+            steps = self._machine.steps_from(state, [action])
+            is_open = is_within(self._machine, state)
+            self._known[state, action.name] = [s for s in steps if is_open and s.target is not None]
+        return self._known[state, action.name]
+
+    def _spend(self, transitions: int) -> None:
+        self._transitions += transitions
+        if self._transitions > _TRANSITIONS:
+            raise Spent
+
+    def _find_violated(self, state: State, step: TracedStep) -> set[int]:
+        """The invariants, transition properties and assertions that a step violates."""
+        machine, properties = self._machine, self._machine.system.properties
+        found = {
+            n for n, decide in machine.step_deciders.items() if decide(state, [step.target]) >= 0
+        }
+        states = judge_states(
+            machine, [step.target], lambda n: isinstance(properties[n], y.Invariant)
+        )
+        return found.union((n for n, _ in states), list_failed(machine.system, step))
+
+    def _list_aftermath(self, state: State) -> Iterator[Expansion]:
+        """Yield the states of one way to do the remaining work."""
+        seen = set[State]()
+        while is_within(self._machine, state):
+            self._budget.expand()
+            seen.add(state)
+            found = expand(self._machine, state)
+            self._spend(len(found.successors) * weigh_state(self._machine, state))
+            yield found
+            fresh = [one for one in found.successors[: found.work] if one not in seen]
+            if not fresh:
+                return
+            state = fresh[0]
+
+    def _finishes(self, state: State) -> bool:
+        rest, is_wanted = self._list_aftermath(state), self._number.__eq__
+        if self.goal is not None:
+            with suppress(RangeError):
+                return any(self.reaches_goal(found.state) for found in islice(rest, _AFTERMATH))
+            return False
+        if self.is_about_end:
+            ends = (f for f in rest if f.is_quiescent or list(f.judge_end(is_wanted)))
+            return any(not list(found.judge_end(is_wanted)) for found in ends)
+        for found in islice(rest, _AFTERMATH):
+            work = found._replace(successors=found.successors[: found.work])
+            states = judge_states(self._machine, [found.state], is_wanted)
+            if self._number in found.violated or [*states, *work.judge_steps(is_wanted)]:
+                return False
+        return True
+
+
+class Replays(Stepper):
+    """The replays of one trace, which share a budget."""
+
+    def __init__(self, trace: Trace, machine: PythonMachine, number: int) -> None:
+        super().__init__(machine, number)
+        assert trace.execution is not None
+        self._trace, self._steps = trace, trace.execution.steps
+        self._states = (trace.execution.first, *(step.target for step in self._steps))
+        complete = (step for step in self._steps if step.target is not None)
+        self._violated = set().union(*map(self._find_violated, self._states, complete))
+        self._set_goal(trace.states, trace.loop)
+        #: What a change that passes the test achieves.
+        self.claim = (
+            "the run could have ended without this violation"
+            if self.is_about_end
+            else "this violation would not have occurred"
+        )
 
     def run(self, start: int, plan: Iterable[Item]) -> Outcome | None:
         """From the state before step `start`, take the steps of a plan as far as they are enabled.
@@ -126,71 +190,19 @@ class Replays:
             steps = (s for a in actions if not a.origin.fault for s in self._take(state, a))
             return [step for step in steps if takes_message(step, item)][:1]
         original = self._steps[item - 1] if isinstance(item, int) else item
-        found, route = self._take(state, original.action), _list_routes(original.events)
+        found, route = self._take(state, original.action), list_routes(original.events)
         same = [step for step in found if step.labels == original.labels]
         alike = [step for step in same if step.events == original.events]
-        return alike or same or [s for s in found if route and _list_routes(s.events) == route]
-
-    def _take(self, state: State, action: y.Action) -> list[TracedStep]:
-        self._spend(1)
-        if (state, action.name) not in self._known:
-            self._budget.step(action.name)
-            steps = self._machine.steps_from(state, [action])
-            is_open = is_within(self._machine, state)
-            self._known[state, action.name] = [s for s in steps if is_open and s.target is not None]
-        return self._known[state, action.name]
-
-    def _spend(self, transitions: int) -> None:
-        self._transitions += transitions
-        if self._transitions > _TRANSITIONS:
-            raise Spent
-
-    def _find_violated(self, state: State, step: TracedStep) -> set[int]:
-        """The invariants, transition properties and assertions that a step violates."""
-        machine, properties = self._machine, self._machine.system.properties
-        failed = {event.text for event in step.events if event.kind == "assert"}
-        found = {
-            n for n, decide in machine.step_deciders.items() if decide(state, [step.target]) >= 0
-        }
-        states = judge_states(
-            machine, [step.target], lambda n: isinstance(properties[n], y.Invariant)
-        )
-        assertions = ((n, p) for n, p in enumerate(properties) if isinstance(p, y.Assertion))
-        return found.union(
-            (n for n, _ in states), (n for n, p in assertions if str(p.number) in failed)
-        )
-
-    def _list_aftermath(self, state: State) -> Iterator[Expansion]:
-        """Yield the states of one way to do the remaining work."""
-        seen = set[State]()
-        while is_within(self._machine, state):
-            self._budget.expand()
-            seen.add(state)
-            found = expand(self._machine, state)
-            self._spend(len(found.successors) * weigh_state(self._machine, state))
-            yield found
-            fresh = [one for one in found.successors[: found.work] if one not in seen]
-            if not fresh:
-                return
-            state = fresh[0]
-
-    def _finishes(self, state: State) -> bool:
-        rest, is_wanted = self._list_aftermath(state), self._number.__eq__
-        if self.goal is not None:
-            with suppress(RangeError):
-                return any(self.reaches_goal(found.state) for found in islice(rest, _AFTERMATH))
-            return False
-        if self.is_about_end:
-            ends = (f for f in rest if f.is_quiescent or list(f.judge_end(is_wanted)))
-            return any(not list(found.judge_end(is_wanted)) for found in ends)
-        for found in islice(rest, _AFTERMATH):
-            work = found._replace(successors=found.successors[: found.work])
-            states = judge_states(self._machine, [found.state], is_wanted)
-            if self._number in found.violated or [*states, *work.judge_steps(is_wanted)]:
-                return False
-        return True
+        return alike or same or [s for s in found if route and list_routes(s.events) == route]
 
 
-def _list_routes(events: Sequence[Event]) -> list[object]:
+def list_routes(events: Sequence[Event]) -> list[object]:
     """The sender and receiver of each message that a step receives."""
     return [event.values[:2] for event in events if event.kind == "receive"]
+
+
+def list_failed(system: y.System, step: TracedStep) -> list[int]:
+    """Return the assertions that a step violates."""
+    failed = {event.text for event in step.events if event.kind == "assert"}
+    numbered = enumerate(system.properties if failed else ())
+    return [n for n, p in numbered if isinstance(p, y.Assertion) and str(p.number) in failed]

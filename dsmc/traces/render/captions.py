@@ -171,7 +171,9 @@ def _describe_leftovers(trace: Trace, step: Step) -> Iterator[str]:
 def _describe_causes(trace: Trace, step: Step) -> Iterator[str]:
     """Yield the part that a step has in causing the violation."""
     for cause in trace.culprits:
-        if cause.step == step.number and cause.pending:
+        if cause.step == step.number and cause.decision:
+            yield f"cause: {cause.decision}"
+        elif cause.step == step.number and cause.pending:
             yield f"race: comes before {cause.pending}"
         elif cause.step == step.number and cause.overtaken_by is None:
             yield "cause: a replay without this failure avoids the violation"
@@ -225,7 +227,10 @@ def _is_visible(trace: Trace, change: Change, race: Culprit) -> bool:
     early, *_, late = steps = trace.steps[race.overtaken_by : race.step + 1]
     others = ((one.owner, one.name) for step in steps[:-1] for one in step.changes)
     is_private = change.owner == late.lane != early.lane
-    return not is_private and (change.owner, change.name) not in others
+    _, is_entry, key = change.name.partition("[")
+    seen = " ".join((early.title, *(one.name for one in (*early.reads, *early.changes))))
+    is_other_entry = is_entry and early.operations and key[:-1] not in seen
+    return not (is_private or is_other_entry) and (change.owner, change.name) not in others
 
 
 def _write_title(step: Step) -> str:

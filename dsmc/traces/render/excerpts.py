@@ -9,6 +9,7 @@ from itertools import islice
 from dsmc.base.frozen import replace
 from dsmc.frontend.prelude.library import is_prelude
 from dsmc.ir.system import Kind
+from dsmc.traces.explanation.decisions import join_lines
 from dsmc.traces.model import Step, Trace
 
 #: A picture quotes at most so many pieces of code, each of at most so many characters.
@@ -18,7 +19,8 @@ _TOKEN = re.compile(r'#.*|"[^"\n]*"|[{}]')
 
 def add_excerpts(trace: Trace, marked: Collection[int]) -> Trace:
     """Quote the code of the marked steps, then of those that act without a missed message, then of
-    the one that sends the last message received. Each piece occurs once.
+    the one that sends the last message received. Each piece occurs once. If a faulty decision is
+    known, quote only its step.
     """
     missed = [trace.message(n) for n in trace.missed]
     steps = trace.steps[:0:-1] if trace.verdict == "violated" else ()
@@ -29,7 +31,8 @@ def add_excerpts(trace: Trace, marked: Collection[int]) -> Trace:
         *(trace.steps[n] for n in islice(senders, 1) if n),
     )
     found: dict[str, int] = {}
-    for step in candidates:
+    decided = [trace.steps[one.step] for one in trace.culprits if one.decision]
+    for step in decided or candidates:
         if len(found) < _MOST and (code := _quote(trace, step)):
             found.setdefault(code, step.number)
     quoted = {n: replace(trace.steps[n], code=code) for code, n in found.items()}
@@ -48,8 +51,7 @@ def _quote(trace: Trace, step: Step) -> str:
         code = _cut_declaration(span.source.text[span.start :])
     else:
         return ""
-    code = re.sub(r"\s*(#.*\s*)*\n\s*(#.*\s*)*", "; ", code)
-    code = re.sub(r"(?:(?<=[{(,])|(?<= and)|(?<= or)); |; (?=}|when )", " ", code)
+    code = join_lines(code)
     return code if len(code) <= _LONGEST and not is_prelude(span.source) else ""
 
 

@@ -45,6 +45,7 @@ def as_data(trace: Trace) -> dict[str, Any]:
         "states": states,
         **({"operations": _data(trace.operations)} if trace.operations else {}),
         **({"needs": _data(trace.needs)} if trace.needs else {}),
+        **({"causes": list(trace.causes)} if trace.causes else {}),
         **({} if trace.loop is None else {"loop": trace.loop}),
         **({"anomaly": _describe_anomaly(trace, trace.diagnosis)} if trace.diagnosis else {}),
     }

@@ -1,0 +1,274 @@
+"""Finds the decision in the user's code that lets a violation happen, by replays that reverse it."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+from contextlib import suppress
+from itertools import islice
+
+from dsmc.backends.python.machine import PythonMachine, TracedStep
+from dsmc.base.diagnostics import Mistakes
+from dsmc.engine.judge import expand
+from dsmc.engine.machine import State
+from dsmc.frontend.compile import unchosen
+from dsmc.frontend.lower import lower
+from dsmc.frontend.project import Job
+from dsmc.frontend.typecheck.program import check_spec
+from dsmc.ir import system as y
+from dsmc.ir.access import looked_at
+from dsmc.ir.names import SELF, written
+from dsmc.ir.ops import RangeError
+from dsmc.ir.show import show
+from dsmc.traces.explanation.decisions import DECIDE, Decision, instrument
+from dsmc.traces.explanation.replays import Stepper, list_failed, list_routes
+from dsmc.traces.explanation.slicing import list_conditions, list_node_keys
+from dsmc.traces.minimal.budget import Spent
+from dsmc.traces.model import Culprit, Step, Trace
+from dsmc.traces.steps.locations import describe_location
+from dsmc.traces.steps.threads import find_thread
+
+#: A node takes at most so many other steps in place of one that a reversal has disabled.
+_DETOUR = 6
+#: A value is stale after so many steps, and omitting its assignment may disable so many.
+_STALE, _DERAILED = 6, 2
+#: A sentence gives the values that are at most so long.
+_SHORT = 40
+
+
+class _Machine(PythonMachine):
+    """Runs an instrumented system with one decision `reversed`, and records those that it has `met`."""
+
+    def __init__(self, system: y.System, decisions: list[Decision]) -> None:
+        super().__init__(system)
+        self.decisions, self.reversed, self.met = decisions, -1, set[int]()
+        self.redefine(DECIDE, self._decide)
+
+    def _decide(self, number: int, value: bool) -> bool:
+        if value != self.decisions[number].value:
+            return value
+        self.met.add(number)
+        return value != (number == self.reversed)
+
+    def expand(self, state: State, successors: list[State], violated: list[int]) -> tuple[int, int]:
+        """See `Machine`. Only the traced code calls `_decide`."""
+        steps = self.steps_from(state)
+        violated += [self.error] * any(step.target is None for step in steps)
+        steps = [step for step in steps if step.target is not None]
+        for step in steps:
+            violated += list_failed(self.system, step)
+        successors += [step.target for step in steps]
+        kinds = [step.action.origin.kind for step in steps]
+        return sum(kind.is_work for kind in kinds), sum(kind.is_own for kind in kinds)
+
+
+class _Replays(Stepper):
+    """Follows a run in the instrumented system, whose threads may have further control points."""
+
+    def __init__(self, trace: Trace, machine: _Machine, number: int) -> None:
+        super().__init__(machine, number)
+        assert trace.execution is not None
+        self._trace, self._mutable, self._run = trace, machine, trace.execution
+        self._actions: dict[object, list[y.Action]] = {}
+        for action in machine.system.actions:
+            self._actions.setdefault(_identify(action), []).append(action)
+        same = set(machine.system.variables) & set(self._run.system.variables)
+        self._shared = [v.name for v in same if v.purpose is not y.Purpose.COUNTER]
+        first = machine.decode(machine.raw_starts[0][0])
+        self._states = [machine.encode(first | {v: trace.states[0][v] for v in self._shared})]
+        self._met: list[set[int]] = [set()]
+        self._violated = set[int]()
+
+    def reproduce(self) -> bool:
+        """Replay the unchanged run, and return whether it has the violation."""
+        for n in range(1, self._trace.length + 1):
+            self._use(-1)
+            state, violated, _ = self._advance(self._states[-1], n)
+            self._states.append(state)
+            self._violated |= violated
+            self._met.append(set(self._mutable.met))
+        self._set_goal([self._mutable.decode(state) for state in self._states], self._trace.loop)
+        if not self.is_about_end:
+            return self._number in self._violated
+        self._use(-1)
+        expand(self._mutable, self._states[-1])
+        self._met.append(set(self._mutable.met))
+        return not self._finishes(self._states[-1])
+
+    def list_steps(self, number: int) -> list[int]:
+        """Return the steps that may make a decision, the latest first. One more stands for the end."""
+        return [n for n, met in enumerate(self._met) if number in met][::-1]
+
+    def reverse(self, number: int, start: int) -> int | None:
+        """Reverse a decision in a step, or one on constants from there on. If that averts the violation,
+        return how many steps it disables.
+        """
+        self._use(number)
+        state, skipped = self._states[start - 1], 0
+        for n in range(start, self._trace.length + 1):
+            state, violated, is_taken = self._advance(state, n)
+            is_same = n == start and state == self._states[n]
+            if is_same or self._number in violated or not violated <= self._violated:
+                return None
+            skipped += not is_taken
+            if n == start and not self._mutable.decisions[number].constants:
+                self._use(-1)
+        return skipped if self._finishes(state) else None
+
+    def _use(self, number: int) -> None:
+        self._mutable.reversed = number
+        self._mutable.met.clear()
+        self._known.clear()
+
+    def _advance(self, state: State, number: int) -> tuple[State, set[int], bool]:
+        """Take a step of the run, after any work of its thread or node that now comes first.
+
+        Return the new state, the properties violated on the way, and whether the step was taken.
+        """
+        original, violated = self._run.steps[number - 1], set[int]()
+        for _ in range(_DETOUR):
+            step = self._match(state, number)
+            if (taken := step or next(self._list_work(state, original), None)) is None:
+                break
+            violated |= self._find_violated(state, taken)
+            state = taken.target
+            if step:
+                return state, violated, True
+        return state, violated, False
+
+    def _match(self, state: State, number: int) -> TracedStep | None:
+        """Return the enabled step of the same code and thread that is most like one of the run."""
+        original, wanted = self._run.steps[number - 1], self._trace.states[: number + 1][-1]
+        actor = _find_actor(self._run.system, original)
+
+        def rank(step: TracedStep) -> tuple[bool, bool, int]:
+            values = self._mutable.decode(step.target)
+            equal = sum(values[name] == wanted[name] for name in self._shared)
+            return step.events == original.events, step.labels == original.labels, equal
+
+        actions = self._actions.get(_identify(original.action), ())
+        steps = [
+            step
+            for action in actions
+            for step in self._take(state, action)
+            if _find_actor(self._mutable.system, step) == actor
+            if list_routes(step.events) == list_routes(original.events)
+        ]
+        return max(steps, key=rank) if steps[1:] else next(iter(steps), None)
+
+    def _list_work(self, state: State, original: TracedStep) -> Iterator[TracedStep]:
+        """Yield the statements of the step's thread, or the receipts on its link, that are enabled."""
+        actor, routes = _find_actor(self._run.system, original), list_routes(original.events)
+        for action in self._mutable.system.actions if routes or actor[1] else ():
+            origin = action.origin
+            is_wanted = origin.kind is y.Kind.STEP or (routes and origin.kind is y.Kind.HANDLER)
+            if origin.role == original.action.origin.role and is_wanted:
+                for step in self._take(state, action):
+                    is_own = _find_actor(self._mutable.system, step) == actor
+                    if is_own and list_routes(step.events) in ([], routes):
+                        yield step
+
+
+def _identify(action: y.Action) -> object:
+    origin = action.origin
+    return origin.kind, origin.role, origin.title, origin.fault, origin.span.start
+
+
+def _find_actor(system: y.System, step: TracedStep) -> tuple[object, object]:
+    """Return the node and the thread that take a step."""
+    node = [value for name, value, _ in step.labels if name == step.action.origin.node]
+    return node, find_thread(system, step)
+
+
+def find_decision(trace: Trace, job: Job, prop: y.Property, claim: str) -> Culprit | None:
+    """Return the step in which constants decide wrongly or, if no cause is known, a stale write."""
+    assert trace.execution is not None
+    values = {n: show(e.type, e.value) for n, e in check_spec(job.files, job.instance).constants}
+    names = [one.name for one in trace.execution.system.properties]
+    program, decisions = instrument(unchosen(job).select_properties(names), values)
+    switches = [k for k, one in enumerate(decisions) if one.constants]
+    seeks_write = not trace.causes and trace.length > _STALE
+    if not switches and not seeks_write:
+        return None
+    with suppress(Spent, Mistakes, RangeError):
+        machine = _Machine(lower(program), decisions)
+        numbers = {one.name: n for n, one in enumerate(machine.system.properties)}
+        replays = _Replays(trace, machine, numbers[prop.name]) if prop.name in numbers else None
+        if replays is None or not replays.reproduce():
+            return None
+        if found := _find_switch(replays, decisions, switches):
+            step = trace.steps[min(found[1], trace.length)]
+            text = _describe_switch(trace, step, found[0])
+            sentence = f"with that decision reversed from there on, {claim}"
+            return Culprit(step.number, f"step {step.number} {text}; {sentence}", decision=text)
+        writes = _list_stale(trace, prop, replays, decisions) if seeks_write else ()
+        for _, k, n, reader in sorted(writes):
+            if (skipped := replays.reverse(k, n)) is not None and skipped <= _DERAILED:
+                text = f"{decisions[k].effect}, whose value is not read until step {reader}"
+                return Culprit(n, f"step {n} {text}; without it, {claim}", decision=text)
+    return None
+
+
+def _find_switch(
+    replays: _Replays, decisions: list[Decision], switches: list[int]
+) -> tuple[Decision, int] | None:
+    """Return a decision of constants, and the last step from which its reversal averts the violation.
+
+    It must overrule another operand, or be the only one. Among several, the one that disables the
+    fewest steps is preferred.
+    """
+    found = []
+    for k in switches:
+        tested = ((replays.reverse(k, n), n) for n in replays.list_steps(k))
+        found += islice(((cost, decisions[k], n) for cost, n in tested if cost is not None), 1)
+    best = [one for one in found if one[1].facts or len(found) == 1]
+    return min(best)[1:] if best else None
+
+
+def _describe_switch(trace: Trace, step: Step, decision: Decision) -> str:
+    """Say what a step does, despite which operands, and because of which constants."""
+    facts = " and ".join(f"{text} is {str(value).lower()}" for text, value in decision.facts)
+    words = set(re.findall(r"(?<![\w.])\w+", facts))
+    known = {written(name): value for name, value in step.labels if name != SELF}
+    assert trace.execution is not None
+    states = trace.states[step.number - 1], trace.states[min(step.number, len(trace.states) - 1)]
+    for v in trace.execution.system.variables:
+        if v.short_name in words and v.purpose is y.Purpose.DECLARED and v.name in states[0]:
+            values = (describe_location(v, keys, *states) for keys in list_node_keys(v))
+            own = (c for c in values if c.owner in (None, step.lane) and c.was == c.now)
+            known |= {c.name: c.was for c in own}  # a changed value may not be the one tested
+    short = [f"{n} = {v}" for n, v in known.items() if n in words and len(v) <= _SHORT]
+    facts += f" ({', '.join(short)})" * bool(short)
+    return f"{decision.effect}{f' although {facts}' * bool(facts)}, because {decision.constants}"
+
+
+def _list_stale(
+    trace: Trace, prop: y.Property, replays: _Replays, decisions: list[Decision]
+) -> Iterator[tuple[int, int, int, int]]:
+    """Yield the assignments that are first read much later: a rank, the decision, its step, the reader.
+
+    Omitting one that the property reads would only erase the evidence.
+    """
+    assert trace.execution is not None
+    system = trace.execution.system
+    evidence = looked_at(list_conditions(system, prop), {f.name: f for f in system.functions})
+    ghosts = {v.name for v in system.variables if v.storage is y.Storage.GHOST}
+    for k, decision in enumerate(decisions):
+        if decision.variable and decision.variable not in {*evidence, *ghosts}:
+            for n in replays.list_steps(k):
+                if (reader := _find_reader(trace, n, decision.variable)) - n >= _STALE:
+                    yield n - reader, k, n, reader
+
+
+def _find_reader(trace: Trace, number: int, variable: str) -> int:
+    """Return the first later step that reads what a step writes to a variable, or 0."""
+    assert trace.execution is not None
+    accesses = trace.execution.accesses
+    writes = accesses[number] if number < len(accesses) else ()
+    targets = {a.target for a in writes if a.target and a.target.variable == variable}
+    for n in range(number + 1, len(accesses)):
+        for access in accesses[n]:
+            if any(source.overlaps(target) for source in access.sources for target in targets):
+                return n
+            targets -= {access.target} if access.replaces else set()
+    return 0

@@ -1,0 +1,67 @@
+"""The decision in the user's code that lets a violation happen."""
+
+import json
+
+import dsmc
+
+GUARD = """
+const CHECK = false
+message Val(n: 0..2)
+role A { on start { send Val(1) to B.1 } }
+role B {
+  var stamp: 0..2 = 2
+  var valid: bool = false
+  on Val(s) { if s == stamp or not CHECK { valid := true } }
+}
+invariant safe { not B.1.valid }
+"""
+THREAD = """
+const UNDO = false
+var held: bool = false
+role A { process { held := true; if UNDO { held := false } } }
+quiescent released { not held }
+"""
+STALE = """
+var phase: 0..8 = 0
+var cache: 0..1 = 0
+var served: 0..1 = 0
+action fill when phase == 0 { cache := 1; phase := 1 }
+action wait when phase in 1..6 { phase += 1 }
+action serve when phase == 7 { served := cache; phase := 8 }
+invariant fresh { served == 0 }
+"""
+
+
+def find_trace(tmp_path, text):
+    path = tmp_path / "spec.dsm"
+    path.write_text(text)
+    (job,) = dsmc.load(path)
+    return next(r.trace for r in dsmc.check(job, dsmc.Options(threads=1)).results if r.trace)
+
+
+def list_decisions(trace):
+    return [one.decision for one in trace.culprits if one.decision]
+
+
+def test_a_constant_overrules_an_operand(tmp_path):
+    trace = find_trace(tmp_path, GUARD)
+    (text,) = list_decisions(trace)
+    assert text.startswith("runs `valid := true` although `s == stamp` is false (")
+    assert text.endswith("stamp = 2), because CHECK is false")
+    assert text in trace.render()
+    assert text in json.loads(trace.render("json"))["causes"][-1]
+
+
+def test_code_that_a_constant_removes_from_a_thread(tmp_path):
+    found = list_decisions(find_trace(tmp_path, THREAD))
+    assert found == ["skips `held := false`, because UNDO is false"]
+
+
+def test_a_reversal_that_does_not_avert_the_violation_is_no_cause(tmp_path):
+    text = THREAD.replace("{ held := false }", "{ held := true }")
+    assert list_decisions(find_trace(tmp_path, text)) == []
+
+
+def test_a_stale_write_needs_no_constant(tmp_path):
+    found = list_decisions(find_trace(tmp_path, STALE))
+    assert found == ["runs `cache := 1`, whose value is not read until step 8"]
