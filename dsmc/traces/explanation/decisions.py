@@ -66,7 +66,7 @@ class _Marker:
         self._constants = constants
         self.decisions: list[Decision] = []
 
-    def visit(self, node: Any, loop: s.For | None) -> Any:
+    def visit(self, node: Any, loop: Node | None) -> Any:
         """Instrument any part of a program. `loop` is the one in whose domain it is."""
         if isinstance(node, tuple):
             return tuple(self.visit(one, loop) for one in node)

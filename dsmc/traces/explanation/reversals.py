@@ -217,7 +217,7 @@ def _find_switch(
     It must overrule another operand, or be the only one. Among several, the one that disables the
     fewest steps is preferred.
     """
-    found = []
+    found: list[tuple[int, Decision, int]] = []
     for k in switches:
         tested = ((replays.reverse(k, n), n) for n in replays.list_steps(k))
         found += islice(((cost, decisions[k], n) for cost, n in tested if cost is not None), 1)
@@ -233,7 +233,8 @@ def _describe_switch(trace: Trace, step: Step, decision: Decision) -> str:
     assert trace.execution is not None
     states = trace.states[step.number - 1], trace.states[min(step.number, len(trace.states) - 1)]
     for v in trace.execution.system.variables:
-        if v.short_name in words and v.purpose is y.Purpose.DECLARED and v.name in states[0]:
+        is_declared = v.purpose is y.Purpose.DECLARED and v.storage is not y.Storage.LOCAL
+        if is_declared and v.short_name in words and v.name in states[0]:
             values = (describe_location(v, keys, *states) for keys in list_node_keys(v))
             own = (c for c in values if c.owner in (None, step.lane) and c.was == c.now)
             known |= {c.name: c.was for c in own}  # a changed value may not be the one tested
