@@ -93,7 +93,8 @@ class _Replays(Stepper):
         self._use(-1)
         expand(self._mutable, self._states[-1])
         self._met.append(set(self._mutable.met))
-        return not self._finishes(self._states[-1])
+        has_goal = self._trace.loop is None or self.goal is not None
+        return has_goal and not self._finishes(self._states[-1])
 
     def list_steps(self, number: int) -> list[int]:
         """Return the steps that may make a decision, the latest first. One more stands for the end."""
