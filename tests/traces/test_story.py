@@ -1,5 +1,7 @@
 """The story of a picture: folded rows, lanes of threads, tested causes and the headline."""
 
+import re
+
 import pytest
 
 from dsmc.checker.api import Options, check, load
@@ -241,3 +243,32 @@ def test_a_long_value_shows_only_what_changes():
     was = "Lease(holder: some(Candidate.1), version: 1, renewed: false)"
     change = Change("lease", was, was.replace("version: 1", "version: 2"), None)
     assert words.brief(None, change, None) == "lease.version: 1 → 2"
+
+
+def test_a_branch_says_what_it_skips(explain):
+    trace = explain("""role A {
+  var n: 0..2 = 1
+  var done: bool
+  process { n := 0; if n == 2 { done := true } }
+}
+quiescent p { A.done }""")
+    assert "`n` is 0, not 2, so skips `done := true`" in "; ".join(list_lines(trace))
+
+
+def test_a_spec_without_roles_has_a_lane_for_each_first_parameter(explain):
+    trace = explain("""symbols Site[2]
+var n: map<Site, bool>
+action raise(s in Site) { n[s] := true }
+invariant p { exists s in Site: not n[s] }""")
+    story = build_story(trace)
+    assert [story.trace.lanes[lane].name for lane in story.lanes] == ["Site.1", "Site.2"]
+    assert "Site.2" in trace.render("dot")
+
+
+@pytest.mark.parametrize("text", [THREADS, OVERTAKEN + "quiescent p { not Hotel.booked }"])
+def test_every_step_that_a_picture_names_has_its_number(explain, text):
+    trace = explain(text)
+    numbers = {c.steps[0] for row in build_story(trace).rows for c in row.captions if c.steps}
+    named = re.findall(r"step (\d+)", " ".join((*list_lines(trace), *words.why(trace))))
+    assert named
+    assert set(map(int, named)) <= numbers

@@ -95,7 +95,7 @@ def describe_step(trace: Trace, step: Step, tagged: Collection[Change] = ()) -> 
     earlier = [n for n in step.received if trace.message(n).sent != step.number]
     forged = [n for n in step.received if trace.message(n).forger is not None]
     lost = [n for n in step.lost if trace.message(n).sent != step.number]
-    title = _write_title(step)
+    title, tagged = _state_updates(trace, step, tagged)
     if len(merged := _list_merged(trace, step)) > 1:
         title += f" ({len(merged)} ticks, steps {merged[0].number} to {step.number})"
     if suspended := _find_suspended(trace, step):
@@ -233,10 +233,21 @@ def _is_visible(trace: Trace, change: Change, race: Culprit) -> bool:
     return not (is_private or is_other_entry) and (change.owner, change.name) not in others
 
 
+def _state_updates(
+    trace: Trace, step: Step, stated: Collection[Change]
+) -> tuple[str, Collection[Change]]:
+    """Return the title with values in place of `updates x`, and the changes that need no further line."""
+    title = _write_title(step)
+    names = title.removeprefix("updates ") if step.is_summary else ""
+    shown = [c for c in step.changes if c.was and f", {c.name}, " in f", {names}, "]
+    return "; ".join(words.brief(trace, c, step.lane) for c in shown) or title, [*stated, *shown]
+
+
 def _write_title(step: Step) -> str:
     """Return the title of a step, with the outcome of an `if`."""
     title = "initial state" if not step.number and step.title == "start" else step.plain_title
-    return title + ": yes" * (step.is_branch and not title.endswith(": no"))
+    is_plain = step.is_branch and title.startswith("if ") and not title.endswith(": no")
+    return title + ": yes" * is_plain
 
 
 def _is_shown(trace: Trace, step: Step, change: Change) -> bool:

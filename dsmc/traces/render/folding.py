@@ -132,5 +132,5 @@ def _join_titles(trace: Trace, line: Caption, title: Caption) -> str:
     if last.operations and len(instances) == 1 and rest != title.text and not step.received:
         text = f"{line.text}, {rest}"
     else:
-        text = "" if title.messages else f"{line.text}; {title.text}"
+        text = "" if title.messages or step.is_summary else f"{line.text}; {title.text}"
     return text if len(text) <= COLUMNS else ""

@@ -16,8 +16,9 @@ from dsmc.traces.render.excerpts import add_excerpts, describe_constants
 from dsmc.traces.render.folding import describe_row, fold_steps
 from dsmc.traces.render.labels import LONGEST
 from dsmc.traces.render.state_tags import list_state_tags
-from dsmc.traces.render.thread_lanes import split_lanes
+from dsmc.traces.render.thread_lanes import add_index_lanes, split_lanes
 from dsmc.traces.render.values import Shortener
+from dsmc.traces.steps.branches import retitle_branches
 from dsmc.traces.steps.components import hide_internals
 
 RACE = "race"
@@ -76,6 +77,7 @@ def build_story(trace: Trace) -> Story:
     """Return the story of a picture: folded rows, without what has no bearing on the property."""
     needs = tuple(need for need in trace.needs if need.verdict != "unknown")
     trace = add_excerpts(hide_internals(replace(trace, needs=needs)), captions.find_marked(trace))
+    trace = retitle_branches(add_index_lanes(trace))
     hidden = captions.find_hidden(trace)
     groups, texts, shorten = _write_rows(trace, hidden)
     drawn = [step for group in groups for step in group]

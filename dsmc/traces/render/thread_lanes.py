@@ -1,4 +1,4 @@
-"""Gives each of the threads that race on a node a lane of its own."""
+"""Gives lanes to the threads that race on a node, and to the actors of a spec without roles."""
 
 from __future__ import annotations
 
@@ -7,9 +7,37 @@ from collections.abc import Iterable, Sequence
 from itertools import groupby
 
 from dsmc.base.frozen import replace
+from dsmc.ir.show import show
+from dsmc.ir.types import Symbols
 from dsmc.traces.model import Lane, Step, Thread, Trace
 
 Lanes = tuple[int, ...]
+
+
+def add_index_lanes(trace: Trace) -> Trace:
+    """Return the trace of a spec without roles with a lane for each symbol that is an action's first
+    parameter, if there are several.
+    """
+    if trace.execution is None or trace.lanes != (Lane("", ""),):
+        return trace
+    actors = {
+        number: (of.name, value, show(of, value))
+        for number, taken in enumerate(trace.execution.steps, 1)
+        for _, value, of in taken.labels[:1]
+        if isinstance(of, Symbols)
+    }
+    order = sorted(set(actors.values()))
+    if len(order) < 2 or any(one.lane is None for one in (*trace.operations, *trace.tags)):
+        return trace
+
+    def move(step: Step) -> Step:
+        if (actor := actors.get(step.number)) is None:
+            return step
+        title = re.sub(rf" \(\w+ = {re.escape(actor[2])}(, |\)$)", " (", step.title, count=1)
+        return replace(step, lane=order.index(actor), title=title.removesuffix(" ("))
+
+    lanes = tuple(Lane(name, role) for role, _, name in order)
+    return replace(trace, lanes=lanes, steps=tuple(map(move, trace.steps)))
 
 
 def split_lanes(trace: Trace, drawn: Sequence[Step]) -> tuple[Trace, Lanes, Lanes]:
