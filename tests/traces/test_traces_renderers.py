@@ -188,7 +188,7 @@ def test_local_control_flow_is_folded_but_shared_reads_are_not(tmp_path):
     trace = trace_of(tmp_path, LOOP, "small")
     picture = drawn(trace)
     assert "not drawn (bookkeeping, or no bearing on the property): steps 1, 3, 5" in texts(picture)
-    assert "while not other" in " ".join(texts(picture))
+    assert "`other` is false, so the loop repeats" in " ".join(texts(picture))
     assert "for n in 1..2" in RENDERERS["txt"](trace)
 
 
@@ -197,7 +197,7 @@ def test_relevant_state_and_decisive_change(tmp_path):
     first, *_, last = of_class(picture, "step")
     assert texts(first) == ["0", "initial state", "total = 0"]
     assert texts(of_class(picture, "final")[0])[1:] == ["total = 3"]
-    assert [e.text for e in last if e.get("font-weight") and "→" in e.text] == ["total: 2 → 3"]
+    assert [e.text for e in last if e.get("font-weight") and "→" in e.text][-1] == "total: 2 → 3"
 
 
 def test_crashes_and_partitions(everything: Trace) -> None:

@@ -240,7 +240,8 @@ def _state_updates(
     title = _write_title(step)
     names = title.removeprefix("updates ") if step.is_summary else ""
     shown = [c for c in step.changes if c.was and f", {c.name}, " in f", {names}, "]
-    return "; ".join(words.brief(trace, c, step.lane) for c in shown) or title, [*stated, *shown]
+    plain = (c for c in shown if not (step.number == trace.decisive and is_relevant(trace, c)))
+    return "; ".join(words.brief(trace, c, step.lane) for c in shown) or title, [*stated, *plain]
 
 
 def _write_title(step: Step) -> str:
