@@ -234,7 +234,7 @@ def test_a_hidden_operation_is_one_step_at_the_line_of_its_call(checked):
     ]
     assert [lane.name for lane in trace.lanes] == ["R", "c"]
     assert [(m.label, m.receiver, m.ended) for m in trace.messages] == [
-        ("add 1", 1, 1),
+        ("add 1 → 1", 1, 1),
         ("refuse 1", 1, 2),
     ]
     assert [(c.name, c.owner) for c in trace.steps[1].changes] == [("total", 1)]

@@ -27,7 +27,7 @@ def add_index_lanes(trace: Trace) -> Trace:
         if isinstance(of, Symbols)
     }
     order = sorted(set(actors.values()))
-    if len(order) < 2 or any(one.lane is None for one in (*trace.operations, *trace.tags)):
+    if len(order) < 2 or trace.operations or trace.tags:
         return trace
 
     def move(step: Step) -> Step:
