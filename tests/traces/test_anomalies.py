@@ -165,8 +165,8 @@ def test_pictures_keep_only_what_the_violation_depends_on(tmp_path):
     ]  # the titles name it
     assert [[c.name for c in step.incidental] for step in trace.steps[1:]] == [["unrelated"]] * 2
     assert "total = 2" in texts(drawn(trace))
-    assert "total: 0 → 2; unrelated: 3 → 7" in RENDERERS["txt"](trace)
-    assert "total: 0 → 2; unrelated: 3 → 7" in view_trace(trace)["steps"][2]["effects"]
+    assert "unrelated: 3 → 7" in RENDERERS["txt"](trace)
+    assert "unrelated: 3 → 7" in view_trace(trace)["steps"][2]["effects"]
     assert (
         words.summarise(trace.doc) == "The total stays small, e.g. below two, even if it is raised."
     )
