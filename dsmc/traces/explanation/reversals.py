@@ -20,6 +20,7 @@ from dsmc.ir.access import looked_at
 from dsmc.ir.names import SELF, written
 from dsmc.ir.ops import RangeError
 from dsmc.ir.show import show
+from dsmc.ir.stmt import assigned
 from dsmc.traces.explanation.decisions import DECIDE, Decision, instrument
 from dsmc.traces.explanation.replays import Stepper, list_failed, list_routes
 from dsmc.traces.explanation.slicing import list_conditions, list_node_keys
@@ -188,6 +189,8 @@ def find_decision(trace: Trace, job: Job, prop: y.Property, claim: str) -> Culpr
     names = [one.name for one in trace.execution.system.properties]
     program, decisions = instrument(unchosen(job).select_properties(names), values)
     switches = [k for k, one in enumerate(decisions) if one.constants]
+    if chosen := {name.text for name, _ in job.instance.constants}:  # these are the likelier cause
+        switches = [k for k in switches if chosen & {*decisions[k].constants.split()}] or switches
     seeks_write = not trace.causes and trace.length > _STALE
     if not switches and not seeks_write:
         return None
@@ -227,18 +230,21 @@ def _find_switch(
 
 
 def _describe_switch(trace: Trace, step: Step, decision: Decision) -> str:
-    """Say what a step does, despite which operands, and because of which constants."""
+    """Say what a step does, despite which operands, and because of which constants.
+
+    A variable that the step may assign has no single value, and is left out.
+    """
     facts = " and ".join(f"{text} is {str(value).lower()}" for text, value in decision.facts)
     words = set(re.findall(r"(?<![\w.])\w+", facts))
     known = {written(name): value for name, value in step.labels if name != SELF}
     assert trace.execution is not None
-    states = trace.states[step.number - 1], trace.states[min(step.number, len(trace.states) - 1)]
+    before = trace.states[step.number - 1]
+    changed = assigned(trace.execution.steps[step.number - 1].action.body)
     for v in trace.execution.system.variables:
         is_declared = v.purpose is y.Purpose.DECLARED and v.storage is not y.Storage.LOCAL
-        if is_declared and v.short_name in words and v.name in states[0]:
-            values = (describe_location(v, keys, *states) for keys in list_node_keys(v))
-            own = (c for c in values if c.owner in (None, step.lane) and c.was == c.now)
-            known |= {c.name: c.was for c in own}  # a changed value may not be the one tested
+        if is_declared and v.short_name in words and v.name not in changed:
+            values = (describe_location(v, keys, before, before) for keys in list_node_keys(v))
+            known |= {c.name: c.was for c in values if c.owner in (None, step.lane)}
     short = [f"{n} = {v}" for n, v in known.items() if n in words and len(v) <= _SHORT]
     facts += f" ({', '.join(short)})" * bool(short)
     return f"{decision.effect}{f' although {facts}' * bool(facts)}, because {decision.constants}"
