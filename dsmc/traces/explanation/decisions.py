@@ -162,4 +162,4 @@ def _is_written(span: Span) -> bool:
 def join_lines(code: str) -> str:
     """Return code on one line, without its comments."""
     code = re.sub(r"\s*(#.*\s*)*\n\s*(#.*\s*)*", "; ", code)
-    return re.sub(r"(?:(?<=[{(,])|(?<= and)|(?<= or)); |; (?=}|when )", " ", code)
+    return re.sub(r"(?:(?<=[{(,])|(?<= and)|(?<= or)); |; (?=}|when |and |or )", " ", code)
