@@ -20,7 +20,8 @@ class Reason(Frozen):
     `kind` is the field's word for the relation (`wr`, `ww`, `rw`, `session order`, `real time`,
     …), `before` and `after` are identities of operations, transactions or messages, and `because`
     is a clause that completes "before comes before after, because …". `key` names the key on
-    which two transactions conflict.
+    which two transactions conflict. If a third transaction's read forces the order of two writes, then
+    `through_reader` leads from `before` to that reader and, by the write that it missed, back again.
     """
 
     kind: str
@@ -28,6 +29,7 @@ class Reason(Frozen):
     after: object
     because: str
     key: str = ""
+    through_reader: tuple[Reason, ...] = ()
 
 
 class Citation(Frozen):

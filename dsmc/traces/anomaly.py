@@ -4,10 +4,19 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
+from dsmc.base.frozen import replace
 from dsmc.histories import words
 from dsmc.histories.model import Access, Read, Transactions, Value
 from dsmc.histories.verdict import Verdict, Violated
 from dsmc.traces.model import Anomaly, Dependency
+
+
+def include_reader(verdict: Violated) -> Violated:
+    """If a cycle rests on one order of writes that a read forces, return the cycle through that read."""
+    detours = [reason.through_reader for reason in verdict.reasons if reason.through_reader]
+    if len(detours) != 1:
+        return verdict
+    return replace(verdict, reasons=detours[0], involved=tuple(r.before for r in detours[0]))
 
 
 def find_anomaly(history: Transactions, verdict: Verdict) -> Anomaly | None:
@@ -21,7 +30,9 @@ def find_anomaly(history: Transactions, verdict: Verdict) -> Anomaly | None:
         return words.access(access)
 
     accesses = {one.id: one.accesses for one in history.transactions}
-    return build_anomaly(verdict, lambda name: tuple(map(describe, accesses.get(name, ()))))
+    return build_anomaly(
+        include_reader(verdict), lambda name: tuple(map(describe, accesses.get(name, ())))
+    )
 
 
 def build_anomaly(verdict: Violated, list_accesses: Callable[[Value], tuple[str, ...]]) -> Anomaly:

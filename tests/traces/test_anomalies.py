@@ -98,7 +98,8 @@ def test_the_overtaken_message_passes_below_the_delivery():
 def test_transactions_are_bars_beside_their_cycle():
     picture = drawn(find_trace("bank/serializable"))
     assert len(of_class(picture, "operation")) == len(of_class(picture, "dependency")) == 2
-    assert [texts(tag) for tag in of_class(picture, "culprit")] == [["read checking → 0"]] * 2
+    served = [[f"serves Teller.{n}'s read"] for n in (1, 2)]
+    assert sorted(map(texts, of_class(picture, "culprit"))) == [["read checking → 0"]] * 2 + served
     assert texts(of_class(picture, "cycle")[0]).count("commit") == 2
 
 

@@ -57,9 +57,14 @@ def _reason(facts: Facts, form: Form, graph: Graph, step: Step) -> Reason:
     source, target, kind, key = step
     before, after = facts.names[source], facts.names[target]
     shown = graph.because.get((form.commit(source), form.install(target), key))
-    return Reason(
-        kind, before, after, _because(facts, step, shown), "" if key is None else str(key)
-    )
+    detour: list[Step] = []
+    if kind == edges.WW and shown is not None and form.width == 1:
+        seen = graph.only({edges.WR, edges.SESSION})
+        if way := edges.path(seen, source, shown, lambda _: True, len(facts.names)):
+            detour = [*way, (shown, source, edges.RW, key)]
+    through = tuple(_reason(facts, form, graph, one) for one in detour)
+    because = _because(facts, step, shown)
+    return Reason(kind, before, after, because, "" if key is None else str(key), through)
 
 
 def _because(facts: Facts, step: Step, shown: int | None) -> str:
@@ -71,7 +76,7 @@ def _because(facts: Facts, step: Step, shown: int | None) -> str:
                 return f"{before}'s write to {name} changed the result of {after}'s predicate read"
             return f"{after} read {_shown(facts, target, source, key)} from {name}, which {before} wrote"
         case edges.RW:
-            what = _shown(facts, source, None, key)
+            what = _shown(facts, source, None, key, missed=target)
             return f"{before} read {what} from {name}, which {after} overwrote"
         case edges.PREDICATE:
             return f"{after}'s write to {name} changed the matches of {before}'s earlier predicate read"
@@ -99,10 +104,12 @@ def _overwrote(facts: Facts, step: Step, shown: int | None) -> str:
     return f"both wrote {name}, and {after} could not have committed first"
 
 
-def _shown(facts: Facts, reader: int, writer: int | None, key: Value) -> str:
-    """The value that was read."""
+def _shown(
+    facts: Facts, reader: int, writer: int | None, key: Value, missed: int | None = None
+) -> str:
+    """The value that was read from `writer`, or from another than `missed`."""
     for seen in facts.reads[reader]:
-        if seen.key == key and writer in {None, seen.writer}:
+        if seen.key == key and writer in {None, seen.writer} and seen.writer != missed:
             return facts.shown(key, seen.value)
     return "a value"
 

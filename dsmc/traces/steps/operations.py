@@ -80,6 +80,12 @@ class Recording:
             self.bars[number] = replace(self.bars[number], emphasis=emphasis)
         return cited
 
+    def describe_call(self, number: int) -> str:
+        """Return an operation with its client and result: `Client.1's get(0) → 5`."""
+        one = self.operations[number]
+        result = f" {_describe_outcome(one)}" if one.result not in (None, PENDING) else ""
+        return f"{one.session or 'the client'}'s {self._calls[number]}{result}"
+
     def list_tags(self, *, numbered: bool = False) -> Iterator[Tag]:
         """A label at each invocation and response, with the emphasis of its bar."""
         for one, bar in zip(self.operations, self.bars, strict=True):

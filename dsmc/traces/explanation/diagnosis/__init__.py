@@ -10,7 +10,7 @@ from dsmc.base.frozen import replace
 from dsmc.histories import words
 from dsmc.ir.history import BROKEN, History
 from dsmc.ir.system import Purpose, System
-from dsmc.traces.explanation.diagnosis.of_events import diagnose_events
+from dsmc.traces.explanation.diagnosis.of_events import diagnose_events, find_inversion
 from dsmc.traces.explanation.diagnosis.of_liveness import diagnose_liveness
 from dsmc.traces.explanation.diagnosis.of_operations import diagnose_operations
 from dsmc.traces.explanation.diagnosis.of_transactions import diagnose_transactions
@@ -49,4 +49,5 @@ def diagnose(trace: Trace, system: System, story: Story) -> Trace:
         bars += [tx.bar for tx in list_transactions(e for e in entries if e.history == name)]
     tags = [tag for recording in recordings for tag in recording.list_tags()]
     tags += [Tag(e.step, e.find_lane(trace), e.label) for e in entries if e.kind == DOES]
-    return replace(trace, operations=tuple(bars), tags=tuple(tags))
+    chain = tuple(dict.fromkeys(m.number for m in find_inversion(trace, entries)))
+    return replace(trace, operations=tuple(bars), tags=tuple(tags), chain=chain)

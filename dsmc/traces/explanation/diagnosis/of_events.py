@@ -108,6 +108,22 @@ def _find_causes(trace: Trace, entry: Entry, entries: Sequence[Entry]) -> list[M
     return find_chain(trace, starts[0], (entry.step, entry.lane)) if starts else []
 
 
+def find_inversion(trace: Trace, entries: Sequence[Entry]) -> Iterator[Message]:
+    """Yield the causal path to a delivery in the last step, from each broadcast that its sender had
+    delivered and its receiver has not.
+    """
+    deliveries = [e for e in entries if e.method == "deliver"]
+    for last in (e for e in deliveries if e.step == trace.length):
+        known = {e.value for e in deliveries if e.node == last.node}
+        for n, send in enumerate(entries):
+            if (send.method, send.value) == ("send", last.value):
+                earlier = (e for e in entries[:n] if e in deliveries and e.node == send.node)
+                if skipped := [e for e in earlier if e.value not in known]:
+                    yield from (
+                        m for e in (*skipped, last) for m in _find_causes(trace, e, entries)
+                    )
+
+
 def _find_carriers(trace: Trace, send: Entry, lane: int | None) -> list[Message]:
     """The messages to a node that a broadcast led to directly, if none of them has arrived.
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
+from itertools import pairwise
 
 from dsmc.backends.observing import specification
 from dsmc.base.frozen import replace
@@ -14,7 +15,7 @@ from dsmc.histories.model import Operations
 from dsmc.histories.naming.operations import name_anomaly
 from dsmc.histories.verdict import Violated
 from dsmc.ir.system import Observer
-from dsmc.traces.causality import find_between, find_future
+from dsmc.traces.causality import find_between, find_chain, find_future
 from dsmc.traces.model import Bar, Diagnosis, Message, Trace
 from dsmc.traces.steps.events import Story
 from dsmc.traces.steps.operations import Recording
@@ -37,15 +38,31 @@ def diagnose_operations(trace: Trace, observer: Observer, story: Story) -> Trace
         details = verdict.sentences
     elif cited and recording.operations[cited[0]].f != "read":
         details, missed = _explain_gap(trace, recording.bars[cited[0]], read)
+    chain = [m for pair in pairwise((*cited, culprit)) for m in _find_link(trace, recording, *pair)]
+    if verdict.anomaly == "WriteCOInitRead" and breach.is_specific and cited[1:]:
+        path = ", then ".join(map(recording.describe_call, (*cited, culprit)))
+        details += (f"The causal path: {path}.",)
     return replace(
         trace,
         reasons=(*listed, *verdict.sentences),
         diagnosis=Diagnosis(breach.name, breach.sentence, details),
         operations=tuple(recording.bars),
         tags=tuple(recording.list_tags(numbered=not breach.is_specific)),
-        chain=tuple(m.number for m in _find_round_trips(trace, read)),
+        chain=tuple(dict.fromkeys(m.number for m in (*chain, *_find_round_trips(trace, read)))),
         missed=tuple(m.number for m in missed),
     )
+
+
+def _find_link(trace: Trace, recording: Recording, earlier: int, later: int) -> list[Message]:
+    """The causal path from a write to the read of its value, or to its client's next operation."""
+    first, second = recording.bars[earlier], recording.bars[later]
+    end = first if first.lane == second.lane else second
+    if first.lane is None or end.lane is None or end.ended is None:
+        return []
+    is_linked = (
+        end is first or recording.operations[earlier].arg == recording.operations[later].result
+    )
+    return find_chain(trace, (first.begun, first.lane), (end.ended, end.lane)) if is_linked else []
 
 
 def _find_round_trips(trace: Trace, bar: Bar) -> list[Message]:

@@ -2,15 +2,17 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Sequence
 
 from dsmc.backends.python.machine import numbered
 from dsmc.base.frozen import replace
+from dsmc.histories import words
 from dsmc.histories.naming.transactions import name_anomaly
 from dsmc.histories.observing.transacting import Transacting
 from dsmc.histories.verdict import Violated
 from dsmc.ir.system import Observer
-from dsmc.traces.anomaly import find_anomaly
+from dsmc.traces.anomaly import find_anomaly, include_reader
 from dsmc.traces.explanation.diagnosis.observed import list_events, observe
 from dsmc.traces.model import CITED, CULPRIT, Dependency, Diagnosis, Tag, Trace
 from dsmc.traces.steps.events import Entry, Story
@@ -38,15 +40,16 @@ def diagnose_transactions(
     if history is None or not isinstance(verdict, Violated):
         return replace(trace, reasons=list_events(entries))
     transactions = {tx.name: tx for tx in list_transactions(entries)}
-    involved = [transactions[name] for name in map(str, verdict.involved) if name in transactions]
-    if cycle := find_anomaly(history, verdict):
+    shown = include_reader(verdict)
+    involved = [transactions[name] for name in map(str, shown.involved) if name in transactions]
+    served: dict[Entry, Entry] = {}
+    if cycle := find_anomaly(history, shown):
         ends = [_find_ends(edge, transactions) for edge in cycle.dependencies]
         marks = {entry: CITED for pair in ends for entry in pair}
-        marks |= {
-            pair[0]: CULPRIT
-            for edge, pair in zip(cycle.dependencies, ends, strict=True)
-            if pair and edge.kind.endswith("rw")
-        }
+        for edge, pair in zip(cycle.dependencies, ends, strict=True):
+            if pair and edge.kind.endswith("rw"):
+                marks[pair[0]] = CULPRIT
+                served[pair[0]] = _find_reply(trace, pair[0], transactions[edge.before])
         cycle = replace(
             cycle,
             transactions=tuple(
@@ -54,13 +57,23 @@ def diagnose_transactions(
                 for name, accesses in cycle.transactions
             ),
             dependencies=tuple(
-                replace(edge, steps=tuple(entry.step for entry in pair))
+                replace(edge, steps=tuple(served.get(e, e).step for e in pair))
                 for edge, pair in zip(cycle.dependencies, ends, strict=True)
             ),
         )
     else:
         marks = _mark_dirty_read(involved)
-    breach = name_anomaly(verdict)
+    breach = replace(name_anomaly(shown), name=name_anomaly(verdict).name)
+    tags = [
+        Tag(e.step, e.lane, _label(e, tx), marks.get(e, ""))
+        for tx in transactions.values()
+        for e in tx.entries
+    ]
+    tags += [
+        Tag(reply.step, reply.lane, f"serves {read.node}'s read", CULPRIT)
+        for read, reply in served.items()
+        if reply != read
+    ]
     return replace(
         trace,
         reasons=(*list_events(entries), *verdict.sentences),
@@ -69,11 +82,22 @@ def diagnose_transactions(
         operations=tuple(
             replace(tx.bar, emphasis=CITED * (tx in involved)) for tx in transactions.values()
         ),
-        tags=tuple(
-            Tag(e.step, e.lane, _label(e, tx), marks.get(e, ""))
-            for tx in transactions.values()
-            for e in tx.entries
-        ),
+        tags=tuple(tags),
+    )
+
+
+def _find_reply(trace: Trace, read: Entry, transaction: Transaction) -> Entry:
+    """Move a read to the step that sent its value, if exactly one message since the transaction's
+    previous event has carried that value.
+    """
+    since = max((e.step for e in transaction.entries if e.step < read.step), default=read.step)
+    received = (
+        trace.message(n) for s in trace.steps[since + 1 : read.step + 1] for n in s.received
+    )
+    value = re.compile(rf"(?<![\w.]){re.escape(words.value(read.args[1]))}(?![\w.])")
+    replies = [m for m in received if m.receiver == read.lane and value.search(m.text)]
+    return (
+        replace(read, step=replies[0].sent, lane=replies[0].source) if len(replies) == 1 else read
     )
 
 
@@ -101,6 +125,8 @@ def _find_ends(edge: Dependency, transactions: dict[str, Transaction]) -> tuple[
     if edge.kind == "wr":
         seen = (read for read in targets if read.args[1] == sources[-1].args[1])
         return sources[-1], next(seen, targets[-1])
+    if edge.kind == "rw":
+        sources = [read for read in sources if read.args[1] != targets[-1].args[1]] or sources
     return sources[-1 if edge.kind == "ww" else 0], targets[-1]
 
 
