@@ -116,6 +116,8 @@ class Witness(Frozen):
 
     sentence: str
     context: str = ""
+    #: How many of the trace's first `reasons` it states, so that a picture need not repeat them.
+    covers: int = 0
 
 
 class Cut(Frozen):

@@ -28,13 +28,15 @@ def test_a_fractured_read_has_its_reader_in_the_cycle_and_is_red_where_it_was_se
     trace = explain(
         """
         enum Key { a, b }
+        var written: bool
         history tx: transactions<Key, 0..1> = 0
         message Get
         message Got(v: 0..1)
         role Store { on Get { reply Got(0) } }
-        role Writer { on start { tx.begin; tx.write(a, 1); tx.write(b, 1); tx.commit } }
+        role Writer { action put when not written { tx.begin; tx.write(a, 1); tx.write(b, 1); tx.commit; written := true } }
         role Reader {
           process {
+            await written
             tx.begin
             send Get to Store.1
             receive { Got(v) { atomic { tx.read(a, 1); tx.read(b, v); tx.commit } } }
@@ -72,3 +74,31 @@ def test_an_invariant_on_deliveries_shows_the_path_that_overtakes(explain):
         """
     )
     assert list_chain(trace) == ["Ask", "Answer"]
+
+
+@pytest.mark.parametrize(
+    ("condition", "sentence"),
+    [
+        ("m == other", "m[1] is 1, but other[1] is 0"),
+        ("m[1] == if done then 0 else 1 - 1", "done is true"),
+        (
+            "forall a, b in seen: a.0 == b.0 implies a == b",
+            "seen contains a = (0, 0) and b = (0, 1)",
+        ),
+    ],
+)
+def test_the_heading_names_the_values_and_the_box_does_not_repeat_it(explain, condition, sentence):
+    trace = explain(
+        f"""
+        var m: map<0..2, 0..1>
+        var other: map<0..2, 0..1>
+        var seen: set<(0..1, 0..1)> = {{}}
+        var done: bool
+        action go {{ m[1] := 1; seen := {{(0, 0), (0, 1)}}; done := true }}
+        ## It holds.
+        invariant p {{ {condition} }}
+        """
+    )
+    assert sentence in f"{trace.witness.sentence} {trace.witness.context}"
+    assert trace.reasons
+    assert not set(trace.reasons) & set(words.why(trace))

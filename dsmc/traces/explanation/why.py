@@ -81,6 +81,13 @@ class Why:
                 holds = bool(self._is(condition, names))
                 reason = self._why(condition, names, wanted=holds)
                 return [*reason, *self._why(yes if holds else no, names, wanted=wanted)]
+            case x.Apply(_, (left, x.Cond(condition, yes, no) as right)) if (
+                said(right.span).startswith("if ") and self._is(condition, names) is not None
+            ):
+                branch = yes if self._is(condition, names) else no
+                text = _written(e).replace(said(right.span), said(branch.span))
+                taken = self._leaf(x.Apply(e.op, (left, branch), e.type).at(e.span), names, text)
+                return [*taken, *self._as_it_is(condition, names)]
             case x.Call():
                 return [*self._leaf(e, names), *_indented(self._inside(e, names, wanted))]
             case _:
@@ -171,9 +178,9 @@ class Why:
         except RangeError:
             return None
 
-    def _leaf(self, e: x.Expr, names: Names) -> list[str]:
+    def _leaf(self, e: x.Expr, names: Names, text: str = "") -> list[str]:
         """The expression as it was written, with the values of its parts."""
-        text, value = _written(e), self._is(e, names)
+        text, value = text or _written(e), self._is(e, names)
         if not text:
             return []
         parts = [] if value is None else list(dict.fromkeys(self._parts(e, names)))

@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator, Mapping, Sequence
 
+from dsmc.base.frozen import replace
 from dsmc.histories.words import join
 from dsmc.ir import expr as x
 from dsmc.ir import system as y
@@ -13,10 +14,10 @@ from dsmc.ir.evaluate import World
 from dsmc.ir.names import written
 from dsmc.ir.ops import Op
 from dsmc.ir.show import show
-from dsmc.ir.types import BOOL
+from dsmc.ir.types import BOOL, Map
 from dsmc.traces.broken import find_goal
 from dsmc.traces.explanation.slicing import list_conditions
-from dsmc.traces.explanation.why import Leaf, Why, said
+from dsmc.traces.explanation.why import Leaf, Part, Why, said
 from dsmc.traces.model import Trace, Witness
 from dsmc.traces.steps.components import is_internal
 
@@ -27,6 +28,9 @@ _RELATIONS = {"==": "not", "<": "not below", "<=": "more than", ">": "not above"
 _SOME = re.compile(r"^some\((?!some\(|none\))((?:[^()]|\([^()]*\))*)\)$")
 #: The fact that a `count` with a condition has counted some elements.
 _COUNTED = re.compile(r"`count\((\w+) for \1 in [\w.]+ if (.+)\)` is (\d+) \(from (.+)\)")
+#: An entry of a map with a simple key and value, and a map of such entries.
+_ENTRY = re.compile(r"([\w.-]+): ([\w.-]+)")
+_FLAT = re.compile(rf"\[({_ENTRY.pattern}(, )?)+\]")
 #: The start of a sentence of `waiting.py`: who waits, and at which statement.
 _WAIT = re.compile(r"(.+?) waits (?:in `[^`]*` )?at (`[^`]*`)")
 
@@ -38,7 +42,8 @@ def find_witness(trace: Trace, system: y.System, prop: y.Property) -> Witness | 
     if found is None or not singles:
         return found
     texts = (found.sentence, found.context)
-    return Witness(*(re.sub(rf"\b({singles})\.1\b", r"\1", text) for text in texts))
+    sentence, context = (re.sub(rf"\b({singles})\.1\b", r"\1", text) for text in texts)
+    return replace(found, sentence=sentence, context=context)
 
 
 def _find_facts(trace: Trace, system: y.System, prop: y.Property) -> Witness | None:
@@ -53,9 +58,11 @@ def _find_facts(trace: Trace, system: y.System, prop: y.Property) -> Witness | N
         case y.NoDeadlock():
             return _describe_deadlock(trace.reasons)
         case y.Invariant() | y.Transition() | y.Quiescent():
-            why.false(prop.shown or prop.expr, {})
-            at_rest = ["no work is left"] * isinstance(prop, y.Quiescent)
-            return _describe_leaves(system, why.leaves, at_rest)
+            lines = why.false(prop.shown or prop.expr, {})
+            at_rest = [_describe_rest(trace)] if isinstance(prop, y.Quiescent) else []
+            found = _describe_leaves(system, why.leaves, at_rest)
+            is_covered = found and prop.doc and sum("` is " in n for n in lines) <= len(why.leaves)
+            return replace(found, covers=len(lines)) if found and is_covered else found
         case y.Assertion() if conditions := list_conditions(system, prop):
             if is_internal(system, conditions, prop.span):
                 return None
@@ -67,6 +74,13 @@ def _find_facts(trace: Trace, system: y.System, prop: y.Property) -> Witness | N
             return Witness(trace.reasons[0])
         case _:
             return None
+
+
+def _describe_rest(trace: Trace) -> str:
+    """A message can be in flight in a quiescent state, if its receiver cannot take it."""
+    left = (m for m in trace.messages if m.fate == "in flight")
+    stuck = dict.fromkeys(f"{trace.lanes[m.receiver].name} cannot receive {m.kind}" for m in left)
+    return f"no work is left ({', '.join(stuck)})" if stuck else "no work is left"
 
 
 def _describe_deadlock(reasons: Sequence[str]) -> Witness:
@@ -113,6 +127,14 @@ def _describe_leaves(
         leaves = [leaf for leaf in leaves if not is_trivial(leaf)]
     conditions = [leaf for leaf in leaves if leaf.expr.type == BOOL]
     main = [leaf for leaf in conditions if not leaf.value] or conditions
+    domains = [leaf for leaf in leaves if leaf.parts and leaf not in conditions]
+    if main and domains and not any(_may_read_state(leaf.expr) for leaf in main):
+        members = dict.fromkeys(f"{n} = {v}" for leaf in main for n, v in _list_names(leaf))
+        sets = dict.fromkeys(substitute_names(one.text, _find_names(one)) for one in domains)
+        truths = (f"`{leaf.text}` is {str(leaf.value).lower()}" for leaf in conditions)
+        if members and len(sets) == 1:
+            sentence = f"{_quote(*sets)} contains {join([*members])}, for which {join([*truths])}"
+            return Witness(sentence, "".join(f"while {remark}" for remark in remarks))
     values = [set(_list_values(leaf)) for leaf in main]
     clauses = [
         _describe_leaf(leaf)
@@ -145,6 +167,8 @@ def _describe_leaf(leaf: Leaf) -> str:
         ):
             return f"{_quote(substitute_names(left, names))} goes from {old} to {parts[left]}"
         if len(sides) == 2 and bool(leaf.value) == (op is Op.NE):
+            if op in (Op.EQ, Op.NE) and isinstance(x.children(leaf.expr)[0].type, Map):
+                sides = _list_values(leaf._replace(parts=_narrow_to_entry([*parts.items()])))
             return ", but ".join(sides)
         if leaf.value or op is Op.NE:
             constants = {said(e.span) for e in x.children(leaf.expr) if not _may_read_state(e)}
@@ -158,6 +182,17 @@ def _describe_leaf(leaf: Leaf) -> str:
     truth = "undefined" if leaf.value is None else str(leaf.value).lower()
     text = f"{_quote(substitute_names(leaf.text, names))} is {truth}"
     return f"{' and '.join(values)}, so {text}" if values else text
+
+
+def _narrow_to_entry(maps: list[Part]) -> list[Part]:
+    """Replace two maps of simple values by the entry in which they differ, if there is only one."""
+    one, other = (
+        dict(_ENTRY.findall(value)) if _FLAT.fullmatch(value) else {} for _, value in maps
+    )
+    keys = [key for key in one if one[key] != other.get(key)]
+    if one.keys() != other.keys() or len(keys) != 1:
+        return maps
+    return [(f"{maps[n][0]}[{keys[0]}]", side[keys[0]]) for n, side in enumerate((one, other))]
 
 
 def _list_values(leaf: Leaf, given: Mapping[str, str] | None = None) -> list[str]:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator, Sequence
 
+from dsmc.base.frozen import replace
 from dsmc.base.source import NOWHERE, Span
 from dsmc.ir import names
 from dsmc.ir import types as t
@@ -52,7 +53,7 @@ def view_trace(trace: Trace) -> Data:
         "doc": trace.doc,
         "good": trace.is_good,
         "diagram": _view_diagram(trace),
-        "reasons": words.why(trace),
+        "reasons": words.why(replace(trace, witness=None)),  # the viewer omits its context
         "loop": trace.loop,
         "lanes": [lane.name for lane in trace.lanes],
         "entries": [entry for entry, _ in first],

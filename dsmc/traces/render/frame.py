@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import textwrap
 from collections.abc import Iterable, Sequence
 
@@ -26,6 +27,7 @@ from dsmc.traces.render.shapes import (
 MARGIN = 16.0
 HEAD_TOP, TOP = 6.0, 32.0  # where the names of the lanes begin, and the lanes
 LEAST_WIDTH = 640.0
+_VALUE = re.compile(r"`[^`]*`|\[[^][]*\]|\{[^{}]*\}|\([^()]*\)")
 _HEAD = Style(WHITE, bold=True)
 
 
@@ -61,7 +63,7 @@ def frame(
     y = 4.0
     titles = ((body.title, title), (context, Style(title.colour, size=12)))
     for text, style in (*titles, *((one, Style(GREY)) for one in subtitles)):
-        for line in textwrap.wrap(text, int(room / style.measure(" "))):
+        for line in wrap_values(text, int(room / style.measure(" "))):
             y += style.size + 6
             heading.append(Text(MARGIN, y, line, style))
     offset = y + 18 - HEAD_TOP
@@ -77,6 +79,12 @@ def frame(
         groups.append(Group("verdict", (box, *lines)))
         top += box.height + MARGIN
     return Drawing(body.title, body.width, top, tuple(groups))
+
+
+def wrap_values(text: str, columns: int) -> list[str]:
+    """Wrap text outside quoted code and bracketed values, unless one is longer than a line."""
+    kept = _VALUE.sub(lambda m: m[0].replace(" ", "\0") if len(m[0]) < columns - 20 else m[0], text)
+    return [line.replace("\0", " ") for line in textwrap.wrap(kept, columns)]
 
 
 def add_legend(body: Drawing, notes: Iterable[str]) -> Drawing:

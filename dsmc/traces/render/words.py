@@ -161,7 +161,8 @@ def title(trace: Trace) -> str:
 
 def why(trace: Trace) -> list[str]:
     """Why it is so, and which faults that needs."""
-    reasons = trace.reasons if trace.diagnosis is None else trace.diagnosis.details
+    covered = trace.witness.covers if trace.witness else 0
+    reasons = trace.reasons[covered:] if trace.diagnosis is None else trace.diagnosis.details
     return [*reasons, *list_causes(trace)]
 
 
