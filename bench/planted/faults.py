@@ -196,6 +196,20 @@ CHOSEN_BLIND = {
             "return has_spare",
         ),
     ),
+    "side checks: faults do not matter": (
+        Edit(
+            "checker.strategies.side_checks",
+            "executable(variant.program, tuple(names))",
+            "executable(replace(variant.program, faults=()), tuple(names))",
+        ),
+    ),
+    "smaller instances: their verdicts carry over": (
+        Edit(
+            "checker.smaller.trials",
+            "self.confirmed.add(found)",
+            "list(map(self._known.add, found.results))",
+        ),
+    ),
     "safe states: no range error follows": (
         Edit("reduce.safe_states", "and errors.are_impossible()", ""),
     ),

@@ -252,6 +252,33 @@ def test_a_planted_fault_is_caught_and_removed():
     assert find_failure(text, Way("reduced")) is None
 
 
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("option", "name"),
+    [
+        ("side", "side checks: faults do not matter"),
+        ("smaller", "smaller instances: their verdicts carry over"),
+    ],
+)
+def test_a_planted_fault_beside_the_search_is_caught(option, name):
+    text = """spec late
+    const TOP = 9
+    role A {
+      stable n: 0..9 = 0
+      stable m: 0..9 = 0
+      action count when n < TOP { n += 1 }
+      action follow when m < n { m += 1 }
+    }
+    faults { crash A at most 1 }
+    invariant low { A.1.up or A.1.m < 9 }
+    quiescent full { A.1.up implies A.1.n == A.1.m }
+    """
+    way = Way("reduced", (option, "no-slices"))
+    with plant(PLANTED[name]):
+        assert find_failure(text, way).kind == "verdict of Invariant"
+    assert find_failure(text, way) is None
+
+
 def test_a_stale_fault_is_an_error():
     with pytest.raises(StaleFault, match="0 occurrences"):
         edit_source("reduce.slice", [Edit("reduce.slice", "no such text", "")])

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import functools
 import os
+import re
 import traceback
 from contextlib import suppress
 from dataclasses import dataclass
@@ -17,6 +18,8 @@ from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.diagnostics import Mistakes
 from dsmc.base.frozen import replace
 from dsmc.checker.api import Options, check, check_program, program_of
+from dsmc.checker.smaller import schedule
+from dsmc.checker.strategies import side_checks
 from dsmc.engine.doubts import ReductionError
 from dsmc.engine.outcome import Limits, SearchConfig, Verdict
 from dsmc.engine.stop import Cause, cause_of
@@ -56,6 +59,8 @@ _OPTIONS = {
     "finer": "start each guarantee with the monitor that follows a false alarm",
     "python": "use the reference engine",
     "full": "also minimise traces, analyse faults and look for warnings",
+    "side": "check fewer properties at the first pauses of a search",
+    "smaller": "stop at a quarter of the states, and check smaller instances",
 }
 
 
@@ -90,7 +95,7 @@ class Comparison:
     """Raises `Mistakes` if the text is not a valid spec."""
 
     def __init__(self, text):
-        self.job = load_text(text)
+        self._text, self.job = text, load_text(text)
         self._program = _run(program_of, self.job)
 
     @functools.cached_property
@@ -126,6 +131,8 @@ class Comparison:
         elif "finer" in way.options:
             with mock.patch("dsmc.reduce.monitors.rewrite.add_monitors", _add_finer_monitors):
                 report = _run(check_program, self.job, self._program, _configure(way))
+        elif "side" in way.options or "smaller" in way.options:
+            return self._compare_paused(way)
         elif "full" in way.options:
             announced = []
             report = _run(check, self.job, _configure(way), None, None, announced.append)
@@ -135,6 +142,29 @@ class Comparison:
         is_cut_short = is_out_of_time(report) or reference.statistics.stopped
         _compare_results(reference, report.results, must_decide=not is_cut_short)
         return report
+
+    def _compare_paused(self, way):
+        """Side checks and smaller instances wait for work that no generated spec takes."""
+        job, options, announced = self.job, replace(_configure(way), engine="c"), []
+        if "smaller" in way.options:
+            states = max(1, self.reference.statistics.states // 4)
+            job = load_text(_name_sizes(self._text))
+            options = replace(options, limits=replace(options.limits, states=states))
+        with (
+            mock.patch("dsmc.engine.progress._LEAST", 2),
+            mock.patch.object(side_checks, "ALONE_SHARE", 1e12 * ("side" in way.options)),
+            mock.patch.multiple(schedule, _LEAST_STATES=0, _FINAL_WORK=1.5),
+        ):
+            report = _run(check, job, options, None, None, announced.append)
+        _compare_results(self.reference, [*announced, *report.results], must_decide=False)
+        return report
+
+
+def _name_sizes(text):
+    """Make the size of each role a constant, which can be lowered. No line moves."""
+    role = re.compile(r"(?m)^ *role (\w+)\[(\d)\]")
+    constants = "".join(f"\nconst SIZE_{name} = {size}" for name, size in role.findall(text))
+    return role.sub(r"role \1[SIZE_\1]", text) + constants + "\n"
 
 
 def is_out_of_time(report):

@@ -31,8 +31,9 @@ _PHRASES = {
     "liveness": "liveness:",
     "unordered network": "checked on the unordered network",
     "merged messages": "merges identical messages",
+    "side check verdicts": "checked without the other properties",
 }
-REDUCTIONS = (*SWITCHES, *_PHRASES)
+REDUCTIONS = (*SWITCHES, "side checks", "smaller instances", *_PHRASES)
 
 
 def list_constructs(exempt=_NOT_PROTOCOL):
@@ -86,4 +87,6 @@ def find_reductions(report):
     said = "\n".join([*report.notes, *(search.reductions for search in searches)])
     found = {switch for search in searches for switch in search.applied}
     found |= {"quiescence" for a in report.attempts if a.variant.endswith("as quiescence")}
+    found |= {"side checks" for a in report.attempts if a.variant.endswith(" alone")}
+    found |= {"smaller instances" for a in report.attempts if a.reason == "smaller"}
     return found | {name for name, phrase in _PHRASES.items() if phrase in said}

@@ -143,3 +143,5 @@ def _draw_ways(rng, shape, reference):
         yield Way("prove")
     if not system.observers and rng.random() < 0.3:
         yield Way("encoding")
+    if rng.random() < 0.2:
+        yield Way("reduced", ("side",))
