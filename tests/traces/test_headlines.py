@@ -33,7 +33,9 @@ def test_a_fractured_read_has_its_reader_in_the_cycle_and_is_red_where_it_was_se
         message Get
         message Got(v: 0..1)
         role Store { on Get { reply Got(0) } }
-        role Writer { action put when not written { tx.begin; tx.write(a, 1); tx.write(b, 1); tx.commit; written := true } }
+        role Writer {
+          action put when not written { tx.begin; tx.write(a, 1); tx.write(b, 1); tx.commit; written := true }
+        }
         role Reader {
           process {
             await written
