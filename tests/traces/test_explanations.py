@@ -378,7 +378,7 @@ def test_a_shortened_label_keeps_the_field_that_differs():
         Message(n, "Precommit", text, 0, 1, 0, 1, "received") for n, text in enumerate(votes)
     ]
     assert [labels[0] for labels in list_labels(messages).values()] == [
-        f"Precommit(…, some(Block.{n}), …)" for n in (1, 2)
+        f"Precommit(…, Block.{n}, …)" for n in (1, 2)
     ]
     assert list_labels(messages)[0][-2:] == ["(…, Block.1, …)", "Precommit(…)"]
 

@@ -285,7 +285,7 @@ def describe_state(trace: Trace, *, final: bool) -> Iterator[Caption]:
 def describe_traffic(trace: Trace, step: Step, hidden: Collection[int] = ()) -> Iterator[Caption]:
     """What a step sends, then the earlier messages that it drops.
 
-    A message that arrives soon is left to its arrow and to the title of the receiving step.
+    If all its messages arrive soon, they are left to their arrows and to the receiving steps' titles.
     """
 
     def identify(m: Message) -> tuple[int, str, tuple[int, ...]]:
@@ -296,11 +296,9 @@ def describe_traffic(trace: Trace, step: Step, hidden: Collection[int] = ()) -> 
         m for m in map(trace.message, step.sent) if m.forger is None and m.number not in omitted
     )
     shown = [m for m in sent if m.copy_of is None or m.ended == step.number]
-    for (sender, label, ending), group in groupby(shown, identify):
-        messages = list(group)
-        is_plain = not words.is_faulty(trace, step) and all(
-            m.fate == "received" and 0 < (m.ended or 0) - m.sent <= _SOON for m in messages
-        )
+    is_plain = all(m.fate == "received" and 0 < (m.ended or 0) - m.sent <= _SOON for m in shown)
+    is_plain &= not words.is_faulty(trace, step)
+    for (sender, label, ending), messages in groupby(shown, identify):
         ends = [(words.who(trace, m.receiver), _FATES[m.fate]) for m in messages]
         text = words.sending(trace, step, sender, label, [name for name, _ in ends])
         if ending or not (is_plain or text in step.stated):

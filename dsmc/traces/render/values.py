@@ -22,8 +22,7 @@ class Shortener:
         types = {part for _, of in trace.variables for part in t.inside(of)}
         records = (of for of in types if isinstance(of, t.Record))
         self._fields = {(f"{r.generic or r.name}(", *(n for n, _ in r.fields)) for r in records}
-        keys = (of.key for of in types if isinstance(of, t.Map))
-        self._domains = {tuple(show(key, k) for k in t.values(key)) for key in keys}
+        self._keys = {of.key for of in types if isinstance(of, t.Map)}
         self._messages = {m.label for m in trace.messages}
         self._seen: set[object] = set()
 
@@ -45,7 +44,7 @@ class Shortener:
         is_known = (value if is_message else (head, *names)) in self._seen
         self._seen.update({value, (head, *names)} & (self._messages | self._fields))
         parts = [self.shorten(part) for part in parts]
-        for zero in _ZEROS if head == "[" and names in self._domains else ():
+        for zero in _ZEROS if head == "[" and self._is_domain(names) else ():
             rest = [part for part in parts if part.partition(": ")[2] != zero]
             if len(parts) - len(rest) > 1:
                 parts = [*rest, f"{'others' if rest else 'all'}: {zero}"]
@@ -53,6 +52,11 @@ class Shortener:
             parts = [part.partition(": ")[2] for part in parts]
         parts = [re.sub(r"(?i)^(\w+): (?=\1\()", "", part) for part in parts]
         return f"{head}{', '.join(parts)}{value[-1]}"
+
+    def _is_domain(self, names: tuple[str, ...]) -> bool:
+        """Return whether these are all the keys of some map."""
+        keys = (key for key in self._keys if t.size(key) == len(names))
+        return any(names == tuple(show(key, k) for k in t.values(key)) for key in keys)
 
 
 def _cut_value(text: str) -> str:
