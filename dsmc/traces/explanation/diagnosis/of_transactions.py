@@ -11,7 +11,8 @@ from dsmc.histories import words
 from dsmc.histories.naming.transactions import name_anomaly
 from dsmc.histories.observing.transacting import Transacting
 from dsmc.histories.verdict import Violated
-from dsmc.ir.system import Observer
+from dsmc.ir.system import Observer, Purpose
+from dsmc.traces.accesses import Tracer
 from dsmc.traces.anomaly import find_anomaly, include_reader
 from dsmc.traces.explanation.diagnosis.observed import list_events, observe
 from dsmc.traces.model import CITED, CULPRIT, Dependency, Diagnosis, Tag, Trace
@@ -88,17 +89,32 @@ def diagnose_transactions(
 
 def _find_reply(trace: Trace, read: Entry, transaction: Transaction) -> Entry:
     """Move a read to the step that sent its value, if exactly one message since the transaction's
-    previous event has carried that value.
+    previous event has carried that value, and the read uses what its receipt has stored.
     """
     since = max((e.step for e in transaction.entries if e.step < read.step), default=read.step)
+    steps = (step for step in trace.steps[since + 1 : read.step + 1] if step.received)
     received = (
-        trace.message(n) for s in trace.steps[since + 1 : read.step + 1] for n in s.received
+        trace.message(n) for s in steps if _feeds(trace, s.number, read.step) for n in s.received
     )
     value = re.compile(rf"(?<![\w.]){re.escape(words.value(read.args[1]))}(?![\w.])")
     replies = [m for m in received if m.receiver == read.lane and value.search(m.text)]
     return (
         replace(read, step=replies[0].sent, lane=replies[0].source) if len(replies) == 1 else read
     )
+
+
+def _feeds(trace: Trace, earlier: int, later: int) -> bool:
+    """Return whether a step is the later one, or writes data that it reads."""
+    assert trace.execution is not None
+    tracer, steps = Tracer(trace.execution.system), trace.execution.steps
+    states = (*trace.states, None)  # a step that fails has no state after it
+    first, second = (
+        tracer.list_accesses(steps[n - 1], trace.states[n - 1], states[n]) for n in (earlier, later)
+    )
+    no_data = {"", *Purpose.COUNTER.select(trace.execution.system.variables)}
+    targets = [one.target for one in first if one.target and one.target.variable not in no_data]
+    sources = (source for access in second for source in access.sources)
+    return earlier == later or any(one.overlaps(other) for one in sources for other in targets)
 
 
 def _label(entry: Entry, transaction: Transaction) -> str:
