@@ -24,30 +24,35 @@ def list_chain(trace):
     return [trace.message(n).kind for n in trace.chain]
 
 
+FRACTURED = """
+enum Key { a, b }
+var written: bool
+history tx: transactions<Key, 0..1> = 0
+message Get
+message Got(v: 0..1)
+role Store { on Get { reply Got(0) } }
+role Writer {
+  action put when not written { tx.begin; tx.write(a, 1); tx.write(b, 1); tx.commit; written := true }
+}
+role Reader {
+  process {
+    await written
+    tx.begin
+    send Get to Store.1
+    receive { Got(v) { atomic { tx.read(a, 1); tx.read(b, v); tx.commit } } }
+  }
+}
+guarantee read_atomic(tx)
+"""
+
+
+def test_a_read_is_not_served_by_a_message_whose_value_it_ignores(explain):
+    trace = explain(FRACTURED.replace("read(b, v)", "read(b, 0)"), "read_atomic")
+    assert [tag.text for tag in trace.tags if tag.emphasis == CULPRIT] == ["read b → 0"]
+
+
 def test_a_fractured_read_has_its_reader_in_the_cycle_and_is_red_where_it_was_served(explain):
-    trace = explain(
-        """
-        enum Key { a, b }
-        var written: bool
-        history tx: transactions<Key, 0..1> = 0
-        message Get
-        message Got(v: 0..1)
-        role Store { on Get { reply Got(0) } }
-        role Writer {
-          action put when not written { tx.begin; tx.write(a, 1); tx.write(b, 1); tx.commit; written := true }
-        }
-        role Reader {
-          process {
-            await written
-            tx.begin
-            send Get to Store.1
-            receive { Got(v) { atomic { tx.read(a, 1); tx.read(b, v); tx.commit } } }
-          }
-        }
-        guarantee read_atomic(tx)
-        """,
-        "read_atomic",
-    )
+    trace = explain(FRACTURED, "read_atomic")
     assert words.title(trace).endswith("Reader saw Writer's write to a, but not its write to b.")
     edges = [(edge.before, edge.kind, edge.after) for edge in trace.anomaly.dependencies]
     assert edges == [("Writer", "wr", "Reader"), ("Reader", "rw", "Writer")]
@@ -104,3 +109,15 @@ def test_the_heading_names_the_values_and_the_box_does_not_repeat_it(explain, co
     assert sentence in f"{trace.witness.sentence} {trace.witness.context}"
     assert trace.reasons
     assert not set(trace.reasons) & set(words.why(trace))
+
+
+def test_nodes_that_wait_for_each_other_to_leave_a_set_form_a_cycle(explain):
+    trace = explain(
+        """
+        var readers: set<P>
+        role P[2] { process { readers += self; await readers subset {self}; readers -= self } }
+        no deadlock
+        """,
+        "no_deadlock",
+    )
+    assert "P.1 waits for P.2" in words.title(trace)

@@ -1,4 +1,4 @@
-"""Finds the nodes for which an operation of a component waits."""
+"""Finds the nodes for which a thread or an operation of a component waits."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ def list_holders(world: World, block: s.Block, names: dict[str, Value]) -> list[
                 names = {**names, statement.name: evaluate(statement.value, world, names)}
             elif isinstance(statement, s.Require):
                 for part in x.conjuncts(statement.condition):
-                    found += _list_members(world, part, names)
+                    found += list_members(world, part, names)
             elif not isinstance(statement, s.Mark):
                 break
     return found
@@ -34,10 +34,14 @@ def _list_first(block: s.Block) -> Iterator[s.Statement]:
         yield from _list_first(statement.body) if isinstance(statement, s.Scoped) else (statement,)
 
 
-def _list_members(world: World, condition: x.Expr, names: dict[str, Value]) -> Iterator[str]:
+def list_members(world: World, condition: x.Expr, names: dict[str, Value]) -> Iterator[str]:
+    """Yield the nodes that must leave a set before it is empty, or a subset, as a condition demands."""
     match condition:
-        case x.Apply(Op.EQ, (held, x.Lit(empty))) if isinstance(held.type, t.Set) and not empty:
-            for value in sorted(evaluate(held, world, names)):
+        case x.Apply(Op.EQ | Op.SUBSET as op, (held, limit)) if isinstance(held.type, t.Set):
+            allowed = evaluate(limit, world, names)
+            if allowed and (op is Op.EQ or held.type != limit.type):
+                return
+            for value in sorted(evaluate(held, world, names) - allowed):
                 of, first = held.type.of, value
                 while isinstance(of, t.Tuple):
                     of, first = of.items[0], field(first, 0, 0)

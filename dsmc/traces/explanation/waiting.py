@@ -18,7 +18,7 @@ from dsmc.ir.system import Action, Kind, Purpose, System, Variable
 from dsmc.ir.types import Value
 from dsmc.traces.explanation.awaited import awaited
 from dsmc.traces.explanation.blocked import blocked
-from dsmc.traces.explanation.holders import list_holders
+from dsmc.traces.explanation.holders import list_holders, list_members
 from dsmc.traces.explanation.impossible import impossible
 from dsmc.traces.explanation.queues import list_queues
 from dsmc.traces.explanation.why import Why
@@ -226,10 +226,11 @@ class _Process:
         return [f"`{self._place(lock, names)}` is held by {' and '.join(held)}"]
 
     def _holders(self, part: x.Expr, action: Action) -> tuple[str, ...]:
-        """Who has the lock that a condition waits for."""
-        lock = find_lock(part)
-        if lock is None or self._value(part, action) is not False:
+        """Who has the lock that a condition waits for, or must leave its set of nodes."""
+        if self._value(part, action) is not False:
             return ()
+        if (lock := find_lock(part)) is None:
+            return tuple(list_members(self._world, part, self._names(action)))
         assert isinstance(lock.type, t.Record)
         value = evaluate(lock, self._world, self._names(action))
         first = lock.type.fields[0][1]
