@@ -2,6 +2,8 @@
 
 import json
 
+import pytest
+
 import dsmc
 
 GUARD = """
@@ -65,3 +67,43 @@ def test_a_reversal_that_does_not_avert_the_violation_is_no_cause(tmp_path):
 def test_a_stale_write_needs_no_constant(tmp_path):
     found = list_decisions(find_trace(tmp_path, STALE))
     assert found == ["runs `cache := 1`, whose value is not read until step 8"]
+
+
+RACE = """
+const LOG = true
+var n: 0..2 = 0
+var logs: 0..2 = 0
+role T[2] { process { FIRST; let v = n; n := v + 1 } }
+quiescent counted { n == 2 }
+"""
+
+
+@pytest.mark.parametrize(
+    "code",
+    ["if LOG { logs += 1 }", "if not LOG { logs += 1 }", "if LOG { logs := 1 } else { logs := 2 }"],
+)
+def test_a_reversal_that_only_changes_the_interleaving_is_no_cause(tmp_path, code):
+    assert list_decisions(find_trace(tmp_path, RACE.replace("FIRST", code))) == []
+
+
+def test_a_constant_that_the_model_does_not_set_can_be_the_cause(tmp_path):
+    text = THREAD.replace("{ held := true;", "{ if HOLD { held := true } else { held := true };")
+    trace = find_trace(tmp_path, f"const HOLD = false{text}model m {{ const HOLD = true }}")
+    assert list_decisions(trace) == ["skips `held := false`, because UNDO is false"]
+
+
+def test_a_crash_inside_a_step_names_the_write_that_it_erases(tmp_path):
+    text = """
+        message Pay
+        role A { on start { send Pay to B.1 } }
+        role B {
+          volatile seen: bool = false
+          volatile other: bool = false
+          stable paid: bool = false
+          stable logged: bool = false
+          on Pay when not seen { seen := true; paid := true; logged := true; other := true }
+        }
+        faults { restart B at most 1 }
+        invariant together { B.1.paid == B.1.logged }
+    """
+    assert "erases this step's write to volatile seen\n" in find_trace(tmp_path, text).render()

@@ -6,6 +6,7 @@ import re
 from collections.abc import Iterator
 from contextlib import suppress
 from itertools import islice
+from typing import NamedTuple
 
 from dsmc.backends.python.machine import PythonMachine, TracedStep
 from dsmc.base.diagnostics import Mistakes
@@ -35,6 +36,17 @@ _DETOUR = 6
 _STALE, _DERAILED = 6, 2
 #: A sentence gives the values that are at most so long.
 _SHORT = 40
+
+
+class _Alignment(NamedTuple):
+    """How many `steps` may stand for one of the run, and whether they count if that one stays disabled."""
+
+    steps: int
+    keeps_work: bool
+
+
+#: Other code runs at once, just before the next step that is still enabled, or step for step.
+_ALIGNMENTS = (_Alignment(_DETOUR, True), _Alignment(_DETOUR, False), _Alignment(1, True))
 
 
 class _Machine(PythonMachine):
@@ -101,18 +113,29 @@ class _Replays(Stepper):
         """Return the steps that may make a decision, the latest first. One more stands for the end."""
         return [n for n, met in enumerate(self._met) if number in met][::-1]
 
-    def reverse(self, number: int, start: int) -> int | None:
+    def reverse(self, number: int, start: int) -> list[Step] | None:
         """Reverse a decision in a step, or one on constants from there on. If that averts the violation,
-        return how many steps it disables.
+        return the steps that it disables.
+
+        Other code takes other steps, so the reversal must avert the violation however they are aligned with
+        the run. Otherwise it may only have changed the interleaving.
         """
+        first, *others = _ALIGNMENTS
+        skipped = self._replay(number, start, first)
+        is_chance = skipped and any(self._replay(number, start, one) is None for one in others)
+        return None if is_chance else skipped
+
+    def _replay(self, number: int, start: int, alignment: _Alignment) -> list[Step] | None:
+        """Reverse a decision under one alignment."""
         self._use(number)
-        state, skipped = self._states[start - 1], 0
+        state, skipped = self._states[start - 1], list[Step]()
         for n in range(start, self._trace.length + 1):
-            state, violated, is_taken = self._advance(state, n)
+            after, violated, is_taken = self._advance(state, n, alignment.steps)
+            state = after if is_taken or alignment.keeps_work else state
             is_same = n == start and state == self._states[n]
             if is_same or self._number in violated or not violated <= self._violated:
                 return None
-            skipped += not is_taken
+            skipped += [] if is_taken else [self._trace.steps[n]]
             if n == start and not self._mutable.decisions[number].constants:
                 self._use(-1)
         return skipped if self._finishes(state) else None
@@ -122,13 +145,15 @@ class _Replays(Stepper):
         self._mutable.met.clear()
         self._known.clear()
 
-    def _advance(self, state: State, number: int) -> tuple[State, set[int], bool]:
+    def _advance(
+        self, state: State, number: int, most: int = _DETOUR
+    ) -> tuple[State, set[int], bool]:
         """Take a step of the run, after any work of its thread or node that now comes first.
 
         Return the new state, the properties violated on the way, and whether the step was taken.
         """
         original, violated = self._run.steps[number - 1], set[int]()
-        for _ in range(_DETOUR):
+        for _ in range(most):
             step = self._match(state, number)
             if (taken := step or next(self._list_work(state, original), None)) is None:
                 break
@@ -189,8 +214,9 @@ def find_decision(trace: Trace, job: Job, prop: y.Property, claim: str) -> Culpr
     names = [one.name for one in trace.execution.system.properties]
     program, decisions = instrument(unchosen(job).select_properties(names), values)
     switches = [k for k, one in enumerate(decisions) if one.constants]
-    if chosen := {name.text for name, _ in job.instance.constants}:  # these are the likelier cause
-        switches = [k for k in switches if chosen & {*decisions[k].constants.split()}] or switches
+    chosen = {name.text for name, _ in job.instance.constants}
+    likely = [k for k in switches if chosen & {*decisions[k].constants.split()}]
+    others = [k for k in switches if k not in likely]
     seeks_write = not trace.causes and trace.length > _STALE
     if not switches and not seeks_write:
         return None
@@ -200,31 +226,34 @@ def find_decision(trace: Trace, job: Job, prop: y.Property, claim: str) -> Culpr
         replays = _Replays(trace, machine, numbers[prop.name]) if prop.name in numbers else None
         if replays is None or not replays.reproduce():
             return None
-        if found := _find_switch(replays, decisions, switches):
+        found = _find_switch(replays, decisions, likely)
+        if found := found or _find_switch(replays, decisions, others, is_local=bool(likely)):
             step = trace.steps[min(found[1], trace.length)]
             text = _describe_switch(trace, step, found[0])
             sentence = f"with that decision reversed from there on, {claim}"
             return Culprit(step.number, f"step {step.number} {text}; {sentence}", decision=text)
         writes = _list_stale(trace, prop, replays, decisions) if seeks_write else ()
         for _, k, n, reader in sorted(writes):
-            if (skipped := replays.reverse(k, n)) is not None and skipped <= _DERAILED:
+            if (skipped := replays.reverse(k, n)) is not None and len(skipped) <= _DERAILED:
                 text = f"{decisions[k].effect}, whose value is not read until step {reader}"
                 return Culprit(n, f"step {n} {text}; without it, {claim}", decision=text)
     return None
 
 
 def _find_switch(
-    replays: _Replays, decisions: list[Decision], switches: list[int]
+    replays: _Replays, decisions: list[Decision], switches: list[int], *, is_local: bool = False
 ) -> tuple[Decision, int] | None:
     """Return a decision of constants, and the last step from which its reversal averts the violation.
 
     It must overrule another operand, or be the only one. Among several, the one that disables the
-    fewest steps is preferred.
+    fewest steps is preferred. If it `is_local`, it disables no receipt: such a constant sets the workload.
     """
     found: list[tuple[int, Decision, int]] = []
     for k in switches:
         tested = ((replays.reverse(k, n), n) for n in replays.list_steps(k))
-        found += islice(((cost, decisions[k], n) for cost, n in tested if cost is not None), 1)
+        for skipped, n in islice(((one, n) for one, n in tested if one is not None), 1):
+            if not (is_local and any(step.received for step in skipped)):
+                found.append((len(skipped), decisions[k], n))
     best = [one for one in found if one[1].facts or len(found) == 1]
     return min(best)[1:] if best else None
 
