@@ -235,6 +235,8 @@ class Step(Frozen):
     code: str = ""
     #: Of a crash: the statements that the node's threads were about to run.
     prevents: tuple[str, ...] = ()
+    #: Of an interrupted step: the volatile variables that it assigns before the crash resets them.
+    erases: tuple[str, ...] = ()
 
     @property
     def plain_title(self) -> str:

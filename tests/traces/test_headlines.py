@@ -6,6 +6,7 @@ from dsmc.checker.api import check, load
 from dsmc.checker.options import Options
 from dsmc.traces.model import CULPRIT
 from dsmc.traces.render import words
+from dsmc.traces.render.labels import abbreviate
 from tests.support.geometry import find_collisions
 
 
@@ -121,3 +122,32 @@ def test_nodes_that_wait_for_each_other_to_leave_a_set_form_a_cycle(explain):
         "no_deadlock",
     )
     assert "P.1 waits for P.2" in words.title(trace)
+
+
+def test_a_partial_map_is_not_shown_as_its_keys(explain):
+    trace = explain(
+        """
+        var cache: partial_map<0..1, 0..2> = {}
+        var stored: 0..2 = 1
+        action fill { cache[0] := 2 }
+        invariant coherent { forall k in cache: cache[k] == stored }
+        """,
+        "coherent",
+    )
+    assert "{0}" not in trace.witness.sentence + trace.witness.context
+
+
+def test_a_lock_of_a_node_has_its_written_name(explain):
+    trace = explain(
+        """
+        role App { var a: mutex; process { lock a { await false } }; process { lock a { skip } } }
+        no deadlock
+        """,
+        "no_deadlock",
+    )
+    assert "`App.a` is held by" in trace.render()
+
+
+@pytest.mark.parametrize("value", ["some(none)", "some(some(none))"])
+def test_an_option_is_not_shortened_to_none(value):
+    assert abbreviate(f"Put({value}, some(1))") == f"Put({value}, 1)"

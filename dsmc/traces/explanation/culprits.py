@@ -9,6 +9,7 @@ from itertools import product, starmap, takewhile
 from dsmc.backends.python.machine import TracedStep
 from dsmc.base.frozen import replace
 from dsmc.ir import system as y
+from dsmc.ir.names import UP
 from dsmc.ir.show import show
 from dsmc.traces.accesses import Location
 from dsmc.traces.explanation.replays import Outcome, Replays
@@ -100,9 +101,13 @@ def _test_pending(trace: Trace, replays: Replays, pending: TracedStep) -> Culpri
 
 
 def mark_interrupted(trace: Trace, replays: Replays) -> Trace:
-    """Return the trace with the statements that the threads of a crashing node were about to run."""
+    """Return the trace with the statements that the threads of a crashing node were about to run, and
+    the writes that a crash inside a step erases.
+    """
     assert trace.execution is not None
-    steps = list(trace.steps)
+    steps = [
+        replace(s, erases=_list_erased(trace, s)) if s.is_interrupted else s for s in trace.steps
+    ]
     with suppress(Spent):
         for step in (one for one in trace.steps[1:] if one.crashed and not one.is_interrupted):
             begun = {one.thread for one in steps[: step.number] if one.lane in step.crashed}
@@ -114,6 +119,22 @@ def mark_interrupted(trace: Trace, replays: Replays) -> Trace:
             )
             steps[step.number] = replace(step, prevents=tuple(dict.fromkeys(statements)))
     return replace(trace, steps=tuple(steps))
+
+
+def _list_erased(trace: Trace, step: Step) -> tuple[str, ...]:
+    """Return the volatile variables that a step assigns before its node goes down."""
+    assert trace.execution is not None
+    variables = {one.name: one for one in trace.execution.system.variables}
+    accesses = trace.execution.accesses[step.number : step.number + 1]
+    written = [
+        variables.get(a.target.variable)
+        for one in accesses
+        for a in one
+        if a.target and a.target.keys
+    ]
+    before = takewhile(lambda v: not v.name.endswith(f".{UP}"), filter(None, written))
+    lost = (v for v in before if v.storage is y.Storage.VOLATILE and not v.is_hidden)
+    return tuple(dict.fromkeys(v.short_name for v in lost if v.purpose is y.Purpose.DECLARED))
 
 
 def _quote_statement(origin: y.Origin) -> str:

@@ -245,6 +245,10 @@ class _Process:
         match e:
             case x.Apply(Op.GET, (inner, key)):
                 value = show(key.type, evaluate(key, self._world, names))
+                if isinstance(inner, x.Global) and isinstance(key.type, t.Role):
+                    role, _, name = inner.name.partition(".")
+                    if role == key.type.name:  # a node's own variable
+                        return f"{value}.{name}"
                 return f"{self._place(inner, names)}[{value}]"
             case x.Global(name):
                 return name

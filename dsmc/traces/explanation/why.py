@@ -12,7 +12,7 @@ from dsmc.ir.evaluate import World, evaluate, members
 from dsmc.ir.names import written
 from dsmc.ir.ops import Op, RangeError
 from dsmc.ir.show import show
-from dsmc.ir.types import Option, Value, is_sparse
+from dsmc.ir.types import Map, Option, Value, is_sparse
 
 Names = dict[str, Value]
 Part = tuple[str, str]
@@ -214,6 +214,8 @@ class Why:
             return self._part(e.of, names)
         if isinstance(e, x.Make) and isinstance(e.type, Option) and e.args:
             return self._part(e.args[0], names)
+        if isinstance(e, x.Fold) and (of := _find_map(e)):
+            return self._part(of, names)
         text, value = _written(e), self._shown(e, names)
         known = isinstance(e, x.Lit) or (isinstance(e, x.Local) and self._depth == 0)
         if value and _is_sum(e):
@@ -242,6 +244,12 @@ class Why:
             return show(e.type, evaluate(e, self._world, names))
         except RangeError:
             return ""
+
+
+def _find_map(e: x.Fold) -> x.Expr | None:
+    """Return the partial map whose keys a set holds, if the spec has written only the map."""
+    inside = (one for one in x.walk(e) if isinstance(one.type, Map))
+    return next((one for one in inside if one.span == e.span), None)
 
 
 def _is_sum(e: x.Expr) -> TypeGuard[x.Fold]:

@@ -39,7 +39,7 @@ _LEGEND = {
     "culprit": "red label: the anomaly",
     "cited": "blue label: its evidence",
     "cause": "orange: a cause, tested by replay or search",
-    "witness": "filled brown label: a value in the headline",
+    "witness": "filled brown label: a value that refutes the property",
     "chain": "blue arrow: causal path",
     "missed": "red dashed arrow: did not arrive",
     "flying": "○ undelivered",

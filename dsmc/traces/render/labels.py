@@ -9,6 +9,8 @@ from itertools import accumulate, groupby, pairwise
 from dsmc.traces.model import Message
 
 LONGEST = 30
+#: The start of an option that is not mistaken for `none` without its `some`.
+PLAIN_SOME = r"some\((?!(?:some\()*none\))"
 
 
 def list_labels(messages: Iterable[Message]) -> dict[int, list[str]]:
@@ -48,7 +50,7 @@ def abbreviate(text: str) -> str:
     """Omit `some`, the field names of records, and the keys of a map from the first nodes of a role."""
     text = re.sub(r"\[\w+\.1: [^\[\]]*\]", _omit_keys, text)
     text = re.sub(r"(?<=[( ])[a-z_]\w*: (?=(?:[^\[\]]|\[[^\[\]]*\])*\))", "", text)
-    return re.sub(r"some\(((?:[^()]|\([^()]*\))*)\)", r"\1", text)
+    return re.sub(rf"{PLAIN_SOME}((?:[^()]|\([^()]*\))*)\)", r"\1", text)
 
 
 def _omit_types(text: str) -> str:

@@ -7,7 +7,7 @@ import re
 from dsmc.ir import types as t
 from dsmc.ir.show import show
 from dsmc.traces.model import Trace
-from dsmc.traces.render.labels import split_value
+from dsmc.traces.render.labels import PLAIN_SOME, split_value
 
 _LONG = 44  # a message with longer fields has their names only once
 _ZEROS = ("0", "false", "none", "{}", "[]")
@@ -39,7 +39,7 @@ class Shortener:
         head, parts = split_value(value)
         names = tuple(part.partition(": ")[0] for part in parts)
         is_message = value in self._messages
-        if head == "some(" and parts != ["none"]:
+        if re.match(PLAIN_SOME, value):
             return self.shorten(value[len(head) : -1])
         is_known = (value if is_message else (head, *names)) in self._seen
         self._seen.update({value, (head, *names)} & (self._messages | self._fields))

@@ -114,6 +114,8 @@ def marks(trace: Trace, step: Step) -> list[str]:
     down = _DOWN.get(step.fault, "down")
     found = [f"emits {event}" for event in step.emits]
     found += [*_are(trace, step.crashed, down), *_are(trace, step.restarted, "up again")]
+    if step.erases:
+        found.append(f"the crash erases this step's write to volatile {', '.join(step.erases)}")
     if step.cut is not None and step.cut.groups:
         cut_off = {n for group in step.cut.groups for n in group}
         free = [lane.name for n, lane in enumerate(trace.lanes) if n not in cut_off]
