@@ -122,7 +122,7 @@ def mark_interrupted(trace: Trace, replays: Replays) -> Trace:
 
 
 def _list_erased(trace: Trace, step: Step) -> tuple[str, ...]:
-    """Return the volatile variables that a step assigns before its node goes down."""
+    """Return the volatile variables outside components that a step assigns before its node goes down."""
     assert trace.execution is not None
     variables = {one.name: one for one in trace.execution.system.variables}
     accesses = trace.execution.accesses[step.number : step.number + 1]
@@ -134,7 +134,8 @@ def _list_erased(trace: Trace, step: Step) -> tuple[str, ...]:
     ]
     before = takewhile(lambda v: not v.name.endswith(f".{UP}"), filter(None, written))
     lost = (v for v in before if v.storage is y.Storage.VOLATILE and not v.is_hidden)
-    return tuple(dict.fromkeys(v.short_name for v in lost if v.purpose is y.Purpose.DECLARED))
+    names = (v.short_name for v in lost if v.purpose is y.Purpose.DECLARED)
+    return tuple(dict.fromkeys(name for name in names if "." not in name))
 
 
 def _quote_statement(origin: y.Origin) -> str:
