@@ -15,7 +15,7 @@ FORMAT = "dsmc-trace-1"
 _OMITTED: tuple[str, ...] = ("label", "silent", "incidental", "recovered", "emphasis")
 _OMITTED += ("stated", "is_interrupted", "interrupted_in", "reads", "cited", "is_merged")
 _OMITTED += ("thread", "starts_thread", "operations", "branches", "is_branch", "is_summary", "code")
-_OMITTED += ("prevents",)
+_OMITTED += ("prevents", "erases")
 _OPTIONAL = ("said", "abstract", "emits", "forger", "replayed")
 
 
