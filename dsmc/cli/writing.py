@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import gc
 from collections.abc import Callable
 from typing import TypeVar
 
@@ -27,6 +28,7 @@ def within_memory(what: object, make: Callable[[], T]) -> T | None:
         if isinstance(error, LimitReached) and error.resource == "time":
             raise
         stop = stop_of(error)
+    gc.collect()  # the next output may grow beyond what is resident when it starts
     context.meta[INCOMPLETE] = True
     click.echo(f"error[D753]: {what} could not be written within memory ({stop})", err=True)
     return None
