@@ -25,6 +25,7 @@ from dsmc.checker.verdicts import find_result
 from dsmc.engine.outcome import Verdict
 from dsmc.engine.progress import Watcher
 from dsmc.engine.stop import INTERRUPTED
+from dsmc.frontend.prelude.assertions import is_selected
 from dsmc.frontend.project import Job
 from dsmc.frontend.variants import derive
 from dsmc.ir.names import prime_until_unused
@@ -157,8 +158,9 @@ def _refuse_unknown(every: Sequence[Combination], names: tuple[str, ...]) -> Non
         if not names:
             return
         with suppress(Mistakes):  # its row reports them
-            known = {prop.name for prop in derive(one.job, properties=names).system.properties}
-            names, valid = tuple(name for name in names if name not in known), one.job
+            known = derive(one.job, properties=names).system.properties
+            names = tuple(name for name in names if not any(is_selected(p, [name]) for p in known))
+            valid = one.job
     if valid and names:
         compile_job(valid, names)
 
@@ -170,7 +172,7 @@ def _row(
     try:
         if options.properties:  # the constants may have removed a selected assertion
             properties = derive(job, properties=options.properties).system.properties
-            selected = [prop for prop in properties if prop.name in options.properties]
+            selected = [prop for prop in properties if is_selected(prop, options.properties)]
             selected = selected or [prop for prop in properties if isinstance(prop, NoError)]
             options = replace(options, properties=tuple(prop.name for prop in selected))
         return Row(combination, check(job, options, watch, cache, on_smaller=None))

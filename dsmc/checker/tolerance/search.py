@@ -27,6 +27,7 @@ from dsmc.engine.progress import Watcher
 from dsmc.engine.stop import Cause, cause_of, stop_of, time_limit
 from dsmc.engine.time_left import TimeLeft
 from dsmc.frontend.compile import refuse_unknown_names
+from dsmc.frontend.prelude.assertions import is_selected
 from dsmc.frontend.project import Job
 from dsmc.frontend.variants import JobVariant, derive
 from dsmc.ir import system as y
@@ -109,7 +110,7 @@ class _Search:
         self._profiles = {
             prop.name: Profile(self._lattice, prop)
             for prop in self._system.properties
-            if prop.name in options.properties or not isinstance(prop, implicit)
+            if is_selected(prop, options.properties) or not isinstance(prop, implicit)
         } or {prop.name: Profile(self._lattice, prop) for prop in self._system.properties}
         self._retry: set[Point] = set()
         self._is_limited = False

@@ -45,6 +45,7 @@ from dsmc.frontend.lower.signatures import signatures
 from dsmc.frontend.lower.simplify import simplified
 from dsmc.frontend.lower.timers import timers
 from dsmc.frontend.lower.transactions import transactions
+from dsmc.frontend.prelude.assertions import name_assertion
 from dsmc.frontend.sizes import LOWERING_FACTOR, limit_size
 from dsmc.ir import stmt as s
 from dsmc.ir.names import prime_until_unused
@@ -123,7 +124,7 @@ def _numbered(program: Program) -> tuple[tuple[Property, ...], Program]:
             return s.map_parts(statement, lambda e: e, block)
         place = statement.span, statement.message  # the instances of a deadline share their span
         if place not in found:
-            name = of_deadlines.get(place, f"assert_line_{statement.span.line}")
+            name = of_deadlines.get(place, name_assertion(statement.span))
             name = prime_until_unused(name, names)
             names.add(name)
             made = Assertion(name, len(found), statement.message, is_deadline=place in of_deadlines)
