@@ -28,7 +28,7 @@ HISTORICAL = {
     "local steps cross `explore while`": (
         Edit("reduce.protocol.fusion", "if tail and self._may_leave(body):", "if False:"),
         Edit("traces.lifting.expand", "within = self._source.is_within", "within = None"),
-        Edit("traces.validate", "machine.is_within is None or", "True or"),
+        Edit("traces.runs.validate", "machine.is_within is None or", "True or"),
     ),
     "a later conjunct protects a dead value": (
         Edit("reduce.dead", "enumerate(parts) if part.can_fail]", "enumerate(parts) if False]"),
@@ -54,7 +54,7 @@ HISTORICAL = {
     ),
     "a synchronous receipt is explained as one in flight": (
         Edit(
-            "traces.explanation.untaken",
+            "traces.wording.untaken",
             'if mark.kind in ("send", "receive"))',
             'if mark.kind == "receive")',
         ),

@@ -47,9 +47,9 @@ from dsmc.smt.candidates import Candidate, guessed
 from dsmc.smt.proving import Proven, Prover
 from dsmc.smt.solving import Clock
 from dsmc.smt.values import Unsupported
-from dsmc.traces.explanation.unproved import unproved
 from dsmc.traces.model import Trace
-from dsmc.traces.replay import ReplayError
+from dsmc.traces.runs.steps import ReplayError
+from dsmc.traces.unproved import unproved
 
 #: So many states are looked at for candidates, and so many candidates are tried.
 _SAMPLE = 400

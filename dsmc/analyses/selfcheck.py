@@ -23,7 +23,7 @@ from dsmc.frontend.project import Job
 from dsmc.ir.protocol import Program
 from dsmc.ir.system import NoError, Property, System, Temporal
 from dsmc.reduce.plan import FLAGS, NO_REDUCTIONS, SWITCHES, Reductions, at_once, only
-from dsmc.traces.replay import ReplayError
+from dsmc.traces.runs.steps import ReplayError
 
 #: What is counted the same by all engines.
 COUNTS = ("states", "transitions", "initial")

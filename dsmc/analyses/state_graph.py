@@ -23,7 +23,7 @@ from dsmc.ir.names import MESSAGE, shown
 from dsmc.ir.show import show
 from dsmc.reduce.plan import NO_REDUCTIONS
 from dsmc.traces.replay import lanes
-from dsmc.traces.steps.labels import Labels
+from dsmc.traces.wording.states import Labels
 
 if TYPE_CHECKING:
     import networkx as nx

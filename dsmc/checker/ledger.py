@@ -66,8 +66,8 @@ from dsmc.reduce.interface import Claims
 from dsmc.search.result import Exhausted, SearchResult, Store, Unfinished
 from dsmc.search.temporal.result import TemporalResult
 from dsmc.traces.model import Trace
+from dsmc.traces.runs.validate import Artefact
 from dsmc.traces.scenarios.enact import Enacted
-from dsmc.traces.validate import Artefact
 
 
 class Proved(Frozen):

@@ -11,7 +11,7 @@ from dsmc.ir import system as y
 from dsmc.ir.system import Property
 from dsmc.reduce.declined import Declined
 from dsmc.traces.model import Trace
-from dsmc.traces.validate import Artefact
+from dsmc.traces.runs.validate import Artefact
 
 
 class Result(Frozen):

@@ -9,7 +9,7 @@ from dsmc.checker.verdicts import SPURIOUS, collect_evidence
 from dsmc.engine.outcome import Run, Verdict
 from dsmc.frontend.project import Job
 from dsmc.ir.system import Property
-from dsmc.traces.validate import Artefact
+from dsmc.traces.runs.validate import Artefact
 
 
 def shown(

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Container, Iterable, Iterator, Sequence
-from weakref import WeakKeyDictionary
 
-from dsmc.backends.python.machine import Event, Owed, PythonMachine, TracedStep
+from dsmc.backends.python.machine import Event, PythonMachine, TracedStep
+from dsmc.base.aliases import forward
 from dsmc.base.frozen import replace
 from dsmc.engine.machine import State
 from dsmc.engine.outcome import Run
@@ -16,42 +16,43 @@ from dsmc.ir.names import SIGNED, shown
 from dsmc.ir.show import node_name, show
 from dsmc.ir.stmt import EMIT
 from dsmc.ir.system import (
-    Assertion,
     Construct,
     Fires,
     Kind,
-    NoError,
     Property,
     Quiescent,
     Reachable,
     Scenario,
     System,
     Temporal,
-    Transition,
     find_refinement,
 )
-from dsmc.traces.alike import arrive_as_one, goes_on_by_copies
-from dsmc.traces.broken import explain_lasso
-from dsmc.traces.explanation.explain import headline, reasons
-from dsmc.traces.explanation.forever import ReplayedLasso, goes_on, sentences, unroll
-from dsmc.traces.explanation.untaken import list_refusals
+from dsmc.traces.explanation.lasso import explain_lasso
 from dsmc.traces.explanation.why import said
 from dsmc.traces.model import Change, Cut, Execution, Lane, Step, Trace
-from dsmc.traces.steps.changes import Values, apart, changes, chosen, completes_quorum, told, turned
-from dsmc.traces.steps.components import list_operations
-from dsmc.traces.steps.cuts import cut
-from dsmc.traces.steps.faulty import fault_in
-from dsmc.traces.steps.forgery import find_forger
-from dsmc.traces.steps.messages import MessageLog, Traffic
-from dsmc.traces.steps.threads import find_thread
-from dsmc.traces.steps.titles import add_title, place, where
+from dsmc.traces.record.changes import (
+    Values,
+    apart,
+    changes,
+    chosen,
+    completes_quorum,
+    told,
+    turned,
+)
+from dsmc.traces.record.components import list_operations
+from dsmc.traces.record.cuts import cut
+from dsmc.traces.record.faulty import fault_in
+from dsmc.traces.record.forgery import find_forger
+from dsmc.traces.record.messages import MessageLog, Traffic
+from dsmc.traces.record.threads import find_thread
+from dsmc.traces.runs.alike import arrive_as_one, goes_on_by_copies
+from dsmc.traces.runs.steps import steps_of
+from dsmc.traces.wording.forever import ReplayedLasso, goes_on, sentences, unroll
+from dsmc.traces.wording.reasons import headline, reasons
+from dsmc.traces.wording.titles import add_title, place, where
+from dsmc.traces.wording.untaken import list_refusals
 
-#: Minimisation, validation and explanation replay the same steps, and decoding one may be slow.
-_replayed: WeakKeyDictionary[PythonMachine, dict[object, TracedStep]] = WeakKeyDictionary()
-
-
-class ReplayError(Exception):
-    """The reference does not take the steps of a run: a bug of ours, never shown as a trace."""
+__getattr__ = forward(__name__, "dsmc.traces.runs.steps", "ReplayError")
 
 
 def replay(machine: PythonMachine, prop: Property, run: Run, *, spec: str, model: str) -> Trace:
@@ -106,56 +107,6 @@ def _run_of(first: State, steps: list[TracedStep]) -> Run:
     return Run((first, *(step.target for step in steps if step.target is not None)))
 
 
-def steps_of(machine: PythonMachine, prop: Property, run: Run) -> list[TracedStep]:
-    """The steps of a run, the one that decided the property last."""
-    owed = run.owed or (None,) * len(run.states)
-    found = [
-        _step_to(machine, here, there, whose)
-        for here, there, whose in zip(run.states, run.states[1:], owed, strict=False)
-    ]
-    if run.start is not None and run.states[-1] != run.states[run.start]:
-        raise ReplayError("the lasso does not return to the start of its cycle")
-    last = _last_step(machine, prop, run)
-    return [*found, last] if last is not None else found
-
-
-def _step_to(
-    machine: PythonMachine, here: State, there: State, owed: Owed | None = None
-) -> TracedStep:
-    """The step between two states; if it is owed to somebody, the one that is."""
-    known, key = _replayed.setdefault(machine, {}), (here, there, owed)
-    for step in [known[key]] if key in known else machine.list_steps_between(here, there):
-        if owed in (None, step.owed):
-            known[key] = step
-            return step
-    raise ReplayError("no step leads from one state of the run to the next")
-
-
-def _last_step(machine: PythonMachine, prop: Property, run: Run) -> TracedStep | None:
-    """The step from the last state that decided the property, if a step did."""
-    if not run.states:
-        return None
-    candidates = machine.steps_from(run.states[-1])
-    match prop:
-        case Fires(_, names):
-            wanted = [c for c in candidates if c.action.name in names and c.target is not None]
-        case Assertion(_, number):
-            wanted = [c for c in candidates if _failed_assertion(c, number)]
-        case NoError():
-            wanted = [c for c in candidates if c.error]
-        case Transition() if run.target is not None:  # otherwise an initial state violates it
-            wanted = [c for c in candidates if c.target == run.target]
-        case _:
-            return None
-    if not wanted:
-        raise ReplayError("no step from the last state of the run reproduces the result")
-    return wanted[0]
-
-
-def _failed_assertion(step: TracedStep, number: int) -> bool:
-    return any(e.kind == "assert" and e.text == str(number) for e in step.events)
-
-
 class _Teller:
     """Tells one run."""
 
@@ -200,15 +151,15 @@ class _Teller:
             execution=Execution(self._system, run.states[0], tuple(steps)) if run.states else None,
         )  # fmt: skip
         if self._system.observers or any(step.said for step in told):
-            from dsmc.traces.explanation.diagnosis import diagnose
+            from dsmc.traces.wording.diagnosis import diagnose
 
             trace = diagnose(trace, self._system, story)
         if refines := find_refinement(self._prop):
-            from dsmc.traces.explanation.refinement import explain_refinement
+            from dsmc.traces.wording.refinement import explain_refinement
 
             trace = explain_refinement(trace, self._machine, refines)
         else:
-            from dsmc.traces.explanation.witness import find_witness
+            from dsmc.traces.wording.witness import find_witness
 
             trace = replace(trace, witness=find_witness(trace, self._system, self._prop))
         return mark_relevance(trace, self._prop)
@@ -317,7 +268,7 @@ class _Teller:
         return replace(step, action=replace(step.action, origin=origin))
 
     def _changes(self, step: TracedStep, before: Values, after: Values) -> tuple[Change, ...]:
-        from dsmc.traces.steps.locations import list_rewrites
+        from dsmc.traces.record.locations import list_rewrites
 
         given = told(self._lane_of(step), step.events)
         if completes_quorum(self._system, step):
@@ -356,7 +307,7 @@ def _said(events: Sequence[Event], *, others: Container[int]) -> tuple[str, ...]
     """The history events of a step in words; those of `others` with their node."""
     if not any(event.kind in _EVENTS for event in events):
         return ()
-    from dsmc.traces.steps.events import list_entries
+    from dsmc.traces.record.events import list_entries
 
     return tuple(
         f"{entry.node}: {entry.phrase}" if entry.lane in others else entry.phrase

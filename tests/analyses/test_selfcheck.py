@@ -23,7 +23,7 @@ from dsmc.engine.outcome import Limits, Verdict
 from dsmc.engine.stop import time_limit
 from dsmc.reduce.plan import RETIRED, SWITCHES, Reductions, at_once, only
 from dsmc.search.temporal.limits import LimitMonitor
-from dsmc.traces.replay import ReplayError
+from dsmc.traces.runs.steps import ReplayError
 from tests.support.interrupts import interrupted
 
 Write = Callable[..., Path]

@@ -24,7 +24,7 @@ from dsmc.smt import expressions, folds, laws, operators, proving, steps
 from dsmc.smt import scalar as sc
 from dsmc.smt import values as v
 from dsmc.smt.workspace import new_workspace
-from dsmc.traces.validate import validate
+from dsmc.traces.runs.validate import validate
 from tests.support.common import words
 
 ABSTAIN = """spec abstain

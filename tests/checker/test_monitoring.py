@@ -14,7 +14,7 @@ from dsmc.checker.run.runner import Runner
 from dsmc.engine.outcome import Limits, SearchConfig
 from dsmc.reduce.monitors.rewrite import add_monitors
 from dsmc.reduce.plan import NO_REDUCTIONS, Reductions, at_once
-from dsmc.traces.validate import decides
+from dsmc.traces.runs.validate import decides
 from tests.support.common import is_evening, system_of
 from tests.support.generator.shapes.histories import write_history
 

@@ -20,7 +20,7 @@ from dsmc.frontend.project import Job
 from dsmc.reduce.plan import NO_REDUCTIONS, Reductions
 from dsmc.search.loop import _Loop
 from dsmc.traces.lifting.stepwise import Lift
-from dsmc.traces.replay import ReplayError
+from dsmc.traces.runs.steps import ReplayError
 from tests.support import random_systems
 from tests.support.common import MODELS, ROOT, one_of_some_specs, system_of, words
 from tests.support.reduced import assert_same_answers

@@ -40,7 +40,7 @@ from dsmc.frontend.project import Overrides
 from dsmc.ir.system import APART
 from dsmc.reduce.plan import NO_REDUCTIONS, Reductions
 from dsmc.released import search as released
-from dsmc.traces.validate import decides
+from dsmc.traces.runs.validate import decides
 from tests.support.agreement import all_of
 from tests.support.common import ROOT, jobs_of, system_of, words
 from tests.support.processes import heed_interrupts, lives, until

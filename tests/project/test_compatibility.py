@@ -85,7 +85,7 @@ def test_a_run_is_shown_and_believed():
 
     from dsmc.backends.python.machine import PythonMachine
     from dsmc.checker.api import believed, compile_job, shown
-    from dsmc.traces.validate import Artefact
+    from dsmc.traces.runs.validate import Artefact
 
     faults = dsmc.Overrides(faults="restart Coordinator at most 1")
     (job,) = dsmc.load("forgetful_commit.dsm", faults)

@@ -1,16 +1,92 @@
-"""The modules of dsmc import each other without cycles, counting lazy and typing-only imports."""
+"""The rules on imports hold, counting lazy and typing-only imports, and each finds a planted breach."""
 
-from graphlib import TopologicalSorter
+import ast
+import copy
+import tomllib
+from graphlib import CycleError, TopologicalSorter
 
 import grimp
+import pytest
+from importlinter import configuration
+from importlinter.contracts.forbidden import ForbiddenContract
+from importlinter.contracts.layers import LayersContract
+
+from tests.support.common import ROOT
 
 #: The checks of expressions, statements and declarations are mutually recursive.
 RECURSIVE = "dsmc.frontend.typecheck"
+#: An import by a computed name is missing from the graph, so it could hide a cycle.
+IMPORTS_BY_NAME = {
+    "__init__.py": "loads the public names on first use",
+    "base/aliases.py": "resolves old import paths",
+    "base/cluster.py": "sends the package to Ray",
+}
+LOADERS = {"import_module", "__import__"}
 
 
-def test_no_import_cycles():
-    graph = grimp.build_graph("dsmc", cache_dir=None)
+@pytest.fixture(scope="module")
+def graph():
+    return grimp.build_graph("dsmc", cache_dir=None)
+
+
+def plant(graph, importer, imported):
+    graph = copy.deepcopy(graph)
+    graph.add_import(importer=importer, imported=imported, line_number=1, line_contents="import")
+    return graph
+
+
+def sort_modules(graph):
+    graph = copy.deepcopy(graph)
     graph.squash_module(RECURSIVE)
     imports = {name: graph.find_modules_directly_imported_by(name) for name in graph.modules}
-    assert len(imports) > 500
-    TopologicalSorter(imports).prepare()  # raises `CycleError`, which lists a cycle
+    return list(TopologicalSorter(imports).static_order())  # `CycleError` lists a cycle
+
+
+def imports_by_name(text):
+    if not any(loader in text for loader in LOADERS):
+        return False
+    fields = (value for node in ast.walk(ast.parse(text)) for _, value in ast.iter_fields(node))
+    return any(isinstance(value, str) and value in LOADERS for value in fields)
+
+
+def is_kept(name, graph):
+    configuration.configure()
+    settings = tomllib.loads((ROOT / "pyproject.toml").read_text("utf-8"))["tool"]["importlinter"]
+    (options,) = (one for one in settings["contracts"] if one["name"].startswith(name))
+    options = {key: str(v) if isinstance(v, bool) else v for key, v in options.items()}
+    kind = {"forbidden": ForbiddenContract, "layers": LayersContract}[options["type"]]
+    contract = kind(name, {"root_packages": ["dsmc"]}, options)
+    return contract.check(copy.deepcopy(graph), verbose=False).kept
+
+
+def test_no_import_cycles(graph):
+    assert len(sort_modules(graph)) > 500
+    with pytest.raises(CycleError):
+        sort_modules(plant(graph, "dsmc.traces.render.svg", "dsmc.traces.model"))
+
+
+def test_no_import_is_hidden_from_the_graph():
+    assert imports_by_name("from importlib import import_module as load")
+    assert imports_by_name("importlib.import_module(f'{__name__}.{module}')")
+    assert imports_by_name("__import__(name)")
+    found = {
+        path.relative_to(ROOT / "dsmc").as_posix()
+        for path in (ROOT / "dsmc").rglob("*.py")
+        if imports_by_name(path.read_text("utf-8"))
+    }
+    assert found == IMPORTS_BY_NAME.keys()
+
+
+@pytest.mark.parametrize(
+    ("contract", "importer", "imported"),
+    [
+        ("the validator", "dsmc.traces.runs.validate", "dsmc.traces.replay"),  # indirectly
+        ("layers of dsmc.traces", "dsmc.traces.record.changes", "dsmc.traces.explanation.why"),
+        ("layers of dsmc.traces", "dsmc.traces.explanation.why", "dsmc.traces.wording.titles"),
+        ("layers of dsmc.traces", "dsmc.traces.wording.titles", "dsmc.traces.story.styles"),
+        ("layers of dsmc.traces", "dsmc.traces.story.captions", "dsmc.traces.render.shapes"),
+    ],
+)
+def test_a_contract_finds_a_planted_import(graph, contract, importer, imported):
+    assert is_kept(contract, graph)
+    assert not is_kept(contract, plant(graph, importer, imported))

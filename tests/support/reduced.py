@@ -12,7 +12,7 @@ from dsmc.reduce.passes import reduce_system
 from dsmc.reduce.plan import Reductions
 from dsmc.released.search import search as search_plainly
 from dsmc.traces.replay import replay
-from dsmc.traces.validate import decides
+from dsmc.traces.runs.validate import decides
 from tests.support.common import TooLarge
 from tests.support.searches import search
 

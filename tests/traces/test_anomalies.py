@@ -12,7 +12,8 @@ from dsmc.checker.api import check, load
 from dsmc.cli import main
 from dsmc.histories.words import value as show_value
 from dsmc.traces.page.trace_view import view_trace
-from dsmc.traces.render import OPTIONAL, RENDERERS, mermaid, words
+from dsmc.traces.render import OPTIONAL, RENDERERS, mermaid
+from dsmc.traces.wording import words
 from tests.support.common import ROOT
 from tests.support.geometry import SVG, find_collisions
 from tests.support.pages import read_page

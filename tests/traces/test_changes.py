@@ -8,7 +8,7 @@ from operator import or_
 from hypothesis import given
 from hypothesis import strategies as st
 
-from dsmc.traces.steps.changes import apart
+from dsmc.traces.record.changes import apart
 
 REGISTERS = st.integers(0, 63)
 

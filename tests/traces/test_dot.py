@@ -9,7 +9,7 @@ import pytest
 
 from dsmc.reports.stale_traces import is_replaceable
 from dsmc.traces.render.lanes import order_lanes
-from dsmc.traces.render.story import build_story
+from dsmc.traces.story.build import build_story
 from tests.traces.test_traces_renderers import RUNS, trace_of
 
 each_run = pytest.mark.parametrize(("text", "name"), RUNS, ids=[n for _, n in RUNS])

@@ -11,11 +11,11 @@ from dsmc.traces.explanation import turning_point
 from dsmc.traces.minimal import minimal
 from dsmc.traces.model import Message, Witness
 from dsmc.traces.page.trace_view import view_trace
-from dsmc.traces.render.captions import describe_state, describe_traffic
-from dsmc.traces.render.labels import abbreviate, list_labels
-from dsmc.traces.render.shapes import RED
 from dsmc.traces.replay import replay
-from dsmc.traces.validate import validate
+from dsmc.traces.runs.validate import validate
+from dsmc.traces.story.captions import describe_state, describe_traffic
+from dsmc.traces.story.styles import RED
+from dsmc.traces.wording.labels import abbreviate, list_labels
 from tests.support.golden import MODELS
 from tests.traces.test_traces_renderers import drawn, of_class, texts
 

@@ -5,8 +5,8 @@ import pytest
 from dsmc.checker.api import check, load
 from dsmc.checker.options import Options
 from dsmc.traces.model import CULPRIT
-from dsmc.traces.render import words
-from dsmc.traces.render.labels import abbreviate
+from dsmc.traces.wording import words
+from dsmc.traces.wording.labels import abbreviate
 from tests.support.geometry import find_collisions
 
 

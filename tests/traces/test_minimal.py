@@ -21,8 +21,8 @@ from dsmc.search.temporal.api import check_temporal_in_python
 from dsmc.traces.minimal import budget, minimal
 from dsmc.traces.minimal.acts import act_of
 from dsmc.traces.minimal.order import rank, switches
-from dsmc.traces.replay import steps_of
-from dsmc.traces.steps.faulty import fault_in
+from dsmc.traces.record.faulty import fault_in
+from dsmc.traces.runs.steps import steps_of
 from tests.support import lassos, random_systems
 from tests.support.common import ROOT, TooLarge
 from tests.support.liveness import JOBS, word_of

@@ -7,8 +7,8 @@ import pytest
 from dsmc.checker.api import Options, check, load
 from dsmc.traces.minimal import budget
 from dsmc.traces.model import Change
-from dsmc.traces.render import words
-from dsmc.traces.render.story import build_story
+from dsmc.traces.story.build import build_story
+from dsmc.traces.wording import words
 from tests.support.geometry import find_collisions
 
 

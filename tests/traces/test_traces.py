@@ -13,11 +13,11 @@ from dsmc.frontend.project import Overrides
 from dsmc.ir import stmt as s
 from dsmc.ir.system import Scenario, System
 from dsmc.traces.model import Lane, Message, Step, Trace
+from dsmc.traces.record.cuts import cut
 from dsmc.traces.render import svg
 from dsmc.traces.render.text import render
 from dsmc.traces.replay import retell
 from dsmc.traces.scenarios.enact import enact
-from dsmc.traces.steps.cuts import cut
 from tests.support import trace_specs
 
 Traced = Callable[..., Trace]

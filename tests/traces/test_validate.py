@@ -4,8 +4,8 @@ import pytest
 
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.engine.outcome import Run
-from dsmc.traces.replay import ReplayError
-from dsmc.traces.validate import validate
+from dsmc.traces.runs.steps import ReplayError
+from dsmc.traces.runs.validate import validate
 from tests.support.common import words
 
 COUNTER = """spec counter

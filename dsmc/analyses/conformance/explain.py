@@ -32,7 +32,7 @@ from dsmc.ir.show import show, show_message
 from dsmc.ir.system import Action, Origin, Param, Purpose, System
 from dsmc.ir.types import Value
 from dsmc.traces.explanation.why import Why, said
-from dsmc.traces.steps.titles import place
+from dsmc.traces.wording.titles import place
 
 #: How many executions of an action, and values of a type, are tried; how many actions are reported.
 _MOST_EXECUTIONS, _MOST_VALUES, _MOST_ACTIONS = 3000, 8, 3

@@ -36,9 +36,9 @@ from dsmc.ir import expr as x
 from dsmc.ir import system as y
 from dsmc.ir.protocol import Program
 from dsmc.traces.model import CULPRIT, Tag
-from dsmc.traces.render.tail import take_tail
 from dsmc.traces.replay import lanes
-from dsmc.traces.steps.titles import place
+from dsmc.traces.story.tail import take_tail
+from dsmc.traces.wording.titles import place
 
 #: The default limit of states, and what each logged event adds to it.
 BASE_STATES, STATES_PER_EVENT = 100_000, 20

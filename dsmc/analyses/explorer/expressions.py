@@ -22,7 +22,7 @@ from dsmc.ir.ops import RangeError
 from dsmc.ir.system import Invariant, Quiescent, Reachable, System
 from dsmc.traces.explanation.why import Why
 from dsmc.traces.page.document import Data
-from dsmc.traces.steps.changes import Values, shown
+from dsmc.traces.record.changes import Values, shown
 
 _NOT_ONE = Diagnostic("D102", "expected a single expression", NOWHERE)
 

@@ -16,13 +16,13 @@ from dsmc.ir.faults import CASCADE, DRIFT, MISCONFIGURE
 from dsmc.ir.ops import Op, RangeError
 from dsmc.ir.show import show, show_message
 from dsmc.ir.system import Action, Construct, Kind, Origin, Purpose, System
-from dsmc.traces.explanation.blocked import Names, choices
-from dsmc.traces.explanation.impossible import impossible
 from dsmc.traces.explanation.why import Why, said
 from dsmc.traces.page.document import Data
 from dsmc.traces.page.trace_view import locate
+from dsmc.traces.record.changes import find_lock, shown
 from dsmc.traces.replay import lanes
-from dsmc.traces.steps.changes import find_lock, shown
+from dsmc.traces.wording.blocked import Names, choices
+from dsmc.traces.wording.impossible import impossible
 
 #: Conditions added by lowering, by the purpose of the variable that they read.
 _IMPLICIT = {

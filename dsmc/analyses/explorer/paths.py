@@ -16,7 +16,7 @@ from dsmc.engine.machine import State
 from dsmc.ir.names import is_own
 from dsmc.ir.show import show
 from dsmc.traces.model import Execution
-from dsmc.traces.steps.changes import changes
+from dsmc.traces.record.changes import changes
 
 _INPUTS = ("receive", "lose", "duplicate", "reorder", "partition")
 

@@ -26,9 +26,9 @@ from dsmc.traces.model import Trace
 from dsmc.traces.page.document import Data, highlight
 from dsmc.traces.page.trace_view import locate, view_step, view_trace
 from dsmc.traces.replay import preview_steps, trace_path
+from dsmc.traces.runs.validate import decides
 from dsmc.traces.scenarios.export import export_scenario
-from dsmc.traces.steps.titles import where
-from dsmc.traces.validate import decides
+from dsmc.traces.wording.titles import where
 
 _UNDECIDED = y.Scenario("explored", (), False)
 _CACHED_STATES = 1024

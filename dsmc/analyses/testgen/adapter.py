@@ -29,7 +29,7 @@ from dsmc.ir.faults import STOPPING
 from dsmc.ir.names import written
 from dsmc.ir.show import show
 from dsmc.ir.stmt import EMIT, assigned
-from dsmc.traces.steps.values import HashableDict, decode_value
+from dsmc.traces.record.values import HashableDict, decode_value
 
 #: The name of a method or attribute, or a function whose first argument is the object.
 Member: TypeAlias = str | Callable[..., Any]

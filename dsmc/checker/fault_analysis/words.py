@@ -19,8 +19,8 @@ from dsmc.ir.faults import (
 )
 from dsmc.ir.show import show
 from dsmc.traces.model import Need, Step, Trace
-from dsmc.traces.steps.components import list_failures
-from dsmc.traces.steps.titles import throws
+from dsmc.traces.record.components import list_failures
+from dsmc.traces.wording.titles import throws
 
 #: What a node is after a fault that does not stop it.
 _TURNED = {BYZANTINE: "byzantine", SLOW: "slow"}

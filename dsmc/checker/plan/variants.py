@@ -39,7 +39,7 @@ from dsmc.ir.protocol import Fault, Program
 from dsmc.ir.system import Action, NoError, Property, System, Temporal
 from dsmc.reduce import late
 from dsmc.traces.model import Trace
-from dsmc.traces.validate import Artefact
+from dsmc.traces.runs.validate import Artefact
 
 #: The limits of the first search on FIFO links, and of the one on the unordered network after it. The first
 #: leaves room for a reduced search, which decides properties that the unordered network cannot.

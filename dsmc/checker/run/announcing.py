@@ -25,7 +25,7 @@ from dsmc.engine.progress import Progress
 from dsmc.engine.stop import stop_of
 from dsmc.ir import system as y
 from dsmc.traces.minimal import minimal
-from dsmc.traces.replay import ReplayError
+from dsmc.traces.runs.steps import ReplayError
 
 Listener: TypeAlias = Callable[[Result], None]
 

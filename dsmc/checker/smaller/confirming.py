@@ -23,8 +23,8 @@ from dsmc.frontend.project import Job
 from dsmc.ir import system as y
 from dsmc.traces.minimal import minimal
 from dsmc.traces.model import Trace
-from dsmc.traces.replay import ReplayError
-from dsmc.traces.validate import validate
+from dsmc.traces.runs.steps import ReplayError
+from dsmc.traces.runs.validate import validate
 
 
 class ConfirmedRuns:

@@ -30,7 +30,7 @@ from dsmc.smt.following import following
 from dsmc.smt.solving import Clock, GaveUp, Solver
 from dsmc.smt.values import Unsupported
 from dsmc.traces.minimal import minimise_in_time
-from dsmc.traces.replay import ReplayError
+from dsmc.traces.runs.steps import ReplayError
 
 #: How it is said that no run of so many steps decides a property.
 NOT_FOUND = ("no counterexample", "not reached")

@@ -58,9 +58,9 @@ from dsmc.frontend.typecheck.models import ExpectCount, ExpectProperty
 from dsmc.frontend.variants import JobVariant
 from dsmc.ir import system as y
 from dsmc.ir.protocol import Program
-from dsmc.traces.explanation import growth
 from dsmc.traces.minimal.budget import SPENT
-from dsmc.traces.replay import ReplayError
+from dsmc.traces.runs.steps import ReplayError
+from dsmc.traces.wording import growth
 
 T = TypeVar("T")
 #: Minimisation gets its budget once more for each so many states, up to a factor.

@@ -194,7 +194,7 @@ class _Report:
             self._page.add_errors(self._file, mistakes)
         finally:
             if self._rows:
-                from dsmc.traces.render.history_html import build_section
+                from dsmc.traces.page.history import build_section
 
                 self._page.sections.append(build_section(str(self._file), self._rows, self._notes))
 
@@ -213,7 +213,7 @@ class _Report:
             with overtime():
                 self.pictures.drawn(partial(self._draw, one, recorded, name))
                 if self._page.wanted:
-                    from dsmc.traces.render.history_html import build_row
+                    from dsmc.traces.page.history import build_row
 
                     self._rows.append(build_row(one, partial(_happened, recorded, name)))
         if name == "all":
@@ -263,8 +263,9 @@ class _Report:
         """A page and a picture for a violation that was looked for itself; its report says it all."""
         from dsmc.base.files import write_file
         from dsmc.histories.verdict import Violated
-        from dsmc.traces.anomaly import find_anomaly
-        from dsmc.traces.render import history_html, history_svg, history_text
+        from dsmc.traces.page import history as history_html
+        from dsmc.traces.record.anomaly import find_anomaly
+        from dsmc.traces.render import history_svg, history_text
 
         if one.by or not isinstance(one.verdict, Violated):
             return ""

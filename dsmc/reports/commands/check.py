@@ -39,8 +39,8 @@ from dsmc.reports.document import (
     title,
 )
 from dsmc.reports.text import render_text, table
-from dsmc.traces.explanation.forever import UNFAIR
 from dsmc.traces.explanation.why import said
+from dsmc.traces.wording.forever import UNFAIR
 
 if TYPE_CHECKING:
     from dsmc.analyses.prove import Proof

@@ -1,1 +1,1 @@
-"""Says in words why a run decides a property. No verdict depends on this package."""
+"""Finds the facts that explain a run: false conditions, relevant steps and tested causes."""

@@ -12,12 +12,12 @@ from dsmc.traces.explanation.culprits import find_culprits, mark_interrupted
 from dsmc.traces.explanation.replays import Replays
 from dsmc.traces.explanation.reversals import find_decision
 from dsmc.traces.explanation.turning_point import mark_turning_point
-from dsmc.traces.model import Trace
+from dsmc.traces.record.data import AnyTrace
 
 
 def add_causes(
-    trace: Trace, machine: PythonMachine, prop: y.Property, job: Job | None = None
-) -> Trace:
+    trace: AnyTrace, machine: PythonMachine, prop: y.Property, job: Job | None = None
+) -> AnyTrace:
     """Return the trace with the causes that pass their tests, as far as time allows.
 
     Decisions in the code are tested only with the `job`.
@@ -47,7 +47,7 @@ def add_causes(
     return trace
 
 
-def drop_untested(trace: Trace) -> Trace:
+def drop_untested(trace: AnyTrace) -> AnyTrace:
     """Return the trace without the highlights that its diagnosis has only suggested."""
     unrelated = tuple(n for n in trace.unrelated if n not in trace.missed)
     return replace(trace, chain=(), missed=(), unrelated=unrelated)

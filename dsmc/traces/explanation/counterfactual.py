@@ -9,7 +9,7 @@ from enum import Enum, auto
 from dsmc.base.frozen import replace
 from dsmc.traces.explanation.replays import Replays
 from dsmc.traces.minimal.budget import Spent
-from dsmc.traces.model import Message, Trace
+from dsmc.traces.record.data import AnyTrace, Message, TraceData
 
 
 class _Effect(Enum):
@@ -22,7 +22,7 @@ class _Effect(Enum):
     CURE = auto()
 
 
-def confirm_chain(trace: Trace, replays: Replays) -> tuple[int, ...]:
+def confirm_chain(trace: TraceData, replays: Replays) -> tuple[int, ...]:
     """Return the messages of the causal path without whose receipt the violation does not occur."""
     confirmed = []
     with suppress(Spent):
@@ -32,7 +32,7 @@ def confirm_chain(trace: Trace, replays: Replays) -> tuple[int, ...]:
     return tuple(confirmed)
 
 
-def mark_missed(trace: Trace, replays: Replays) -> Trace:
+def mark_missed(trace: AnyTrace, replays: Replays) -> AnyTrace:
     """Return the trace with the messages whose timely delivery would have avoided the violation.
 
     If any of several delayed broadcasts would avert it, none is singled out. Cures stay in the diagram.
@@ -67,7 +67,7 @@ def mark_missed(trace: Trace, replays: Replays) -> Trace:
     )
 
 
-def _list_chances(trace: Trace, replays: Replays, m: Message) -> Iterator[int]:
+def _list_chances(trace: TraceData, replays: Replays, m: Message) -> Iterator[int]:
     """Yield the steps before which a message could arrive, the latest first.
 
     Only the order among the receiver's own steps and the end of the message or run can matter.
@@ -78,7 +78,7 @@ def _list_chances(trace: Trace, replays: Replays, m: Message) -> Iterator[int]:
             yield n
 
 
-def _try_delivery(trace: Trace, replays: Replays, m: Message, number: int) -> _Effect:
+def _try_delivery(trace: TraceData, replays: Replays, m: Message, number: int) -> _Effect:
     """Replay the run with a delivery before a step. For a property of its end, finish the work."""
     outcome = replays.run(number, (m, *range(number, trace.length + 1)))
     if outcome is None or (replays.is_about_end and not replays.ends_well(outcome)):
@@ -90,14 +90,14 @@ def _try_delivery(trace: Trace, replays: Replays, m: Message, number: int) -> _E
     return _Effect.CURE if outcome.is_harmless else _Effect.DERAILS
 
 
-def _may_disable(trace: Trace, m: Message, number: int) -> bool:
+def _may_disable(trace: TraceData, m: Message, number: int) -> bool:
     """A message may prevent its own loss, and the violating step if its receiver begins that."""
     step = trace.steps[number]
     is_own = number == trace.length and step.lane == m.receiver and not step.received
     return is_own or m.number in step.lost
 
 
-def _try_unblocked(trace: Trace, replays: Replays, m: Message) -> bool:
+def _try_unblocked(trace: TraceData, replays: Replays, m: Message) -> bool:
     """Does a message avert the violation, without the partition or crash that is in its way?"""
     faults = [
         step.number

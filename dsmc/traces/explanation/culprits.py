@@ -11,18 +11,18 @@ from dsmc.base.frozen import replace
 from dsmc.ir import system as y
 from dsmc.ir.names import UP
 from dsmc.ir.show import show
-from dsmc.traces.accesses import Location
 from dsmc.traces.explanation.replays import Outcome, Replays
 from dsmc.traces.minimal.budget import Spent
-from dsmc.traces.model import Culprit, Step, Trace
-from dsmc.traces.steps.components import list_failures
-from dsmc.traces.steps.threads import find_thread
+from dsmc.traces.record.accesses import Location
+from dsmc.traces.record.components import list_failures
+from dsmc.traces.record.data import AnyTrace, Culprit, Step, TraceData
+from dsmc.traces.record.threads import find_thread
 
 #: The steps of a race are at most so far apart.
 _REACH = 60
 
 
-def find_culprits(trace: Trace, replays: Replays) -> tuple[Culprit, ...]:
+def find_culprits(trace: TraceData, replays: Replays) -> tuple[Culprit, ...]:
     """Return the failures that the violation needs and, unless a message is missed, its race.
 
     That may be a race with work that is still pending, if only one such step averts the violation.
@@ -44,7 +44,7 @@ def find_culprits(trace: Trace, replays: Replays) -> tuple[Culprit, ...]:
     return tuple(found.values())
 
 
-def _find_race(trace: Trace, replays: Replays) -> tuple[int, int] | None:
+def _find_race(trace: TraceData, replays: Replays) -> tuple[int, int] | None:
     """Return two conflicting steps whose other order averts the violation.
 
     Most exchanges merely derail a run. One counts if all other steps still follow, or else if the late
@@ -73,7 +73,7 @@ def _find_race(trace: Trace, replays: Replays) -> tuple[int, int] | None:
     return None if _has_faults(trace) else next(races, None)
 
 
-def _test_pending(trace: Trace, replays: Replays, pending: TracedStep) -> Culprit | None:
+def _test_pending(trace: TraceData, replays: Replays, pending: TracedStep) -> Culprit | None:
     """Return the last step before which some unfinished work of a node averts the violation.
 
     The node must have begun the work in the run. A timeout must leave all other steps enabled.
@@ -100,7 +100,7 @@ def _test_pending(trace: Trace, replays: Replays, pending: TracedStep) -> Culpri
     return None
 
 
-def mark_interrupted(trace: Trace, replays: Replays) -> Trace:
+def mark_interrupted(trace: AnyTrace, replays: Replays) -> AnyTrace:
     """Return the trace with the statements that the threads of a crashing node were about to run, and
     the writes that a crash inside a step erases.
     """
@@ -121,7 +121,7 @@ def mark_interrupted(trace: Trace, replays: Replays) -> Trace:
     return replace(trace, steps=tuple(steps))
 
 
-def _list_erased(trace: Trace, step: Step) -> tuple[str, ...]:
+def _list_erased(trace: TraceData, step: Step) -> tuple[str, ...]:
     """Return the volatile variables outside components that a step assigns before its node goes down."""
     assert trace.execution is not None
     variables = {one.name: one for one in trace.execution.system.variables}
@@ -144,12 +144,12 @@ def _quote_statement(origin: y.Origin) -> str:
     return text if text.startswith(origin.title) and "\n" not in text else origin.title
 
 
-def _is_on_node(trace: Trace, step: TracedStep, lane: int) -> bool:
+def _is_on_node(trace: TraceData, step: TracedStep, lane: int) -> bool:
     node = step.action.origin.node
     return any(n == node and show(of, v) == trace.lanes[lane].name for n, v, of in step.labels)
 
 
-def _has_faults(trace: Trace) -> bool:
+def _has_faults(trace: TraceData) -> bool:
     """A declared fault is the likelier cause, and a search tests whether it is needed."""
     return any(step.fault for step in trace.steps)
 
@@ -159,7 +159,7 @@ def _find_enabling(replays: Replays, number: int) -> int:
     return next((n for n in range(number - 1, 0, -1) if not replays.is_enabled(number, n)), 0)
 
 
-def _list_conflicts(trace: Trace) -> Iterator[tuple[Step, Step]]:
+def _list_conflicts(trace: TraceData) -> Iterator[tuple[Step, Step]]:
     """Yield the pairs of steps of which the later writes what the earlier uses.
 
     They are not of one thread, and no fault lies between them.
@@ -191,7 +191,7 @@ def _is_same_thread(one: Step, other: Step) -> bool:
     return one.thread is not None and (one.lane, one.thread) == (other.lane, other.thread)
 
 
-def _try_swap(trace: Trace, replays: Replays, early: Step, late: Step) -> Outcome | None:
+def _try_swap(trace: TraceData, replays: Replays, early: Step, late: Step) -> Outcome | None:
     """Replay the run with the late step, and those that lead to it, before the early one."""
     moved = [late]
     for step in reversed(trace.steps[early.number : late.number]):

@@ -6,7 +6,6 @@ call of the function `DECIDE`, which returns its second argument unless a replay
 
 from __future__ import annotations
 
-import re
 from collections.abc import Mapping
 from typing import Any, NamedTuple
 
@@ -20,6 +19,7 @@ from dsmc.ir.names import own
 from dsmc.ir.ops import Op
 from dsmc.ir.protocol import Program
 from dsmc.ir.simplify import simplify
+from dsmc.traces.record.code import join_lines
 
 DECIDE = own("decide")
 _NUMBER = t.Int(0, 1 << 30)
@@ -157,9 +157,3 @@ def _quote(code: Any) -> str:
 
 def _is_written(span: Span) -> bool:
     return bool(span.source.name) and not is_prelude(span.source)
-
-
-def join_lines(code: str) -> str:
-    """Return code on one line, without its comments."""
-    code = re.sub(r"\s*(#.*\s*)*\n\s*(#.*\s*)*", "; ", code)
-    return re.sub(r"(?:(?<=[{(,])|(?<= and)|(?<= or)); |; (?=}|when |and |or )", " ", code)

@@ -12,9 +12,9 @@ from dsmc.base.frozen import replace
 from dsmc.ir import system as y
 from dsmc.ir.access import looked_at
 from dsmc.traces.explanation.slicing import Slice, has_effects, list_conditions, list_node_keys
-from dsmc.traces.model import STATE, Change, Step, Tag, Trace
-from dsmc.traces.steps.changes import HIDDEN, Values
-from dsmc.traces.steps.locations import describe_location
+from dsmc.traces.record.changes import HIDDEN, Values
+from dsmc.traces.record.data import STATE, AnyTrace, Change, Step, Tag, TraceData
+from dsmc.traces.record.locations import describe_location
 
 #: The properties that the last step decides.
 _DECIDED_BY_STEP = (y.Invariant, y.Transition, y.Reachable, y.Assertion, y.NoError)
@@ -40,7 +40,7 @@ def find_decisive(prop: y.Property, length: int) -> int | None:
     return length if isinstance(prop, _DECIDED_BY_STEP) and length else None
 
 
-def mark_relevance(trace: Trace, prop: y.Property) -> Trace:
+def mark_relevance(trace: AnyTrace, prop: y.Property) -> AnyTrace:
     """Return the trace with the steps, changes, reads and messages marked that matter or do not."""
     if trace.execution is None:
         return trace
@@ -62,7 +62,7 @@ def mark_relevance(trace: Trace, prop: y.Property) -> Trace:
     return replace(trace, steps=tuple(steps), tags=(*trace.tags, *arrivals.values()))
 
 
-def _list_arrivals(trace: Trace, system: y.System, prop: y.Property) -> Iterator[Tag]:
+def _list_arrivals(trace: TraceData, system: y.System, prop: y.Property) -> Iterator[Tag]:
     """Yield a label for each step that brings a thread to a point that the property names."""
     source = " ".join(e.span.text for e in list_conditions(system, prop))
     labels = set(re.findall(r"\.at\((\w+)\)", source))
@@ -75,7 +75,7 @@ def _list_arrivals(trace: Trace, system: y.System, prop: y.Property) -> Iterator
                     yield Tag(step.number, move.owner, f"at {min(reached)}", STATE)
 
 
-def _is_plain_tick(trace: Trace, step: Step) -> bool:
+def _is_plain_tick(trace: TraceData, step: Step) -> bool:
     assert trace.execution is not None
     taken = trace.execution.steps[step.number - 1] if step.number else None
     is_tick = taken is not None and taken.action.origin.construct is y.Construct.TICK

@@ -14,11 +14,11 @@ from dsmc.ir import system as y
 from dsmc.ir.evaluate import World, evaluate
 from dsmc.ir.ops import RangeError
 from dsmc.ir.types import Value
-from dsmc.traces.broken import Goal, find_goal
-from dsmc.traces.explanation.forever import takes_message
+from dsmc.traces.explanation.lasso import Goal, find_goal
 from dsmc.traces.minimal.budget import Budget, Spent, weigh_state
-from dsmc.traces.model import Message, Trace
-from dsmc.traces.steps.changes import changes
+from dsmc.traces.record.changes import changes
+from dsmc.traces.record.data import Message, TraceData
+from dsmc.traces.record.messages import takes_message
 
 #: After a changed run, a safety property must hold for so many further steps of work, and the goal of
 #: a liveness property must be reached within as many.
@@ -122,7 +122,7 @@ class Stepper:
 class Replays(Stepper):
     """The replays of one trace, which share a budget."""
 
-    def __init__(self, trace: Trace, machine: PythonMachine, number: int) -> None:
+    def __init__(self, trace: TraceData, machine: PythonMachine, number: int) -> None:
         super().__init__(machine, number)
         assert trace.execution is not None
         self._trace, self._steps = trace, trace.execution.steps

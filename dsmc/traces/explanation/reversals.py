@@ -26,9 +26,9 @@ from dsmc.traces.explanation.decisions import DECIDE, Decision, instrument
 from dsmc.traces.explanation.replays import Stepper, list_failed, list_routes
 from dsmc.traces.explanation.slicing import list_conditions, list_node_keys
 from dsmc.traces.minimal.budget import Spent
-from dsmc.traces.model import Culprit, Step, Trace
-from dsmc.traces.steps.locations import describe_location
-from dsmc.traces.steps.threads import find_thread
+from dsmc.traces.record.data import Culprit, Step, TraceData
+from dsmc.traces.record.locations import describe_location
+from dsmc.traces.record.threads import find_thread
 
 #: A node takes at most so many other steps in place of one that a reversal has disabled.
 _DETOUR = 6
@@ -78,7 +78,7 @@ class _Machine(PythonMachine):
 class _Replays(Stepper):
     """Follows a run in the instrumented system, whose threads may have further control points."""
 
-    def __init__(self, trace: Trace, machine: _Machine, number: int) -> None:
+    def __init__(self, trace: TraceData, machine: _Machine, number: int) -> None:
         super().__init__(machine, number)
         assert trace.execution is not None
         self._trace, self._mutable, self._run = trace, machine, trace.execution
@@ -207,7 +207,7 @@ def _find_actor(system: y.System, step: TracedStep) -> tuple[object, object]:
     return node, find_thread(system, step)
 
 
-def find_decision(trace: Trace, job: Job, prop: y.Property, claim: str) -> Culprit | None:
+def find_decision(trace: TraceData, job: Job, prop: y.Property, claim: str) -> Culprit | None:
     """Return the step in which constants decide wrongly or, if no cause is known, a stale write."""
     assert trace.execution is not None
     values = {n: show(e.type, e.value) for n, e in check_spec(job.files, job.instance).constants}
@@ -259,7 +259,7 @@ def _find_switch(
     return min(best)[1:] if best else None
 
 
-def _describe_switch(trace: Trace, step: Step, decision: Decision) -> str:
+def _describe_switch(trace: TraceData, step: Step, decision: Decision) -> str:
     """Say what a step does, despite which operands, and because of which constants.
 
     A variable that the step may assign has no single value, and is left out.
@@ -281,7 +281,7 @@ def _describe_switch(trace: Trace, step: Step, decision: Decision) -> str:
 
 
 def _list_stale(
-    trace: Trace, prop: y.Property, replays: _Replays, decisions: list[Decision]
+    trace: TraceData, prop: y.Property, replays: _Replays, decisions: list[Decision]
 ) -> Iterator[tuple[int, int, int, int]]:
     """Yield the assignments that are first read much later: a rank, the decision, its step, the reader.
 
@@ -298,7 +298,7 @@ def _list_stale(
                     yield n - reader, k, n, reader
 
 
-def _find_reader(trace: Trace, number: int, variable: str) -> int:
+def _find_reader(trace: TraceData, number: int, variable: str) -> int:
     """Return the first later step that reads what a step writes to a variable, or 0."""
     assert trace.execution is not None
     accesses = trace.execution.accesses

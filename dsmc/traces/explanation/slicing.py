@@ -14,11 +14,11 @@ from dsmc.ir import types as t
 from dsmc.ir.access import head_of, looked_at, of_property
 from dsmc.ir.evaluate import World
 from dsmc.ir.faults import BYZANTINE
-from dsmc.traces.accesses import Access, Location, Tracer, list_reads
-from dsmc.traces.model import Change, Step, Trace
-from dsmc.traces.steps.changes import HIDDEN
-from dsmc.traces.steps.components import is_bookkeeping
-from dsmc.traces.steps.locations import describe_location
+from dsmc.traces.record.accesses import Access, Location, Tracer, list_reads
+from dsmc.traces.record.changes import HIDDEN
+from dsmc.traces.record.components import is_bookkeeping
+from dsmc.traces.record.data import Change, Step, TraceData
+from dsmc.traces.record.locations import describe_location
 
 
 class Slice:
@@ -30,7 +30,7 @@ class Slice:
     may be that it was not read.
     """
 
-    def __init__(self, trace: Trace, prop: y.Property) -> None:
+    def __init__(self, trace: TraceData, prop: y.Property) -> None:
         assert trace.execution is not None
         system, self._taken = trace.execution.system, trace.execution.steps
         self._trace = trace

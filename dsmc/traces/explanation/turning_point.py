@@ -16,9 +16,9 @@ from dsmc.engine.machine import State
 from dsmc.ir import system as y
 from dsmc.ir.ops import RangeError
 from dsmc.traces.explanation.replays import Replays
-from dsmc.traces.explanation.witness import substitute_names
 from dsmc.traces.minimal.budget import weigh_state
-from dsmc.traces.model import Trace
+from dsmc.traces.record.code import substitute_names
+from dsmc.traces.record.data import AnyTrace
 
 #: The transitions that all searches for one trace may take. Beyond them no step is marked.
 TRANSITIONS = 10_000
@@ -29,8 +29,8 @@ class _UndecidedError(Exception):
 
 
 def mark_turning_point(
-    trace: Trace, machine: PythonMachine, number: int, replays: Replays
-) -> Trace:
+    trace: AnyTrace, machine: PythonMachine, number: int, replays: Replays
+) -> AnyTrace:
     """Return the trace with its decisive step, if the searches prove one."""
     assert trace.execution is not None
     prop = machine.system.properties[number]

@@ -10,7 +10,7 @@ from dsmc.backends.python.machine import PythonMachine, StepKey
 from dsmc.engine.machine import State
 from dsmc.engine.outcome import Run
 from dsmc.reduce.late import pair_deliveries
-from dsmc.traces.validate import decides
+from dsmc.traces.runs.validate import decides
 
 
 class _Choice(NamedTuple):

@@ -22,7 +22,7 @@ from dsmc.ir.names import SELF
 from dsmc.ir.types import Value
 from dsmc.reduce.protocol.result import Rewriting
 from dsmc.traces.lifting.stepwise import is_reset
-from dsmc.traces.validate import decides
+from dsmc.traces.runs.validate import decides
 
 #: After this many positions for each reduced step, the run counts as spurious.
 _POSITIONS_PER_STEP = 200

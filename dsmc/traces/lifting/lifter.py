@@ -31,8 +31,8 @@ from dsmc.reduce.symmetry.permute import Permutation, list_permutations, permute
 from dsmc.traces.lifting.duplicates import consume_messages
 from dsmc.traces.lifting.expand import Expansion
 from dsmc.traces.lifting.stepwise import EventLift, Lift
-from dsmc.traces.replay import ReplayError
-from dsmc.traces.validate import decides, validate
+from dsmc.traces.runs.steps import ReplayError
+from dsmc.traces.runs.validate import decides, validate
 
 #: The name that this module had for `decides`.
 shows = decides

@@ -14,7 +14,7 @@ from dsmc.engine.machine import State
 from dsmc.engine.outcome import Run
 from dsmc.ir import types as t
 from dsmc.ir.types import Type, Value
-from dsmc.traces.replay import ReplayError
+from dsmc.traces.runs.steps import ReplayError
 
 
 class Lift:

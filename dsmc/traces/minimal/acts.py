@@ -8,9 +8,9 @@ from dsmc.backends.python.machine import TracedStep
 from dsmc.base.frozen import Frozen, replace
 from dsmc.ir.system import System
 from dsmc.ir.types import Role, Type, Value
-from dsmc.traces.model import Thread
-from dsmc.traces.steps.faulty import fault_in
-from dsmc.traces.steps.threads import find_thread
+from dsmc.traces.record.data import Thread
+from dsmc.traces.record.faulty import fault_in
+from dsmc.traces.record.threads import find_thread
 
 #: The name of a parameter, its value and its type.
 Label: TypeAlias = tuple[str, Value, Type]

@@ -8,7 +8,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dsmc.base.limits import poll
 from dsmc.ir.stmt import assigned
 from dsmc.traces.minimal.attempts import Attempts, Candidate
-from dsmc.traces.steps.messages import MessageLog
+from dsmc.traces.record.messages import MessageLog
 
 #: Two steps by their place in the original run, and the cost of each step between them.
 Link = tuple[int, int, int]

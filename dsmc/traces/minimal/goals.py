@@ -11,8 +11,8 @@ from dsmc.engine.machine import State
 from dsmc.engine.outcome import Run
 from dsmc.ir.system import Temporal
 from dsmc.traces.minimal.budget import Budget
-from dsmc.traces.replay import steps_of
-from dsmc.traces.validate import decides
+from dsmc.traces.runs.steps import steps_of
+from dsmc.traces.runs.validate import decides
 
 Path: TypeAlias = tuple[State, ...]
 

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from dsmc.ir.expr import Expr
 from dsmc.ir.system import Invariant, Property, Quiescent
-from dsmc.traces.causes import Causes, decisive
 from dsmc.traces.minimal.attempts import Attempts, Candidate
+from dsmc.traces.minimal.dependencies import Causes, decisive
 
 
 def causal_past(attempts: Attempts, best: Candidate) -> Candidate:

@@ -12,24 +12,24 @@ from dsmc.ir import types as t
 from dsmc.ir.show import show
 from dsmc.ir.system import Purpose, System, Variable
 from dsmc.ir.types import Type, Value
-from dsmc.traces.model import Message, Step, Trace
 from dsmc.traces.page.document import Data
 from dsmc.traces.page.names import name_variable
-from dsmc.traces.render import words
+from dsmc.traces.record.changes import Values, shown
+from dsmc.traces.record.data import Message, Step, TraceData
 from dsmc.traces.render.diagram import draw_body
 from dsmc.traces.render.frame import TOP
 from dsmc.traces.render.layout import Layout
 from dsmc.traces.render.shapes import Drawing
-from dsmc.traces.render.story import build_full_story
 from dsmc.traces.render.svg import serialise
-from dsmc.traces.steps.changes import Values, shown
-from dsmc.traces.steps.titles import where
+from dsmc.traces.story.build import build_full_story
+from dsmc.traces.wording import words
+from dsmc.traces.wording.titles import where
 
 #: A shared map with at most this many keys gets its own card, with a row for each key.
 _EXPANDED_KEYS = 16
 
 
-def view_trace(trace: Trace) -> Data:
+def view_trace(trace: TraceData) -> Data:
     """Return the view of a replayed trace."""
     assert trace.execution is not None
     system = trace.execution.system
@@ -64,7 +64,7 @@ def view_trace(trace: Trace) -> Data:
     }
 
 
-def _view_diagram(trace: Trace) -> Data:
+def _view_diagram(trace: TraceData) -> Data:
     """A merged tick has no height, and lies where the next row begins."""
     layout = Layout(build_full_story(trace))
     rows, top = [], layout.epilogue.top
@@ -81,7 +81,7 @@ def view_drawing(drawing: Drawing, rows: Sequence[tuple[float, float]]) -> Data:
     return {"markup": serialise(drawing), "rows": rows, "head": TOP - 2}
 
 
-def view_step(trace: Trace, step: Step) -> Data:
+def view_step(trace: TraceData, step: Step) -> Data:
     """Return a step with all its effects."""
     effects = [
         *([f"error: {step.error}"] if step.error else []),
@@ -124,7 +124,7 @@ def _find_start(system: System) -> Span:
     return next((span for span in spans if span.source.name), NOWHERE)
 
 
-def _list_abstract(trace: Trace, step: Step) -> Iterator[tuple[Data, str]]:
+def _list_abstract(trace: TraceData, step: Step) -> Iterator[tuple[Data, str]]:
     """Yield the rows of a refinement's abstract state. A step that it rejects has no hidden values."""
     if (first := trace.steps[0].abstract) is not None:
         values = dict(step.abstract.state if step.abstract else ())

@@ -1,31 +1,40 @@
-"""The text formats of a trace. A renderer is a plug-in of `Trace.render`, loaded by name on first use."""
+"""The text formats of a trace. Each renderer is imported on first use."""
 
 from __future__ import annotations
 
-from collections.abc import Callable
-from importlib import import_module
+from functools import partial
+
+from dsmc.traces.record.data import TraceData
 
 
-def _load(module: str, function: str = "render") -> Callable[[object], str]:
-    def render(trace: object) -> str:
-        return str(getattr(import_module(f"{__name__}.{module}"), function)(trace))
+def render_as(extension: str, trace: TraceData) -> str:
+    """Return a trace in the format of a file extension."""
+    match extension:
+        case "txt":
+            from dsmc.traces.render.text import render
+        case "svg":
+            from dsmc.traces.render.svg import render
+        case "dot":
+            from dsmc.traces.render.dot import render
+        case "json":
+            from dsmc.traces.render.json import render
+        case "mmd":
+            from dsmc.traces.render.mermaid import render
+        case _:
+            from dsmc.traces.render import itf
 
-    return render
+            return itf.render(trace, **itf.DIALECTS[extension])
+    return render(trace)
+
+
+def render_pinned(trace: TraceData) -> str:
+    """Return the source from which Graphviz draws PNG and PDF files."""
+    from dsmc.traces.render.pinned import render
+
+    return render(trace)
 
 
 #: The default formats, by file extension.
-RENDERERS = {
-    "txt": _load("text"),
-    "svg": _load("svg"),
-    "dot": _load("dot"),
-    "json": _load("json"),
-    "itf.json": _load("itf"),
-}
-#: What Graphviz draws PNG and PDF files from.
-render_pinned = _load("pinned")
+RENDERERS = {one: partial(render_as, one) for one in ("txt", "svg", "dot", "json", "itf.json")}
 #: The formats that are written only on request.
-OPTIONAL = {
-    "mmd": _load("mermaid"),
-    "py.itf.json": _load("itf", "render_for_python"),
-    "strict.itf.json": _load("itf", "render_strictly"),
-}
+OPTIONAL = {one: partial(render_as, one) for one in ("mmd", "py.itf.json", "strict.itf.json")}

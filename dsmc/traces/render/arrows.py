@@ -5,25 +5,13 @@ from __future__ import annotations
 import math
 
 from dsmc.base.frozen import replace
-from dsmc.traces.model import Message, Trace
-from dsmc.traces.render import words
-from dsmc.traces.render.captions import colour_message, is_overtaken
+from dsmc.traces.record.data import Message, TraceData
 from dsmc.traces.render.layout import Layout
 from dsmc.traces.render.routing import Router
-from dsmc.traces.render.shapes import (
-    GREY,
-    RED,
-    WHITE,
-    Circle,
-    Curve,
-    Group,
-    Point,
-    Shape,
-    Style,
-    connect,
-    draw_cross,
-    move,
-)
+from dsmc.traces.render.shapes import Circle, Curve, Group, Point, Shape, connect, draw_cross, move
+from dsmc.traces.story.captions import colour_message, is_overtaken
+from dsmc.traces.story.styles import GREY, RED, WHITE, Style
+from dsmc.traces.wording import words
 
 #: The class of a message, by its fate.
 FATES = {"received": "received", "lost": "lost", "dropped": "dropped", "in flight": "flying"}
@@ -34,7 +22,7 @@ _RING, DOT = 3.5, 3.0
 class Arrows:
     """Draws each message as a group. `steps` maps the centres of step circles to their radii."""
 
-    def __init__(self, trace: Trace, layout: Layout, steps: dict[Point, float]) -> None:
+    def __init__(self, trace: TraceData, layout: Layout, steps: dict[Point, float]) -> None:
         self._trace, self._layout, self._steps = trace, layout, steps
         self._drawn = [m for m in trace.messages if m.number not in layout.hidden]
         self._ending = [m for m in self._drawn if m.number in layout.arrivals]

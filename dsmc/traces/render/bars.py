@@ -5,18 +5,19 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from dsmc.ir.faults import BYZANTINE
-from dsmc.traces.model import CITED, CULPRIT, Trace
+from dsmc.traces.record.data import CITED, CULPRIT, TraceData
 from dsmc.traces.render.layout import Layout
 from dsmc.traces.render.routing import Router
-from dsmc.traces.render.shapes import BLUE, RED, Box, Group, Shape, Style, centre
+from dsmc.traces.render.shapes import Box, Group, Shape, centre
 from dsmc.traces.render.tags import PITCH
+from dsmc.traces.story.styles import BLUE, RED, Style
 
 TINTS = ("#dcfce7", "#e0f2fe", "#fae8ff", "#f5f5dc")
 #: The fill and outline of a bar, for each emphasis.
 BAR_LOOKS = {"": ("#ede9fe", "#a78bfa"), CITED: ("#bfdbfe", BLUE), CULPRIT: ("#fecaca", RED)}
 
 
-def draw_partitions(trace: Trace, layout: Layout, router: Router) -> Iterator[Group]:
+def draw_partitions(trace: TraceData, layout: Layout, router: Router) -> Iterator[Group]:
     """A tint for each side and a wall between them; without sides, a tint on the affected lanes."""
     for top, bottom, cut in layout.partitions:
         sides = cut.groups or (tuple(sorted({lane for pair in cut.pairs for lane in pair})),)
@@ -38,7 +39,7 @@ def draw_partitions(trace: Trace, layout: Layout, router: Router) -> Iterator[Gr
         yield Group("partition", tuple(shapes), tooltip=cut.text)
 
 
-def draw_outages(trace: Trace, layout: Layout) -> Iterator[Group]:
+def draw_outages(trace: TraceData, layout: Layout) -> Iterator[Group]:
     """A bar on a lane while its node is down or Byzantine."""
     for step in trace.steps:
         for lane in (lane for lane in step.crashed if lane in layout.lanes.order):
@@ -50,7 +51,7 @@ def draw_outages(trace: Trace, layout: Layout) -> Iterator[Group]:
             yield Group("byzantine" if step.fault == BYZANTINE else "down", (bar,))
 
 
-def draw_operations(trace: Trace, layout: Layout) -> Iterator[Group]:
+def draw_operations(trace: TraceData, layout: Layout) -> Iterator[Group]:
     """A bar from each beginning to its outcome, or to the end if it has none."""
     for one in trace.operations:
         x = (

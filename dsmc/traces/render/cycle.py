@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from dsmc.base.escaping import escape_dot as quote
-from dsmc.traces.model import Anomaly
+from dsmc.traces.record.data import Anomaly
 from dsmc.traces.render.cycle_panel import colour_dependency, list_accesses
 
 

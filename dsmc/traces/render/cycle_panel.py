@@ -4,27 +4,21 @@ from __future__ import annotations
 
 import textwrap
 
-from dsmc.traces.model import Anomaly, Dependency
+from dsmc.traces.record.data import Anomaly, Dependency
 from dsmc.traces.render.frame import MARGIN
 from dsmc.traces.render.shapes import (
-    BLUE,
-    GREEN,
-    GREY,
     LINE,
-    PALE,
-    RED,
     TIP,
-    WHITE,
     Box,
     Curve,
     Drawing,
     Group,
     Shape,
-    Style,
     Text,
     connect,
     shift,
 )
+from dsmc.traces.story.styles import BLUE, GREEN, GREY, PALE, RED, WHITE, Style
 
 _COLOURS = {"ww": BLUE, "wr": GREEN, "rw": RED, "predicate rw": RED}
 _ACCESSES = 12  # further accesses of a transaction are only counted

@@ -6,33 +6,30 @@ from collections.abc import Iterator, Sequence
 from itertools import pairwise
 
 from dsmc.base.frozen import replace
-from dsmc.traces.model import Tag, Trace
-from dsmc.traces.render import bars, captions, words
+from dsmc.traces.record.data import Tag, TraceData
+from dsmc.traces.render import bars
 from dsmc.traces.render.arrows import DOT, Arrows
 from dsmc.traces.render.cycle_panel import add_cycle, colour_dependency
 from dsmc.traces.render.frame import MARGIN, TOP, add_legend, draw_lane, frame
 from dsmc.traces.render.layout import GUTTER, RADIUS, Layout
 from dsmc.traces.render.routing import Router
 from dsmc.traces.render.shapes import (
-    CHAR,
-    GREY,
-    ORANGE,
-    RED,
     TIP,
-    WHITE,
     Box,
     Circle,
     Curve,
     Drawing,
     Group,
     Shape,
-    Style,
     Text,
     centre,
     connect,
 )
-from dsmc.traces.render.story import RACE, Edge, Row, build_story
 from dsmc.traces.render.tags import Stack
+from dsmc.traces.story import captions
+from dsmc.traces.story.build import RACE, Edge, Row, build_story
+from dsmc.traces.story.styles import CHAR, GREY, ORANGE, RED, WHITE, Style
+from dsmc.traces.wording import words
 
 #: The legend entry for each class of group.
 _LEGEND = {
@@ -58,7 +55,7 @@ _LEGEND = {
 }
 
 
-def draw(trace: Trace) -> Drawing:
+def draw(trace: TraceData) -> Drawing:
     """The diagram with its heading and explanation. Its layout needs no other program, so it is the
     same on every machine.
     """
@@ -114,7 +111,7 @@ def draw_body(layout: Layout) -> Drawing:
     return add_legend(body, [*write_legend(trace, groups), *story.notes])
 
 
-def _stack_tags(trace: Trace, layout: Layout) -> list[Stack]:
+def _stack_tags(trace: TraceData, layout: Layout) -> list[Stack]:
     """The tags by row and lane. Those of the leftmost lane go on its left if they can."""
     found: dict[tuple[float, float], list[Tag]] = {}
     for tag in layout.story.tags:
@@ -147,7 +144,7 @@ def _draw_edges(layout: Layout) -> Iterator[Group]:
         yield Group(RACE if edge.kind == RACE else "dependency", shapes, tooltip=edge.because)
 
 
-def _draw_bands(trace: Trace, layout: Layout) -> Iterator[Group]:
+def _draw_bands(trace: TraceData, layout: Layout) -> Iterator[Group]:
     """Stripes that lead the eye from a circle to its text, and a colour behind each marked step."""
     width, marked = layout.width - 2 * MARGIN, captions.find_marked(trace)
     for place, row in enumerate(layout.story.rows):
@@ -162,7 +159,7 @@ def _draw_bands(trace: Trace, layout: Layout) -> Iterator[Group]:
                 yield Group(kind, (Box(MARGIN, top, width, bottom - top, fill),))
 
 
-def _draw_row(trace: Trace, layout: Layout, row: Row) -> Group:
+def _draw_row(trace: TraceData, layout: Layout, row: Row) -> Group:
     """A circle for the first step, and a bar down to the last. Each line of steps has its number."""
     band, colour = layout.rows[row.number], layout.colour(row.lane or 0)
     x = layout.numbers_x + len(str(trace.length)) * CHAR
@@ -186,7 +183,7 @@ def _draw_row(trace: Trace, layout: Layout, row: Row) -> Group:
     return Group("step", (*shapes, *band.texts), f"step-{row.number}", row.steps[0].place)
 
 
-def _draw_end(trace: Trace, layout: Layout) -> Iterator[Group]:
+def _draw_end(trace: TraceData, layout: Layout) -> Iterator[Group]:
     """The final state, and for a lasso an arrow back to the start of its cycle."""
     final, right = layout.final, layout.width - MARGIN
     colour = captions.colour_verdict(trace)
@@ -200,7 +197,7 @@ def _draw_end(trace: Trace, layout: Layout) -> Iterator[Group]:
         yield Group("round", (start, arrow), tooltip=words.goes_on(trace))
 
 
-def write_legend(trace: Trace, groups: Sequence[Group]) -> list[str]:
+def write_legend(trace: TraceData, groups: Sequence[Group]) -> list[str]:
     """Return the key to the marks in some groups."""
     kinds = {kind for group in groups for kind in group.kind.split()}
     entries = ["time runs down", *(text for kind, text in _LEGEND.items() if kind in kinds)]

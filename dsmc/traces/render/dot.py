@@ -14,14 +14,16 @@ from itertools import pairwise
 from typing import TypeVar
 
 from dsmc.base.escaping import escape_dot, show_controls
-from dsmc.traces.model import Cut, Message, Trace
-from dsmc.traces.render import captions, words
+from dsmc.traces.record.data import Cut, Message, TraceData
 from dsmc.traces.render.bars import BAR_LOOKS, TINTS
 from dsmc.traces.render.diagram import colour_edge, draw_body, write_legend
 from dsmc.traces.render.layout import Layout
-from dsmc.traces.render.shapes import GREY, INK, PALE, RED, WHITE, Box, Style, Text
-from dsmc.traces.render.story import build_story
+from dsmc.traces.render.shapes import Box, Text
 from dsmc.traces.render.tags import TAG_LOOKS
+from dsmc.traces.story import captions
+from dsmc.traces.story.build import build_story
+from dsmc.traces.story.styles import GREY, INK, PALE, RED, WHITE, Style
+from dsmc.traces.wording import words
 
 _HEADING_COLUMNS = 110
 _DEFAULTS = (
@@ -39,7 +41,7 @@ _FREE: Attributes = {"constraint": "false", "weight": 0}
 _TIPS = {"received": "normal", "in flight": "odot"}
 
 
-def render(trace: Trace) -> str:
+def render(trace: TraceData) -> str:
     """Return the graph, ended by a newline."""
     context = [trace.witness.context] if trace.witness and trace.witness.context else []
     heading = (words.title(trace), *context, " ")
@@ -59,7 +61,7 @@ def render(trace: Trace) -> str:
 class _Graph:
     """Fills a grid of cells from the layout of the SVG."""
 
-    def __init__(self, trace: Trace) -> None:
+    def __init__(self, trace: TraceData) -> None:
         self._whole, self._story = trace, build_story(trace)
         self._trace, self._layout = self._story.trace, (layout := Layout(self._story))
         self._groups = draw_body(layout).groups

@@ -6,23 +6,8 @@ import re
 import textwrap
 from collections.abc import Iterable, Sequence
 
-from dsmc.traces.render.shapes import (
-    CHAR,
-    GREEN,
-    GREY,
-    LINE,
-    PALE,
-    RED,
-    WHITE,
-    Box,
-    Drawing,
-    Group,
-    Shape,
-    Style,
-    Text,
-    centre,
-    shift,
-)
+from dsmc.traces.render.shapes import LINE, Box, Drawing, Group, Shape, Text, centre, shift
+from dsmc.traces.story.styles import CHAR, GREEN, GREY, PALE, RED, WHITE, Style
 
 MARGIN = 16.0
 HEAD_TOP, TOP = 6.0, 32.0  # where the names of the lanes begin, and the lanes

@@ -6,27 +6,17 @@ from collections.abc import Iterable, Iterator
 
 from dsmc.base.frozen import replace
 from dsmc.histories.verdict import Reason, Violated
-from dsmc.traces.anomaly import build_anomaly
-from dsmc.traces.model import Anomaly
+from dsmc.traces.record.anomaly import build_anomaly
+from dsmc.traces.record.data import Anomaly
 from dsmc.traces.render.cycle_panel import add_cycle
 from dsmc.traces.render.frame import LEAST_WIDTH, MARGIN, TOP, add_legend, draw_lane, frame
 from dsmc.traces.render.happenings import Happenings
 from dsmc.traces.render.history_text import describe_keys, format_headline, list_details
 from dsmc.traces.render.routing import Router
-from dsmc.traces.render.shapes import (
-    GREY,
-    INK,
-    RED,
-    WHITE,
-    Box,
-    Circle,
-    Drawing,
-    Group,
-    Style,
-    Text,
-)
+from dsmc.traces.render.shapes import Box, Circle, Drawing, Group, Text
 from dsmc.traces.render.svg import serialise
 from dsmc.traces.render.timeline import Bar, Timeline, select_evidence, timeline
+from dsmc.traces.story.styles import GREY, INK, RED, WHITE, Style
 
 _COLOURS = {"bad": RED, "near": "#2563eb", "far": GREY}
 _SHORT = {"session order": "so", "real time": "rt"}  # as in graphs of dependencies

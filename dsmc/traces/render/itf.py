@@ -16,28 +16,28 @@ from dsmc.ir.evaluate import sort_key
 from dsmc.ir.names import legible, shown
 from dsmc.ir.show import show
 from dsmc.ir.types import Type, Value
-from dsmc.traces.model import Trace
+from dsmc.traces.record.data import TraceData
 
 #: The arguments of `render` for each file extension.
-DIALECTS = {
+DIALECTS: dict[str, dict[str, Any]] = {
     "itf.json": {},
     "py.itf.json": {"for_python": True},
     "strict.itf.json": {"for_python": True, "is_strict": True},
 }
 
 
-def render_for_python(trace: Trace) -> str:
+def render_for_python(trace: TraceData) -> str:
     """ITF for `itf-py`, which makes a named tuple of each record and so needs Python identifiers."""
     return render(trace, for_python=True)
 
 
-def render_strictly(trace: Trace) -> str:
+def render_strictly(trace: TraceData) -> str:
     """ITF for every reader. The Rust crate `itf` accepts only strings in a state's `#meta`."""
     return render(trace, for_python=True, is_strict=True)
 
 
 def render(
-    trace: Trace,
+    trace: TraceData,
     *,
     for_python: bool = False,
     is_strict: bool = False,
@@ -77,7 +77,7 @@ def render(
     return format_json(data)
 
 
-def _describe_step(trace: Trace, number: int) -> dict[str, Any]:
+def _describe_step(trace: TraceData, number: int) -> dict[str, Any]:
     """Return the step that leads to a state, for replaying the trace against an implementation."""
     step = trace.steps[number]
     return {

@@ -8,23 +8,45 @@ from dsmc.base.files import format_json
 from dsmc.base.frozen import Frozen
 from dsmc.ir.names import legible
 from dsmc.ir.show import show
-from dsmc.traces.model import AbstractStep, Diagnosis, Trace
+from dsmc.traces.record.data import (
+    AbstractStep,
+    Bar,
+    Change,
+    Cut,
+    Dependency,
+    Diagnosis,
+    Lane,
+    Message,
+    Need,
+    Step,
+    TraceData,
+)
 
 FORMAT = "dsmc-trace-1"
-#: Fields that only serve display, and fields that are written only if they have a value.
-_OMITTED: tuple[str, ...] = ("label", "silent", "incidental", "recovered", "emphasis")
-_OMITTED += ("stated", "is_interrupted", "interrupted_in", "reads", "cited", "is_merged")
-_OMITTED += ("thread", "starts_thread", "operations", "branches", "is_branch", "is_summary", "code")
-_OMITTED += ("prevents", "erases")
+#: The keys of each object. They are the names of its fields.
+_KEYS: dict[type, str] = {
+    Lane: "name role",
+    Change: "name was now owner ghost",
+    Message: "number kind text sender receiver sent ended fate copy_of forger replayed",
+    Bar: "lane text begun ended",
+    Cut: "pairs groups text",
+    Diagnosis: "name sentence details",
+    AbstractStep: "spec actions state hidden allowed",
+    Step: "number lane title sort fault action place sent received lost dropped changes labels"
+    " crashed restarted cut error said emits abstract",
+    Need: "fault steps most verdict text",
+    Dependency: "before after kind key because steps",
+}
+#: The keys that are written only if they have a value.
 _OPTIONAL = ("said", "abstract", "emits", "forger", "replayed")
 
 
-def render(trace: Trace) -> str:
+def render(trace: TraceData) -> str:
     """The JSON text, ended by a newline."""
     return format_json(as_data(trace))
 
 
-def as_data(trace: Trace) -> dict[str, Any]:
+def as_data(trace: TraceData) -> dict[str, Any]:
     """The trace as dictionaries, lists and strings."""
     names = legible(name for name, _ in trace.variables)
     states = [
@@ -51,7 +73,7 @@ def as_data(trace: Trace) -> dict[str, Any]:
     }
 
 
-def _describe_anomaly(trace: Trace, diagnosis: Diagnosis) -> dict[str, Any]:
+def _describe_anomaly(trace: TraceData, diagnosis: Diagnosis) -> dict[str, Any]:
     return {
         **_data(diagnosis),
         "steps": sorted({tag.step for tag in trace.tags if tag.emphasis and tag.step is not None}),
@@ -62,17 +84,15 @@ def _describe_anomaly(trace: Trace, diagnosis: Diagnosis) -> dict[str, Any]:
 
 
 def _data(value: Any) -> Any:
-    if isinstance(value, AbstractStep):
-        return {name: _data(getattr(value, name)) for name in value._fields} | {
-            "state": dict(value.state)
-        }
-    if isinstance(value, Frozen):
-        fields = ((name, getattr(value, name)) for name in value._fields if name not in _OMITTED)
-        return {
-            name: _data(v)
-            for name, v in fields
-            if name not in _OPTIONAL or not (v is False or v in (None, ()))
-        }
     if isinstance(value, tuple):
         return [_data(part) for part in value]
-    return value
+    if not isinstance(value, Frozen):
+        return value
+    found = {}
+    for key in _KEYS[type(value)].split():
+        field = getattr(value, key)
+        if key not in _OPTIONAL or not (field is False or field in (None, ())):
+            found[key] = _data(field)
+    if isinstance(value, AbstractStep):
+        found["state"] = dict(found["state"])
+    return found

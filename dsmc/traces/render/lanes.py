@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from itertools import pairwise
 
-from dsmc.traces.model import Cut
+from dsmc.traces.record.data import Cut
 from dsmc.traces.render.frame import place_lanes
-from dsmc.traces.render.story import Story
 from dsmc.traces.render.tags import REACH, measure_tag
+from dsmc.traces.story.build import Story
 
 _ROOMY = 190.0  # a gap with room for the labels of highlighted arrows
 _WIDEST = 860.0  # labels do not widen the lanes beyond this

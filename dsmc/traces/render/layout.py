@@ -13,15 +13,17 @@ from collections.abc import Iterable
 from itertools import pairwise
 
 from dsmc.base.frozen import Frozen, replace
-from dsmc.traces.model import Step
-from dsmc.traces.render import captions, words
-from dsmc.traces.render.captions import COLUMNS, Caption
+from dsmc.traces.record.data import Step
 from dsmc.traces.render.frame import LEAST_WIDTH, MARGIN, TOP, indent_text
-from dsmc.traces.render.labels import list_labels
 from dsmc.traces.render.lanes import Lanes
-from dsmc.traces.render.shapes import CHAR, LINE, Point, Style, Text
-from dsmc.traces.render.story import Story
+from dsmc.traces.render.shapes import LINE, Point, Text
 from dsmc.traces.render.tags import PITCH
+from dsmc.traces.story import captions
+from dsmc.traces.story.build import Story
+from dsmc.traces.story.captions import COLUMNS, Caption
+from dsmc.traces.story.styles import CHAR, Style
+from dsmc.traces.wording import words
+from dsmc.traces.wording.labels import list_labels
 
 RADIUS = 9.0  # of a step's circle
 GUTTER = 36.0  # the width that each dependency takes, between the lanes and the text

@@ -7,8 +7,9 @@ from collections.abc import Iterable, Iterator
 from itertools import chain
 
 from dsmc.base.escaping import escape_mermaid
-from dsmc.traces.model import Message, Step, Trace
-from dsmc.traces.render import captions, words
+from dsmc.traces.record.data import Message, Step, TraceData
+from dsmc.traces.story import captions
+from dsmc.traces.wording import words
 
 #: Mermaid's default `maxTextSize`: it refuses to draw a longer source.
 LIMIT = 50_000
@@ -16,7 +17,7 @@ _DECISIVE, _FAULT = "rgba(250, 204, 21, 0.25)", "rgba(220, 38, 38, 0.18)"
 _SEPARATOR = "\n  "
 
 
-def render(trace: Trace) -> str:
+def render(trace: TraceData) -> str:
     """The Mermaid source, ended by a newline. If it is too long, a note replaces the first steps."""
     head = [
         "sequenceDiagram",
@@ -54,19 +55,19 @@ def _measure(lines: Iterable[str]) -> int:
     return sum(len((line + _SEPARATOR).encode("utf-16-le")) // 2 for line in lines)
 
 
-def _note_omission(trace: Trace, count: int) -> list[str]:
+def _note_omission(trace: TraceData, count: int) -> list[str]:
     text = f"steps 0 to {count - 1} are omitted to fit Mermaid's limit of {LIMIT:,} characters"
     return [_note(trace, None, [text])] if count else []
 
 
-def _render_block(trace: Trace, step: Step) -> list[str]:
+def _render_block(trace: TraceData, step: Step) -> list[str]:
     """A fault and the decisive step have a coloured background."""
     lines = list(_render_step(trace, step))
     colour = _FAULT if words.is_faulty(trace, step) else _DECISIVE * (step.number == trace.decisive)
     return [f"rect {colour}", *lines, "end"] if colour else lines
 
 
-def _render_step(trace: Trace, step: Step) -> Iterator[str]:
+def _render_step(trace: TraceData, step: Step) -> Iterator[str]:
     title, *details = captions.describe_step(trace, step)
     details += captions.describe_traffic(trace, step, captions.find_hidden(trace))
     yield from (_arrow(trace.message(n)) for n in title.messages)
@@ -83,7 +84,7 @@ def _arrow(m: Message) -> str:
     return f"n{m.source}{arrow}n{m.receiver}: {_join([m.label + fate, *sent], 44)}"
 
 
-def _note(trace: Trace, lane: int | None, texts: Iterable[str]) -> str:
+def _note(trace: TraceData, lane: int | None, texts: Iterable[str]) -> str:
     """Mermaid sizes a note to its text only over a single lane, so a global one takes the middle."""
     if lane is None:
         return f"Note over n{(len(trace.lanes) - 1) // 2}: {_join(texts, 72)}"

@@ -6,14 +6,15 @@ It selects the `nop2` layout, which keeps all positions and splines.
 from __future__ import annotations
 
 from dsmc.base.escaping import escape_dot as quote
-from dsmc.traces.model import Trace
+from dsmc.traces.record.data import TraceData
 from dsmc.traces.render.diagram import draw
-from dsmc.traces.render.shapes import WHITE, Box, Circle, Curve, Point, Shape, Text
+from dsmc.traces.render.shapes import Box, Circle, Curve, Point, Shape, Text
+from dsmc.traces.story.styles import WHITE
 
 _INCH = 72
 
 
-def render(trace: Trace) -> str:
+def render(trace: TraceData) -> str:
     """The space-time diagram of a trace, ended by a newline."""
     drawing = draw(trace)
     lines = [

@@ -7,7 +7,8 @@ from collections.abc import Iterable, Iterator, Sequence
 from itertools import pairwise, product
 
 from dsmc.base.limits import poll
-from dsmc.traces.render.shapes import TIP, Curve, Point, Style, Text, connect, move
+from dsmc.traces.render.shapes import TIP, Curve, Point, Text, connect, move
+from dsmc.traces.story.styles import Style
 
 Cell = tuple[int, int]
 #: The left, top, width and height of a rectangle.

@@ -3,14 +3,15 @@
 from __future__ import annotations
 
 from dsmc.base.escaping import escape_markup as escape
-from dsmc.traces.model import Trace
+from dsmc.traces.record.data import TraceData
 from dsmc.traces.render.diagram import draw
-from dsmc.traces.render.shapes import FONT, Box, Circle, Curve, Drawing, Point, Shape, Text
+from dsmc.traces.render.shapes import Box, Circle, Curve, Drawing, Point, Shape, Text
+from dsmc.traces.story.styles import FONT
 
 _FONTS = "ui-monospace, Menlo, Consolas, 'DejaVu Sans Mono', monospace"
 
 
-def render(trace: Trace) -> str:
+def render(trace: TraceData) -> str:
     """The space-time diagram of a trace."""
     return serialise(draw(trace))
 

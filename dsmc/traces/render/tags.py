@@ -5,25 +5,15 @@ from __future__ import annotations
 import re
 from collections.abc import Sequence
 
-from dsmc.traces.model import CITED, CULPRIT, STATE, WITNESS, Tag
+from dsmc.traces.record.data import CITED, CULPRIT, STATE, WITNESS, Tag
 from dsmc.traces.render.routing import Area, Router
-from dsmc.traces.render.shapes import (
-    BLUE,
-    BROWN,
-    PURPLE,
-    RED,
-    WHITE,
-    Box,
-    Group,
-    Point,
-    Style,
-    centre,
-)
+from dsmc.traces.render.shapes import Box, Group, Point, centre
+from dsmc.traces.story.state_tags import LONGEST
+from dsmc.traces.story.styles import BLUE, BROWN, PURPLE, RED, WHITE, Style
 
 REACH = 16.0  # from a lane to its tags
 PITCH = 18.0  # between the tags of one step
 _HEIGHT = 16.0
-LONGEST = 32  # a longer tag loses its field names, then the contents of its brackets
 #: The text colour, fill and outline for each emphasis.
 TAG_LOOKS = {
     "": (PURPLE, "#f5f3ff", "#c4b5fd"),

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from dsmc.traces.model import Step, Trace
-from dsmc.traces.render import words
+from dsmc.traces.record.data import Step, TraceData
+from dsmc.traces.wording import words
 
 
-def render(trace: Trace) -> str:
+def render(trace: TraceData) -> str:
     """The text, ended by a newline."""
     lines = [trace.diagnosis.sentence] if trace.diagnosis else []
     lines.append(trace.headline)
@@ -19,7 +19,7 @@ def render(trace: Trace) -> str:
     return "\n".join(line.rstrip() for line in lines) + "\n"
 
 
-def render_steps(trace: Trace, steps: Sequence[Step]) -> list[str]:
+def render_steps(trace: TraceData, steps: Sequence[Step]) -> list[str]:
     """Return the lines of some of a trace's steps."""
     lines: list[str] = []
     width = max((len(lane.name) for lane in trace.lanes), default=0)
@@ -30,7 +30,7 @@ def render_steps(trace: Trace, steps: Sequence[Step]) -> list[str]:
     return lines
 
 
-def _step(trace: Trace, step: Step, width: int) -> list[str]:
+def _step(trace: TraceData, step: Step, width: int) -> list[str]:
     name = words.who(trace, step.lane)
     mark = "!" if step.fault else " "
     place = f"   [{step.place}]" if step.place else ""
@@ -46,14 +46,14 @@ def _step(trace: Trace, step: Step, width: int) -> list[str]:
     return [head, *(f"{'':>{width + 9}}{line}" for line in inside)]
 
 
-def _changes(trace: Trace, step: Step) -> list[str]:
+def _changes(trace: TraceData, step: Step) -> list[str]:
     return [
         words.change(trace, one, step.lane) + (" (ghost)" if one.ghost else "")
         for one in step.changes
     ]
 
 
-def _end(trace: Trace) -> list[str]:
+def _end(trace: TraceData) -> list[str]:
     lines = [""]
     waiting = words.in_flight(trace)
     if waiting:

@@ -24,9 +24,9 @@ from dsmc.ir import system as y
 from dsmc.ir.faults import REACTIONS, STOPPING, Trait, list_faults
 from dsmc.ir.names import is_own
 from dsmc.ir.show import show
-from dsmc.traces.model import Change, Step, Trace
+from dsmc.traces.record.changes import apart, chosen
+from dsmc.traces.record.data import Change, Step, TraceData
 from dsmc.traces.scenarios.enact import enact, match_steps
-from dsmc.traces.steps.changes import apart, chosen
 
 _NAME = re.compile(r"\w+(\.\w+)*")
 #: `reproduces` gives up after this many states.
@@ -40,7 +40,7 @@ _REVIEW = (
 _STEP_WORDS = {*list_faults(Trait.SCRIPTED), *REACTIONS} - {*STOPPING}
 
 
-def export_scenario(job: Job, trace: Trace, spec_path: str) -> str:
+def export_scenario(job: Job, trace: TraceData, spec_path: str) -> str:
     """Return a file that imports the spec from `spec_path`. A counterexample must be `impossible`."""
     assert trace.execution is not None
     is_violation = trace.verdict == "violated"
@@ -80,7 +80,7 @@ def reproduces(job: Job, exported: str) -> bool:
     return enact(PythonMachine(system), scenario, within=lambda n: n <= _STATE_LIMIT).stuck is None
 
 
-def _find_settings(job: Job, trace: Trace) -> Iterator[ast.Setting]:
+def _find_settings(job: Job, trace: TraceData) -> Iterator[ast.Setting]:
     """Yield the model's limits and search settings, without which its check might not end.
 
     No line can expect an assertion by name, so stopping at another violation would let it pass.
@@ -91,13 +91,13 @@ def _find_settings(job: Job, trace: Trace) -> Iterator[ast.Setting]:
             yield from (s for s in settings if not (_is_assertion(trace) and "until" in s.words))
 
 
-def _is_assertion(trace: Trace) -> bool:
+def _is_assertion(trace: TraceData) -> bool:
     assert trace.execution is not None
     assertions = (p for p in trace.execution.system.properties if isinstance(p, y.Assertion))
     return any(p.name == trace.name and not p.is_deadline for p in assertions)
 
 
-def _write_expectations(job: Job, trace: Trace, name: str) -> list[str]:
+def _write_expectations(job: Job, trace: TraceData, name: str) -> list[str]:
     """Expect only what every correct fix satisfies.
 
     The property itself is always expected, since any edit may make this one run impossible.
@@ -111,7 +111,7 @@ def _write_expectations(job: Job, trace: Trace, name: str) -> list[str]:
     return [guard, *_REVIEW, f"# expect {name} impossible"]
 
 
-def _write_script(job: Job, trace: Trace) -> list[str]:
+def _write_script(job: Job, trace: TraceData) -> list[str]:
     assert trace.execution is not None
     system, state = trace.execution.system, trace.execution.first
     machine = PythonMachine(system)
@@ -149,7 +149,7 @@ def _write_script(job: Job, trace: Trace) -> list[str]:
     return [line for line in script if line in valid or not line.startswith("expect ")] + invariant
 
 
-def _propose(trace: Trace, taken: TracedStep, step: Step) -> Iterator[str]:
+def _propose(trace: TraceData, taken: TracedStep, step: Step) -> Iterator[str]:
     """Yield lines that may match a step, the most precise first."""
     origin = taken.action.origin
     node = "" if step.lane is None else trace.lanes[step.lane].name
@@ -185,7 +185,7 @@ def _propose(trace: Trace, taken: TracedStep, step: Step) -> Iterator[str]:
         yield from (f"{word} {name}" for word in titled or words for name in nodes)
 
 
-def _write_value(text: str, trace: Trace) -> str:
+def _write_value(text: str, trace: TraceData) -> str:
     """Number the only node of a role: in an expression, the role's name is the set of its nodes."""
     for lane in trace.lanes:
         if lane.name and lane.name == lane.role:
@@ -193,7 +193,7 @@ def _write_value(text: str, trace: Trace) -> str:
     return text
 
 
-def _expect(trace: Trace, values: Iterable[Change]) -> list[str]:
+def _expect(trace: TraceData, values: Iterable[Change]) -> list[str]:
     lines = []
     for one in values:
         owner = "" if one.owner is None else f"{trace.lanes[one.owner].name}."
@@ -201,7 +201,7 @@ def _expect(trace: Trace, values: Iterable[Change]) -> list[str]:
     return lines
 
 
-def _negate_invariant(job: Job, trace: Trace) -> list[str]:
+def _negate_invariant(job: Job, trace: TraceData) -> list[str]:
     """Return the line that expects the violation, if the trace violates an `invariant`."""
     for item in list_items(job.files) if "." not in trace.name else ():  # its text is unqualified
         match item:

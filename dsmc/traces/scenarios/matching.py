@@ -30,7 +30,7 @@ from dsmc.ir.faults import (
 from dsmc.ir.names import SELF
 from dsmc.ir.simplify import simplify
 from dsmc.ir.types import Value
-from dsmc.traces.steps.faulty import fault_in
+from dsmc.traces.record.faulty import fault_in
 
 _PLAIN = (y.Kind.ACTION, y.Kind.REQUEST, y.Kind.TIMEOUT)
 _OF_PROCESS = (y.Kind.STEP, y.Kind.HANDLER, y.Kind.TIMEOUT)

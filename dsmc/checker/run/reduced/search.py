@@ -42,7 +42,7 @@ from dsmc.search.temporal.api import check_temporal, record_interrupt, save_if_s
 from dsmc.search.temporal.result import TemporalResults
 from dsmc.traces.lifting.lasso import select_along
 from dsmc.traces.lifting.lifter import Lifter, Spurious
-from dsmc.traces.replay import ReplayError
+from dsmc.traces.runs.steps import ReplayError
 
 
 def search_reduced(

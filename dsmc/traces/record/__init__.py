@@ -1,0 +1,1 @@
+"""Records what each step of a replayed run does."""

@@ -1,0 +1,50 @@
+"""The reads and writes of a step in the terms of a trace."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from dsmc.backends.python.machine import TracedStep
+from dsmc.ir import types as t
+from dsmc.ir.evaluate import rank
+from dsmc.ir.show import show
+from dsmc.ir.stmt import assigned
+from dsmc.ir.system import Storage, System, Variable
+from dsmc.ir.types import Value
+from dsmc.traces.record.accesses import Tracer
+from dsmc.traces.record.changes import Values, shown
+from dsmc.traces.record.data import Change
+
+
+def list_rewrites(system: System, step: TracedStep, before: Values, after: Values) -> list[Change]:
+    """Return the writes of a node to shared state that leave its value as it is. Such a write may undo
+    what another node did meanwhile.
+    """
+    shared = {
+        v.name: v for v in system.variables if v.storage is Storage.SHARED and not v.is_hidden
+    }
+    if not step.action.origin.node or shared.keys().isdisjoint(assigned(step.action.body)):
+        return []
+    accesses = Tracer(system).list_accesses(step, before, after)
+    targets = dict.fromkeys(a.target for a in accesses if a.target and a.replaces)
+    writes = (
+        describe_location(shared[v], keys, before, after) for v, keys in targets if v in shared
+    )
+    return [write for write in writes if write.was == write.now]
+
+
+def describe_location(
+    variable: Variable, keys: Sequence[Value], before: Values, after: Values
+) -> Change:
+    """Return the values of a variable at some map keys. A node's variable needs at least the node."""
+    name, owner, of = variable.short_name, None, variable.type
+    old, new = before[variable.name], after[variable.name]
+    for key in keys:
+        assert isinstance(of, t.Map)
+        if variable.owner is not None and owner is None:
+            owner = variable.owner.first + key
+        else:
+            name += f"[{show(of.key, key)}]"
+        index = rank(of.key, key)
+        of, old, new = of.value, old[index], new[index]
+    return Change(name, shown(of, old), shown(of, new), owner, variable.storage is Storage.GHOST)

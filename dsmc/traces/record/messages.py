@@ -1,0 +1,132 @@
+"""What becomes of each message: told from the events of the steps."""
+
+from __future__ import annotations
+
+from dsmc.backends.python.machine import Event, TracedStep
+from dsmc.base.frozen import Frozen, replace
+from dsmc.ir import types as t
+from dsmc.ir.show import show, show_message
+from dsmc.traces.record.data import Message
+
+
+class Traffic(Frozen):
+    """The numbers of the messages that one step sends, and that end in it."""
+
+    sent: tuple[int, ...] = ()
+    received: tuple[int, ...] = ()
+    lost: tuple[int, ...] = ()
+    dropped: tuple[int, ...] = ()
+
+
+#: How a message ends, by the kind of the event.
+_ENDS = {"receive": "received", "lose": "lost", "drop": "dropped"}
+
+
+class MessageLog:
+    """All messages of a run so far."""
+
+    def __init__(self) -> None:
+        self.messages: list[Message] = []
+        self._in_flight: list[int] = []
+        #: Those that are not told apart from one in flight: what becomes of it becomes of them.
+        self._joined: dict[int, list[int]] = {}
+
+    def copy(self) -> MessageLog:
+        """Return an independent log with the same contents."""
+        other = MessageLog()
+        other.messages, other._in_flight = list(self.messages), list(self._in_flight)
+        other._joined = {number: list(joined) for number, joined in self._joined.items()}
+        return other
+
+    def enter(self, step: int, events: tuple[Event, ...], *, forged: bool = False) -> Traffic:
+        """Follow the messages through the events of a step.
+
+        A `forged` message arrives at once, even if an identical genuine one is in flight.
+        """
+        found: dict[str, list[int]] = {"sent": [], "received": [], "lost": [], "dropped": []}
+        joins = False
+        # What is alike is not told apart: where several are in flight, none that arrives is a copy.
+        arrives = any(event.kind == "receive" for event in events)
+        for event in events:
+            match event.kind:
+                case "join":
+                    joins = True
+                case "send":
+                    found["sent"].append((self._joining if joins else self._sent)(step, event))
+                    joins = False
+                case "duplicate" if not (arrives and len(self._alike(event)) > 1):
+                    found["sent"].append(self._sent(step, event, self.find(event)))
+                case "receive" if forged and not found["received"]:
+                    found["received"] += self._ended(step, found["sent"][-1], "received")
+                case "receive" | "lose" | "drop":
+                    fate = _ENDS[event.kind]
+                    found[fate] += self._met(step, event, fate)
+                case "forget" | "disown":
+                    found["dropped"] += self._forgotten(step, event)
+        return Traffic(*(tuple(found[name]) for name in Traffic._fields))
+
+    def find(self, event: Event) -> int | None:
+        """The oldest message in flight with these ends and this content."""
+        return next(iter(self._alike(event)), None)
+
+    def _alike(self, event: Event) -> list[int]:
+        """The messages in flight with these ends and this content, the oldest first."""
+        sender, receiver, content = event.values
+        wanted = (sender, receiver, show(event.types[2], content))
+        found = ((number, self.messages[number]) for number in self._in_flight)
+        return [number for number, m in found if (m.sender, m.receiver, m.text) == wanted]
+
+    def _joining(self, step: int, event: Event) -> int:
+        """A message like one in flight that it is not told apart from."""
+        older = self.find(event)
+        number = self._sent(step, event)
+        if older is not None:
+            self._in_flight.remove(number)
+            self._joined.setdefault(older, []).append(number)
+        return number
+
+    def _sent(self, step: int, event: Event, copy_of: int | None = None) -> int:
+        sender, receiver, content = event.values
+        kinds = event.types[2]
+        assert isinstance(kinds, t.Message)
+        message = Message(
+            len(self.messages), kinds.kinds[content[0]].name, show(kinds, content), sender,
+            receiver, step, None, "in flight", copy_of, show_message(kinds, content),
+        )  # fmt: skip
+        self.messages.append(message)
+        self._in_flight.append(message.number)
+        return message.number
+
+    def _met(self, step: int, event: Event, fate: str) -> list[int]:
+        found = self.find(event)
+        return self._ended(step, self._sent(step, event) if found is None else found, fate)
+
+    def _ended(self, step: int, number: int, fate: str) -> list[int]:
+        self._in_flight.remove(number)
+        ended = [number, *self._joined.pop(number, ())]
+        for one in ended:
+            self.messages[one] = replace(self.messages[one], ended=step, fate=fate)
+        return ended
+
+    def _forgotten(self, step: int, event: Event) -> list[int]:
+        """What was on its way to a node that is gone, or comes from one that disowns it."""
+        (node,) = event.values
+        in_flight = ((n, self.messages[n]) for n in self._in_flight)
+        waiting = [
+            n for n, m in in_flight if node == (m.sender if event.kind == "disown" else m.receiver)
+        ]
+        return [one for number in waiting for one in self._ended(step, number, "dropped")]
+
+
+#: The name in earlier releases.
+Ledger = MessageLog
+
+
+def takes_message(step: TracedStep, message: Message) -> bool:
+    """Is it a step that takes a message with the same ends and content?"""
+    received = (event for event in step.events if event.kind == "receive")
+    return any(
+        (*event.values[:2], show(event.types[2], event.values[2]))
+        == (message.sender, message.receiver, message.text)
+        for event in received
+    )

@@ -1,0 +1,143 @@
+"""The client operations and transactions of a run, as histories and as bars."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterable, Iterator
+from typing import TypeAlias
+
+from dsmc.backends.observing import build_event, plain
+from dsmc.backends.python.machine import Event
+from dsmc.base.frozen import Frozen, replace
+from dsmc.histories import words
+from dsmc.histories.model import PENDING, Name, Operation, Status
+from dsmc.histories.naming import Breach
+from dsmc.histories.observing.transacting import Tx
+from dsmc.ir import types as t
+from dsmc.ir.history import History
+from dsmc.traces.record.data import CITED, CULPRIT, Bar, Tag
+from dsmc.traces.record.events import DOES, OPERATION_KINDS, Entry, Story
+
+#: A node, and its thread that asks.
+Client: TypeAlias = tuple[int, int]
+
+
+class Recording:
+    """The operations on one history of a run. `bars` has one entry for each."""
+
+    def __init__(self, history: History, story: Story) -> None:
+        self._history = history
+        self._open: dict[Client, int] = {}  # the number of its operation
+        self._time = 0
+        #: For each node with operations, its crashes since the first.
+        self._lives: dict[int, int] = {}
+        self._calls: list[str] = []
+        self.operations: list[Operation] = []
+        self.bars: list[Bar] = []
+        self.methods: list[str] = []  # as the spec calls them
+        for number, events in enumerate(story):
+            for event in events:
+                self._event(number, event)
+
+    def _event(self, number: int, event: Event) -> None:
+        of, _, method = event.text.rpartition(".")
+        if event.kind == "crash" and event.values and event.values[0] in self._lives:
+            self._lives[event.values[0]] += 1
+        if of != self._history.name or event.kind not in OPERATION_KINDS:
+            return
+        self._time += 1
+        node, thread = client = event.values[0], event.values[1]
+        what = build_event(self._history, event.kind, method, event.types, event.values)
+        if event.kind == "begin":
+            lane = node if isinstance(event.types[0], t.NodeId) else None
+            name = "" if lane is None else name_client(plain(event.types[0], node), thread)
+            if restarts := self._lives.setdefault(node, 0):
+                name = Name(f"{name} (after restart {restarts})")
+            one = Operation(
+                len(self.operations), name, what.object, what.method, what.value, PENDING, Status.INFO,
+                self._time, None,
+            )  # fmt: skip
+            self._open[client] = one.id
+            self.operations.append(one)
+            self.methods.append(method)
+            args = ", ".join(map(words.value, map(plain, event.types[2:], event.values[2:])))
+            self._calls.append(f"{method}({args})" if args else method)
+            self.bars.append(Bar(lane, _describe(one), number, None))
+        elif client in self._open:
+            one = self.operations[self._open.pop(client)]
+            if event.kind == "end":
+                one = replace(one, result=what.value, status=Status.OK, returned=self._time)
+            elif event.kind == "refused":
+                one = replace(one, status=Status.FAIL, returned=self._time)
+            self.operations[one.id] = one
+            self.bars[one.id] = replace(self.bars[one.id], text=_describe(one), ended=number)
+
+    def emphasise(self, breach: Breach) -> list[int]:
+        """Mark the bars of the cited operations, and return their numbers, the culprit's last."""
+        cited = [number for number in breach.cited if isinstance(number, int)]
+        for number in cited:
+            emphasis = CULPRIT if number == cited[-1] else CITED
+            self.bars[number] = replace(self.bars[number], emphasis=emphasis)
+        return cited
+
+    def describe_call(self, number: int) -> str:
+        """Return an operation with its client and result: `Client.1's get(0) → 5`."""
+        one = self.operations[number]
+        result = f" {_describe_outcome(one)}" if one.result not in (None, PENDING) else ""
+        return f"{one.session or 'the client'}'s {self._calls[number]}{result}"
+
+    def list_tags(self, *, numbered: bool = False) -> Iterator[Tag]:
+        """A label at each invocation and response, with the emphasis of its bar."""
+        for one, bar in zip(self.operations, self.bars, strict=True):
+            call = f"#{one.id} " * numbered + self._calls[one.id]
+            if bar.ended != bar.begun:
+                yield Tag(bar.begun, bar.lane, call, bar.emphasis)
+            if bar.ended is not None:
+                yield Tag(bar.ended, bar.lane, f"{call} {_describe_outcome(one)}", bar.emphasis)
+
+
+def name_client(node: object, thread: int) -> Name:
+    """A node's name, with the number of any thread but its first."""
+    return Name(f"{node} (thread {thread})" if thread else node)
+
+
+def _describe(one: Operation) -> str:
+    return f"#{one.id} {words.operation(one)}"
+
+
+def _describe_outcome(one: Operation) -> str:
+    if one.status is not Status.OK:
+        return "refused" if one.status is Status.FAIL else "abandoned"
+    is_void = one.result is None and one.f not in ("read", "get", "dequeue")
+    return "done" if is_void else f"→ {words.value(one.result)}"
+
+
+class Transaction(Frozen):
+    """The events of one transaction. `name` is the one that the isolation checkers use."""
+
+    name: str
+    entries: tuple[Entry, ...]
+
+    @property
+    def bar(self) -> Bar:
+        """From its beginning to its outcome."""
+        first, last = self.entries[0], self.entries[-1]
+        text = f"{self.name}: {', '.join(entry.label for entry in self.entries[1:])}"
+        ended = last.step if last.method in ("commit", "abort") else None
+        return Bar(first.lane, text, first.step, ended)
+
+
+def list_transactions(entries: Iterable[Entry]) -> list[Transaction]:
+    """The transactions among the events of one history, in the order in which they began."""
+    found: list[tuple[str, list[Entry]]] = []
+    begun: Counter[object] = Counter()
+    current: dict[object, list[Entry]] = {}
+    for entry in entries:
+        client = (entry.node, entry.thread)
+        if (entry.kind, entry.method) == (DOES, "begin"):
+            current[client] = []
+            found.append((Tx(client, begun[client]).name, current[client]))
+            begun[client] += 1
+        if client in current:
+            current[client].append(entry)
+    return [Transaction(name, tuple(events)) for name, events in found]

@@ -1,0 +1,40 @@
+"""Finds the thread that takes a step."""
+
+from __future__ import annotations
+
+from functools import lru_cache
+
+from dsmc.backends.python.machine import TracedStep
+from dsmc.ir import expr as x
+from dsmc.ir.access import head_of
+from dsmc.ir.names import written
+from dsmc.ir.ops import Op
+from dsmc.ir.stmt import assigned
+from dsmc.ir.system import Action, Purpose, System
+from dsmc.traces.record.data import Thread
+
+
+def find_thread(system: System, step: TracedStep) -> Thread | None:
+    """Return the thread whose program counter the step tests and advances, if there is one."""
+    for name, index in _list_advanced(step.action):
+        if (variable := system.variable(name)).purpose is Purpose.COUNTER:
+            number = next((value for label, value, _ in step.labels if label == index), 0)
+            return Thread(variable.subject, written(index), number)
+    return None
+
+
+@lru_cache(maxsize=1024)
+def _list_advanced(action: Action) -> tuple[tuple[str, str], ...]:
+    """Return the variables of nodes that an action tests and assigns, each with the name of its index."""
+    found = []
+    for e in (part for head in head_of(action) for part in x.walk(head)):
+        match e:
+            case x.Apply(Op.GET, (x.Apply(Op.GET, (x.Global(counter), _)), x.Local(index))):
+                pass
+            case x.Apply(Op.GET, (x.Global(counter), _)):
+                index = ""
+            case _:
+                continue
+        if counter in assigned(action.body):
+            found.append((counter, index))
+    return tuple(found)

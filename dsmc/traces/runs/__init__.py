@@ -1,0 +1,1 @@
+"""Runs as sequences of states: their steps, and whether they are valid. Nothing here explains them."""

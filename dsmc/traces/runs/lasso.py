@@ -1,0 +1,82 @@
+"""Evaluates temporal formulas on a run that ends in a cycle."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import assert_never
+
+from dsmc.ir import temporal as f
+from dsmc.ir.evaluate import World, evaluate
+from dsmc.ir.expr import Expr
+from dsmc.ir.ops import RangeError
+from dsmc.ir.system import System
+from dsmc.ir.temporal import Formula
+from dsmc.ir.types import Value
+
+States = Sequence[dict[str, Value]]
+
+
+class Lasso:
+    """A run whose last state is the one after `start` steps again."""
+
+    def __init__(self, system: System, states: States, start: int) -> None:
+        self._functions = {function.name: function for function in system.functions}
+        self._start = start
+        self._stutters = start == len(states) - 1
+        self._states = states if self._stutters else states[:-1]
+        self._after = [*range(1, len(self._states)), start]
+        self._known: dict[tuple[Formula, bool], list[bool]] = {}
+
+    def holds(self, formula: Formula, place: int = 0, *, undefined: bool = False) -> bool:
+        """Is the formula true after so many steps?"""
+        return self._places(formula, undefined)[self._index(place)]
+
+    def _index(self, time: int) -> int:
+        """The position in the lasso after any number of steps."""
+        period = len(self._states) - self._start
+        return time if time < self._start else self._start + (time - self._start) % period
+
+    def _places(self, formula: Formula, undefined: bool) -> list[bool]:
+        """Where it is true; a condition without a value is taken to be `undefined`."""
+        key = (formula, undefined)
+        if key not in self._known:
+            self._known[key] = self._evaluated(formula, undefined)
+        return self._known[key]
+
+    def _evaluated(self, formula: Formula, undefined: bool) -> list[bool]:
+        match formula:
+            case f.Now(e):
+                return [self._true(e, state, undefined) for state in self._states]
+            case f.Not(of):
+                return [not value for value in self._places(of, not undefined)]
+            case f.Both(left, right) | f.Either(left, right):
+                joined = all if isinstance(formula, f.Both) else any
+                parts = (self._places(part, undefined) for part in (left, right))
+                return [joined(pair) for pair in zip(*parts, strict=True)]
+            case f.Next(of):
+                inner = self._places(of, undefined)
+                return [inner[after] for after in self._after]
+            case f.Until(left, right):
+                return self._until(*(self._places(part, undefined) for part in (left, right)))
+            case f.Eventually(of):
+                return self._until([True] * len(self._states), self._places(of, undefined))
+            case f.Always(of):
+                ends = [not value for value in self._places(of, undefined)]
+                return [not value for value in self._until([True] * len(ends), ends)]
+            case _:
+                assert_never(formula)
+
+    def _until(self, left: list[bool], right: list[bool]) -> list[bool]:
+        found = list(right)
+        for _ in found:  # each time round what is true is true one place earlier
+            found = [
+                now or (stays and found[after])
+                for now, stays, after in zip(right, left, self._after, strict=True)
+            ]
+        return found
+
+    def _true(self, e: Expr, state: dict[str, Value], undefined: bool) -> bool:
+        try:
+            return bool(evaluate(e, World(self._functions, state)))
+        except RangeError:
+            return undefined

@@ -1,0 +1,67 @@
+"""Finds the steps between the states of a run, with the reference engine."""
+
+from __future__ import annotations
+
+from weakref import WeakKeyDictionary
+
+from dsmc.backends.python.machine import Owed, PythonMachine, TracedStep
+from dsmc.engine.machine import State
+from dsmc.engine.outcome import Run
+from dsmc.ir.system import Assertion, Fires, NoError, Property, Transition
+
+#: Minimisation, validation and explanation replay the same steps, and decoding one may be slow.
+_replayed: WeakKeyDictionary[PythonMachine, dict[object, TracedStep]] = WeakKeyDictionary()
+
+
+class ReplayError(Exception):
+    """The reference does not take the steps of a run: a bug of ours, never shown as a trace."""
+
+
+def steps_of(machine: PythonMachine, prop: Property, run: Run) -> list[TracedStep]:
+    """The steps of a run, the one that decided the property last."""
+    owed = run.owed or (None,) * len(run.states)
+    found = [
+        _step_to(machine, here, there, whose)
+        for here, there, whose in zip(run.states, run.states[1:], owed, strict=False)
+    ]
+    if run.start is not None and run.states[-1] != run.states[run.start]:
+        raise ReplayError("the lasso does not return to the start of its cycle")
+    last = _last_step(machine, prop, run)
+    return [*found, last] if last is not None else found
+
+
+def _step_to(
+    machine: PythonMachine, here: State, there: State, owed: Owed | None = None
+) -> TracedStep:
+    """The step between two states; if it is owed to somebody, the one that is."""
+    known, key = _replayed.setdefault(machine, {}), (here, there, owed)
+    for step in [known[key]] if key in known else machine.list_steps_between(here, there):
+        if owed in (None, step.owed):
+            known[key] = step
+            return step
+    raise ReplayError("no step leads from one state of the run to the next")
+
+
+def _last_step(machine: PythonMachine, prop: Property, run: Run) -> TracedStep | None:
+    """The step from the last state that decided the property, if a step did."""
+    if not run.states:
+        return None
+    candidates = machine.steps_from(run.states[-1])
+    match prop:
+        case Fires(_, names):
+            wanted = [c for c in candidates if c.action.name in names and c.target is not None]
+        case Assertion(_, number):
+            wanted = [c for c in candidates if _failed_assertion(c, number)]
+        case NoError():
+            wanted = [c for c in candidates if c.error]
+        case Transition() if run.target is not None:  # otherwise an initial state violates it
+            wanted = [c for c in candidates if c.target == run.target]
+        case _:
+            return None
+    if not wanted:
+        raise ReplayError("no step from the last state of the run reproduces the result")
+    return wanted[0]
+
+
+def _failed_assertion(step: TracedStep, number: int) -> bool:
+    return any(e.kind == "assert" and e.text == str(number) for e in step.events)

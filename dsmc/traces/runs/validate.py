@@ -1,0 +1,157 @@
+"""The validator that every counterexample and witness passes before it is reported.
+
+It trusts nothing about where a run comes from (an engine, a reduction, a hunt, the minimiser, the
+cache), and uses only the reference engine on the unreduced system.
+"""
+
+from __future__ import annotations
+
+import enum
+from collections.abc import Iterator, Sequence
+from typing import Any
+
+from dsmc.backends.python.machine import Owed, PythonMachine, TracedStep
+from dsmc.engine.machine import State
+from dsmc.engine.outcome import Run
+from dsmc.ir import system as y
+from dsmc.ir.evaluate import World, evaluate
+from dsmc.ir.ops import RangeError
+from dsmc.traces.runs.alike import arrive_as_one, overtakes_merged
+from dsmc.traces.runs.lasso import Lasso
+from dsmc.traces.runs.steps import ReplayError, steps_of
+
+
+class Artefact(enum.Enum):
+    """How a run may depend on the merging of identical messages (see `lower.faults.copies`)."""
+
+    #: A merged message would still have to arrive.
+    MISSING_ARRIVAL = enum.auto()
+    #: The same, unless that message is lost, which unlimited loss allows.
+    IMPLICIT_LOSS = enum.auto()
+    #: The run ignores a step that only sends merged messages.
+    MISSING_STEP = enum.auto()
+
+
+#: The events of a merged send, each with what it means if that message never arrives.
+_MARKS = {"merge": Artefact.MISSING_ARRIVAL, "join": Artefact.IMPLICIT_LOSS}
+
+
+def validate(
+    machine: PythonMachine, number: int, run: Run, *, fair: bool = True
+) -> frozenset[Artefact]:
+    """Check that a run starts in an initial state, takes steps of the system within the state constraint,
+    and decides a property. A lasso must also close and, if `fair`, satisfy every fairness constraint.
+
+    Raises `ReplayError` otherwise. Returns the reasons why it may not be a run without merging.
+    """
+    prop = machine.system.properties[number]
+    if run.states and run.states[0] not in machine.initial()[0]:
+        raise ReplayError("the run does not start in an initial state")
+    steps = steps_of(machine, prop, run)
+    if not all(_is_within(machine, state) for state in run.states[:-1]):
+        raise ReplayError("the run continues beyond the `explore while` constraint")
+    if not decides(machine, number, run):
+        raise ReplayError(f"the run does not decide {prop.name}")
+    if fair and run.start is not None and (unmet := _find_unmet_fairness(machine, run)):
+        raise ReplayError(f"the lasso violates the fairness constraint of {unmet[0]}")
+    if not (machine.system.enough and run.states):
+        return frozenset()
+    return frozenset(_find_artefacts(machine, prop, run, steps))
+
+
+def decides(machine: PythonMachine, number: int, run: Run) -> bool:
+    """Does a run violate a property, or reach a witness? Its steps are taken for granted."""
+    prop = machine.system.properties[number]
+    if not run.states:
+        return number in machine.initial()[1]
+    last = run.states[-1]
+    if number in machine.state_deciders:
+        return bool(machine.state_deciders[number]([last]) >= 0)
+    if isinstance(prop, y.Transition) and run.target is None:
+        return len(run.states) == 1 and starts_badly(machine, prop, last)
+    if not _is_within(machine, last):
+        return False
+    if isinstance(prop, y.Temporal):
+        states = [machine.decode(state) for state in run.states]
+        return run.start is not None and not Lasso(machine.system, states, run.start).holds(
+            prop.formula
+        )
+    successors: list[Any] = []
+    violated: list[int] = []
+    work, own = machine.expand(last, successors, violated)
+    if number in machine.step_deciders:
+        return run.target in successors and machine.step_deciders[number](last, [run.target]) >= 0
+    for count, deciders in ((work, machine.rest_deciders), (own, machine.stuck_deciders)):
+        if number in deciders:
+            cannot_move = machine.error not in violated and set(successors[:count]) <= {last}
+            return cannot_move and bool(deciders[number](last))
+    return number in violated
+
+
+def starts_badly(machine: PythonMachine, prop: y.Transition, state: State) -> bool:
+    """Does an initial state violate what a property requires of initial states?"""
+    functions = {function.name: function for function in machine.system.functions}
+    try:
+        return not evaluate(prop.initial, World(functions, machine.decode(state)))
+    except RangeError:
+        return True
+
+
+def _is_within(machine: PythonMachine, state: State) -> bool:
+    return machine.is_within is None or bool(machine.is_within(state))
+
+
+def _list_cycle(run: Run) -> list[tuple[State, State]]:
+    """The transitions that a lasso repeats. One that stutters repeats its last state."""
+    states = run.states[run.start :]
+    return list(zip(states, states[1:] or states, strict=False))
+
+
+def _find_unmet_fairness(machine: PythonMachine, run: Run) -> Owed | None:
+    enabled: list[set[Owed]] = []
+    strong: set[Owed] = set()
+    taken: set[Owed] = set()
+    for here, there in _list_cycle(run):
+        enabled.append(set())
+        for step in machine.steps_from(here):
+            if step.target is None:
+                raise ReplayError("a range error hides steps of the lasso's cycle")
+            if step.target != here and (constraint := step.owed):
+                enabled[-1].add(constraint)
+                if step.action.fairness is y.Fairness.STRONG:
+                    strong.add(constraint)
+                if step.target == there:
+                    taken.add(constraint)
+    return min((set.intersection(*enabled) | strong) - taken, key=repr, default=None)
+
+
+def _find_artefacts(
+    machine: PythonMachine, prop: y.Property, run: Run, steps: Sequence[TracedStep]
+) -> Iterator[Artefact]:
+    """A message that has not arrived yet may just be late, so it matters only to properties about how a
+    run ends, or if it would block a queue.
+    """
+    is_about_end = isinstance(prop, (*y.AT_REST, y.Temporal))
+    cycle = () if run.start is None else steps[run.start :]
+    story = [machine.starts[run.states[0]], *(step.events for step in (*steps, *cycle))]
+    for mark, artefact in _MARKS.items():
+        is_skipped = is_about_end and arrive_as_one(story, mark)
+        if is_skipped or overtakes_merged(machine.system, story, mark):
+            yield artefact
+    if is_about_end and any(
+        step.target == state
+        and _must_run(prop, step.action)
+        and any(event.kind in _MARKS for event in step.events)
+        for state in run.states[-1 if run.start is None else run.start :]
+        for step in machine.steps_from(state)
+    ):
+        yield Artefact.MISSING_STEP
+
+
+def _must_run(prop: y.Property, action: y.Action) -> bool:
+    """Does an enabled step of the action keep a run from ending, as the property sees it?"""
+    if isinstance(prop, y.Temporal):
+        return action.fairness is not y.Fairness.NONE
+    return (
+        action.origin.kind.is_work if isinstance(prop, y.Quiescent) else action.origin.kind.is_own
+    )

@@ -1,1 +1,0 @@
-"""Describes what each step of a replayed run does."""

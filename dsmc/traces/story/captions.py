@@ -1,0 +1,362 @@
+"""The text that diagrams show beside each step."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Collection, Iterator
+from itertools import dropwhile, groupby, islice, takewhile
+
+from dsmc.base.frozen import Frozen, replace
+from dsmc.traces.record.data import Change, Culprit, Message, Need, Step, TraceData
+from dsmc.traces.story.styles import BLUE, BROWN, GREEN, GREY, INK, ORANGE, PURPLE, RED, Style
+from dsmc.traces.wording import words
+from dsmc.traces.wording.labels import abbreviate
+
+DETAIL, CODE = Style("#4b5563"), Style("#0f766e")
+COLUMNS = 76  # longer text is wrapped
+_SOON = 8  # an arrow across more steps is hard to follow back
+_FEW = 4  # so many messages without an arrow are still named where they are sent
+_EMPTY = ("", "none", "false", "0", "{}", "[]")
+_FATES = {"received": "delivered", "lost": "lost", "dropped": "dropped", "in flight": "undelivered"}
+
+
+class Caption(Frozen):
+    """A statement about a step. The arrows of `messages` end level with it. A title has its `steps`."""
+
+    text: str
+    style: Style = Style()
+    messages: tuple[int, ...] = ()
+    steps: tuple[int, ...] = ()
+
+
+def find_marked(trace: TraceData) -> set[int]:
+    """Return the decisive step, and those that are marked as causes."""
+    causes = (n for cause in trace.culprits for n in (cause.step, cause.overtaken_by))
+    faults = (n for need in _list_required(trace) for n in need.steps[:1])
+    return {n for n in (trace.decisive, *causes, *faults) if n is not None}
+
+
+def find_folded(trace: TraceData) -> list[int]:
+    """The steps that diagrams leave out. Those with a mark and those of a cycle stay, except merged ticks,
+    and so does the last one of a run that violates nothing.
+    """
+    end = trace.length + (trace.verdict == "violated") if trace.loop is None else trace.loop + 1
+    marked = find_marked(trace)
+    return [
+        step.number
+        for step in trace.steps
+        if (step.is_merged or (step.silent and step.number < end)) and step.number not in marked
+    ]
+
+
+def find_hidden(trace: TraceData) -> set[int]:
+    """Return the undelivered messages that diagrams leave out."""
+    return set(trace.unrelated) - set(trace.missed)
+
+
+def describe_omitted(
+    trace: TraceData, drawn: Collection[int], hidden: Collection[int]
+) -> tuple[str, ...]:
+    """Return notes that list the steps that are not `drawn`, and count the hidden messages."""
+    omitted = [s.number for s in trace.steps if s.number not in drawn and not s.is_merged]
+    steps = f"step{'s' * (len(omitted) > 1)} {', '.join(map(str, omitted))}"
+    notes = [f"not drawn (bookkeeping, or no bearing on the property): {steps}"] * bool(omitted)
+    messages = f"{len(hidden)} message{'s' * (len(hidden) > 1)}"
+    return (*notes, *[f"not drawn (undelivered): {messages}"] * bool(hidden))
+
+
+def _list_merged(trace: TraceData, step: Step) -> list[Step]:
+    """The ticks that share the row of a step, and the step itself."""
+    earlier = (trace.steps[number] for number in reversed(range(step.number)))
+    return [*reversed(list(takewhile(lambda one: one.is_merged, earlier))), step]
+
+
+def merge_changes(trace: TraceData, step: Step) -> list[Change]:
+    """Return the changes that matter in the row of a step. Those that its title names are always shown,
+    and so is the only change of a handler.
+    """
+    if step.is_summary or (step.received and len(step.changes) == 1):
+        return list(step.changes)
+    found: dict[object, Change] = {}
+    for one in _list_merged(trace, step):
+        for change in (c for c in one.changes if c not in one.incidental):
+            key = (change.owner, change.name) if change.was else change
+            found[key] = replace(change, was=found.get(key, change).was)
+    return list(found.values())
+
+
+def _list_operations(trace: TraceData, step: Step) -> list[int]:
+    """The messages to the lanes of components. The step's title describes them."""
+    return [n for n in step.sent if not trace.lanes[trace.message(n).receiver].role]
+
+
+def describe_step(
+    trace: TraceData, step: Step, tagged: Collection[Change] = ()
+) -> Iterator[Caption]:
+    """The title of a step, then its effects other than messages and the `tagged` changes."""
+    earlier = [n for n in step.received if trace.message(n).sent != step.number]
+    forged = [n for n in step.received if trace.message(n).forger is not None]
+    lost = [n for n in step.lost if trace.message(n).sent != step.number]
+    title, tagged = _state_updates(trace, step, tagged)
+    if len(merged := _list_merged(trace, step)) > 1:
+        title += f" ({len(merged)} ticks, steps {merged[0].number} to {step.number})"
+    if suspended := _find_suspended(trace, step):
+        title += f" (continuing step {suspended.number})"
+    is_faulty = words.is_faulty(trace, step)
+    yield Caption(
+        title,
+        Style(RED if is_faulty else INK, bold=True),
+        (*earlier, *forged, *lost, *_list_operations(trace, step)),
+        (step.number,),
+    )
+    if step.code:
+        yield Caption(f"code: {step.code}", CODE)
+    is_idle = step.received and not any(change.was for change in step.changes)
+    if is_idle or step.is_summary or step.number in find_marked(trace):
+        yield from (Caption(text, DETAIL) for text in step.branches[-2:])
+    for original in _find_repeated(trace, step):
+        yield Caption(f"again, as in step {original.number}", Style(PURPLE, bold=True))
+    if events := [event for event in step.said if event not in step.stated]:
+        yield Caption("; ".join(events), Style(PURPLE))
+    yield from (Caption(m, Style(RED if is_faulty else GREEN)) for m in words.marks(trace, step))
+    if step.prevents:
+        statements = " or ".join(f"`{text}`" for text in step.prevents[:2])
+        yield Caption(f"before it can run {statements}", Style(RED))
+    if not step.number:
+        yield from describe_state(trace, final=False)
+    for read in step.reads:  # a handler does not repeat what its node knows of the shared state
+        own = (one for one in trace.steps[: step.number] if one.lane == step.lane)
+        if step.thread or read.owner is not None or not any(read in one.reads for one in own):
+            source = _find_source(trace, step, read)
+            since = f" (since step {source})" * (0 < source < step.number - 1)
+            yield Caption(f"reads {words.change(trace, read, step.lane)}{since}", DETAIL)
+    for change in sorted(
+        (c for c in merge_changes(trace, step) if c not in tagged and _is_shown(trace, step, c)),
+        key=lambda c: -1 if c.owner is None or c.owner == step.lane else c.owner,
+    ):
+        text = words.brief(trace, change, step.lane)
+        if not is_relevant(trace, change):
+            yield Caption(text, Style(GREY, italic=True) if change.ghost else DETAIL)
+        elif step.number or "[" in change.name:  # the initial state has whole variables
+            yield Caption(text, Style(BROWN, step.number == trace.decisive, change.ghost))
+    yield from (Caption(text, Style(INK, bold=True)) for text in _describe_leftovers(trace, step))
+    yield from (Caption(f"recovers {one.name} = {one.now}", DETAIL) for one in step.recovered)
+    if step.number == trace.decisive and trace.turning_point:
+        yield Caption(f"decisive step: from here on, {trace.turning_point}", Style(RED, bold=True))
+    yield from (Caption(text, Style(ORANGE, bold=True)) for text in _describe_causes(trace, step))
+    if step.error:
+        yield Caption(f"error: {step.error}", Style(RED, bold=True))
+    if (abstract := step.abstract) is not None:
+        action, *state = words.describe_abstract(step)
+        colour = PURPLE if abstract.allowed else RED
+        stutters = step.number and abstract.allowed and not abstract.actions
+        yield Caption(action, Style(colour, bold=not stutters))
+        yield from (Caption(line, Style(colour)) for line in state if not stutters)
+
+
+def _find_source(trace: TraceData, step: Step, read: Change) -> int:
+    """Return the number of the last earlier step that wrote a variable, or 0."""
+    for one in reversed(trace.steps[1 : step.number]):
+        if any(c.was and (c.owner, c.name) == (read.owner, read.name) for c in one.changes):
+            return one.number
+    return 0
+
+
+def _describe_leftovers(trace: TraceData, step: Step) -> Iterator[str]:
+    """Yield the values that the loser of a race has left behind, where a later step replaces them."""
+    losers = {cause.step for cause in trace.culprits if cause.overtaken_by is not None}
+    for one in (c for c in step.changes if losers and c not in step.incidental and not c.ghost):
+        if one.was not in _EMPTY and (source := _find_source(trace, step, one)) in losers:
+            yield f"{one.name} was still {abbreviate(one.was)} from step {source}"
+
+
+def _describe_causes(trace: TraceData, step: Step) -> Iterator[str]:
+    """Yield the part that a step has in causing the violation."""
+    for cause in trace.culprits:
+        if cause.step == step.number and cause.decision:
+            yield f"cause: {cause.decision}"
+        elif cause.step == step.number and cause.pending:
+            yield f"race: comes before {cause.pending}"
+        elif cause.step == step.number and cause.overtaken_by is None:
+            yield "cause: a replay without this failure avoids the violation"
+        elif cause.step == step.number:
+            yield f"too late: before step {cause.overtaken_by}, it would have averted the violation"
+        elif cause.overtaken_by == step.number:
+            before = (
+                words.change(trace, replace(one, was="", now=abbreviate(one.was)), step.lane)
+                for one in trace.steps[cause.step].changes
+                if one.was
+                and one.was != one.now
+                and not one.ghost
+                and _is_visible(trace, one, cause)
+            )
+            state = ", ".join(islice(before, 2))
+            yield f"race: comes before step {cause.step}" + f", while {state}" * bool(state)
+    for need in _list_required(trace):
+        if step.number in need.steps[:1]:
+            without = need.text.rpartition(f"{trace.name} holds ")[2]
+            yield f"cause: {without}, {trace.name} would hold"
+
+
+def _find_suspended(trace: TraceData, step: Step) -> Step | None:
+    """Return the previous step of a thread, if its node has since taken steps outside any thread."""
+    if step.thread is None or step.starts_thread or step.received or step.silent:
+        return None
+    own = [s for s in trace.steps[: step.number] if s.lane == step.lane and not s.silent]
+    between = list(takewhile(lambda s: s.thread != step.thread, reversed(own)))
+    is_interrupted = any(s.thread is None for s in between) and not any(s.crashed for s in between)
+    return own[-len(between) - 1] if is_interrupted and len(between) < len(own) else None
+
+
+def _find_repeated(trace: TraceData, step: Step) -> Iterator[Step]:
+    """Yield the step whose work this one does again, because of a fault or a failure in between."""
+    sources = (trace.steps[trace.message(n).sent] for n in step.received)
+    is_resent = any(words.is_faulty(trace, s) or s.restarted for s in sources)
+    if is_resent or (step.starts_thread and step.operations):
+        earlier = reversed(trace.steps[1 : step.number + 1])
+        before = dropwhile(lambda s: not (is_resent or words.is_faulty(trace, s)), earlier)
+        repeats = (s for s in islice(before, 1, None) if _write_title(s) == _write_title(step))
+        yield from islice((s for s in repeats if s.lane == step.lane or step.operations), 1)
+
+
+def _list_required(trace: TraceData) -> list[Need]:
+    """The faults without which a search has shown the property to hold."""
+    return [need for need in trace.needs if need.verdict == "holds"]
+
+
+def _is_visible(trace: TraceData, change: Change, race: Culprit) -> bool:
+    """Could the early step of a race see the old value of a variable that the late step changes?"""
+    early, *_, late = steps = trace.steps[race.overtaken_by : race.step + 1]
+    others = ((one.owner, one.name) for step in steps[:-1] for one in step.changes)
+    is_private = change.owner == late.lane != early.lane
+    _, is_entry, key = change.name.partition("[")
+    seen = " ".join((early.title, *(one.name for one in (*early.reads, *early.changes))))
+    is_other_entry = is_entry and early.operations and key[:-1] not in seen
+    return not (is_private or is_other_entry) and (change.owner, change.name) not in others
+
+
+def _state_updates(
+    trace: TraceData, step: Step, stated: Collection[Change]
+) -> tuple[str, Collection[Change]]:
+    """Return the title with values in place of `updates x`, and the changes that need no further line."""
+    title = _write_title(step)
+    names = title.removeprefix("updates ") if step.is_summary else ""
+    shown = [c for c in step.changes if c.was and f", {c.name}, " in f", {names}, "]
+    plain = (c for c in shown if not (step.number == trace.decisive and is_relevant(trace, c)))
+    return "; ".join(words.brief(trace, c, step.lane) for c in shown) or title, [*stated, *plain]
+
+
+def _write_title(step: Step) -> str:
+    """Return the title of a step, with the outcome of an `if`."""
+    title = "initial state" if not step.number and step.title == "start" else step.plain_title
+    is_plain = step.is_branch and title.startswith("if ") and not title.endswith(": no")
+    return title + ": yes" * is_plain
+
+
+def _is_shown(trace: TraceData, step: Step, change: Change) -> bool:
+    """The value of a local name is shown only if the last step uses the name and has no other effect."""
+    if change.was or not step.number or change.name in ("collected", "quorum"):
+        return True
+    last = trace.steps[-1]
+    is_plain = not (last.changes or last.sent or last.operations or last.said)
+    return is_plain and last.lane == step.lane and change.name in re.findall(r"\w+", last.title)
+
+
+def is_relevant(trace: TraceData, change: Change) -> bool:
+    """Does the property read the variable of a change?"""
+    variable = (change.owner, change.name.partition("[")[0])
+    return any((one.owner, one.name) == variable for one in trace.relevant)
+
+
+def describe_state(trace: TraceData, *, final: bool) -> Iterator[Caption]:
+    """The variables that the property reads, node by node; `Role.*` if all nodes of a role agree."""
+    values: dict[int, list[str]] = {}
+    for one in trace.relevant:
+        text = f"{one.name} = {one.now if final else one.was}"
+        if one.owner is None:
+            yield Caption(text, Style(BROWN, italic=one.ghost))
+        else:
+            values.setdefault(one.owner, []).append(text)
+    for role, lanes in groupby(sorted(values), lambda lane: trace.lanes[lane].role):
+        lines = {words.who(trace, lane): ", ".join(values[lane]) for lane in lanes}
+        if role and len(lines) > 1 and len(set(lines.values())) == 1:
+            lines = {f"{role}.*": lines.popitem()[1]}
+        yield from (Caption(f"{node}: {text}", Style(BROWN)) for node, text in lines.items())
+
+
+def describe_traffic(
+    trace: TraceData, step: Step, hidden: Collection[int] = ()
+) -> Iterator[Caption]:
+    """What a step sends, then the earlier messages that it drops.
+
+    If all its messages arrive soon, they are left to their arrows and to the receiving steps' titles.
+    """
+
+    def identify(m: Message) -> tuple[int, str, tuple[int, ...]]:
+        return m.sender, m.label, (m.number,) if m.ended == step.number else ()
+
+    omitted = {*hidden, *_list_operations(trace, step)}
+    sent = (
+        m for m in map(trace.message, step.sent) if m.forger is None and m.number not in omitted
+    )
+    shown = [m for m in sent if m.copy_of is None or m.ended == step.number]
+    is_plain = all(m.fate == "received" and 0 < (m.ended or 0) - m.sent <= _SOON for m in shown)
+    is_plain &= not words.is_faulty(trace, step)
+    for (sender, label, ending), messages in groupby(shown, identify):
+        ends = [(words.who(trace, m.receiver), _FATES[m.fate]) for m in messages]
+        text = words.sending(trace, step, sender, label, [name for name, _ in ends])
+        if ending or not (is_plain or text in step.stated):
+            if len({fate for _, fate in ends}) > 1:
+                receivers = [f"{name} ({fate})" for name, fate in ends]
+                text = words.sending(trace, step, sender, label, receivers)
+            elif ends[0][1] != _FATES["received"]:
+                text += f" ({'all ' * (len(ends) > 1)}{ends[0][1]})"
+            yield Caption(text, DETAIL, ending)
+    is_named = len(hidden) <= _FEW and step.number not in find_marked(trace)
+    for m in map(trace.message, step.sent if is_named else ()):
+        if m.number in hidden and m.ended is None:
+            to = words.who(trace, m.receiver)
+            yield Caption(f"its {m.kind} to {to} stays in flight", Style(GREY))
+    for m in map(trace.message, step.dropped):
+        if m.sent != step.number and m.number not in hidden:
+            yield Caption(words.drop(trace, m), Style(GREY), (m.number,))
+
+
+def describe_late(trace: TraceData) -> Iterator[Caption]:
+    """The missed messages that are still in flight."""
+    cut = next((step.cut.pairs for step in reversed(trace.steps) if step.cut is not None), ())
+    for m in map(trace.message, dict.fromkeys(trace.missed)):
+        if m.ended is None:
+            fate = "cut off" if (m.source, m.receiver) in cut else "still in flight"
+            route = f"from {words.who(trace, m.source)} to {words.who(trace, m.receiver)}"
+            yield Caption(f"{m.label} {route} is {fate}", Style(RED, bold=True), (m.number,))
+
+
+def is_overtaken(trace: TraceData, m: Message) -> bool:
+    """Does a message lose the race that causes the violation?"""
+    races = (cause for cause in trace.culprits if cause.overtaken_by is not None)
+    return m.fate == "received" and any(m.sent < cause.step == m.ended for cause in races)
+
+
+def colour_message(trace: TraceData, m: Message) -> str:
+    """Return the colour of a message's arrow."""
+    if m.fate == "lost" or m.forger is not None or m.number in trace.missed:
+        return RED
+    if is_overtaken(trace, m):
+        return ORANGE
+    if m.copy_of is not None:
+        return PURPLE
+    return BLUE if m.number in trace.chain else INK if m.fate == "received" else GREY
+
+
+def colour_verdict(trace: TraceData) -> str:
+    """That a scenario is impossible may be good or bad."""
+    return GREEN if trace.is_good else GREY if trace.verdict == "impossible" else RED
+
+
+def describe_end(trace: TraceData) -> Iterator[Caption]:
+    """How the run ends, and the final values that the property reads."""
+    ending = words.ending(trace) if trace.name else "current state"  # the explorer's own path
+    yield Caption(ending, Style(colour_verdict(trace), bold=True))
+    if trace.length:
+        yield from describe_state(trace, final=True)

@@ -1,0 +1,73 @@
+"""Quotes the code of the steps at which a run goes wrong, and the constants that a picture mentions."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Collection, Iterable
+from itertools import islice
+
+from dsmc.base.frozen import replace
+from dsmc.frontend.prelude.library import is_prelude
+from dsmc.ir.system import Kind
+from dsmc.traces.record.code import join_lines
+from dsmc.traces.record.data import AnyTrace, Step, TraceData
+
+#: A picture quotes at most so many pieces of code, each of at most so many characters.
+_MOST, _LONGEST = 3, 330
+_TOKEN = re.compile(r'#.*|"[^"\n]*"|[{}]')
+
+
+def add_excerpts(trace: AnyTrace, marked: Collection[int]) -> AnyTrace:
+    """Quote the code of the marked steps, then of those that act without a missed message, then of
+    the one that sends the last message received. Each piece occurs once. If a faulty decision is
+    known, quote only its step.
+    """
+    missed = [trace.message(n) for n in trace.missed]
+    steps = trace.steps[:0:-1] if trace.verdict == "violated" else ()
+    senders = (trace.message(n).sent for step in steps for n in step.received)
+    candidates = (
+        *(s for s in steps if s.number in marked),
+        *(s for s in steps if any(s.lane == m.receiver and s.number > m.sent for m in missed)),
+        *(trace.steps[n] for n in islice(senders, 1) if n),
+    )
+    found: dict[str, int] = {}
+    decided = [trace.steps[one.step] for one in trace.culprits if one.decision]
+    for step in decided or candidates:
+        if len(found) < _MOST and (code := _quote(trace, step)):
+            found.setdefault(code, step.number)
+    quoted = {n: replace(trace.steps[n], code=code) for code, n in found.items()}
+    return replace(trace, steps=tuple(quoted.get(step.number, step) for step in trace.steps))
+
+
+def _quote(trace: TraceData, step: Step) -> str:
+    """Return a handler, action or summarised block on one line, unless it is long or a component's."""
+    if trace.execution is None or step.operations:
+        return ""
+    origin = trace.execution.steps[step.number - 1].action.origin
+    span, is_declared = origin.span, origin.kind not in (Kind.STEP, Kind.FAULT, Kind.RECOVERY)
+    if step.is_summary:
+        code = span.text
+    elif is_declared and step.thread is None and "." not in origin.text + origin.receives:
+        code = _cut_declaration(span.source.text[span.start :])
+    else:
+        return ""
+    code = join_lines(code)
+    return code if len(code) <= _LONGEST and not is_prelude(span.source) else ""
+
+
+def _cut_declaration(text: str) -> str:
+    """Return the text up to the brace that closes a body. One that more code follows closes a set."""
+    depth = 0
+    for token in _TOKEN.finditer(text):
+        depth += (token[0] == "{") - (token[0] == "}")
+        rest = text[token.end() :].partition("\n")[0].partition("#")[0].strip()
+        if token[0] == "}" and not depth and rest[:1] in ("", "}", ";"):
+            return text[: token.end()]
+    return ""
+
+
+def describe_constants(trace: TraceData, texts: Iterable[str]) -> tuple[str, ...]:
+    """Return a note with the values of the constants that occur in some texts."""
+    used = {word for text in texts for word in re.findall(r"\w+", text)}
+    values = [f"{name} = {value}" for name, value in trace.constants if name in used]
+    return (f"constants: {', '.join(values)}",) * bool(values)

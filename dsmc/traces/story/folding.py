@@ -1,0 +1,137 @@
+"""Folds the steps of a trace into the rows of a picture."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Iterable, Sequence
+
+from dsmc.base.frozen import replace
+from dsmc.ir.system import Construct
+from dsmc.traces.record.data import Step, TraceData
+from dsmc.traces.story import captions
+from dsmc.traces.story.captions import COLUMNS, Caption
+from dsmc.traces.story.state_tags import find_tagged
+from dsmc.traces.wording import words
+
+#: A picture with more rows also folds the unrelated steps that a node takes in succession, then its faults.
+ROWS = 20
+#: Among so many last steps, those that only steer a thread are drawn too.
+_FINAL = 4
+
+
+def fold_steps(trace: TraceData, named: Collection[int] = ()) -> list[list[Step]]:
+    """Return the steps to draw, row by row. They include those that a text has `named`. Branches on local
+    names are in the last and marked rows.
+    """
+    omitted = {n for n in captions.find_folded(trace) if n not in named or trace.steps[n].is_merged}
+    kept = {*captions.find_marked(trace), trace.length}
+    # The branches and loop tests after this step tell how the run came to its end.
+    before_end = max((n for n in range(trace.length) if n not in omitted), default=0)
+    before_end = max(before_end, trace.length - _FINAL)
+    rows, last = [[trace.steps[0]]], trace.steps[-1]
+    for step in trace.steps[1:]:
+        row = rows[-1]
+        continues = _may_join(trace, row[-1], step) and _continues(trace, row, step)
+        is_final = step.number > before_end and _is_control(trace, step)
+        resumes = words.is_faulty(trace, row[-1]) and last.number not in omitted
+        is_wanted = (continues and (is_final or _tests_result(row, step))) or (
+            is_final and resumes and (step.lane, step.thread) == (last.lane, last.thread)
+        )
+        if step.number in omitted and not is_wanted:
+            continue
+        if continues:
+            row.append(step)
+        else:
+            rows.append([step])
+    for row in (row for row in rows if kept.isdisjoint(step.number for step in row)):
+        row[1:] = (step for step in row[1:] if step.number not in omitted)
+    for joins_faults in (False, True):
+        for n in reversed(range(2, len(rows) if len(rows) > ROWS + 1 else 0)):
+            end, step = rows[n - 1][-1], rows[n][0]
+            has_fault = words.is_faulty(trace, end) or words.is_faulty(trace, step)
+            if _may_join(trace, end, step) and has_fault == joins_faults:
+                rows[n - 1] += rows.pop(n)
+    return rows
+
+
+def _may_join(trace: TraceData, last: Step, step: Step) -> bool:
+    """Are two steps on the same lane, and on the same side of the start of a cycle?"""
+    is_apart = trace.loop is not None and last.number <= trace.loop < step.number
+    is_race = bool(last.thread and step.thread and last.thread != step.thread)
+    is_node = step.lane is not None and step.lane == last.lane
+    return is_node and not (is_apart or is_race)
+
+
+def _continues(trace: TraceData, row: Sequence[Step], step: Step) -> bool:
+    """Does a thread go on with its work, or a node collect one more message of a kind?"""
+    last = row[-1]
+    if words.is_faulty(trace, last) or words.is_faulty(trace, step):
+        return False
+    if (step.received and trace.message(step.received[0]).sent < step.number) or step.fault:
+        kinds = {trace.message(n).kind for one in (last, step) for n in one.received}
+        has_sent = any(trace.message(n).source == last.lane for n in last.sent)
+        return bool(last.received) and len(kinds) == 1 and not has_sent
+    begins = any(bar.begun == step.number for bar in trace.operations)
+    has_ended = any(bar.ended == one.number for bar in trace.operations for one in row)
+    restarts = any(one.starts_thread for one in trace.steps[last.number + 1 : step.number + 1])
+    is_same = step.thread is not None and step.thread == last.thread
+    return is_same and not (restarts or (begins and has_ended))
+
+
+def _tests_result(row: Sequence[Step], step: Step) -> bool:
+    """Does a step branch after an operation of its row has returned a value?"""
+    returns = any(words.ARROW in one.text for other in row for one in other.operations)
+    return returns and step.is_branch
+
+
+def _is_control(trace: TraceData, step: Step) -> bool:
+    """Is it a branch, or the test of a loop?"""
+    taken = trace.execution.steps[step.number - 1] if trace.execution else None
+    loops = (Construct.CONTROL, Construct.LOOP_END)
+    return step.is_branch or (taken is not None and taken.action.origin.construct in loops)
+
+
+def describe_row(
+    trace: TraceData,
+    row: Sequence[Step],
+    hidden: Collection[int],
+    named: Collection[int] = (),
+    shorten: Callable[[str], str] = str,
+) -> tuple[Caption, ...]:
+    """Return what the steps of a row do. Their titles share a line where they can, but a line shows only
+    its first number, so a `named` step begins one.
+    """
+
+    def adapt(found: Iterable[Caption]) -> list[Caption]:
+        return [c if c.style == captions.CODE else replace(c, text=shorten(c.text)) for c in found]
+
+    lines: list[Caption] = []
+    for step in row:
+        tagged = [one for one in find_tagged(trace, step) if one.owner is not None]
+        title, *details = adapt(captions.describe_step(trace, step, tagged))
+        joined = _join_titles(trace, lines[-1], title) if lines and lines[-1].steps else ""
+        if joined and step.number not in named:
+            last = lines.pop()
+            steps, messages = last.steps + title.steps, last.messages + title.messages
+            title = Caption(joined, last.style, messages, steps)
+        lines.append(title)
+        for detail in details:
+            text = f"{lines[-1].text}; {detail.text}"
+            if lines[-1].style == detail.style == captions.DETAIL and len(text) <= COLUMNS:
+                detail = replace(lines.pop(), text=text)
+            lines.append(detail)
+        lines += adapt(captions.describe_traffic(trace, step, hidden))
+    return tuple(lines)
+
+
+def _join_titles(trace: TraceData, line: Caption, title: Caption) -> str:
+    """Return one line for both, or nothing if an arrow or a mark needs the second to stand alone."""
+    last, step = trace.steps[line.steps[-1]], trace.steps[title.steps[0]]
+    if captions.find_marked(trace) & {last.number, step.number} or line.style != title.style:
+        return ""
+    instances = {one.instance for other in (last, step) for one in other.operations}
+    rest = title.text.removeprefix(f"{min(instances, default='')}: ")
+    if last.operations and len(instances) == 1 and rest != title.text and not step.received:
+        text = f"{line.text}, {rest}"
+    else:
+        text = "" if title.messages or step.is_summary else f"{line.text}; {title.text}"
+    return text if len(text) <= COLUMNS else ""

@@ -1,0 +1,27 @@
+"""The colours and type styles that give text its meaning in a picture."""
+
+from __future__ import annotations
+
+import unicodedata
+
+from dsmc.base.frozen import Frozen
+
+INK, GREY, PALE, WHITE = "#1f2937", "#6b7280", "#c4c9d1", "#ffffff"
+RED, GREEN, PURPLE, BLUE = "#b91c1c", "#15803d", "#6d28d9", "#1d4ed8"
+BROWN, ORANGE = "#92400e", "#c2410c"
+FONT = 11.0
+CHAR = 6.75  # width of a character at that size
+
+
+class Style(Frozen):
+    """How text looks."""
+
+    colour: str = INK
+    bold: bool = False
+    italic: bool = False
+    size: float = FONT
+
+    def measure(self, text: str) -> float:
+        """The width of a line in this style."""
+        wide = 0 if text.isascii() else sum(unicodedata.east_asian_width(c) in "WF" for c in text)
+        return (len(text) + wide) * CHAR * self.size / FONT

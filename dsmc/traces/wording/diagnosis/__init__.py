@@ -1,0 +1,53 @@
+"""Adds the histories of a run to its trace, and names the anomaly if it violates a guarantee.
+
+The result says what matters: the sentence, the events that it cites, the causal chain and the
+messages that came too late. Renderers decide only how that looks.
+"""
+
+from __future__ import annotations
+
+from dsmc.base.frozen import replace
+from dsmc.histories import words
+from dsmc.ir.history import BROKEN, History
+from dsmc.ir.system import Purpose, System
+from dsmc.traces.record.data import AnyTrace, Tag
+from dsmc.traces.record.events import DOES, Story, list_entries
+from dsmc.traces.record.operations import Recording, list_transactions
+from dsmc.traces.wording.diagnosis.of_events import diagnose_events, find_inversion
+from dsmc.traces.wording.diagnosis.of_liveness import diagnose_liveness
+from dsmc.traces.wording.diagnosis.of_operations import diagnose_operations
+from dsmc.traces.wording.diagnosis.of_transactions import diagnose_transactions
+
+_OF_EVENTS = ("broadcast", "commit", "replicas", "saga")
+
+
+@words.use_spec_notation()
+def diagnose(trace: AnyTrace, system: System, story: Story) -> AnyTrace:
+    """The trace with its bars, tags and diagnosis."""
+    entries = list(list_entries(story))
+    observers = [o for o in system.observers if o.refines is None]
+    observer = next((o for o in observers if trace.name in o.properties), None)
+    histories = {entry.history: History(entry.history, "", ()) for entry in entries}
+    histories |= {o.history.name: o.history for o in observers}
+    if observer is not None:
+        broken = (n for n, state in enumerate(trace.states) if state[observer.variable] == BROKEN)
+        story = story[: next(broken, len(story)) + 1]
+        own = [e for e in list_entries(story) if e.history == observer.history.name]
+        kind = observer.history.object if observer.history.definition is None else ""
+        if kind == "transactions":
+            return diagnose_transactions(trace, observer, story, own)
+        if kind in _OF_EVENTS:
+            return diagnose_events(trace, observer, story, own)
+        return diagnose_operations(trace, observer, story)
+    temporal = {v.subject for v in Purpose.PROGRESS.select(system.variables).values()}
+    for history in histories.values():
+        if trace.loop is not None and f"{history.name}.{trace.name}" in temporal:
+            return diagnose_liveness(trace, Recording(history, story))
+    recordings = [Recording(history, story) for history in histories.values()]
+    bars = [bar for recording in recordings for bar in recording.bars]
+    for name in histories:
+        bars += [tx.bar for tx in list_transactions(e for e in entries if e.history == name)]
+    tags = [tag for recording in recordings for tag in recording.list_tags()]
+    tags += [Tag(e.step, e.find_lane(trace), e.label) for e in entries if e.kind == DOES]
+    chain = tuple(dict.fromkeys(m.number for m in find_inversion(trace, entries)))
+    return replace(trace, operations=tuple(bars), tags=tuple(tags), chain=chain)

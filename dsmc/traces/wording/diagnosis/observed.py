@@ -1,0 +1,40 @@
+"""Replays single events through the observer of a guarantee."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+from dsmc.backends.observing import build_event, plain
+from dsmc.backends.python.machine import numbered
+from dsmc.histories.observing.observers import VIOLATED, HistoryEvent, ObserverState
+from dsmc.ir.history import FAULT, RECOVERED
+from dsmc.ir.system import Observer
+from dsmc.traces.record.events import DOES, Entry, Story
+
+
+def observe(observer: Observer, story: Story) -> tuple[ObserverState, HistoryEvent | None, int]:
+    """The memory before the violating event, that event, and how many of the history's events
+    were seen. If no event violates the guarantee, the final memory and None.
+    """
+    checker, history = numbered(observer).remembers, observer.history
+    of_nodes = ("crash", RECOVERED) if RECOVERED in observer.promise.words else ("crash",)
+    memory, count = checker.initial, 0
+    for event in (event for events in story for event in events):
+        of, _, method = event.text.rpartition(".")
+        if event.kind in of_nodes and event.types and not history.delegated:
+            what = HistoryEvent(event.kind, (plain(event.types[0], event.values[0]), 0))
+        elif event.kind == FAULT and any(one.kind == FAULT for one in observer.occasions):
+            what = HistoryEvent(FAULT, (None, 0))
+        elif event.kind == DOES and of == history.name:
+            what, count = build_event(history, DOES, method, event.types, event.values), count + 1
+        else:
+            continue
+        if (after := checker.step(memory, what)) is VIOLATED:
+            return memory, what, count
+        memory = after
+    return memory, None, count
+
+
+def list_events(entries: Iterable[Entry]) -> tuple[str, ...]:
+    """The history, one line for each event."""
+    return tuple(e.phrase if e.lane is None else f"{e.node} {e.phrase}" for e in entries)

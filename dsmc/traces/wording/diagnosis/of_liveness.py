@@ -1,0 +1,87 @@
+"""Diagnoses violations of `available` and `convergent`, whose counterexamples are lassos."""
+
+from __future__ import annotations
+
+import re
+from itertools import combinations
+
+from dsmc.base.frozen import replace
+from dsmc.histories import words
+from dsmc.histories.model import Name, Operation, Status
+from dsmc.histories.naming import Breach
+from dsmc.traces.record.causality import find_future
+from dsmc.traces.record.data import CULPRIT, AnyTrace, Diagnosis, Tag, TraceData
+from dsmc.traces.record.operations import Recording
+
+#: The fact with which the explanation of `available` begins; see `frontend/lower/available.py`.
+_UNANSWERED = re.compile(
+    r"`(.+?)(?: \(thread 0\))? has an unanswered request[^`]*` is true\D*(\d*)"
+)
+
+
+def diagnose_liveness(trace: AnyTrace, recording: Recording) -> AnyTrace:
+    """The trace with the operation that is never answered, or the reads that never agree."""
+    breach = _find_unanswered(trace, recording) or _find_divergence(trace, recording)
+    cited = [] if breach is None else recording.emphasise(breach)
+    trace = replace(trace, operations=tuple(recording.bars), tags=tuple(recording.list_tags()))
+    if breach is None:
+        return trace
+    bar = recording.bars[cited[-1]]
+    future = [] if bar.lane is None else find_future(trace, (bar.begun, bar.lane))
+    last = trace.length if bar.ended is None else bar.ended
+    return replace(
+        trace,
+        diagnosis=Diagnosis(breach.name, breach.sentence),
+        tags=trace.tags + (Tag(None, bar.lane, "no response", CULPRIT),) * (bar.ended is None),
+        missed=tuple(m.number for m in future if m.fate != "received" and m.sent <= last),
+    )
+
+
+def _find_unanswered(trace: TraceData, recording: Recording) -> Breach | None:
+    fact = next(filter(None, map(_UNANSWERED.match, trace.reasons)), None)
+    if fact is None:
+        return None
+    since = int(fact[2] or 0)
+    for one, bar in zip(recording.operations, recording.bars, strict=True):
+        is_own = one.session in (Name(fact[1]), "") and one.status is not Status.OK
+        if is_own and (bar.ended is None or bar.ended >= since):
+            outcome = "is refused" if one.status is Status.FAIL else "is never answered"
+            last = trace.length if bar.ended is None else bar.ended
+            cuts = [step.cut for step in trace.steps[: last + 1] if step.cut is not None]
+            during = f" during the partition {cuts[-1].text}" if cuts and cuts[-1].pairs else ""
+            call = f"{one.session or 'the client'}'s {recording.methods[one.id]}"
+            clause = f"{call} {outcome}{during}"
+            return Breach("unavailability", clause, (one.id,))
+    return None
+
+
+def _find_divergence(trace: TraceData, recording: Recording) -> Breach | None:
+    reads = [
+        one
+        for one, bar in zip(recording.operations, recording.bars, strict=True)
+        if one.status is Status.OK  # no update begins in the cycle, so none ends in it
+        if bar.ended is not None and bar.ended > (trace.loop or 0)
+    ]
+    for one, other in combinations(reads, 2):
+        if not _disagree(one, other):
+            continue
+        if {one.f, other.f} <= {"read", "get"}:
+            first, second = (
+                f"{read.session or 'the client'} keeps reading {words.value(read.result)}"
+                for read in (one, other)
+            )
+            clause = f"{first}, and {second}"
+        else:
+            first, second = (recording.describe_call(read.id) for read in (one, other))
+            clause = f"{first} keeps contradicting {second}"
+        return Breach("divergence", f"after the last update, {clause}", (one.id, other.id))
+    return None
+
+
+def _disagree(one: Operation, other: Operation) -> bool:
+    """Do two reads have different results for the same arguments, or for the same element of a set?"""
+    for whole, part in ((one, other), (other, one)):
+        if (whole.f, part.f) == ("read", "contains") and isinstance(whole.result, frozenset):
+            return (part.arg in whole.result) != part.result
+    is_same_call = (one.f, one.object, one.arg) == (other.f, other.object, other.arg)
+    return is_same_call and one.result != other.result

@@ -1,0 +1,98 @@
+"""Diagnoses violations of consistency models."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from itertools import pairwise
+
+from dsmc.backends.observing import specification
+from dsmc.base.frozen import replace
+from dsmc.histories import words
+from dsmc.histories.budget import Budget
+from dsmc.histories.check import guarantee
+from dsmc.histories.linearization.choices import decide
+from dsmc.histories.model import Operations
+from dsmc.histories.naming.operations import name_anomaly
+from dsmc.histories.verdict import Violated
+from dsmc.ir.system import Observer
+from dsmc.traces.record.causality import find_between, find_chain, find_future
+from dsmc.traces.record.data import AnyTrace, Bar, Diagnosis, Message, TraceData
+from dsmc.traces.record.events import Story
+from dsmc.traces.record.operations import Recording
+
+
+def diagnose_operations(trace: AnyTrace, observer: Observer, story: Story) -> AnyTrace:
+    """The trace with its operations and their anomaly."""
+    recording, asked = Recording(observer.history, story), observer.promise.guarantee
+    spec = specification(observer.history)
+    verdict = decide(guarantee(asked), Operations(tuple(recording.operations)), spec, Budget())
+    listed = tuple(map(words.named, recording.operations))
+    if not isinstance(verdict, Violated):
+        return replace(trace, reasons=listed, operations=tuple(recording.bars))
+    if observer.history.definition is not None:  # it may share its name with a built-in object
+        spec = replace(spec, name="")
+    breach = name_anomaly(asked, recording.operations, spec, verdict)
+    *cited, culprit = recording.emphasise(breach)
+    read, details, missed = recording.bars[culprit], tuple[str, ...](), list[Message]()
+    if not breach.is_specific:
+        details = verdict.sentences
+    elif cited and recording.operations[cited[0]].f != "read":
+        details, missed = _explain_gap(trace, recording.bars[cited[0]], read)
+    chain = [m for pair in pairwise((*cited, culprit)) for m in _find_link(trace, recording, *pair)]
+    if verdict.anomaly == "WriteCOInitRead" and breach.is_specific and cited[1:]:
+        path = ", then ".join(map(recording.describe_call, (*cited, culprit)))
+        details += (f"The causal path: {path}.",)
+    return replace(
+        trace,
+        reasons=(*listed, *verdict.sentences),
+        diagnosis=Diagnosis(breach.name, breach.sentence, details),
+        operations=tuple(recording.bars),
+        tags=tuple(recording.list_tags(numbered=not breach.is_specific)),
+        chain=tuple(dict.fromkeys(m.number for m in (*chain, *_find_round_trips(trace, read)))),
+        missed=tuple(m.number for m in missed),
+    )
+
+
+def _find_link(trace: TraceData, recording: Recording, earlier: int, later: int) -> list[Message]:
+    """The causal path from a write to the read of its value, or to its client's next operation."""
+    first, second = recording.bars[earlier], recording.bars[later]
+    end = first if first.lane == second.lane else second
+    if first.lane is None or end.lane is None or end.ended is None:
+        return []
+    is_linked = (
+        end is first or recording.operations[earlier].arg == recording.operations[later].result
+    )
+    return find_chain(trace, (first.begun, first.lane), (end.ended, end.lane)) if is_linked else []
+
+
+def _find_round_trips(trace: TraceData, bar: Bar) -> list[Message]:
+    """The messages that lead from an invocation to its response."""
+    if bar.lane is None or bar.ended is None:
+        return []
+    return find_between(trace, (bar.begun, bar.lane), (bar.ended, bar.lane))
+
+
+def _explain_gap(trace: TraceData, update: Bar, read: Bar) -> tuple[tuple[str, ...], list[Message]]:
+    """Where an update went and where a later operation looked, and the messages that would have
+    connected them.
+    """
+    if update.lane is None or read.lane is None or not trace.messages:
+        return (), []
+    trips = _find_round_trips(trace, read)
+    asked = {m.receiver for m in trips if m.receiver != read.lane or m.source == read.lane}
+    future = find_future(trace, (update.begun, update.lane))
+    last = trace.length if update.ended is None else update.ended
+    undelivered = [m for m in future if m.fate != "received" and m.sent <= last]
+    missed = [m for m in undelivered if m.receiver in {*asked, read.lane} - {update.lane}]
+    received = [m for m in future if m.fate == "received"]
+    reached = {m.receiver for m in received if m.receiver != update.lane or m.source == m.receiver}
+    if read.lane in {*reached, update.lane} or reached & asked or not (reached or asked or missed):
+        return (), missed
+    writer, reader = trace.lanes[update.lane].name, trace.lanes[read.lane].name
+    went = f"only {_list_nodes(trace, reached)}" if reached else "no other node"
+    looked = f"only {_list_nodes(trace, asked)}" if asked else "no other node"
+    return (f"{writer}'s update reached {went}, and {reader} consulted {looked}.",), missed
+
+
+def _list_nodes(trace: TraceData, lanes: Iterable[int]) -> str:
+    return words.join([trace.lanes[lane].name for lane in sorted(lanes)])

@@ -1,0 +1,247 @@
+"""Why a run that goes on for ever is fair and breaks its property: the sentences of a trace that say so."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+
+from dsmc.backends.python.machine import PythonMachine, TracedStep
+from dsmc.base.frozen import Frozen, replace
+from dsmc.engine.outcome import Run
+from dsmc.ir import types as t
+from dsmc.ir.evaluate import World
+from dsmc.ir.names import CUT, UP
+from dsmc.ir.show import node_name, show
+from dsmc.ir.system import Construct, Fairness, Kind, Variant
+from dsmc.ir.types import Value
+from dsmc.traces.record.data import Lane, Message
+from dsmc.traces.record.messages import takes_message
+from dsmc.traces.runs.lasso import States
+from dsmc.traces.wording.untaken import untaken
+from dsmc.traces.wording.waiting import waiting
+
+#: So many actions that are not taken are named; of more it is said how many.
+_MOST = 8
+
+
+def goes_on(run: Run) -> str:
+    """How the run goes on for ever."""
+    start, last = run.start, len(run.states) - 1
+    assert start is not None
+    if start == last:
+        return (
+            f"the run stutters forever {_after(start)}"
+            if start
+            else "the run stutters forever in the initial state"
+        )
+    return f"the run repeats {_steps(start + 1, last)} forever" + (
+        f", {_after(start)}" if start else ""
+    )
+
+
+def unroll(run: Run, length: int) -> Run:
+    """The same infinite run with at least `length` steps: its cycle starts that much later."""
+    while run.length < length:
+        assert run.start is not None
+        run = replace(
+            run,
+            states=(*run.states, run.states[run.start + 1]),
+            owed=run.owed and (*run.owed, run.owed[run.start]),
+            start=run.start + 1,
+        )
+    return run
+
+
+def _steps(first: int, last: int) -> str:
+    return f"step {last}" if first == last else f"steps {first} to {last}"
+
+
+class ReplayedLasso(Frozen):
+    """A lasso with its replayed steps, and what became of its messages."""
+
+    run: Run
+    steps: tuple[TracedStep, ...]
+    lanes: tuple[Lane, ...]
+    messages: tuple[Message, ...]
+
+
+def sentences(machine: PythonMachine, told: ReplayedLasso) -> list[str]:
+    """Why the lasso is fair: the steps that it never takes, and the messages that never arrive."""
+    run = told.run
+    assert run.start is not None
+    states = [machine.decode(state) for state in run.states]
+    missed = _missed(machine, told)
+    said = [one.sentence for one in missed[:_MOST]]
+    said += [f"enabled but never taken: {len(missed) - _MOST} more"] if len(missed) > _MOST else []
+    return [
+        *said,
+        *_stuck(machine, run, states[-1]),
+        *_undelivered(machine, told, [states[place] for place in _places(run)]),
+    ]
+
+
+def _stuck(machine: PythonMachine, run: Run, last: dict[str, Value]) -> list[str]:
+    """Who waits for whom, where nothing happens any more."""
+    if run.start != len(run.states) - 1:
+        return []
+    functions = {function.name: function for function in machine.system.functions}
+    moves = (step for step in _possible(machine, run) if step.target not in (None, run.states[-1]))
+    enabled = {(step.action.name, _node(step)) for step in moves}
+    return waiting(machine.system, World(functions, last), enabled)
+
+
+# ---------------------------------------------------------------- what is not done
+
+UNFAIR = "is enabled, but no fairness constraint requires it to run"
+
+
+class Missed(Frozen):
+    """Something that is possible on the way round and not done there."""
+
+    title: str
+    fairness: Fairness
+    possible: tuple[int, ...]
+    impossible: tuple[int, ...]
+    needs_slow_node: bool = False
+
+    @property
+    def sentence(self) -> str:
+        """What it is, and why a fair run may leave it undone."""
+        if self.needs_slow_node:
+            return f"{self.title} is enabled, but involves a slow node and so need not run"
+        if self.fairness is Fairness.NONE:
+            return f"{self.title} {UNFAIR}"
+        if not self.impossible:
+            return f"{self.title} is continuously enabled, but need not run without fairness"
+        if self.fairness is Fairness.STRONG:
+            return f"{self.title} is enabled infinitely often, but need not run without fairness"
+        when, not_when = _after(self.possible[0]), _after(self.impossible[0])
+        return (
+            f"{self.title} is enabled {when} but not {not_when}, so weak fairness does not require it to"
+            " run"
+        )
+
+
+def _after(place: int) -> str:
+    return f"after step {place}" if place else "in the initial state"
+
+
+def _missed(machine: PythonMachine, told: ReplayedLasso) -> list[Missed]:
+    """What is possible somewhere on the way round, and done nowhere on it."""
+    run = told.run
+    assert run.start is not None
+    places = _places(run)
+    done = {_identity(step) for step in told.steps[run.start :]}
+    found: dict[object, tuple[TracedStep, list[int]]] = {}
+    for place in places:
+        here = run.states[place]
+        for step in machine.steps_from(here):
+            if step.target not in (None, here) and step.action.origin.kind is not Kind.FAULT:
+                known = found.setdefault(_identity(step), (step, []))
+                known[1].extend([place] if place not in known[1] else [])
+    return [
+        Missed(
+            _title(step), step.action.fairness, tuple(at),
+            tuple(place for place in places if place not in at),
+            Variant.SLOW in step.action.origin.variants,
+        )
+        for identity, (step, at) in found.items() if identity not in done
+    ]  # fmt: skip
+
+
+def _places(run: Run) -> range:
+    """The places on the way round, each once."""
+    assert run.start is not None
+    return range(run.start, max(len(run.states) - 1, run.start + 1))
+
+
+def _possible(machine: PythonMachine, run: Run) -> Iterator[TracedStep]:
+    """The steps that are possible on the way round, but for faults."""
+    for place in _places(run):
+        for step in machine.steps_from(run.states[place]):
+            if step.action.origin.kind is not Kind.FAULT:
+                yield step
+
+
+def _identity(step: TracedStep) -> object:
+    """What is owed, or the action and its node."""
+    return step.owed or (step.action.name, _node(step))
+
+
+def _node(step: TracedStep) -> str:
+    for name, value, of in step.labels:
+        if name == step.action.origin.node and isinstance(of, t.Role):
+            return node_name(of, value)
+    return ""
+
+
+def _title(step: TracedStep) -> str:
+    """`on Ask from Client.2` of Server.1"""
+    origin, key = step.action.origin, step.action.key
+    rest = [(n, show(of, v)) for n, v, of in step.labels if n in key and n != origin.node]
+    if rest and (
+        origin.kind is Kind.HANDLER
+        or (origin.receives and origin.construct is not Construct.RECEIVE)
+    ):
+        said = f"{origin.title} from {rest[0][1]}"
+    else:
+        named = ", ".join(f"{n} = {v}" for n, v in rest)
+        said = f"{origin.title} ({named})" if named else origin.title
+    node = _node(step)
+    return f"`{said}` of {node}" if node else f"`{said}`"
+
+
+# ---------------------------------------------------------------- messages
+
+
+def _undelivered(machine: PythonMachine, told: ReplayedLasso, round_: States) -> Iterator[str]:
+    """The messages that were there before the way round, and are at its end."""
+    for message in told.messages:
+        if message.fate == "in flight" and message.sent <= (told.run.start or 0):
+            sender, receiver = (told.lanes[n].name for n in (message.sender, message.receiver))
+            why = _why_not(machine, told, message, round_)
+            yield f"{message.label} from {sender} to {receiver} is never delivered: {why}"
+
+
+def _why_not(machine: PythonMachine, told: ReplayedLasso, message: Message, round_: States) -> str:
+    """What is so all the way round; else what comes between."""
+    sender, receiver = told.lanes[message.sender], told.lanes[message.receiver]
+    down = [_is_down(machine, told, message, state) for state in round_]
+    apart = [_are_apart(message, state) for state in round_]
+    cut_off = f"a partition separates {sender.name} from {receiver.name}"
+    ways = ((f"{receiver.name} is down", down), (cut_off, apart))
+    for how, when in ways:
+        if all(when):
+            return how
+    for how, when in ways:
+        if any(when):
+            return f"{how} infinitely often"
+    if any(takes_message(step, message) for step in _possible(machine, told.run)):
+        instead = "always takes another step" if _acts(told, receiver) else "is not required to"
+        return f"{receiver.name} could receive it, but {instead}"
+    functions = {function.name: function for function in machine.system.functions}
+    return untaken(machine.system, World(functions, round_[-1]), message, receiver.name)
+
+
+def _is_down(
+    machine: PythonMachine, told: ReplayedLasso, message: Message, state: dict[str, Value]
+) -> bool:
+    role = told.lanes[message.receiver].role
+    first = next(r.first for r in machine.system.roles if r.name == role)
+    up: Sequence[bool] = state.get(f"{role}.{UP}", ())
+    return bool(up) and not up[message.receiver - first]
+
+
+def _are_apart(message: Message, state: dict[str, Value]) -> bool:
+    return (message.sender, message.receiver) in {(a, b) for _, a, b in state.get(CUT, ())}
+
+
+def _acts(told: ReplayedLasso, lane: Lane) -> bool:
+    """Does a node do something of its own on the way round?"""
+    done = told.steps[told.run.start :]
+    return any(
+        _node(step) == lane.name and step.action.origin.kind is not Kind.FAULT for step in done
+    )
+
+
+#: The name in earlier releases.
+Told = ReplayedLasso

@@ -1,0 +1,70 @@
+"""Messages that grow for ever: which action sends which message each time round."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterable
+from itertools import chain
+
+from dsmc.backends.python.machine import PythonMachine, TracedStep
+from dsmc.engine.outcome import Pump, Run
+from dsmc.ir import types as t
+from dsmc.ir.expr import TRUE
+from dsmc.ir.show import node_name, show
+from dsmc.ir.system import Reachable
+from dsmc.traces.runs.steps import steps_of
+
+
+def kinds(machine: PythonMachine, pump: Pump) -> frozenset[str]:
+    """The messages that grow: they are sent more often than received each time round."""
+    more = Counter[str]()
+    for event in chain.from_iterable(step.events for step in _repeated(machine, pump)):
+        if event.kind in ("send", "receive"):
+            of, case = event.types[2], event.values[2][0]
+            assert isinstance(of, t.Message)
+            more[of.kinds[case].name] += 1 if event.kind == "send" else -1
+    return frozenset(name for name, count in more.items() if count > 0)
+
+
+def _repeated(machine: PythonMachine, pump: Pump) -> list[TracedStep]:
+    return steps_of(machine, Reachable("", TRUE), Run(pump.run.states[pump.start :]))
+
+
+def describe(machine: PythonMachine, pump: Pump) -> str:
+    """The sentence that says why a search was given up."""
+    steps = _repeated(machine, pump)
+    sent: dict[str, list[str]] = {}
+    for step in steps:
+        origin = step.action.origin
+        who = _name(origin.title, step.labels, origin.node)
+        sent.setdefault(who, []).extend(_messages(step, "send"))
+    said = "; ".join(
+        f"`{who}` sends {', '.join(dict.fromkeys(what))}" for who, what in sent.items() if what
+    )
+    copied = dict.fromkeys(chain.from_iterable(_messages(step, "duplicate") for step in steps))
+    again = "this step" if len(steps) == 1 else f"these {len(steps)} steps"
+    return (
+        f"The number of messages in flight is unbounded: {said}. After step {pump.start}, {again} can"
+        f" repeat forever{_help(copied)}"
+    )
+
+
+def _messages(step: TracedStep, kind: str) -> list[str]:
+    """What is sent in a step, or arrives as a copy."""
+    return [show(e.types[2], e.values[2]) for e in step.events if e.kind == kind]
+
+
+def _help(copied: Iterable[str]) -> str:
+    if names := ", ".join(copied):
+        return f", because {names} may be delivered any number of times. Give `duplicate` a limit."
+    return (
+        ". Make the sender wait for a reply, bound its retransmissions, or make the receiver discard"
+        " stale messages."
+    )
+
+
+def _name(title: str, labels: tuple[tuple[str, object, t.Type], ...], node: str) -> str:
+    for name, value, of in labels:
+        if name == node and isinstance(of, t.Role) and isinstance(value, int):
+            return f"{node_name(of, value)} {title}"
+    return title

@@ -1,0 +1,314 @@
+"""Adds the abstract run to the counterexample of a refinement, and says why it cannot continue."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Iterator, Sequence
+from itertools import islice, pairwise
+
+from dsmc.backends.python.machine import PythonMachine, TracedStep
+from dsmc.backends.tracking import Reached, Tracker, View
+from dsmc.base.frozen import Frozen, replace
+from dsmc.engine.machine import State
+from dsmc.ir import expr as x
+from dsmc.ir import stmt as s
+from dsmc.ir import system as y
+from dsmc.ir import types as t
+from dsmc.ir.build import conj
+from dsmc.ir.evaluate import World, evaluate
+from dsmc.ir.names import is_own, written
+from dsmc.ir.ops import RangeError
+from dsmc.ir.retype import retype
+from dsmc.ir.show import show
+from dsmc.traces.explanation.why import Why
+from dsmc.traces.record.changes import HIDDEN, Values, changes
+from dsmc.traces.record.data import AbstractStep, AnyTrace, Witness
+from dsmc.traces.wording.impossible import impossible
+from dsmc.traces.wording.titles import place
+
+#: The number of abstract states that are compared to find the one with the best explanation.
+_CANDIDATES = 200
+#: The number of instances of one action that are explained.
+_INSTANCES = 3
+#: The lines of a guard's explanation that a picture's heading has.
+_HEADLINE_LINES = 2
+
+
+class _Attempt(Frozen):
+    """An instance of an abstract action, with its conditions from the first false one. It `matches` if it
+    would make the wanted change. `view` has the mapped values that it would give.
+    """
+
+    step: TracedStep
+    untested: tuple[x.Expr, ...]
+    matches: bool
+    view: View | None
+
+
+def explain_refinement(trace: AnyTrace, machine: PythonMachine, refines: y.Refinement) -> AnyTrace:
+    """Return the trace with an abstract step beside each step, and the reasons for the first mismatch."""
+    functions = {function.name: function for function in machine.system.functions}
+    views, invalid = list[View](), list[str]()
+    for state in trace.states:
+        try:
+            views.append(tuple(_map_state(refines, World(functions, state))))
+        except RangeError as error:
+            invalid = [error.reason]
+            break
+    is_initial = machine.encode(trace.states[0]) in machine.starts
+    explainer = _Explainer(refines)
+    steps, reasons = explainer.follow(views, is_initial=is_initial)
+    told = (replace(step, abstract=one) for step, one in zip(trace.steps, steps, strict=False))
+    number = min(sum(step.allowed for step in steps), trace.length)
+    where = f"by step {number}" if number else "in an initial state"
+    why = "which the abstract spec does not allow"
+    if not invalid and all(step.allowed for step in steps):
+        why = "because the abstract spec has a range error"
+    return replace(
+        trace,
+        headline=f"{trace.name} is violated {where}, {why}",
+        steps=(*told, *trace.steps[len(steps) :]),
+        reasons=(*reasons, *invalid),
+        witness=Witness(f"step {number} {explainer.obstacle}") if explainer.obstacle else None,
+    )
+
+
+def _map_state(refines: y.Refinement, world: World) -> Iterator[object]:
+    """Yield the mapped values. Raises `RangeError` with a sentence about the one that has none."""
+    for name, value in zip(refines.variables, refines.values, strict=True):
+        try:
+            yield evaluate(value, world)
+        except RangeError as error:
+            raise RangeError(f"the mapping gives `{name}` no valid value: {error.reason}") from None
+
+
+class _Explainer:
+    def __init__(self, refines: y.Refinement) -> None:
+        self._refines, self._system = refines, refines.abstract
+        #: The first action found that would make the rejected step, with its false guard.
+        self.obstacle = ""
+        self._machine = PythonMachine(refines.abstract)
+        self._tracker = Tracker(refines, self._machine)
+        self._functions = {function.name: function for function in self._system.functions}
+        #: Has the steps that the abstract actions would take if their conditions held.
+        self._unguarded = PythonMachine(
+            replace(self._system, actions=tuple(map(_without_conditions, self._system.actions)))
+        )
+
+    def follow(
+        self, views: Sequence[View], *, is_initial: bool
+    ) -> tuple[list[AbstractStep], list[str]]:
+        """Return an abstract step for each view up to the first that has none, and why that has none.
+
+        A counterexample to induction may begin anywhere. It has no hidden variables.
+        """
+        levels: dict[int, Reached] = {}
+        reached: Reached = {}
+        if views and not is_initial:
+            defaults = {v.name: t.default(v.type) for v in self._system.variables}
+            reached = {self._machine.encode(defaults | self._name_values(views[0])): None}
+        end = len(views)
+        for number, view in enumerate(views):
+            if reached and view == views[max(0, number - 1)]:
+                continue
+            if not (following := self._tracker.advance(reached or [None], view)):
+                end = number
+                break
+            reached = levels[number] = following
+        if not reached:
+            return [self._reject(view) for view in views[:1]], self._explain_start(views)
+        candidates = list(reached)[:_CANDIDATES]
+        if end == len(views):  # then the mapping or the abstract spec has a range error
+            errors = (
+                e for level in levels.values() for one in level for e in self._list_errors(one)
+            )
+            return self._trace_back(levels, candidates[0], end), list(dict.fromkeys(errors))
+        last = min(candidates, key=lambda state: self._count_obstacles(state, views[end]))
+        steps = [*self._trace_back(levels, last, end), self._reject(views[end])]
+        return steps, [*self._explain_step(last, views[end]), *self._describe_hidden(reached)]
+
+    def _trace_back(self, levels: dict[int, Reached], last: State, end: int) -> list[AbstractStep]:
+        """One abstract run that ends in `last`. Internal steps are shown as early as possible."""
+        steps: list[AbstractStep] = []
+        for number in reversed(range(end)):
+            path: list[State | None] = [last]
+            while path[-1] in levels.get(number, ()):
+                path.append(levels[number][path[-1]])
+            states = [state for state in reversed(path) if state is not None]
+            taken = (self._machine.list_steps_between(a, b)[0] for a, b in pairwise(states))
+            actions = tuple(map(self._name, taken))
+            steps.append(self._describe(self._machine.decode(last), actions))
+            last = states[0]
+        return steps[::-1]
+
+    # ------------------------------------------------------------ words
+
+    def _describe(
+        self, values: Values, actions: tuple[str, ...], *, allowed: bool = True
+    ) -> AbstractStep:
+        declared = [
+            v for v in self._system.variables if v.name in values and v.storage not in HIDDEN
+        ]
+        roles = dict(self._refines.roles)
+        state = tuple((v.name, show(retype(v.type, roles), values[v.name])) for v in declared)
+        hidden = tuple(v.name for v in declared if v.name not in self._refines.variables)
+        return AbstractStep(self._system.title, actions, state, hidden, allowed)
+
+    def _name_values(self, view: View) -> Values:
+        return dict(zip(self._refines.variables, view, strict=True))
+
+    def _reject(self, view: View) -> AbstractStep:
+        return self._describe(self._name_values(view), (), allowed=False)
+
+    def _name(self, step: TracedStep) -> str:
+        origin, roles = step.action.origin, dict(self._refines.roles)
+        labels = {name: show(retype(of, roles), value) for name, value, of in step.labels}
+        node = f"{labels.pop(origin.node)} " if origin.node in labels else ""
+        chosen = [p.name for p in step.action.params if p.name in labels and not is_own(p.name)]
+        arguments = ", ".join(f"{written(name)} = {labels[name]}" for name in chosen)
+        return f"{node}{origin.title}({arguments})".removesuffix("()")
+
+    def _compare(self, values: Values, view: View) -> list[str]:
+        """The entries in which a view differs from an abstract state."""
+        mapped = values | self._name_values(view)
+        nodes = [f"{r.name}.{n + 1}." for r in self._system.roles for n in range(r.size)]
+        return [
+            f"{'' if one.owner is None else nodes[one.owner]}{one.name}: {one.was} → {one.now}"
+            for one in changes(self._system, values, mapped)
+        ]
+
+    # ------------------------------------------------------------ reasons
+
+    def _explain_start(self, views: Sequence[View]) -> list[str]:
+        if not views:
+            return []
+        starts = map(self._machine.decode, self._machine.initial()[0])
+        nearest = min((self._compare(values, views[0]) for values in starts), key=len, default=[])
+        error = self._machine.start_error
+        return [
+            f"no initial state of {self._system.title} has the mapped values",
+            *["the nearest one would have to change:"] * bool(nearest),
+            *(f"  {change}" for change in nearest),
+            *([f"its initialisation has a range error: {error.reason}"] if error else []),
+        ]
+
+    def _list_attempts(self, state: State, view: View) -> list[_Attempt]:
+        """Every instance of an action, the most nearly enabled first."""
+        world, found = World(self._functions, self._machine.decode(state)), list[_Attempt]()
+        actions = {action.name: action for action in self._system.actions}
+        for step in self._unguarded.steps_from(state):
+            action = actions[step.action.name]
+            tests = x.conjuncts(conj(*(p.where for p in action.params), action.guard))
+            while tests and _holds(tests[0], world, _list_names(step)):
+                tests.pop(0)
+            made = None if step.target is None else self._tracker.view(step.target)
+            step = replace(step, action=action, target=None)
+            found.append(_Attempt(step, tuple(tests), made == view, made))
+        return sorted(dict.fromkeys(found), key=lambda attempt: len(attempt.untested))
+
+    def _count_obstacles(self, state: State, view: View) -> float:
+        attempts = self._list_attempts(state, view)
+        return min((len(one.untested) for one in attempts if one.matches), default=math.inf)
+
+    def _explain_step(self, state: State, view: View) -> Iterator[str]:
+        values, attempts = self._machine.decode(state), self._list_attempts(state, view)
+        yield f"no action of {self._system.title} makes this change:"
+        yield from (f"  {change}" for change in self._compare(values, view))
+        changed = {n for n, value in self._name_values(view).items() if values[n] != value}
+        has_match = any(one.matches for one in attempts)
+        others: dict[str, dict[str, None]] = {}
+        for action in self._system.actions:
+            own = [one for one in attempts if one.step.action is action]
+            missing = ", ".join(f"`{n}`" for n in sorted(changed - s.assigned(action.body)))
+            if matching := [one for one in own if one.matches]:
+                for one in matching[:_INSTANCES]:
+                    yield from self._explain_attempt(one, values)
+                if rest := matching[_INSTANCES:]:
+                    yield f"likewise for {len(rest)} more instances of `{action.origin.title}`"
+            elif not (missing or has_match) and (wider := self._find_wider(own, values, view)):
+                yield from self._explain_attempt(wider[0], values, wider[1])
+            elif own and own[0].untested and not (missing or has_match):
+                yield from self._explain_attempt(own[0], values)
+            else:
+                why_not = f"cannot change {missing}" if missing else "can make only other changes"
+                others.setdefault(why_not, {})[f"`{action.origin.title}`"] = None
+        yield from (f"{', '.join(titles)} {why_not}" for why_not, titles in others.items())
+        yield from islice(self._list_detours(state, view), 1)
+        yield from self._list_errors(state)
+
+    def _find_wider(
+        self, attempts: Sequence[_Attempt], values: Values, view: View
+    ) -> tuple[_Attempt, list[str]] | None:
+        """The instance that makes the wanted change with the fewest further changes, and those."""
+        wanted, found = set(self._compare(values, view)), []
+        for attempt in attempts:
+            made = [] if attempt.view is None else self._compare(values, attempt.view)
+            if wanted < set(made):
+                found.append((attempt, [change for change in made if change not in wanted]))
+        return min(found, key=lambda pair: len(pair[1]), default=None)
+
+    def _explain_attempt(
+        self, attempt: _Attempt, values: Values, further: Sequence[str] = ()
+    ) -> Iterator[str]:
+        step, world = attempt.step, World(self._functions, values)
+        names, where = _list_names(step), place(step.action.origin.span, "")
+        if attempt.untested:
+            lines = list(Why(world).false(attempt.untested[0], names))
+        else:
+            lines = impossible(world, step.action, names)
+        name = f"`{self._name(step)}` ({where})"
+        enabled = self._machine.steps_from(self._machine.encode(values)) if further else ()
+        if any((one.action.name, one.labels) == (step.action.name, step.labels) for one in enabled):
+            yield f"{name} would make it, but also changes:"
+            yield from (f"  {change}" for change in further)
+            return
+        would = "would make it, but " * (attempt.matches or bool(further))
+        if would and lines and not self.obstacle:
+            separator = " " if lines[0].endswith(":") else "; "
+            guard = separator.join(line.strip() for line in lines[:_HEADLINE_LINES])
+            self.obstacle = f"would be `{self._name(step)}`, but {guard.removesuffix(':')}"
+        yield f"{name} {would}is disabled{':' * bool(lines)}"
+        yield from (f"  {line}" for line in lines)
+        if further:
+            yield f"  it would also change {', '.join(further)}"
+
+    def _list_detours(self, state: State, view: View) -> Iterator[str]:
+        """A concrete step often does too much at once."""
+        for first in self._machine.steps_from(state):
+            for second in () if first.target is None else self._machine.steps_from(first.target):
+                if second.target is not None and self._tracker.view(second.target) == view:
+                    yield f"it takes two abstract steps: `{self._name(first)}`, then `{self._name(second)}`"
+
+    def _describe_hidden(self, reached: Reached) -> Iterator[str]:
+        if len(reached) > 1:
+            yield (
+                f"the run so far fits {len(reached):,} abstract states, which differ in hidden variables;"
+                " none allows the change, and the closest is shown"
+            )
+            if not all(map(self._tracker.is_within, reached)):
+                yield "the abstract spec's `explore while` limits the steps of its hidden variables"
+
+    def _list_errors(self, state: State) -> Iterator[str]:
+        for step in self._machine.steps_from(state):
+            if step.error:
+                yield f"`{self._name(step)}` of {self._system.title} has a range error: {step.error}"
+
+
+def _without_conditions(action: y.Action) -> y.Action:
+    def strip(block: s.Block) -> s.Block:
+        kept = (st for st in block if not isinstance(st, s.Require))
+        return tuple(s.map_parts(st, lambda e: e, strip) for st in kept)
+
+    params = tuple(replace(p, where=p.where if is_own(p.name) else x.TRUE) for p in action.params)
+    return replace(action, params=params, guard=x.TRUE, body=strip(action.body))
+
+
+def _list_names(step: TracedStep) -> Values:
+    return {name: value for name, value, _ in step.labels}
+
+
+def _holds(test: x.Expr, world: World, names: Values) -> bool:
+    try:
+        return bool(evaluate(test, world, names))
+    except (RangeError, KeyError):  # a name that is no label of the step
+        return False

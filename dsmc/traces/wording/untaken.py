@@ -1,0 +1,127 @@
+"""Why a message that is in flight is not taken."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+
+from dsmc.ir import expr as x
+from dsmc.ir import stmt as s
+from dsmc.ir import types as t
+from dsmc.ir.access import looked_at, of_property
+from dsmc.ir.evaluate import World, evaluate
+from dsmc.ir.ops import RangeError
+from dsmc.ir.show import show
+from dsmc.ir.system import Action, Kind, Purpose, Quiescent, System
+from dsmc.ir.types import Value
+from dsmc.traces.explanation.why import Why
+from dsmc.traces.record.data import Lane, Message
+from dsmc.traces.wording.blocked import Names, choices
+
+
+def untaken(system: System, world: World, message: Message, receiver: str) -> str:
+    """What keeps the receiver from taking it."""
+    before = _before(system, world, message)
+    if before:
+        return f"it is queued behind {before}"
+    reasons = list(dict.fromkeys(_reasons(system, world, message)))
+    if not reasons:
+        return f"{receiver} has no handler or `receive` that can accept it"
+    told = [reason for reason in reasons if reason]
+    return f"{receiver} does not " + (
+        f"accept it: {'; '.join(told)}" if told else "reach a matching `receive`"
+    )
+
+
+def list_refusals(
+    system: System,
+    world: World,
+    prop: Quiescent,
+    messages: Iterable[Message],
+    lanes: Sequence[Lane],
+) -> Iterator[str]:
+    """Say which messages stay in flight because of a guard on what the property reads."""
+    functions = {f.name: f for f in system.functions}
+    read = set(looked_at(of_property(prop), functions)) - set(
+        Purpose.STATUS.select(system.variables)
+    )
+    for message in (message for message in messages if message.fate == "in flight"):
+        if reasons := "; ".join(
+            dict.fromkeys(filter(None, _reasons(system, world, message, read)))
+        ):
+            sender, receiver = lanes[message.sender].name, lanes[message.receiver].name
+            yield f"{receiver} does not accept {message.label} from {sender}: {reasons}"
+
+
+def _before(system: System, world: World, message: Message) -> str:
+    """The first message of its queue, if that is another one."""
+    for variable in system.variables:
+        of = variable.type
+        if variable.name in system.channels and isinstance(of, t.Map):
+            assert isinstance(of.value, t.Map)
+            assert isinstance(of.value.value, t.Seq)
+            first = world.state[variable.name][message.sender][message.receiver][:1]
+            texts = [show(of.value.value.of, one) for one in first]
+            if _has(of.value.value.of, message) and texts != [message.text]:
+                return "".join(texts)
+    return ""
+
+
+def _has(of: t.Type, message: Message) -> bool:
+    return isinstance(of, t.Message) and any(kind.name == message.kind for kind in of.kinds)
+
+
+def _reasons(
+    system: System, world: World, message: Message, about: set[str] | None = None
+) -> Iterator[str]:
+    """Yield the false guard of each step that would take it, or "" if its process is elsewhere.
+
+    With `about`, only the guards that read one of these variables count.
+    """
+    functions = {f.name: f for f in system.functions}
+    counters = set(Purpose.COUNTER.select(system.variables))
+    for action in system.actions:
+        received = _find_receipt(action)
+        if received is None or action.origin.kind is Kind.FAULT:
+            continue
+        for names in choices(world, action):
+            wrong = _wrong(world, action, names)
+            if wrong is None or not _is_it(world, received, names, message):
+                continue
+            if about is not None and about.isdisjoint(looked_at([wrong], functions)):
+                continue
+            if any(isinstance(part, x.Global) and part.name in counters for part in x.walk(wrong)):
+                yield ""
+            elif why := " ".join(line.strip() for line in Why(world).false(wrong, names)):
+                yield why
+
+
+def _find_receipt(action: Action) -> s.Mark | None:
+    """The receipt of the message in flight that an action takes, before any of its code runs.
+
+    A receipt after a send is that of a synchronous message, and may use names that the code binds.
+    """
+    marks = (st for st in s.walk(action.body) if isinstance(st, s.Mark))
+    first = next((mark for mark in marks if mark.kind in ("send", "receive")), None)
+    return first if first and first.kind == "receive" else None
+
+
+def _wrong(world: World, action: Action, names: Names) -> x.Expr | None:
+    """The first condition that is false."""
+    for part in x.conjuncts(action.guard):
+        try:
+            if not evaluate(part, world, names):
+                return part
+        except RangeError:
+            return None
+    return None
+
+
+def _is_it(world: World, receipt: s.Mark, names: Names, message: Message) -> bool:
+    """Does the step take the message?"""
+    values: list[Value] = []
+    try:
+        values = [evaluate(part, world, names) for part in receipt.args]
+    except RangeError:
+        return False
+    ends, text = tuple(values[:2]), show(receipt.args[2].type, values[2])
+    return (*ends, text) == (message.sender, message.receiver, message.text)
