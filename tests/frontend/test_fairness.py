@@ -3,6 +3,7 @@
 import pytest
 
 from dsmc.checker.api import Options, check, load
+from tests.reference import explore
 from tests.support.common import words
 
 
@@ -187,3 +188,72 @@ def test_the_c_engine_numbers_shared_constraints(spec):
     (job,) = load(spec(text))
     found = words(check(job, Options(engine="c", threads=1, handler_coverage=False)))
     assert (found["p"], found["other"], found["stops"]) == ("violated", "holds", "holds")
+
+
+HEARTBEAT = """
+message Ping
+message Pong
+role A { on start { send Ping to B.1 }; on Pong { send Ping to B.1 }; CALLER }
+role B { var got: bool; on Ping { reply Pong }; RECEIVER }
+eventually p { B.1.got }
+"""
+OWN_COMPONENT = """component Post<From, To> {
+  message Letter
+  role From { proc post(to: To) { send Letter to to } }
+  role To { callback deliver(); on Letter { deliver() } }
+}
+use c: Post<A, B>"""
+COMPONENTS = {
+    "call": (
+        'import "std/rpc.dsm"\nuse c: RemoteCall<A, B, bool, bool>',
+        "process { let done = c.call_until_answered(B.1, true) }",
+        "on c.serve(_, _) { got := true; return true }",
+    ),
+    "retry": (
+        'import "std/retry.dsm"\nuse c: Retry<A, B, bool>',
+        "process { c.request(B.1, true) }",
+        "on c.deliver(_, _) { got := true }",
+    ),
+    "own": (OWN_COMPONENT, "process { c.post(B.1) }", "on c.deliver() { got := true }"),
+}
+
+
+@pytest.mark.parametrize(("faults", "expected"), [("", "holds"), ("lose", "violated")])
+@pytest.mark.parametrize("name", COMPONENTS)
+def test_a_heartbeat_does_not_starve_a_component(checked, name, faults, expected):
+    use, caller, receiver = COMPONENTS[name]
+    text = use + HEARTBEAT.replace("CALLER", caller).replace("RECEIVER", receiver)
+    text += f"faults {{ {faults} }}"
+    assert verdict(checked, text) == expected
+    assert explore("heartbeat.dsm", text=text).verdicts["p"] == expected
+
+
+def test_a_heartbeat_does_not_starve_a_nested_component(checked):
+    text = """import "std/broadcast.dsm"
+    message Beat
+    role R[2] {
+      use c: CausalBroadcast<R, bool>
+      var got: bool
+      on start { if self == R.1 { c.post(true); send Beat to R.2 } }
+      on Beat { reply Beat }
+      on c.deliver(_, _) { got := true }
+    }
+    eventually p { R.2.got }
+    """
+    assert verdict(checked, text) == explore("beat.dsm", text=text).verdicts["p"] == "holds"
+
+
+def test_the_messages_of_one_instance_can_starve_each_other(checked):
+    text = """component Link<Host> {
+      message Beat
+      message Data
+      var phase: bool
+      var got: bool
+      on start { send Beat to self; send Data to self }
+      on Beat { phase := not phase; send Beat to self }
+      on Data { got := true }
+    }
+    role R { use link: Link<R> }
+    eventually p { R.1.link.got }
+    """
+    assert verdict(checked, text) == explore("link.dsm", text=text).verdicts["p"] == "violated"

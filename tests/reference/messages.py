@@ -121,7 +121,8 @@ def make_faulty(run):
 
 def take(run, letter):
     if run.thread is None:
-        run.oblige(Fairness(run.node, letter.sender))
+        instance = letter.message.form.scope.instance
+        run.oblige(Fairness(run.node, ("handlers", letter.sender, instance)))
     if "fair" in letter.message.form.options:
         run.oblige(Fairness(run.node, (letter.sender, letter.message), is_strong=True))
     return run

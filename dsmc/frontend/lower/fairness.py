@@ -1,6 +1,6 @@
 """Fairness constraints that several actions share.
 
-Needs: the final actions. Leaves: one weak constraint for all handlers of a receiver and a sender, and
+Needs: the final actions. Leaves: one weak constraint for the handlers of a receiver and a sender, and
 copies of the actions in which a thread receives a message without a fair step of its own. An action
 satisfies one constraint, so a step that satisfies two is two actions with the same effect.
 
@@ -9,6 +9,7 @@ Only temporal properties depend on fairness, so a program without one stays as i
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Iterator, Mapping
 from contextlib import suppress
 from itertools import count, product
@@ -46,19 +47,26 @@ def share_fairness(program: Program) -> Program:
 
 
 def _join_handlers(program: Program, role: str) -> Program:
-    """Give all handlers of a role one constraint, so that no choice between them is forced."""
-    handlers = [a for a in program.actions if a.origin.role == role]
-    senders = {a.name: sender for a in handlers if (sender := _find_sender(a))}
-    if len({a.owed or a.name for a in handlers if a.name in senders}) < 2:
-        return program
-    is_mixed = len({sender.type for sender in senders.values()}) > 1
+    """Give the handlers of a role one constraint, so that no choice between them is forced.
+
+    Each component instance has a constraint of its own, so that other traffic cannot starve it.
+    """
+    groups = defaultdict[str, dict[Action, x.Expr]](dict)
+    for action in program.actions:
+        if action.origin.role == role and (sender := _find_sender(action)):
+            instance = program.message(action.origin.receives).instance
+            groups[".".join(filter(None, (role, instance, own("handlers"))))][action] = sender
+    shared: dict[str, str] = {}
+    is_mixed = False
+    for constraint, senders in groups.items():
+        if len({action.owed or action.name for action in senders}) > 1:
+            shared |= {action.name: constraint for action in senders}
+            is_mixed |= len({sender.type for sender in senders.values()}) > 1
 
     def join(action: Action) -> Action:
         if is_mixed and action.origin.role == role and action.names:
             action = _widen_sender(action, program)  # also in faults, which replay matches by label
-        return (
-            replace(action, owed=f"{role}.{own('handlers')}") if action.name in senders else action
-        )
+        return replace(action, owed=shared[action.name]) if action.name in shared else action
 
     return replace(program, actions=tuple(map(join, program.actions)))
 

@@ -644,6 +644,8 @@ class Message(Node):
     fields: tuple[Param, ...]
     options: tuple[Ident, ...]
     delay: Delay | None = None
+    #: The component instance that declares it, once that is expanded.
+    instance: str = ""
 
 
 class EventDeclaration(Node):

@@ -130,6 +130,12 @@ def _message(
     synchronous = network is NetworkKind.SYNCHRONOUS
     if node.delay or synchronous:
         delay = assumptions.check_delay(scope, node.delay, synchronous=synchronous)
-    return MessageDecl(kind, network, delay=delay, sender=sender, receiver=receiver, **flags).at(
-        node.name.span
-    )
+    return MessageDecl(
+        kind,
+        network,
+        delay=delay,
+        sender=sender,
+        receiver=receiver,
+        instance=node.instance,
+        **flags,
+    ).at(node.name.span)

@@ -14,6 +14,7 @@ from dsmc.checker.review.hazards.timelock import list_ticks
 from dsmc.engine.machine import State
 from dsmc.engine.outcome import Verdict
 from dsmc.frontend.lower.network.wire import told_kind
+from dsmc.frontend.prelude.library import is_library
 from dsmc.ir import expr as x
 from dsmc.ir import system as y
 from dsmc.ir.protocol import Program
@@ -80,12 +81,15 @@ def find_starvation(cycle: Cycle, program: Program) -> Iterator[Diagnostic]:
         message = _find_received(step)
         if message and step.owed in met and message not in moving:
             kind = handlers[step.action.name][1]
+            help = f"if every message must arrive, add `fair` to the declaration of `{kind}`"
+            if is_library(program.message(kind).span.source):
+                help = "the stream belongs to the same component: bound what makes it repeat"
             yield Diagnostic(
                 "D808",
                 f"one `{kind}` can be starved by an endless stream of other messages",
                 step.action.origin.span,
                 "fairness requires only that some message is received here",
-                f"if every message must arrive, add `fair` to the declaration of `{kind}`",
+                help,
             )
 
 

@@ -17,6 +17,8 @@ from dsmc.frontend.typecheck.expansion.threads import calls
 from dsmc.ir.names import ON_START, numbered
 
 _JOINT = ast.Const | ast.Variable | ast.Function
+#: The global declarations that record their instance.
+_OWNED = ast.Variable | ast.Message
 _CALLBACKS = kinds(ast.Callback)
 #: Traces attribute these members of a hidden component to the callback that they call, or to the `use`.
 _STEPS = ast.Handler | ast.Action | ast.Timeout | ast.Hook
@@ -171,8 +173,11 @@ class RoleExpander:
                 made = _hide(own.rewrite(member), component)
                 if isinstance(made, ast.FaultHandler) and _list_hidden(component):
                     made = replace(made, body=_relocate(made.body, use.name.span))
-                is_variable = isinstance(made, ast.Variable)
-                shared.append(replace(made, instance=inner.prefix[:-1]) if is_variable else made)
+                shared.append(made)
+            shared = [
+                replace(m, instance=inner.prefix[:-1]) if isinstance(m, _OWNED) else m
+                for m in shared
+            ]
             self._check_hidden(inner, component)
             joint = {e.name for of in inner.entries.values() for e in of if e.home is not inner}
             shared = [m for m in shared if not (isinstance(m, _JOINT) and m.name.text in joint)]

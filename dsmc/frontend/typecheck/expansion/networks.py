@@ -38,7 +38,9 @@ def find_network(project: Project, space: Namespace) -> ast.Network | None:
 def assign_network(items: list[Any], network: ast.Network | None) -> list[Any]:
     """Give a network to the messages that have none yet."""
     return [
-        ImportedMessage(item.name, item.fields, item.options, item.delay, network).at(item.span)
+        ImportedMessage(
+            item.name, item.fields, item.options, item.delay, item.instance, network
+        ).at(item.span)
         if network and type(item) is ast.Message
         else item
         for item in items
