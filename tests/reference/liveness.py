@@ -159,12 +159,31 @@ def check_each(graph, negations):
     return next((one for one in ("violated", "unknown") if one in verdicts), "holds")
 
 
-def check(graph, negation):
-    """Return the verdict of the property whose negation is given."""
-    enabled = [
+def list_enabled(graph):
+    """Return the fairness constraints that each state enables."""
+    return [
         frozenset().union(*(step.enables for step in graph.list_changes(number)))
         for number in range(len(graph.states))
     ]
+
+
+def has_endless_run(graph):
+    """Does some fair run take steps forever, and reach no quiescent state from some point on?"""
+    busy = set(graph.list_inside()) - set(graph.list_quiescent())
+    edges = {
+        (number,): [
+            ((target,), step.satisfies, frozenset())
+            for step, target in graph.steps[number]
+            if target in busy and (target != number or step.throws)
+        ]
+        for number in busy
+    }
+    return has_fair_cycle(set(edges), edges, list_enabled(graph))
+
+
+def check(graph, negation):
+    """Return the verdict of the property whose negation is given."""
+    enabled = list_enabled(graph)
     passes = cache(lambda number, test: test[1](graph.states[number]))
     # A vertex is (state, formulas that must hold from it on, whether the run stutters for ever).
     pending = [(number, frozenset([negation]), False) for number in graph.initial]

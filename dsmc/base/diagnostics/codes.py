@@ -1051,6 +1051,18 @@ CODES: dict[str, Page] = {
         "enum Own { busy }\ncomponent C { enum Error { busy }\n  proc go() { throw busy } }\n"
         "role R { use c: C\n  process { try { c.go() } catch c.busy { } } }",
     ),
+    "D830": Page(
+        "a run never comes to rest",
+        "A `quiescent` property, like the `_at_rest` part of a guarantee, is evaluated only where "
+        "the system has no work left. It says nothing about a run that stays busy forever, such as "
+        "one that retries a call to a dead server. A liveness property judges every fair run.",
+        "var tries: 0..1\nvar down: bool\nvar done: bool\naction stop_server when not done { down := "
+        "true }\nfair action retry when not done { tries := 1 - tries; done := not down }\n"
+        "quiescent served { done }",
+        "var tries: 0..1\nvar down: bool\nvar done: bool\naction stop_server when not done { down := "
+        "true }\nfair action retry when not done { tries := 1 - tries; done := not down }\n"
+        "eventually always served { done }",
+    ),
     "D835": Page(
         "a comment reads as code",
         "Unlike in TLA+, `#` begins a comment, so `a # b` means just `a`. The warning appears where"

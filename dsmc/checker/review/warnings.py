@@ -16,6 +16,7 @@ from dsmc.checker.limited import enforce_limits
 from dsmc.checker.options import Options, Report
 from dsmc.checker.results import Result
 from dsmc.checker.review.covering import skip_small_attempts
+from dsmc.checker.review.hazards.endless import examine_rest
 from dsmc.engine.stop import Cause, stop_of
 from dsmc.frontend.compile import unchosen
 from dsmc.frontend.hints import warn_of_comments
@@ -34,8 +35,10 @@ def find_warnings(
 
     `variants` are the systems that it checked with faults that the job does not declare.
     """
+    results = tuple(results)
     with overtime(SHORT_OVERTIME):
-        return _sort(_generate(job, tuple(results), variants=variants))
+        found = _generate(job, results, variants=variants)
+        return _sort((*found, *examine_rest(job, results).warnings))
 
 
 def _generate(
@@ -109,6 +112,11 @@ def add_basis(report: Report, options: Options, cache: Cache | None) -> Report:
                     configuration = evaluate_configuration(report.job)
                 with overtime(SHORT_OVERTIME):  # `extend` keeps the warnings that precede a limit
                     found.extend(_generate(report.job, report.results, options, cache))
+                    rest = examine_rest(
+                        report.job, report.results, report.system, fair=options.fair, cache=cache
+                    )
+                    found += rest.warnings
+                    report = replace(report, notes=(*report.notes, *rest.notes))
     except (KeyboardInterrupt, MemoryError) as error:
         stop = stop_of(error)
         notes = (*report.notes, f"not checked for warnings ({stop})")

@@ -51,6 +51,8 @@ class Sample:
         self.machine = build_machine(system)
         #: The properties of `machine` that some explored step violates.
         self.violated: set[int] = set()
+        #: The explored states in which the system has work that changes the state.
+        self.busy: set[State] = set()
         #: Whether every reachable state has been explored.
         self.complete = False
         self._steps_left = SAMPLE_STEPS
@@ -67,6 +69,10 @@ class Sample:
             while place < len(self._states):
                 yield self._states[place]
                 place += 1
+
+    def list_successors(self, state: State) -> Sequence[State]:
+        """Return the successors of a sampled state."""
+        return self._successors[state][0]
 
     def list_faultless(self, state: State) -> Sequence[State]:
         """Return the successors of a sampled state by steps other than faults."""
@@ -125,6 +131,8 @@ class Sample:
             self.violated.update(violated)
             self._is_truncated |= len(made) >= LOOK
             self._steps_left -= max(len(made), self._least_charge)
+            if any(successor != state for successor in made[: ends[0]]):
+                self.busy.add(state)
             faultless = dict.fromkeys(made[: ends[1]])
             self._successors[state] = list(faultless | dict.fromkeys(made)), len(faultless)
             self._states.append(state)
