@@ -14,6 +14,7 @@ from typing import TypeAlias
 
 from dsmc.base.diagnostics import Diagnostic, Mistakes
 from dsmc.base.frozen import Frozen
+from dsmc.base.limits import polled
 from dsmc.base.source import NOWHERE
 from dsmc.ir import types as t
 from dsmc.ir.evaluate import sort_key
@@ -116,7 +117,7 @@ def length_shift(type: t.Seq) -> int:
 @functools.cache
 def members(type: Type) -> tuple[Register, ...]:
     """The registers of all values of a type, in type order."""
-    return tuple(encode(type, value) for value in t.values(type))
+    return tuple(encode(type, value) for value in polled(t.values(type)))
 
 
 @functools.cache

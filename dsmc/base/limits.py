@@ -13,7 +13,7 @@ import os
 import signal
 import threading
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import ExitStack, contextmanager, suppress
 from typing import Literal, Self, TypeVar
 
@@ -66,6 +66,21 @@ def poll() -> None:
             canceller.check()
         if _local.caller is not None and _local.caller.pending:
             raise KeyboardInterrupt
+
+
+def polled(values: Iterable[T]) -> Iterator[T]:
+    """Yield the values, and poll before each."""
+    for value in values:
+        if due:
+            poll()
+        yield value
+
+
+def require_memory(size: int) -> None:
+    """Raise if these bytes do not fit the memory limit. For one allocation that no poll can stop."""
+    for scope in _local.canceller.scopes:
+        if resident_bytes() + size > scope.find_ceiling():
+            raise LimitReached("memory", scope.memory)
 
 
 @contextmanager

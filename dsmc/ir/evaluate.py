@@ -6,11 +6,12 @@ as an independent oracle for the back ends.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from itertools import islice
 from typing import Protocol, assert_never
 
 from dsmc.base.budget import ELEMENT, OPERATION, spend
+from dsmc.base.limits import polled
 from dsmc.ir import types as t
 from dsmc.ir.expr import (
     Apply,
@@ -130,7 +131,7 @@ def _apply(e: Apply, world: World, names: Mapping[str, Value]) -> Value:
     if op is Op.ALL:
         assert isinstance(e.type, t.Set)
         spend((t.size(e.type.of) or 0) * ELEMENT)
-        return frozenset(t.values(e.type.of))
+        return frozenset(polled(t.values(e.type.of)))
     if op is Op.BAG_ADD:
         return make(e.type, [*args[0], args[1]])
     mapped = e.args[0].type
@@ -210,6 +211,15 @@ def sort_key(type: Type, value: Value) -> Value:
             return value
 
 
+def _list_domain(domain: Expr, world: World, names: Mapping[str, Value]) -> Iterable[Value]:
+    """A range is never built as a set, which could take all memory."""
+    if isinstance(domain, Apply) and domain.op is Op.RANGE:
+        low, high = (_value(end, world, names) for end in domain.args)
+        spend(OPERATION + max(0, high - low) * ELEMENT)
+        return range(low, high + 1)
+    return members(domain.type, _value(domain, world, names))
+
+
 def _bindings(
     binders: tuple[Binder, ...], world: World, names: Mapping[str, Value]
 ) -> Iterator[Mapping[str, Value]]:
@@ -217,7 +227,7 @@ def _bindings(
         yield names
         return
     first, *rest = binders
-    for value in members(first.domain.type, _value(first.domain, world, names)):
+    for value in _list_domain(first.domain, world, names):
         spend(OPERATION)
         inner = {**names, first.name: value}
         if _value(first.where, world, inner):

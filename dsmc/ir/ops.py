@@ -14,6 +14,7 @@ from typing import Any, TypeAlias
 
 from dsmc.base.budget import ELEMENT, spend
 from dsmc.base.frozen import Frozen
+from dsmc.base.limits import polled
 from dsmc.ir import signatures as s
 from dsmc.ir import types as t
 from dsmc.ir.signatures import Rule
@@ -198,7 +199,7 @@ def _take(bag: tuple[Any, ...], x: Any) -> tuple[Any, ...]:
 
 def _interval(low: int, high: int) -> frozenset[int]:
     spend(max(0, high - low) * ELEMENT)
-    return frozenset(range(low, high + 1))
+    return frozenset(polled(range(low, high + 1)))
 
 
 def _subsets(s: frozenset[Any]) -> frozenset[frozenset[Any]]:
@@ -206,7 +207,7 @@ def _subsets(s: frozenset[Any]) -> frozenset[frozenset[Any]]:
     members = sorted(s)
     return frozenset(
         frozenset(m for i, m in enumerate(members) if bits >> i & 1)
-        for bits in range(1 << len(members))
+        for bits in polled(range(1 << len(members)))
     )
 
 

@@ -19,13 +19,25 @@ from dsmc.ir import types as t
 from dsmc.ir.ops import Op
 from dsmc.ir.types import Type
 
+#: A loop over a domain that can have more values polls at each of them.
+_SHORT_LOOP = 256
+
 
 def items(emit: Expressions, domain: x.Expr, *, distinct: bool = False) -> str:
     """What a domain goes through, as a Python iterable of registers. Every loop starts with a poll."""
     with emit.unnamed():
-        text = f"(due and poll() or {_items(emit, domain)})"
+        values = _items(emit, domain)
+    text = f"polled({values})" if _may_be_long(domain) else f"(due and poll() or {values})"
     repeats = distinct and not isinstance(domain.type, t.Set)
     return f"dict.fromkeys({text})" if repeats else text
+
+
+def _may_be_long(domain: x.Expr) -> bool:
+    """Other domains poll by themselves, or are values that the state has room for."""
+    match domain:
+        case x.Apply(Op.RANGE | Op.ALL, _, t.Set(of)):
+            return (t.size(of) or 0) > _SHORT_LOOP
+    return False
 
 
 def choices(emit: Expressions, domain: x.Expr) -> str:

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import TypeAlias
 
-from dsmc.backends.codec import length_shift, low, mask, members, width
+from dsmc.backends.codec import length_shift, low, mask, width
 from dsmc.backends.python import conversion
 from dsmc.backends.python.expressions import Expressions
 from dsmc.ir import types as t
@@ -21,7 +21,7 @@ Row: TypeAlias = "str | Callable[[Expressions, Apply], str]"
 
 def _all(emit: Expressions, e: Apply) -> str:
     assert isinstance(e.type, t.Set)
-    return str((1 << len(members(e.type.of))) - 1)
+    return str((1 << (t.size(e.type.of) or 0)) - 1)
 
 
 def _range(emit: Expressions, e: Apply) -> str:

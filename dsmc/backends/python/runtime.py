@@ -9,9 +9,18 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator
 from typing import Any, NoReturn
 
-from dsmc.base.limits import due, poll
+from dsmc.base.limits import due, poll, polled, require_memory
 from dsmc.ir.evaluate import MAX_DEPTH
 from dsmc.ir.ops import RangeError
+
+#: From this many bits on, making a set takes a noticeable share of a limit.
+_HUGE_SET = 1 << 24
+
+
+def _prepare_set(bits: int) -> None:
+    """Check the limits before an operation that holds a huge set, its operand and its result."""
+    poll()
+    require_memory(3 * bits // 8)
 
 
 def outside(value: int, least: int, most: int) -> NoReturn:
@@ -45,6 +54,8 @@ def within(value: int, least: int, most: int) -> int:
 
 def interval(first: int, last: int, low: int) -> int:
     """The set of the numbers from one to another, in a type whose least is `low`."""
+    if last - low > _HUGE_SET and first <= last:
+        _prepare_set(last - low)
     return (1 << last + 1 - low) - (1 << first - low) if first <= last else 0
 
 
@@ -105,7 +116,7 @@ class Memo(dict[Any, Any]):
 
 def elements_of(members: tuple[Any, ...]) -> Memo:
     """From the bits of a set to its elements, in type order."""
-    return Memo(lambda bits: tuple(m for i, m in enumerate(members) if bits >> i & 1))
+    return Memo(lambda bits: tuple(m for i, m in enumerate(polled(members)) if bits >> i & 1))
 
 
 def subsets(bits: int) -> Iterator[int]:
@@ -123,6 +134,8 @@ def set_of(ranks: Iterable[int]) -> int:
     """The set of the elements of these ranks."""
     bits = 0
     for rank in ranks:
+        if rank > _HUGE_SET:
+            _prepare_set(rank)
         bits |= 1 << rank
     return bits
 
