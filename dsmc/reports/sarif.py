@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import gzip
 import hashlib
 import json
 import os
@@ -39,14 +40,45 @@ _RULES = CODES | {
     ),
 }
 
+#: GitHub rejects a log with more results, steps in a result, or bytes after compression. It also
+#: limits runs, rules, tags and locations, of which a log has too few to matter.
+_MAX_RESULTS, _MAX_STEPS, _MAX_BYTES = 25_000, 10_000, 10_000_000
+#: The characters that GitHub allows in a rule's description. Its `help` has the whole text.
+_MAX_DESCRIPTION = 1024
+#: The first step, the note about omitted ones, and the last step.
+_MIN_STEPS = 3
+
 
 def render_sarif(cases: Sequence[Case], skipped: Sequence[Skipped] = ()) -> str:
-    """Return a log with a result for each unmet expectation, error and warning."""
+    """Return a log with a result for each unmet expectation, error and warning.
+
+    To stay within GitHub's limits it omits steps, then warnings, then errors, and says so.
+    """
+    results, steps = _MAX_RESULTS, _MAX_STEPS
+    while True:
+        text = _render_log(cases, skipped, results, steps)
+        if not results or len(gzip.compress(text.encode(), compresslevel=1)) <= _MAX_BYTES:
+            return text
+        if steps > _MIN_STEPS:
+            steps = max(steps // 4, _MIN_STEPS)
+        else:
+            results //= 2
+
+
+def _render_log(
+    cases: Sequence[Case], skipped: Sequence[Skipped], max_results: int, max_steps: int
+) -> str:
     findings = list_findings(cases)
+    omitted = len(findings) - max_results
+    if omitted > 0:
+        findings = sorted(findings, key=lambda finding: finding.level != "error")[:max_results]
     rules = [_describe_rule(rule) for rule in sorted({finding.rule for finding in findings})]
     notifications = [
         {"level": "note", "message": _to_message(f"skipped: {one}")} for one in skipped
     ]
+    if omitted > 0:
+        text = f"{omitted:,} results are omitted to stay within GitHub's limits"
+        notifications.append({"level": "warning", "message": _to_message(text)})
     invocation = {
         "executionSuccessful": all(c.passed or c.status is Status.FAILED for c in cases),
         "toolExecutionNotifications": notifications,
@@ -56,7 +88,7 @@ def render_sarif(cases: Sequence[Case], skipped: Sequence[Skipped] = ()) -> str:
         "tool": {"driver": {"name": "dsmc", "version": __version__, "rules": rules}},
         "invocations": [invocation],
         "columnKind": "unicodeCodePoints",
-        "results": [_describe_finding(finding, scopes.get(finding, "")) for finding in findings],
+        "results": [_describe_finding(f, scopes.get(f, ""), max_steps) for f in findings],
         "properties": {"models": [_describe_model(case) for case in cases]},
     }
     schema = "https://json.schemastore.org/sarif-2.1.0.json"
@@ -70,10 +102,13 @@ def _to_message(text: str) -> dict[str, str]:
 
 def _describe_rule(rule: str) -> dict[str, Any]:
     page = _RULES[rule]
+    summary = page.text
+    while len(_to_message(summary)["text"]) > _MAX_DESCRIPTION:
+        summary = summary[:-2] + "…"
     return {
         "id": rule,
         "shortDescription": _to_message(page.title),
-        "fullDescription": _to_message(page.text),
+        "fullDescription": _to_message(summary),
         "help": _to_message(page.text),
     }
 
@@ -91,7 +126,7 @@ def _describe_model(case: Case) -> dict[str, Any]:
     }
 
 
-def _describe_finding(finding: Finding, scope: str) -> dict[str, Any]:
+def _describe_finding(finding: Finding, scope: str, max_steps: int) -> dict[str, Any]:
     """The fingerprint leaves out line numbers and counts, so that an alert survives edits."""
     span = finding.span
     subject = re.sub(r"(\b|assert_line_)\d+\b", "", finding.subject or finding.message)
@@ -109,13 +144,22 @@ def _describe_finding(finding: Finding, scope: str) -> dict[str, Any]:
             "location": _describe_place(place if _is_in_file(place) else span)
             | {"message": _to_message(title)}
         }
-        for place, title in finding.steps
+        for place, title in _shorten_steps(finding, max_steps)
     ]
     return result | ({"codeFlows": [{"threadFlows": [{"locations": steps}]}]} if steps else {})
 
 
+def _shorten_steps(finding: Finding, limit: int) -> Sequence[tuple[Span, str]]:
+    """Replace the middle of a counterexample that is too long with a note."""
+    steps, half = finding.steps, (limit - 1) // 2
+    if len(steps) <= limit:
+        return steps
+    note = f"{len(steps) - 2 * half:,} steps are omitted here; `--out` writes the whole trace"
+    return (*steps[:half], (finding.span, note), *steps[-half:])
+
+
 def _is_in_file(span: Span) -> bool:
-    """Generated steps and those of the prelude have no place in the repository."""
+    """Generated steps have no place in the repository."""
     return os.path.isfile(span.source.name)  # noqa: PTH113 - never raises
 
 

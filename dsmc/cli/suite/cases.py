@@ -20,6 +20,7 @@ from dsmc.cli.options import LIMIT, OK, SURPRISE, known_answers
 from dsmc.cli.running import check_with_progress, code_of
 from dsmc.cli.suite.update import find_updates
 from dsmc.engine.stop import stop_of
+from dsmc.frontend.prelude.library import is_prelude
 from dsmc.frontend.project import Job
 from dsmc.frontend.typecheck.models import ExpectAll, ExpectCount, ExpectProperty, ExpectTolerance
 from dsmc.ir.system import Assertion
@@ -28,6 +29,7 @@ from dsmc.reports.cases import UNCOVERED, UNDECIDED, UNMET, Case, Finding, Statu
 from dsmc.reports.commands.check import build_check_document, report_text
 from dsmc.reports.document import title
 from dsmc.reports.json import as_data
+from dsmc.reports.library_places import find_use, locate_diagnostic
 from dsmc.reports.stale_traces import find_settled
 
 if TYPE_CHECKING:
@@ -129,9 +131,13 @@ def _locate(subject: Job | Path) -> Span:
 
 
 def _describe_diagnostic(subject: Job | Path, diagnostic: Diagnostic) -> Finding:
-    span = _locate(subject) if diagnostic.span == NOWHERE else diagnostic.span
+    """A problem in the library is shown where the user's files use that part of it."""
+    span, message = diagnostic.span, render_message(diagnostic)
+    if is_prelude(span.source):
+        files = subject.all_files if isinstance(subject, Job) else ()
+        span, message = locate_diagnostic(diagnostic, files) or NOWHERE, f"{span}: {message}"
     level = "warning" if diagnostic.is_warning else "error"
-    return Finding(diagnostic.code, render_message(diagnostic), span, level)
+    return Finding(diagnostic.code, message, _locate(subject) if span == NOWHERE else span, level)
 
 
 def _describe_surprise(report: Report, surprise: Surprise) -> Finding:
@@ -140,21 +146,23 @@ def _describe_surprise(report: Report, surprise: Surprise) -> Finding:
     rule, span = UNDECIDED if surprise.unknown else UNMET, _find_line(job, surprise)
     finding = Finding(rule, f"{subject}; found: {surprise.found}", span, subject=subject)
     result = next((r for r in report.results if r.name == surprise.property), None)
-    return finding if result is None else _add_counterexample(finding, result)
+    return finding if result is None else _add_counterexample(job, finding, result)
 
 
 def _describe_uncovered(job: Job, result: Result) -> Finding:
     message = f"{job.name}: {result.name} is {result.word}, and no `expect` line covers it"
-    return _add_counterexample(Finding(UNCOVERED, message, _locate(job), "warning"), result)
+    return _add_counterexample(job, Finding(UNCOVERED, message, _locate(job), "warning"), result)
 
 
-def _add_counterexample(finding: Finding, result: Result) -> Finding:
+def _add_counterexample(job: Job, finding: Finding, result: Result) -> Finding:
     trace = result.trace
     if trace is None or trace.execution is None:
         return finding
+    spans = {taken.action.origin.span for taken in trace.execution.steps}
+    uses = {span: find_use(span, job.all_files) for span in spans if is_prelude(span.source)}
     steps = tuple(
         (
-            taken.action.origin.span,
+            uses.get(taken.action.origin.span) or taken.action.origin.span,
             step.title
             if step.lane is None
             else f"{trace.lanes[step.lane].name} {step.title}".strip(),
