@@ -11,8 +11,10 @@ from dsmc.base.source import NOWHERE, Span
 from dsmc.checker.expectations import with_unknown
 from dsmc.cli.lsp.document import Document, list_file_names
 from dsmc.frontend.compile import program_of, warnings
+from dsmc.frontend.prelude.library import is_prelude
 from dsmc.frontend.project import Job
 from dsmc.frontend.syntax import ast
+from dsmc.reports.library_places import locate_diagnostic
 
 
 class Fix(Frozen):
@@ -55,25 +57,40 @@ def _diagnose_job(job: Job) -> tuple[Diagnostic, ...]:
 
 
 def localise(document: Document, found: dict[Diagnostic, Span]) -> Iterator[Diagnostic]:
-    """Move each diagnostic in another file to its import, or else to the model that `found` gives."""
+    """Move each diagnostic in another file to the `use` of its component, or else to its import, or
+    to the model that `found` gives.
+    """
     items = document.parsed.file.items
     imports = [item.path.span for item in items if isinstance(item, ast.ImportFile | ast.Refines)]
     for one, model in found.items():
         if one.span.source.name == document.source.name:
             yield one
             continue
+        files = [file for job in document.jobs for file in job.all_files]
+        use = locate_diagnostic(one, files) if is_prelude(one.span.source) else None
+        here = (
+            s
+            for s in (use, *(note.span for note in one.notes))
+            if s and s.source.name == document.source.name
+        )
         direct = (i for i in imports if str(document.find_file(i.start)) == one.span.source.name)
-        places = (*direct, *imports, model, Span(document.source, 0, 0))
+        places = (*here, *direct, *imports, model, Span(document.source, 0, 0))
         place = next(span for span in places if span is not NOWHERE)
         origin = "" if one.span is NOWHERE else f"{one.span}: "
         yield Diagnostic(
-            one.code, origin + one.message, place, notes=(Note(one.span, one.message),)
+            one.code,
+            origin + one.message,
+            place,
+            help=one.help,
+            notes=(Note(one.span, one.message),),
         )
 
 
 def find_fix(diagnostic: Diagnostic) -> Fix | None:
     """Return the edit that a suggestion spells out. Advice that only shows an example has none."""
     span, help = diagnostic.span, diagnostic.help
+    if any(diagnostic.message == f"{note.span}: {note.text}" for note in diagnostic.notes):
+        return None  # `localise` moved it, so the suggestion is about another file
     if found := re.fullmatch("put `([^`]+)` before it", help):
         point = span._replace(end=span.start)
         return Fix(f"Insert `{found[1]}`", point, _pad(point, found[1]))

@@ -17,6 +17,12 @@ from dsmc.base.diagnostics.render import render_message
 from dsmc.base.escaping import escape_markdown, fence_markdown
 from dsmc.base.limits import LimitReached, enforce
 from dsmc.base.source import NOWHERE, Source, Span
+from dsmc.cli.lsp.capabilities import (
+    choose_completion_kind,
+    choose_hover_format,
+    choose_symbol_kind,
+    get_declared,
+)
 from dsmc.cli.lsp.document import Document, Names
 from dsmc.cli.lsp.positions import normalise, to_location, to_offset, to_path, to_range
 from dsmc.cli.lsp.problems import diagnose_in, find_fix, list_jobs, localise
@@ -53,6 +59,10 @@ class Server(LanguageServer):
         self.is_shut_down = False
         self._refresh: asyncio.Task[None] | None = None
         self._index: Index | None = None
+
+    def supports(self, capability: str) -> bool:
+        """Return whether the client has declared a capability for text documents."""
+        return bool(get_declared(self.client_capabilities, capability))
 
     def rescan(self) -> None:
         """Look for new files in the workspace when they are next needed."""
@@ -91,7 +101,8 @@ class Server(LanguageServer):
                 found = [_note_unchecked(stop_of(error))]
             except Exception as error:  # noqa: BLE001 - the file must not look free of errors
                 found = [_note_unchecked(f"a bug in dsmc: {error!r}")]
-            params = lsp.PublishDiagnosticsParams(one.uri, found, one.version)
+            version = one.version if self.supports("publish_diagnostics.version_support") else None
+            params = lsp.PublishDiagnosticsParams(one.uri, found, version)
             self.text_document_publish_diagnostics(params)
 
     async def _diagnose(self, document: Document) -> list[Diagnostic]:
@@ -105,17 +116,26 @@ class Server(LanguageServer):
 
     def convert(self, diagnostic: Diagnostic) -> lsp.Diagnostic:
         """Return a diagnostic in the form of the protocol."""
+        notes = [note for note in diagnostic.notes if note.span is not NOWHERE]
+        related = [
+            lsp.DiagnosticRelatedInformation(to_location(self.workspace, note.span), note.text)
+            for note in notes
+        ]
+        has_links = self.supports("publish_diagnostics.related_information")
+        lines = [render_message(diagnostic)]
+        if not has_links:
+            lines += [
+                line
+                for note in notes
+                if (line := f"{note.span}: {note.text}") != diagnostic.message
+            ]
         return lsp.Diagnostic(
             to_range(self.workspace, diagnostic.span),
-            render_message(diagnostic),
+            "\n".join(lines),
             lsp.DiagnosticSeverity["Warning" if diagnostic.is_warning else "Error"],
             code=diagnostic.code,
             source="dsmc",
-            related_information=[
-                lsp.DiagnosticRelatedInformation(to_location(self.workspace, note.span), note.text)
-                for note in diagnostic.notes
-                if note.span is not NOWHERE
-            ],
+            related_information=related if has_links else None,
         )
 
 
@@ -159,6 +179,10 @@ def _change_on_disk(ls: Server, params: lsp.DidChangeWatchedFilesParams) -> None
 @server.feature(lsp.TEXT_DOCUMENT_CODE_ACTION, lsp.CodeActionOptions([lsp.CodeActionKind.QuickFix]))
 def _list_fixes(ls: Server, params: lsp.CodeActionParams) -> list[lsp.CodeAction]:
     uri, wanted = params.text_document.uri, params.range
+    kinds = params.context.only or [lsp.CodeActionKind.QuickFix]
+    is_wanted = lsp.CodeActionKind.QuickFix in kinds or lsp.CodeActionKind.Empty in kinds
+    if not (is_wanted and ls.supports("code_action.code_action_literal_support")):
+        return []  # the diagnostic still spells out the suggestion
     actions = []
     for diagnostic in ls.published.get(uri, ()):
         shown = ls.convert(diagnostic)
@@ -181,8 +205,12 @@ def _hover(ls: Server, params: lsp.HoverParams) -> lsp.Hover | None:
     word = document.find_word(offset)
     if word is None or not (found := explain_word(document, word)):
         return None
-    parts = (f"{fence_markdown(one.signature, 'dsm')}\n{_escape_doc(one.doc)}" for one in found)
-    content = lsp.MarkupContent(lsp.MarkupKind.Markdown, "\n\n".join(parts))
+    kind = choose_hover_format(ls.client_capabilities)
+    if kind is lsp.MarkupKind.Markdown:
+        parts = [f"{fence_markdown(one.signature, 'dsm')}\n{_escape_doc(one.doc)}" for one in found]
+    else:
+        parts = [f"{one.signature}\n{one.doc}".strip() for one in found]
+    content = lsp.MarkupContent(kind, "\n\n".join(parts))
     return lsp.Hover(content, to_range(ls.workspace, word))
 
 
@@ -255,7 +283,7 @@ def _complete(ls: Server, params: lsp.CompletionParams) -> list[lsp.CompletionIt
     return [
         lsp.CompletionItem(
             one.name,
-            kind=lsp.CompletionItemKind[one.kind],
+            kind=choose_completion_kind(ls.client_capabilities, one.kind),
             detail=one.signature.partition("\n")[0] or None,
             documentation=one.doc or None,
             sort_text=f"{rank:05}",
@@ -265,12 +293,14 @@ def _complete(ls: Server, params: lsp.CompletionParams) -> list[lsp.CompletionIt
 
 
 @server.feature(lsp.TEXT_DOCUMENT_DOCUMENT_SYMBOL)
-def _outline(ls: Server, params: lsp.DocumentSymbolParams) -> list[lsp.DocumentSymbol]:
+def _outline(
+    ls: Server, params: lsp.DocumentSymbolParams
+) -> list[lsp.DocumentSymbol] | list[lsp.SymbolInformation]:
     def convert(symbols: Iterable[Symbol]) -> list[lsp.DocumentSymbol]:
         return [
             lsp.DocumentSymbol(
                 symbol.name or symbol.signature.partition("\n")[0],
-                lsp.SymbolKind[describe(symbol).kind],
+                choose_symbol_kind(ls.client_capabilities, describe(symbol).kind),
                 to_range(ls.workspace, symbol.node.span),
                 to_range(ls.workspace, symbol.place),
                 children=convert(symbol.members),
@@ -278,7 +308,19 @@ def _outline(ls: Server, params: lsp.DocumentSymbolParams) -> list[lsp.DocumentS
             for symbol in symbols
         ]
 
-    return convert(list_declarations(ls.load(params.text_document.uri).parsed))
+    def flatten(
+        symbols: Iterable[lsp.DocumentSymbol], parent: str | None
+    ) -> Iterator[lsp.SymbolInformation]:
+        for symbol in symbols:
+            place = lsp.Location(params.text_document.uri, symbol.range)
+            yield lsp.SymbolInformation(
+                location=place, name=symbol.name, kind=symbol.kind, container_name=parent
+            )
+            yield from flatten(symbol.children or (), symbol.name)
+
+    tree = convert(list_declarations(ls.load(params.text_document.uri).parsed))
+    is_nested = ls.supports("document_symbol.hierarchical_document_symbol_support")
+    return tree if is_nested else list(flatten(tree, None))
 
 
 @server.feature(lsp.TEXT_DOCUMENT_FORMATTING)
