@@ -1,7 +1,7 @@
 """pytest collects models as tests: `pytest models/`.
 
 A model with an unmet expectation fails and shows its trace. Nothing of dsmc is imported before there
-is a `.dsm` file to collect.
+is a `.dsm` file to collect. Before pytest 7 the plugin does nothing.
 """
 
 from __future__ import annotations
@@ -21,8 +21,11 @@ if TYPE_CHECKING:
 
 #: The names under which an item records its configuration and warnings. They also reach `--junitxml`.
 _CONFIGURATION, _WARNING = "dsmc configuration", "dsmc warning"
-#: The collected files without models, and the real paths of those that some model uses.
-_UNMODELLED, _USED = pytest.StashKey[list[Path]](), pytest.StashKey[set[str]]()
+#: pytest 7 introduced the stash, and `pathlib` paths in hooks.
+_IS_SUPPORTED = hasattr(pytest, "StashKey")
+if _IS_SUPPORTED:
+    #: The collected files without models, and the real paths of those that some model uses.
+    _UNMODELLED, _USED = pytest.StashKey[list[Path]](), pytest.StashKey[set[str]]()
 
 
 def _parse_seconds(text: str) -> float:
@@ -206,3 +209,9 @@ class ModelItem(pytest.Item):
     def reportinfo(self) -> tuple[Path, int, str]:
         """Where the model is."""
         return self.path, self._job.span.line - 1, f"model {self.name}"
+
+
+if (
+    not _IS_SUPPORTED
+):  # pytest loads the plugin in every project, and rejects hooks that it cannot call
+    del pytest_addoption, pytest_collect_file, pytest_collection_finish, pytest_terminal_summary

@@ -23,7 +23,9 @@ def check_count(count: int, span: Span) -> None:
     if count > MAX_CHOICES:
         many = f"{count:,}" if count < 1 << 64 else "at least 2^64"
         message = f"cannot enumerate {many} values of a choice; the limit is {MAX_CHOICES:,}"
-        help = "use a smaller range, or `--depth N`, which leaves choices to the solver"
+        help = (
+            "use a smaller range, or `dsmc check --engine z3`, which leaves choices to the solver"
+        )
         raise Mistakes((Diagnostic("D306", message, span, "", help),))
 
 

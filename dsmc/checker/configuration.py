@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import shlex
 from collections.abc import Iterator, Mapping
+from itertools import pairwise
 
 from dsmc.base.frozen import Frozen, Node, replace
 from dsmc.base.source import COMMAND_LINE, Span
@@ -11,6 +12,8 @@ from dsmc.frontend.lower.requests import is_majority
 from dsmc.frontend.lower.topology import NodeNames, find_topology
 from dsmc.frontend.project import Job, Overrides
 from dsmc.frontend.syntax import ast
+from dsmc.frontend.syntax.layout import Layout
+from dsmc.frontend.syntax.parser import tokenize
 from dsmc.frontend.typecheck.expansion import list_items
 from dsmc.frontend.typecheck.expansion.networks import (
     UNORDERED,
@@ -197,7 +200,25 @@ def quote(node: Node, changes: Mapping[Span, str] | None = None) -> str:
     """Return the source of a node on one line, without comments, with other text in some places."""
     source, position, end = node.span
     text = ""
-    for span, new in sorted((changes or {}).items(), key=lambda change: change[0].start):
+    for span, new in sorted(
+        {**_find_line_ends(node.span), **(changes or {})}.items(), key=lambda change: change[0][1:]
+    ):
         text, position = text + source.text[position : span.start] + new, span.end
     rows = (text + source.text[position:end]).splitlines()
     return " ".join(word for row in rows for word in row.partition("#")[0].split())
+
+
+def _find_line_ends(span: Span) -> dict[Span, str]:
+    """Return a `;` for each line break that separates two parts, such as the arms of a `match`."""
+    if "\n" not in span.text:
+        return {}
+    ends = {}
+    for last, token in pairwise(Layout().arrange(tokenize(span.source))):
+        end = last.end_pos or 0
+        if (
+            token.type == "_SEP"
+            and span.start < end < span.end
+            and span.source.text[token.start_pos or 0] == "\n"
+        ):
+            ends[Span(span.source, end, end)] = ";"
+    return ends

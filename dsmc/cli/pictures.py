@@ -176,6 +176,7 @@ def write_traces(
     spec, or one that this command has `written` (one file per trace; the new ones are added).
     Returns the file names in one line, which is empty if there is no trace.
     """
+    from dsmc.reports.stale_traces import is_trace_of
     from dsmc.traces.render import OPTIONAL, RENDERERS, render_pinned
 
     written = set() if written is None else written
@@ -188,7 +189,7 @@ def write_traces(
             return False
         if _is_among(base / f"{name}.{extensions[0]}", written):
             return False
-        is_same_spec = _may_overwrite(base / f"{name}.json", traces[0].spec)
+        is_same_spec = is_trace_of(base / f"{name}.json", traces[0].spec)
         return is_same_spec and _are_replaceable(base / name, extensions)
 
     folders = (folder / name for name in number_names(report.job.name or report.system.title))
@@ -214,13 +215,17 @@ def write_traces(
 
 
 def _remove_stale(out: Path, settled: Settled, written: set[Path]) -> str:
-    from dsmc.reports.stale_traces import list_stems, remove_trace, strip_extension
+    from dsmc.reports.stale_traces import is_trace_of, list_stems, remove_trace, strip_extension
 
     fresh = {(path.parent, strip_extension(path)) for path in written}
     removed = []
-    for folder in takewhile(Path.is_dir, (out / name for name in number_names(settled.folder))):
+    numbered = (map(out.joinpath, number_names(name)) for name in settled.list_folders())
+    for folder in (one for paths in numbered for one in takewhile(Path.is_dir, paths)):
         for name in sorted(list_stems(folder, settled)):
-            if (folder, name) in fresh or not _may_overwrite(folder / f"{name}.json", settled.spec):
+            is_own = is_trace_of(
+                folder / f"{name}.json", settled.spec, is_unnamed=settled.is_unnamed
+            )
+            if (folder, name) in fresh or not is_own:
                 continue
             if paths := list(remove_trace(folder, name, _EXTENSIONS.values())):
                 removed.append(
@@ -289,15 +294,3 @@ def _brace(words: Sequence[str]) -> str:
 def _is_among(path: Path, written: set[Path]) -> bool:
     alike = (other for other in written if str(path).lower() == str(other).lower())
     return path.is_file() and any(map(path.samefile, alike))
-
-
-def _may_overwrite(path: Path, spec: str) -> bool:
-    """Is the JSON trace absent, or from an earlier command on the same spec?"""
-    import json
-
-    if not path.is_file():
-        return True
-    try:
-        return bool(json.loads(path.read_bytes())["spec"] == spec)
-    except (KeyError, TypeError, ValueError):
-        return False

@@ -29,7 +29,7 @@ from dsmc.cli.options import (
 from dsmc.cli.pictures import Pictures
 from dsmc.cli.process.facts import forget_verdicts, keep
 from dsmc.cli.viewing import Page, get_scenario_folder, save_scenarios
-from dsmc.cli.writing import within_memory
+from dsmc.cli.writing import within_memory, write_all
 
 if TYPE_CHECKING:
     from dsmc.analyses.prove import Proof
@@ -119,8 +119,7 @@ class Reporter(Generic[A]):
         if self._is_json:
             click.echo(format_json(self._entries), nl=False)
             keep(is_json=False)
-        self._pictures.end()
-        self._page.write()
+        write_all(self._page.write, self._pictures.end)
 
 
 def _render(render: Callable[[R], T], report: R, shrink: Callable[[R], R]) -> T:
@@ -255,10 +254,8 @@ def run(
         asked.codes.append(LIMIT)
         if not isinstance(interrupt, _ReportedInterrupt):
             click.echo("interrupted", err=True)
-    reporter.end()
-    if folder is not None:
-        for report in reports:
-            within_memory("the scenarios", partial(save_scenarios, report, folder))
+    saves = [partial(save_scenarios, report, folder) for report in reports] if folder else []
+    write_all(reporter.end, *(partial(within_memory, "the scenarios", save) for save in saves))
     return worst(asked.codes)
 
 

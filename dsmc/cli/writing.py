@@ -1,4 +1,4 @@
-"""Keeps the writing of reports, traces and pages within the command's memory limit."""
+"""Writes reports, traces and pages so that one that fails does not cost the others."""
 
 from __future__ import annotations
 
@@ -8,12 +8,30 @@ from typing import TypeVar
 
 import click
 
+from dsmc.base.files import describe_os_error
 from dsmc.base.limits import LimitReached, enforce
 from dsmc.engine.stop import stop_of
 
 T = TypeVar("T")
 #: Context key: some output was left out, so the command must not exit with 0.
 INCOMPLETE = "dsmc.incomplete_output"
+
+
+def write_all(*writes: Callable[[], object]) -> None:
+    """Call every function. Raise the last `OSError`, after printing the other ones."""
+    errors: dict[str, OSError] = {}
+    for write in writes:
+        try:
+            write()
+        except BrokenPipeError:
+            raise
+        except OSError as error:
+            errors[describe_os_error(error)] = error
+    if errors:
+        _, last = errors.popitem()
+        for text in errors:
+            click.echo(text, err=True)
+        raise last
 
 
 def within_memory(what: object, make: Callable[[], T]) -> T | None:

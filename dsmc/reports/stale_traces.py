@@ -5,6 +5,8 @@ A file is recognised by its name and its content, so no list of files has to be 
 
 from __future__ import annotations
 
+import json
+import os
 import re
 import zlib
 from collections.abc import Iterable, Iterator
@@ -47,6 +49,14 @@ class Settled(Frozen):
     names: frozenset[str]
     assertions: bool
     kept: frozenset[str]
+    #: Older releases gave every spec without a `spec` line the same name, also for its folder.
+    is_unnamed: bool = False
+
+    def list_folders(self) -> list[str]:
+        """Return the names that the folder has had."""
+        is_renamed = self.is_unnamed and self.folder in (self.spec, f"{self.spec}-smaller")
+        former = self.folder.replace(self.spec, y.UNNAMED, 1) if is_renamed else self.folder
+        return list(dict.fromkeys([self.folder, former]))
 
 
 def find_settled(
@@ -58,7 +68,20 @@ def find_settled(
     kept = frozenset(unknown | {r.name for r in results if traces and r.trace})
     implicit = {p.name for p in system.properties if isinstance(p, y.NoError) and not unknown}
     names = frozenset({r.name for r in results} | implicit) - kept
-    return Settled(model or system.title, system.title, names, not unknown, kept)
+    namesake = Path(system.file).parent / f"{y.UNNAMED}.dsm"  # it still has the old name
+    is_unnamed = system.name == y.UNNAMED and not os.path.lexists(namesake)
+    return Settled(model or system.title, system.title, names, not unknown, kept, is_unnamed)
+
+
+def is_trace_of(path: Path, spec: str, *, is_unnamed: bool = False) -> bool:
+    """Whether a JSON trace is absent, or from an earlier command on the same spec."""
+    if not path.is_file():
+        return True
+    try:
+        owner = json.loads(path.read_bytes())["spec"]
+    except (KeyError, TypeError, ValueError):
+        return False
+    return bool(owner == spec or (is_unnamed and owner == y.UNNAMED))
 
 
 def strip_extension(path: Path) -> str:

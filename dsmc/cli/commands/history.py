@@ -27,6 +27,7 @@ from dsmc.cli.options import (
 from dsmc.cli.pictures import HISTORY_TRACE_FORMAT, Pictures, find_free_stem, write_cycle
 from dsmc.cli.process.facts import keep
 from dsmc.cli.viewing import Page, page_options
+from dsmc.cli.writing import write_all
 
 if TYPE_CHECKING:
     from dsmc.histories.findings import Finding
@@ -100,9 +101,7 @@ def check(
 
         data = [report.data for report in reports if report.data]
         click.echo(json.dumps(data, indent=1, ensure_ascii=False, default=str))
-    page.write()
-    for report in reports:
-        report.pictures.end()
+    write_all(page.write, *(report.pictures.end for report in reports))
     codes = {code}.union(*(report.codes for report in reports))
     sys.exit(worst(codes))
 

@@ -26,6 +26,7 @@ from dsmc.cli.options import (
 from dsmc.cli.pictures import TRACE_FORMAT, Pictures, write_traces
 from dsmc.cli.process.facts import keep
 from dsmc.cli.viewing import Page, page_options
+from dsmc.cli.writing import write_all
 
 if TYPE_CHECKING:
     from dsmc.analyses.conformance.report import LogReport
@@ -140,11 +141,9 @@ def check(
     click.echo(render_report(job, report, basis, as_json=as_json), nl=False)
     if files := pictures.drawn(lambda out: write_pictures(job, report, out, pictures.extensions)):
         click.echo(f"  traces: {files}", err=as_json)
-    write_junit(junit, job, report)
     if page.wanted:
         page.sections.append(build_section(report, basis))
-    page.write()
-    pictures.end()
+    write_all(lambda: write_junit(junit, job, report), page.write, pictures.end)
     sys.exit(_CODES[report.verdict])
 
 

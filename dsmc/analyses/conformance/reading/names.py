@@ -80,7 +80,7 @@ class Ordinals:
         """Like `add`, but raises `OutOfRange` for an ordinal beyond the type."""
         ordinal = self.add(id)
         if ordinal >= self.type.size:
-            raise OutOfRange(self.type, ordinal + 1, id)
+            raise OutOfRange(self.type, ordinal + 1, id, self.ordinals)
         return ordinal
 
 

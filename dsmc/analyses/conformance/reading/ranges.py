@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+import unicodedata
+from collections.abc import Collection, Iterable, Iterator
+from itertools import islice
 
 from dsmc.analyses.conformance.reading.errors import OUT_OF_RANGE, LineError, quote
 from dsmc.base.frozen import Node
@@ -14,13 +16,15 @@ from dsmc.frontend.typecheck.traffic import inside
 from dsmc.ir import types as t
 
 Bounded = t.Int | t.Role | t.Symbols | t.Seq | t.Bag
+_LISTED_IDS = 10
 
 
 class OutOfRange(Exception):
-    """A value that fits its type only if the type's bound is `needed`."""
+    """A value that fits its type only if the type's bound is `needed`. `ids` are those of its type."""
 
-    def __init__(self, of: Bounded, needed: int, value: object) -> None:
+    def __init__(self, of: Bounded, needed: int, value: object, ids: Collection[str] = ()) -> None:
         super().__init__(value)
+        self.ids = ids
         self.type, self.needed, self.value = of, needed, value
         self.is_low = isinstance(of, t.Int) and needed < of.low
         if isinstance(of, t.Int):
@@ -35,6 +39,7 @@ def explain_excess(excess: OutOfRange, event: str, field: str, job: Job | None) 
     if isinstance(of, t.Role | t.Symbols):
         what = "nodes" if isinstance(of, t.Role) else "values"
         message = f"the logs need {needed} {what} of `{of.name}`, but the spec has {excess.bound}"
+        message += _list_ids(excess.ids)
     else:
         message = f"`{field}` of `{event}` is {quote(excess.value)}, which is beyond `{t.show(of)}`"
     verb, extent = ("lower", "most") if excess.is_low else ("raise", "least")
@@ -52,7 +57,26 @@ def explain_excess(excess: OutOfRange, event: str, field: str, job: Job | None) 
         help = (
             f"change `{'` or `'.join(names)}` with `-D`, so that the bound is at {extent} {needed}"
         )
+    if alike := _find_spellings(excess.ids):
+        help = (
+            f"if {' and '.join(alike)} are the same, use one spelling in the logs; otherwise {help}"
+        )
     return LineError(OUT_OF_RANGE, message, help, excess.value)
+
+
+def _list_ids(ids: Collection[str]) -> str:
+    rest = f" and {len(ids) - _LISTED_IDS} more" * (len(ids) > _LISTED_IDS)
+    return f" (found {', '.join(map(quote, islice(ids, _LISTED_IDS)))}{rest})" if ids else ""
+
+
+def _find_spellings(ids: Iterable[str]) -> list[str]:
+    """Return two ids that differ only in case, outer spaces or Unicode form, visibly different."""
+    seen: dict[str, str] = {}
+    for id in ids:
+        first = seen.setdefault(unicodedata.normalize("NFKC", id).casefold().strip(), id)
+        if first != id:
+            return [quote(one.encode("ascii", "backslashreplace").decode()) for one in (first, id)]
+    return []
 
 
 def _find_bounds(excess: OutOfRange, event: str, field: str, job: Job) -> Iterator[Node]:
