@@ -5,7 +5,6 @@ from __future__ import annotations
 from dsmc import Mistakes
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck.traffic import inside
-from dsmc.ir import system as y
 from tests.support.laws.law import Law, confirm, skip
 from tests.support.laws.subject import get_verdict, identify
 from tests.support.meaning.outcome import describe_rejection
@@ -17,13 +16,11 @@ BUDGETS = {
     "RemoteCall": "CANCELLATIONS",
     "Topic": "REBALANCES",
 }
-#: A component's failure is an ordinary step, so it can end a deadlock or be forced by fairness.
-_ABOUT_PROGRESS = y.NoDeadlock | y.Quiescent | y.Temporal
 #: With fewer states than this, a second failure is also tried.
 _TINY = 100
 
 
-def _list_instances(subject):
+def list_instances(subject):
     """Return the instances whose budget can be set.
 
     A joined table has the budget of its leader, and `call_and_wait` rejects cancellations.
@@ -47,19 +44,23 @@ def set_budget(text, use, budget):
 
 
 def raise_budget(subject, rng):
-    """A run that decides a safety property is still possible with one more failure."""
-    if not (instances := _list_instances(subject)):
+    """A run that decides a property of any kind still decides it with one more failure."""
+    if not (instances := list_instances(subject)):
         return
     use = rng.choice(instances)
-    budget = rng.randrange(2) if subject.report.statistics.states < _TINY else 0
+    is_tiny = subject.report.statistics.states < _TINY
+    yield from compare_budgets(subject, use, rng.randrange(2) if is_tiny else 0)
+
+
+def compare_budgets(subject, use, budget):
+    """Yield an outcome for each property that a run decides when an instance has this budget."""
     detail = f"{use.name.text}.{BUDGETS[use.component.text]} = {budget + 1}"
     try:
         smaller = subject.check(set_budget(subject.text, use, budget))
-        for result in smaller.results:
-            if result.steps is not None and not isinstance(result.prop, _ABOUT_PROGRESS):
-                larger = subject.check(set_budget(subject.text, use, budget + 1))
-                verdict = get_verdict(larger, identify(result.prop))
-                yield confirm(verdict, result.verdict.value, f"{result.name} with {detail}")
+        for result in (one for one in smaller.results if one.steps is not None):
+            larger = subject.check(set_budget(subject.text, use, budget + 1))
+            verdict = get_verdict(larger, identify(result.prop))
+            yield confirm(verdict, result.verdict.value, f"{result.name} with {detail}")
     except Mistakes as mistakes:
         yield skip(describe_rejection(mistakes))
 
