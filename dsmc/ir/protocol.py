@@ -340,6 +340,8 @@ class Program(Frozen):
     timely_quorums: tuple[tuple[str, Expr], ...] = ()
     #: Whether a send that merges with an identical message in flight changes the state.
     counts_merges: bool = False
+    #: The component instances in which no step runs an `emit fault`.
+    reliable_instances: frozenset[str] = frozenset()
     events: tuple[EventDecl, ...] = ()
     #: Whether a crash may also fall just before or after an `emit`. This adds logs, but no states.
     cuts_at_emits: bool = False

@@ -158,8 +158,8 @@ class Mark(Node):
 EMIT = "emit"
 #: The kind of the mark of `emit "…"`. Its first argument names the instance; the others fill its text.
 DESCRIBE = "describe"
-#: The name of the type of that first argument in `emit failure "…"`.
-FAILURE = "component failure"
+#: The name of the type of that first argument in `emit failure "…"` and in `emit fault "…"`.
+FAILURE_TYPES = {"failure": "component failure", "fault": "component fault"}
 #: The kind of a mark that is the whole body of an endless loop. Its text replaces that of the error.
 LIMIT = "limit"
 
@@ -175,8 +175,21 @@ class Transact(enum.StrEnum):
 
 
 def is_failure(instance: Type) -> bool:
-    """Is it the type of the first argument in the mark of `emit failure "…"`?"""
-    return getattr(instance, "name", "") == FAILURE
+    """Is it the type of the first argument in the mark of `emit failure` or `emit fault`?"""
+    return getattr(instance, "name", "") in FAILURE_TYPES.values()
+
+
+def is_fault_type(instance: Type) -> bool:
+    """Is it the type of the first argument in the mark of `emit fault`?"""
+    return getattr(instance, "name", "") == FAILURE_TYPES["fault"]
+
+
+def find_faulty_instance(statement: object) -> str:
+    """Return the component instance if the statement is the mark of an `emit fault`, else nothing."""
+    match statement:
+        case Mark(kind, (expr.Lit(_, t.Enum(_, (instance,)) as of), *_)) if kind == DESCRIBE:
+            return instance if is_fault_type(of) else ""
+    return ""
 
 
 def is_emit(statement: object) -> TypeGuard[Mark]:
@@ -247,12 +260,14 @@ class Try(Node):
 class Throw(Node):
     """Runs `undo`, and leaves the innermost `Try` that catches the error; without one it ends the code.
 
-    The throw of a fault has the `label` of the statement that it strikes.
+    The throw of a fault has the `label` of the statement that it strikes. One that `is_interrupt`
+    follows the `or` block of a `try`.
     """
 
     error: str = ""
     label: str = ""
     undo: Block = ()
+    is_interrupt: bool = False
 
 
 class Interruptible(Node):

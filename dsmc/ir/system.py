@@ -195,6 +195,13 @@ class Origin(Node):
     whole: str = ""
     #: Of the first step of an action or timeout that runs as a thread: its name.
     starts: str = ""
+    #: Of a step that is a fault because it runs an `emit fault`: its kind otherwise.
+    faultless_kind: Kind | None = None
+
+    @property
+    def written_kind(self) -> Kind:
+        """The kind by which scenarios and titles name the step."""
+        return self.faultless_kind or self.kind
 
     @property
     def title(self) -> str:

@@ -155,7 +155,7 @@ def test_a_report_names_the_failures_that_a_run_uses(checked):
     ]
     report = checked(QUEUE.replace("TIMEOUTS = 0", "TIMEOUTS = 1") + "faults { crash Api }")
     (need,) = list_needs(report, "at_most_once")
-    assert need.startswith("uses a failure that a component allows by itself: jobs: timeout of")
+    assert need == "needs: timeout of a delivery in jobs; at_most_once holds without failures of jobs"
 
 
 @pytest.mark.sampled
@@ -327,7 +327,7 @@ def test_every_format_lists_the_assumptions(tmp_path):
         ("shared on corrupt { skip }", "D201"),
         ("shared on lose { skip }; shared on lose { n := 0 }", "D202"),
         ('assume "{m}"', "D201"),
-        ('action a { emit fault "x" }', "D201"),
+        ('action a { emit error "x" }', "D201"),
     ],
 )
 def test_mistakes_in_a_component(checked, member, code):

@@ -86,6 +86,7 @@ def meet(run, letter):
         after.satisfies |= step.satisfies
         after.failures |= step.failures
         after.throws |= step.throws
+        after.emits_fault |= step.emits_fault
         after.kind = FAULT if step.kind == FAULT else run.kind
         after.is_unfair |= receiver.is_slow or step.is_unfair
         runs.append(after)

@@ -71,7 +71,7 @@ class Run:
         #: The message in flight that the run has taken.
         self.letter = None
         self.has_acted = self.has_begun = self.has_failed = False
-        self.is_initial = self.throws = self.has_left_atomic = False
+        self.is_initial = self.throws = self.emits_fault = self.has_left_atomic = False
         #: Whether time waits for this step, and whether it involves a slow receiver.
         self.is_urgent = self.is_unfair = False
 
@@ -157,6 +157,7 @@ class Run:
             frozenset() if self.has_failed else self.failures,
             self.throws,
             self.is_unfair,
+            self.emits_fault,
         )
 
 
@@ -176,6 +177,7 @@ def advance(start):
         frame = run.stack[-1]
         if frame.kind == "loop":
             key = (run.state, run.stack, run.locals, run.has_acted, run.kind, run.failures)
+            key += (run.emits_fault,)
             if key in seen:
                 if run.can_pause:  # a loop without a step
                     complete.append(run)

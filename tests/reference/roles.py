@@ -269,4 +269,4 @@ def list_steps(spec, state):
         runs += list_action_runs(Run(spec, state), action)
     steps = [*list_outcomes(runs), *faults.list_steps(spec, state)]
     steps += timing.list_steps(spec, state, [run for run in runs if run.kind == WORK])
-    return list(dict.fromkeys(histories.record_fault(spec, step) for step in steps))
+    return list(dict.fromkeys(histories.record_fault(spec, step).classify() for step in steps))

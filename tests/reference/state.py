@@ -134,6 +134,13 @@ class Step(NamedTuple):
     throws: bool = False
     #: Whether it sends a synchronous message to a slow node.
     is_unfair: bool = False
+    #: Whether it runs an `emit fault`.
+    emits_fault: bool = False
+
+    def classify(self):
+        """A step that runs `emit fault` is a fault, like one in which a statement fails."""
+        as_fault = self._replace(kind=FAULT, enables=frozenset(), throws=True)
+        return as_fault if self.emits_fault else self
 
 
 def make_fair_step(state, event, fairness):

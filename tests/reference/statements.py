@@ -228,9 +228,14 @@ STATEMENTS.update(
         ast.Skip: lambda run, node, context: [run],
         ast.BreakStatement: lambda run, node, context: [run.jump("break")],
         ast.StopStatement: lambda run, node, context: [run.jump("stop")],
-        ast.Describe: lambda run, node, context: [run],
     }
 )
+
+
+@STATEMENTS(ast.Describe)
+def run_describe(run, node, context):
+    run.emits_fault |= bool(node.word) and node.word.text == "fault"
+    return [run]
 
 
 @STATEMENTS(ast.ReturnStatement)

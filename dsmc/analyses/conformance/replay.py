@@ -142,7 +142,7 @@ def list_unexercised(system: y.System, steps: Iterable[RawStep]) -> list[y.Origi
     """Return the handlers, actions and timeouts that a run never takes, even interrupted."""
     taken = {system.actions[step[0]].origin.span for step in steps}
     kinds = (y.Kind.HANDLER, y.Kind.ACTION, y.Kind.REQUEST, y.Kind.TIMEOUT)
-    origins = {a.origin.span: a.origin for a in system.actions if a.origin.kind in kinds}
+    origins = {a.origin.span: a.origin for a in system.actions if a.origin.written_kind in kinds}
     return sorted(
         (o for span, o in origins.items() if span.text and span not in taken),
         key=lambda o: o.span.line,

@@ -2,23 +2,34 @@
 
 For each fault in a counterexample it is searched without the lines that declare it; at first, where the run
 has several by one line, with one fewer. If no fault is needed by itself, it is searched without any.
-Whether the property holds then, the checker says.
+The faults of a component instance are left out together. Whether the property holds then, the checker says.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping
+from functools import partial
 from typing import TypeAlias
 
-from dsmc.base.frozen import Frozen
+from dsmc.base.frozen import Frozen, replace
 from dsmc.checker.fault_analysis.fewer import Clauses, Group, groups, lessened
-from dsmc.checker.fault_analysis.words import NO_FAULT, describe_failures, need_of, need_of_any
+from dsmc.checker.fault_analysis.words import (
+    NO_FAULT,
+    describe_failures,
+    describe_instance_need,
+    list_fault_steps,
+    need_of,
+    need_of_any,
+)
 from dsmc.checker.fault_lines import list_fault_lines, list_loss_lines
 from dsmc.checker.results import Result
 from dsmc.engine.outcome import Verdict
 from dsmc.frontend.project import Job
 from dsmc.frontend.variants import JobVariant, derive, make_reliable
+from dsmc.ir import stmt as s
+from dsmc.ir.protocol import Program
 from dsmc.traces.model import Need, Trace
+from dsmc.traces.record.components import list_component_faults
 
 #: The result of each selected property, under the name that it has with all faults.
 Answer: TypeAlias = dict[str, Result]
@@ -41,7 +52,7 @@ class Found(Frozen):
 
 def fault_count(trace: Trace) -> int:
     """How many faults a run has."""
-    return sum(bool(step.fault) for step in trace.steps)
+    return len(list_fault_steps(trace))
 
 
 def needs(job: Job, traces: Traces, ask: Ask) -> Found:
@@ -61,17 +72,21 @@ class _Searches:
         self._job, self._ask = job, ask
         self.lines = (*list_fault_lines(job), *list_loss_lines(job))
         self.faults = tuple(fault for line in self.lines for fault in line.faults)
-        self._names = [name for name, trace in traces.items() if groups(self.faults, trace)]
-        self._answers: dict[Clauses, Answer] = {}
+        self._names = [
+            name
+            for name, trace in traces.items()
+            if groups(self.faults, trace) or list_component_faults(trace)
+        ]
+        self._answers: dict[tuple[Clauses, frozenset[str]], Answer] = {}
 
-    def decide(self, name: str, faults: Clauses) -> Result:
-        """Return the result of a property with these faults."""
-        if faults not in self._answers:
-            variant = derive(
-                self._job, faults=faults, properties=self._names, rewrite=make_reliable
-            )
-            self._answers[faults] = self._ask(variant)
-        return self._answers[faults][name]
+    def decide(self, name: str, faults: Clauses, reliable: Iterable[str] = ()) -> Result:
+        """Return the result of a property with these faults, and none in the `reliable` instances."""
+        key = faults, frozenset(reliable)
+        if key not in self._answers:
+            rewrite = partial(_remove_other_faults, key[1])
+            variant = derive(self._job, faults=faults, properties=self._names, rewrite=rewrite)
+            self._answers[key] = self._ask(variant)
+        return self._answers[key][name]
 
     def not_longer(self, traces: Traces) -> dict[str, Trace]:
         """Of the runs that were found and are not longer those with the fewest faults."""
@@ -83,15 +98,33 @@ class _Searches:
 
 def _needs(trace: Trace, searches: _Searches) -> Iterable[Need]:
     """The sentences on one violation: they are true together, and none follows from another."""
-    faults = searches.faults
-    found = groups(faults, trace)
-    if not found:  # where there may be faults this is worth a word
+    faults, instances = searches.faults, _list_faulty_instances(trace)
+    found, struck = groups(faults, trace), list_component_faults(trace)
+    if not found and not struck:  # where there may be faults this is worth a word
         return [NO_FAULT] if faults and not describe_failures(trace) else []
     told = [need for group in found for need in _of(group, trace, searches)]
-    if _is(Verdict.HOLDS, told) or found[0].lines == faults:
+    clauses = tuple(line.clause for line in searches.lines)
+    for instance in struck:
+        result = searches.decide(trace.name, clauses, [instance])
+        told.append(describe_instance_need(trace, instance, result))
+    is_only = (
+        found[0].lines == faults and not instances if found else not faults and len(instances) == 1
+    )
+    if _is(Verdict.HOLDS, told) or is_only:
         return told
-    whole = need_of_any(trace, searches.decide(trace.name, ()))
+    whole = need_of_any(trace, searches.decide(trace.name, (), instances))
     return [whole] if _is(Verdict.VIOLATED, [whole]) else [whole, *told]
+
+
+def _list_faulty_instances(trace: Trace) -> set[str]:
+    """Return the component instances that can commit a fault in the system of a trace."""
+    actions = trace.execution.system.actions if trace.execution else ()
+    return {s.find_faulty_instance(st) for action in actions for st in s.walk(action.body)} - {""}
+
+
+def _remove_other_faults(instances: frozenset[str], program: Program) -> Program:
+    """Remove the faults that no line declares: of `lossy` messages, and of some instances."""
+    return replace(make_reliable(program), reliable_instances=instances)
 
 
 def _of(group: Group, trace: Trace, searches: _Searches) -> list[Need]:

@@ -19,12 +19,14 @@ from dsmc.ir.faults import (
 )
 from dsmc.ir.show import show
 from dsmc.traces.model import Need, Step, Trace
-from dsmc.traces.record.components import list_failures
+from dsmc.traces.record.components import describe_operations, list_component_faults, list_failures
 from dsmc.traces.wording.titles import throws
 
 #: What a node is after a fault that does not stop it.
 _TURNED = {BYZANTINE: "byzantine", SLOW: "slow"}
 _LOSSES = list_faults(Trait.REMOVES | Trait.ALTERS)
+#: The `Need.fault` of the steps that run an `emit fault`.
+COMPONENT = "component"
 #: There may be faults, but the run has none.
 NO_FAULT = Need("", (), 0, Verdict.VIOLATED.value, "needs no fault")
 
@@ -38,17 +40,33 @@ def need_of(trace: Trace, group: Group, most: int, result: Result) -> Need:
     return Need(group.kind, numbers, most, result.verdict.value, text)
 
 
+def describe_instance_need(trace: Trace, instance: str, result: Result) -> Need:
+    """Say what becomes of the violation without the faults of a component instance."""
+    numbers, texts = zip(*list_component_faults(trace)[instance], strict=True)
+    what = f"{' and '.join(dict.fromkeys(texts))} in {instance}"
+    text = _text(what, f"without failures of {instance}", trace.name, result)
+    return Need(COMPONENT, tuple(dict.fromkeys(numbers)), 0, result.verdict.value, text)
+
+
+def list_fault_steps(trace: Trace) -> list[Step]:
+    """Return the steps that commit a declared fault, or that of a component."""
+    return [st for st in trace.steps if st.fault or any(one.is_fault for one in st.operations)]
+
+
 def need_of_any(trace: Trace, result: Result) -> Need:
     """What becomes of it without any fault."""
-    steps = [step for step in trace.steps if step.fault]
+    steps = list_fault_steps(trace)
     what = _described(trace, steps) if result.verdict is Verdict.VIOLATED else "at least one fault"
     text = _text(what, "without any fault", trace.name, result)
     return Need("", tuple(step.number for step in steps), 0, result.verdict.value, text)
 
 
 def describe_failures(trace: Trace) -> list[Need]:
-    """Say which failures of components the run has. No search asks whether it needs them."""
-    failures = list_failures(trace)
+    """Say which failures of components are in the run, apart from faults. No search asks about them."""
+    others = (
+        (s, [o for o in s.operations if o.is_failure and not o.is_fault]) for s in trace.steps
+    )
+    failures = {step.number: describe_operations(found) for step, found in others if found}
     listed = "; ".join(f"{text} (step {number})" for number, text in failures.items())
     text = f"uses a failure that a component allows by itself: {listed}"
     return [Need("", tuple(failures), 0, Verdict.UNKNOWN.value, text)] if failures else []

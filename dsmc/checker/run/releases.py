@@ -39,6 +39,7 @@ _OMITTED_IN: dict[type, set[str]] = {
         "receives",
         "labels",
         "starts_at",
+        "faultless_kind",
         "starts",
         "variants",
         "interrupted_by",

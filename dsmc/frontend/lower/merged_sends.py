@@ -19,7 +19,12 @@ from itertools import count
 from dsmc.base.frozen import replace
 from dsmc.frontend.lower.build import names_of, unique
 from dsmc.frontend.lower.fairness import restrict_to_enabled
-from dsmc.frontend.lower.faults.unforced import may_strike_forever, spends_budget
+from dsmc.frontend.lower.faults.unforced import (
+    find_budgets,
+    is_unlimited_emit,
+    may_strike_forever,
+    spends_budget,
+)
 from dsmc.frontend.lower.stuttering import always_writes, consumes, is_merge
 from dsmc.frontend.lower.trial import declare_passed
 from dsmc.ir import expr as x
@@ -42,7 +47,7 @@ def count_merges(program: Program) -> Program:
     """Flip a bit in each step that merges a message and might change nothing else."""
     if not program.counts_merges:
         return program
-    budgets = Purpose.BUDGET.select(program.variables)
+    budgets = find_budgets(program)
     actions = tuple(
         replace(a, body=(s.Let(_BEFORE.name, read(_PARITY)), *_flip(a.body, budgets)))
         if _may_stutter(a, budgets)
@@ -60,7 +65,7 @@ def may_miss_runs(system: System, prop: Temporal) -> bool:
     constraint is weak and has one step per state: it is then disabled wherever that step merges. A thread
     may also do nothing but throw.
     """
-    budgets = Purpose.BUDGET.select(system.variables)
+    budgets = find_budgets(system)
     stuttering = [action for action in system.actions if _may_stutter(action, budgets)]
     sharing = Counter(action.owed or action.name for action in system.actions)
 
@@ -83,7 +88,8 @@ def may_miss_runs(system: System, prop: Temporal) -> bool:
 def _is_unlimited_throw(action: Action, budgets: Container[str]) -> bool:
     """Is it the step in which a process throws, without spending a budget?"""
     is_throw = action.origin.kind is Kind.FAULT and action.origin.fault in THROWING
-    return is_throw and _has_unrecorded(action.body, budgets)
+    is_emit = bool(action.origin.faultless_kind and action.owed)
+    return (is_throw or is_emit) and _has_unrecorded(action.body, budgets)
 
 
 def _add_fair_throws(program: Program, budgets: Container[str]) -> Iterator[Action]:
@@ -122,7 +128,7 @@ def _is_unrecorded(statement: s.Statement, block: s.Block, budgets: Container[st
         return False
     if statement.kind in THROWING:
         return not spends_budget(block, budgets)
-    return is_merge(statement)
+    return is_merge(statement) or is_unlimited_emit(statement, block, budgets)
 
 
 def _has_unrecorded(block: s.Block, budgets: Container[str]) -> bool:

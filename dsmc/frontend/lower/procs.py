@@ -90,7 +90,7 @@ def _offer(block: s.Block, interrupts: s.Block) -> s.Block:
     """Return the code of one statement with the interrupts as alternatives. Bindings stay outside."""
 
     def offer(statement: s.Statement) -> s.Statement:
-        branches = ((statement,), *((one, s.Throw()) for one in interrupts))
+        branches = ((statement,), *((one, s.Throw(is_interrupt=True)) for one in interrupts))
         return s.Choose(branches).at(statement.span)
 
     return tuple(offer(st) if interrupts and not isinstance(st, s.Let) else st for st in block)

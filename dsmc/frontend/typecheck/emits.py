@@ -56,11 +56,11 @@ def check_description(scope: Scope, written: ast.Describe, env: Env) -> s.Block:
     if not written.instance:
         message, help = "only a component can emit a text", "declare an `event`, and emit that"
         scope.problems.add("D540", written.span, message, help=help)
-    if written.word and written.word.text != "failure":
-        scope.unknown(written.word.text, written.word.span, "kind of text", ["failure"], few=True)
-    instance = x.Lit(
-        0, t.Enum(s.FAILURE if written.word else written.instance, (written.instance,))
-    )
+    word = written.word
+    if word and word.text not in s.FAILURE_TYPES:
+        scope.unknown(word.text, word.span, "kind of text", s.FAILURE_TYPES, few=True)
+    name = s.FAILURE_TYPES.get(word.text if word else "", written.instance)
+    instance = x.Lit(0, t.Enum(name, (written.instance,)))
     values = (expressions.infer(scope, name, replace(env, ghost=True)) for name in written.values)
     return (s.Mark(s.DESCRIBE, (instance, *values), written.text),)
 

@@ -11,7 +11,7 @@ from dsmc.base.source import Span
 from dsmc.ir.access import variables_in
 from dsmc.ir.expr import Expr
 from dsmc.ir.show import show
-from dsmc.ir.stmt import DESCRIBE, is_failure
+from dsmc.ir.stmt import DESCRIBE, is_failure, is_fault_type
 from dsmc.ir.system import System
 from dsmc.traces.record.changes import Values
 from dsmc.traces.record.data import AnyTrace, Change, Lane, Message, Operation, TraceData
@@ -33,7 +33,7 @@ def list_operations(
         if text == _ROLLBACK and after is not None:
             shared = (v.name for v in system.variables if v.is_in_component)
             text = _NO_ROLLBACK if all(before[n] == after[n] for n in shared) else text
-        yield Operation(instance, text, is_failure(event.types[0]))
+        yield Operation(instance, text, is_failure(event.types[0]), is_fault_type(event.types[0]))
 
 
 def describe_operations(operations: Iterable[Operation]) -> str:
@@ -51,6 +51,15 @@ def list_failures(trace: TraceData) -> dict[int, str]:
         for step in trace.steps
         if (text := describe_operations(one for one in step.operations if one.is_failure))
     }
+
+
+def list_component_faults(trace: TraceData) -> dict[str, list[tuple[int, str]]]:
+    """Return the step and the text of each `emit fault` of a run, by instance."""
+    found: dict[str, list[tuple[int, str]]] = {}
+    for step in trace.steps:
+        for one in (one for one in step.operations if one.is_fault):
+            found.setdefault(one.instance, []).append((step.number, one.text))
+    return found
 
 
 def is_bookkeeping(operation: Operation) -> bool:

@@ -152,11 +152,13 @@ class Thread(Frozen):
 
 
 class Operation(Frozen):
-    """What a component instance says that it did. A failure is one that it allows without a fault."""
+    """What a component instance says that it did. A failure is one that it allows by itself."""
 
     instance: str
     text: str
     is_failure: bool = False
+    #: Whether the failure makes its step a fault.
+    is_fault: bool = False
 
 
 class Culprit(Frozen):

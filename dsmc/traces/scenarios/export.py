@@ -154,7 +154,9 @@ def _propose(trace: TraceData, taken: TracedStep, step: Step) -> Iterator[str]:
     origin = taken.action.origin
     node = "" if step.lane is None else trace.lanes[step.lane].name
     title = "start" if origin.construct is y.Construct.START else origin.title
-    if origin.kind in (y.Kind.ACTION, y.Kind.REQUEST, y.Kind.TIMEOUT) and _NAME.fullmatch(title):
+    if origin.written_kind in (y.Kind.ACTION, y.Kind.REQUEST, y.Kind.TIMEOUT) and _NAME.fullmatch(
+        title
+    ):
         call = f"{node}.{title}".removeprefix(".")
         params = {p.name for p in taken.action.params if not is_own(p.name)} - {origin.node}
         arguments = [_write_value(show(of, v), trace) for n, v, of in taken.labels if n in params]
@@ -173,7 +175,7 @@ def _propose(trace: TraceData, taken: TracedStep, step: Step) -> Iterator[str]:
                     yield f"{word} {text} from {sender} to {receiver}"
     if step.cut is not None and (step.cut.groups or not step.cut.pairs):
         yield f"partition {step.cut.text}" if step.cut.pairs else "heal"
-    is_environment = step.fault or origin.kind in (y.Kind.RECOVERY, y.Kind.FAULT)
+    is_environment = step.fault or origin.written_kind in (y.Kind.RECOVERY, y.Kind.FAULT)
     if node and not is_environment:
         if origin.labels:
             yield f"{node} step {origin.labels[0]}"

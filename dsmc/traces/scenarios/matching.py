@@ -245,10 +245,14 @@ def _may_fit(line: y.Take, action: y.Action) -> bool:
     is_variant = origin.is_interrupted or origin.fault in (MUTATE, *THROWING)
     match line.sort:
         case "action":
-            is_plain = (origin.kind in _PLAIN or is_variant) and title == line.name
+            is_plain = (origin.written_kind in _PLAIN or is_variant) and title == line.name
             return is_plain or origin.starts == line.name
         case "process":
-            is_code = origin.kind in _OF_PROCESS or is_variant or y.Variant.SLOW in origin.variants
+            is_code = (
+                origin.written_kind in _OF_PROCESS
+                or is_variant
+                or y.Variant.SLOW in origin.variants
+            )
             return is_code and line.name in ("", *origin.starts_at)
         case _:
             names = () if y.Variant.UNGUARDED in origin.variants else (title, _CALLED.get(title))

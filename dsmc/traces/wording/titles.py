@@ -49,7 +49,7 @@ def add_title(
     thrown = throws(traced.events)
     done = describe_operations(step.operations)
     is_component = origin.text.startswith(tuple(f"{one.instance}." for one in step.operations))
-    if is_component and origin.kind in _SPONTANEOUS and not step.thread:
+    if is_component and origin.written_kind in _SPONTANEOUS and not step.thread:
         return replace(step, title="; ".join(filter(None, (done, thrown))))
     if (
         done

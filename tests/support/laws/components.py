@@ -5,6 +5,7 @@ from __future__ import annotations
 from dsmc import Mistakes
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck.traffic import inside
+from dsmc.ir import stmt as s
 from tests.support.laws.law import Law, confirm, skip
 from tests.support.laws.subject import get_verdict, identify
 from tests.support.meaning.outcome import describe_rejection
@@ -41,6 +42,19 @@ def set_budget(text, use, budget):
         start = use.constants[-1].span.end
         return f"{text[:start]}; const {name} = {budget}{text[start:]}"
     return f"{text[:end]} {{ const {name} = {budget} }}{text[end:]}"
+
+
+def remove_failures(subject, name=""):
+    """Return the text in which an instance, or each, has the budget 0. None if that is not enough."""
+    uses = [use for use in list_instances(subject) if name in ("", use.name.text)]
+    actions = subject.report.system.actions
+    faulty = {s.find_faulty_instance(st) for action in actions for st in s.walk(action.body)} - {""}
+    if ({name} if name else faulty) - {use.name.text for use in uses}:
+        return None
+    text = subject.text
+    for use in sorted(uses, key=lambda use: -use.span.start):
+        text = set_budget(text, use, 0) if use.name.text in faulty else text
+    return text
 
 
 def raise_budget(subject, rng):

@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 
 from dsmc import Mistakes
+from tests.support.laws.components import remove_failures
 from tests.support.laws.faults import join_lines, list_lines
 from tests.support.laws.law import AGREES, confirm, differ, skip
 from tests.support.laws.subject import get_verdict, identify
@@ -26,7 +27,10 @@ def _confirm_need(subject, result, need):
     lines, text = list_lines(subject.job), subject.text
     changed = [line for line in lines if need.fault in ("", line.kind)]
     target = found[1] if need.fault and (found := _TARGET.search(need.text)) else ""
-    if target:
+    if need.fault in ("", "component"):
+        if (text := remove_failures(subject, target)) is None:
+            return skip("no constant removes the faults of this component")
+    elif target:
         changed = [line for line in changed if target in line.targets]
         if any(len(line.targets) > 1 for line in changed):
             return skip("flags cannot exempt one target from a shared budget")

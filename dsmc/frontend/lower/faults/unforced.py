@@ -1,4 +1,4 @@
-"""A fault inside a step, such as a throw, never has to occur.
+"""A fault inside a step, such as a throw or an `emit fault`, never has to occur.
 
 Needs: actions with all their guards, and with core statements only. Leaves: where an action could
 only change the state with such a fault, a copy that counts as a fault step runs in its place.
@@ -10,10 +10,10 @@ split by the path through its body, into the runs with a fault and those without
 
 from __future__ import annotations
 
-from collections.abc import Container, Iterator
-from itertools import count
+from collections.abc import Callable, Container, Iterator
+from itertools import count, takewhile
 
-from dsmc.base.diagnostics import Mistakes
+from dsmc.base.diagnostics import Diagnostic, Mistakes
 from dsmc.base.frozen import replace
 from dsmc.frontend.lower.build import make_unfair, names_of, unique
 from dsmc.frontend.lower.enabled import Precondition, block_faults, is_fault
@@ -22,9 +22,11 @@ from dsmc.frontend.lower.stuttering import always_changes
 from dsmc.frontend.lower.trial import PASSED, build_trial, declare_passed
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
+from dsmc.ir import types as t
 from dsmc.ir.build import assign, conj, read
 from dsmc.ir.fresh import Fresh
 from dsmc.ir.names import own
+from dsmc.ir.ops import Op
 from dsmc.ir.protocol import Program
 from dsmc.ir.simplify import simplify, simplify_block
 from dsmc.ir.system import (
@@ -36,14 +38,19 @@ from dsmc.ir.system import (
     NoDeadlock,
     Property,
     Purpose,
+    System,
     Temporal,
 )
 
 
 def unforce_faults(program: Program) -> Program:
     """Split each action that a fault inside it can unblock."""
+    for mark in filter(s.find_faulty_instance, s.walk(program.init)):
+        message, help = "no fault can occur in the initial state", "move this code into a step"
+        raise Mistakes((Diagnostic("D540", message, mark.span, help=help),))
     taken = names_of(program.actions)
-    parts = {action.name: tuple(_split(action, program, taken)) for action in program.actions}
+    allowed = (_remove_reliable_faults(a, program.reliable_instances) for a in program.actions)
+    parts = {action.name: tuple(_split(action, program, taken)) for action in allowed}
 
     def add_copies(prop: Property) -> Property:
         if not isinstance(prop, Fires):
@@ -66,24 +73,79 @@ def spends_budget(block: s.Block, budgets: Container[str]) -> bool:
     return any(isinstance(st, s.Assign) and st.place.base.name in budgets for st in block)
 
 
+def find_budgets(system: Program | System) -> set[str]:
+    """Return the variables that limit faults: those of fault lines, and hidden ones that only count up."""
+    writes = (st for a in system.actions for st in s.walk(a.body) if isinstance(st, s.Assign))
+    others = {write.place.base.name for write in writes if not _counts_up(write)}
+    counters = {v.name for v in system.variables if v.is_hidden} - others
+    return {*Purpose.BUDGET.select(system.variables), *counters}
+
+
+def is_unlimited_emit(statement: s.Statement, block: s.Block, budgets: Container[str]) -> bool:
+    """Is this statement of the block an `emit fault` that does not follow the spending of a budget?"""
+    before = takewhile(lambda st: st is not statement, block)
+    return bool(s.find_faulty_instance(statement)) and not spends_budget(tuple(before), budgets)
+
+
+def _counts_up(write: s.Assign) -> bool:
+    value = write.value.of if isinstance(write.value, x.Convert) else write.value
+    match value:
+        case x.Apply(Op.ADD, (old, x.Lit(int(step))), t.Int()):
+            return old == write.place.value and step > 0
+    return False
+
+
+def _map_emits(block: s.Block, rewrite: Callable[[s.Statement], s.Block]) -> s.Block:
+    """Return the block with the mark of each `emit fault` replaced."""
+    inner = (s.map_parts(st, lambda e: e, lambda b: _map_emits(b, rewrite)) for st in block)
+    return tuple(p for st in inner for p in (rewrite(st) if s.find_faulty_instance(st) else (st,)))
+
+
+def _remove_reliable_faults(action: Action, instances: frozenset[str]) -> Action:
+    def block(mark: s.Statement) -> s.Block:
+        return (s.Require(x.FALSE) if s.find_faulty_instance(mark) in instances else mark,)
+
+    return replace(action, body=_map_emits(action.body, block)) if instances else action
+
+
+def _emits_fault(action: Action) -> bool:
+    return any(map(s.find_faulty_instance, s.walk(action.body)))
+
+
+def _make_fault(action: Action, taken: set[str]) -> Action:
+    """Return a copy of the action that counts as a fault step."""
+    copy = make_unfair(action, "blocked", taken, Kind.FAULT)
+    kind = action.origin.kind if _emits_fault(action) else None
+    return replace(copy, origin=replace(copy.origin, faultless_kind=kind))
+
+
 def _split(action: Action, program: Program, taken: set[str]) -> Iterator[Action]:
     """Yield the parts of an action. The first keeps its name."""
     kind = action.origin.kind
     observers = (*AT_REST, Temporal) if kind.is_work else (NoDeadlock,)
     is_observed = kind.is_own and any(isinstance(prop, observers) for prop in program.properties)
-    if not ((kind.is_work or is_observed) and any(map(is_fault, s.walk(action.body)))):
+    matters, emits = kind.is_work or is_observed, kind.is_own and _emits_fault(action)
+    if not (emits or (matters and any(map(is_fault, s.walk(action.body))))):
         yield action
         return
-    free = replace(action, body=simplify_block(block_faults(action.body)))
+    body = _map_emits(block_faults(action.body), lambda _: (s.Require(x.FALSE),))
+    free = replace(action, body=simplify_block(body))
     is_free = _find_fault_free_condition(action, free.body)
-    if is_observed and (is_free is None or not always_changes(free, program)):
+    if emits and is_free == x.FALSE:
+        # Like the throw of a process, it can satisfy the fairness that it shares with other steps.
+        is_keyed = action.key == tuple(param.name for param in action.params)
+        owed = action.owed if is_keyed and action.fairness is Fairness.WEAK else ""
+        yield replace(_make_fault(action, taken), name=action.name, owed=owed)
+    elif not matters:
+        yield action
+    elif is_observed and (is_free is None or not always_changes(free, program)):
         yield from _split_by_path(action, free, program, taken)
     elif is_free in (None, x.TRUE):
         yield action
     else:
         yield replace(action, guard=conj(action.guard, is_free))
         blocked = replace(action, guard=conj(action.guard, x.negation(is_free)))
-        yield make_unfair(blocked, "blocked", taken, Kind.FAULT)
+        yield _make_fault(blocked, taken)
 
 
 def _find_fault_free_condition(action: Action, free: s.Block) -> x.Expr | None:
@@ -108,9 +170,10 @@ def _split_by_path(
     where it is enabled anyway.
     """
     last = (s.Require(read(PASSED)), assign(PASSED, x.FALSE))
-    faulty = replace(action, body=append_to_exits(_record_faults(action.body), last))
+    recorded = _map_emits(_record_faults(action.body), lambda mark: (assign(PASSED, x.TRUE), mark))
+    faulty = replace(action, body=append_to_exits(recorded, last))
     is_fair = action.fairness is not Fairness.NONE
-    budgets = Purpose.BUDGET.select(program.variables)
+    budgets = find_budgets(program) if program.counts_merges else set()
     if program.counts_merges and is_fair and _has_unlimited_fault(action.body, budgets):
         owed, name = action.owed or action.name, unique(f"{action.name}_{own('fair')}", taken)
         trial = build_trial(free.body, Fresh([action.body]))
@@ -118,11 +181,13 @@ def _split_by_path(
         yield replace(faulty, name=name, body=(*trial, *faulty.body), owed=owed)
     else:
         yield free
-    yield make_unfair(faulty, "blocked", taken, Kind.FAULT)
+    yield _make_fault(faulty, taken)
 
 
 def _has_unlimited_fault(block: s.Block, budgets: Container[str]) -> bool:
     if any(map(is_fault, block)) and not spends_budget(block, budgets):
+        return True
+    if any(is_unlimited_emit(statement, block, budgets) for statement in block):
         return True
     return any(_has_unlimited_fault(inner, budgets) for st in block for inner in s.blocks_of(st))
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from typing import NamedTuple
 
 from dsmc.base.frozen import Frozen, replace
@@ -173,6 +174,8 @@ class Builder:
                 return self._loop(statement, after, context)
             case s.For():
                 return self._for(statement, after, context)
+            case s.Choose(((s.Receive(arms),), *rest)) if _is_interrupt(rest) and _collects(arms):
+                return self._interrupt_quorum(statement, after, context)
             case s.Choose(branches):
                 return self._choose(statement, branches, after, context)
             case s.Labelled():
@@ -317,6 +320,21 @@ class Builder:
                 self.graph.points[at].choices.append((emits, entry))
         if _is_strike(branches[-1]):
             self._share_labels(at, branches)
+        elif _is_interrupt(branches[1:]):  # a statement that waits may return to its own point
+            for _, entry in self.graph.points[at].choices[: 1 - len(branches)]:
+                self.graph.points[at].labels = self.graph.points[entry].labels
+        return at
+
+    def _interrupt_quorum(self, statement: s.Choose, after: int, context: _Context) -> int:
+        """Offer the interrupts at the point of the `receive`, to which each message of a quorum leads."""
+        plain, *interrupts = statement.branches
+        at = self._block(plain, after, context)
+        point, stored = self.graph.points[at], self.graph.stored
+        cleared = tuple(s.SetLocal(n, stored[n], default(stored[n])) for n in sorted(point.fresh))
+        for step, *rest in interrupts:
+            assert isinstance(step, s.Atomic)
+            branch = (replace(step, body=(*cleared, *step.body)), *rest)
+            point.choices.append(((), self._block(branch, after, context)))
         return at
 
     def _share_labels(self, at: int, branches: tuple[s.Block, ...]) -> None:
@@ -453,6 +471,16 @@ def _is_within(lock: s.Lock, context: _Context) -> bool:
     """May a thread that takes the read side have it already? Then the inner block leaves it."""
     same = (held for held in context.locks if held.place.base == lock.mutex.base)
     return lock.shared and any(held.shared for held in same)
+
+
+def _is_interrupt(branches: Sequence[s.Block]) -> bool:
+    """Are these the branches of a choice in which the `or` block of a `try` runs?"""
+    ends = (st for branch in branches for st in branch[-1:])
+    return any(isinstance(st, s.Throw) and st.is_interrupt for st in ends)
+
+
+def _collects(arms: Sequence[s.Arm | s.Collect]) -> bool:
+    return any(isinstance(arm, s.Collect) for arm in arms)
 
 
 def _is_strike(branch: s.Block) -> bool:
