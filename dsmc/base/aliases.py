@@ -91,6 +91,8 @@ MOVED = {
     "checker.explicit.attempt": "checker.plan.requests",
     "checker.explicit.auditing": "checker.plan.auditing",
     "checker.explicit.checking": "checker.strategies.explicit",
+    "checker.run.releases": "released.checkpoints.results",
+    "search.native.checkpoint.former_headers": "released.checkpoints.headers",
     "checker.explicit.checkpointing": "checker.run.checkpointing",
     "checker.explicit.costs": "checker.run.costs",
     "checker.explicit.covering": "checker.review.covering",

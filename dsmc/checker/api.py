@@ -61,6 +61,7 @@ __getattr__ = forward(__name__, "dsmc.released.results", "believed", "shown")
 
 #: The time for explaining a state explosion, after the limit of the check.
 _EXPLAIN_SECONDS = 1.0
+_SAVED_LIBRARY = "the check used the text of the standard library with which its checkpoint began"
 #: The state limit of the check behind `warnings`.
 _WARNING_STATES = 10_000
 
@@ -110,7 +111,11 @@ def check(
             rest = replace(options, limits=options.limits.with_left(seconds_left()))
             report = add_pins(report, rest, check_variant, watch)
     rest = replace(options, limits=options.limits.with_left(seconds_left()))
-    report = add_basis(report, rest, cache)
+    if report.job.files is job.files:
+        report = add_basis(report, rest, cache)
+    else:  # the present library words the assumptions and warnings
+        restored = replace(report, job=job, notes=(*report.notes, _SAVED_LIBRARY))
+        report = replace(add_basis(restored, rest, cache), job=report.job)
     report = schedule.explain(report) if schedule else report
     if report.statistics.stopped:
         from dsmc.checker.review.explosion import explain_explosion
@@ -167,6 +172,12 @@ def _dispatch(
     context = Check(job, options, runner, cache, announce=known.add if announces_early else None)
     try:
         program, system = _compile(job, options.properties)
+        if options.checkpoint and options.resume:
+            from dsmc.checker.run.checkpointing import restore_library
+
+            context = replace(context, job=restore_library(job, system, options))
+            if context.job is not job:
+                program, system = _compile(context.job, options.properties)
         known.begin(system)
         report = _decide(context, program, system, analyses_faults=True)
     except (KeyboardInterrupt, MemoryError) as error:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import enum
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from typing import Any, Self
 
 from dsmc.base.aliases import forward
@@ -57,23 +57,32 @@ def is_full(limits: Limits) -> bool:
 class Provenance(Frozen):
     """What a checkpoint records of the check that its search is part of."""
 
-    #: Hashes of the model with its properties, and of the reductions that the options allow.
+    #: Hashes of what the user gave, and of the reductions that the options allow.
     check: str = ""
     allowed: str = ""
     #: The reductions that were applied, in words.
     reductions: str = ""
-    #: A hash of what the observers compute, which generated code does not show.
-    observers: str = ""
     #: The first search is saved in the folder itself, and each other one in a subfolder.
     is_first: bool = True
     #: Whether its state limit is a budget of the plan, after which the check goes on.
     has_budget: bool = False
     #: The `Generation` of its reductions.
     generation: int = 0
-    #: What `observers` was in each release whose observers compute the same.
-    former_observers: tuple[str, ...] = ()
+    #: The names of all corrections, and of those that the writer of usable states must have had.
+    corrections: tuple[str, ...] = ()
+    required: tuple[str, ...] = ()
     #: Whether the meaning of the spec may have been corrected since a checkpoint was written.
     is_corrected: bool = False
+    #: A hash of what the search is to decide, whichever system it explores. Empty if that is not known.
+    task: str = ""
+    #: Hashes of the attempts of the check so far, each with its system.
+    attempts: tuple[str, ...] = ()
+    #: What a complete search shows about the user's properties, as JSON.
+    claims: str = "null"
+    #: The version that built the system, if that is another one.
+    writer: str = ""
+    #: Tells whether a checkpoint of an earlier format holds the states of a search.
+    recognise: Callable[..., bool] | None = None
 
 
 class SearchConfig(Frozen):

@@ -6,6 +6,7 @@ import errno
 import json
 import os
 import random
+import re
 import subprocess
 import sys
 import tempfile
@@ -18,11 +19,12 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from dsmc.backends.c import RUNTIME
 from dsmc.backends.c.codegen import layout, ranking
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.diagnostics import Mistakes
 from dsmc.checker.api import compile_job, load
-from dsmc.engine.outcome import Limits, Provenance, SearchConfig
+from dsmc.engine.outcome import Limits, SearchConfig
 from dsmc.engine.stop import GROWS
 from dsmc.ir.system import APART, NoError, System
 from dsmc.reduce.symmetry.detect import symmetry
@@ -127,33 +129,21 @@ def _agrees(system: System, limit: int) -> None:
         assert all_of(by_pieces(system, Path(folder) / "kept", iter((limit,)))) == all_of(whole)
 
 
-def test_a_checkpoint_without_ranking_keeps_its_forms(tmp_path, monkeypatch):
-    system = system_of(RELATION)
+@pytest.mark.parametrize("change", [("_MOST_RENAMINGS", 0), ("_PART_BITS", 9)])
+@pytest.mark.parametrize("extra", ["", "var log: seq<S, 2>\naction note(a in S) { log := [a] }"])
+def test_other_canonical_forms_are_translated(tmp_path, monkeypatch, change, extra):
+    system = system_of(RELATION + extra)
     options = {"symmetric": symmetry(system).types}
     whole = all_of(search(system, **options))
     with monkeypatch.context() as patch:
-        patch.setattr(ranking, "_MOST_RENAMINGS", 0)
+        patch.setattr(ranking, *change)
+        patch.setattr(identity, "hash_package", lambda: "last release")
         search(system, limits=Limits(100), checkpoint=Checkpoint(tmp_path), **options)
     options["checkpoint"] = Checkpoint(tmp_path, resume=True)
     stopped = search(system, limits=Limits(450), **options)
     resumed = search(system, **options)
     assert 0 < stopped.statistics.earlier < resumed.statistics.earlier
     assert all_of(resumed) == whole
-
-
-def test_ranked_forms_are_loaded_only_with_the_same_ranking(tmp_path, monkeypatch):
-    system = system_of(RELATION)
-    options = {"symmetric": symmetry(system).types}
-    whole = all_of(search(system, **options))
-    search(system, limits=Limits(40), checkpoint=Checkpoint(tmp_path), **options)
-    options["checkpoint"] = Checkpoint(tmp_path, resume=True)
-    resumed = search(system, **options)
-    assert (all_of(resumed), resumed.statistics.earlier > 0) == (whole, True)
-    monkeypatch.setattr(identity, "hash_package", lambda: "next release")
-    monkeypatch.setattr(ranking, "_PART_BITS", 9)
-    migrated = search(system, **options)
-    assert all_of(migrated) == whole
-    assert "after exploring its levels again" in migrated.notes[0]
 
 
 def test_growth(tmp_path: Path) -> None:
@@ -331,7 +321,7 @@ def test_an_edited_property_is_rejected(tmp_path):
 
 
 @pytest.mark.parametrize("new_layout", [False, True])
-def test_an_upgrade_migrates_only_if_the_code_differs(tmp_path, monkeypatch, new_layout):
+def test_states_are_read_with_the_layout_that_wrote_them(tmp_path, monkeypatch, new_layout):
     system = model("two_phase.dsm", "five")
     where = Checkpoint(tmp_path / "m", resume=True)
     expected = all_of(search(system))
@@ -342,7 +332,7 @@ def test_an_upgrade_migrates_only_if_the_code_differs(tmp_path, monkeypatch, new
         monkeypatch.setattr(layout, "_dense", lambda widths: dense(dict(reversed(widths.items()))))
     resumed = search(system, checkpoint=where)
     assert all_of(resumed) == expected
-    assert (resumed.statistics.earlier == 0) == new_layout
+    assert resumed.statistics.earlier
 
 
 def test_the_command_line(tmp_path: Path) -> None:
@@ -389,8 +379,9 @@ def test_a_full_disk(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     assert all_of(resumed) == all_of(search(system))
 
 
-@pytest.mark.skipif(sys.byteorder != "little", reason="the hash includes the byte order")
-def test_a_change_to_the_store_is_checked_against_released_checkpoints():
-    """If the store still reads the releases' states, renew this hash. If not, drop `_FORMER_ENCODING`."""
-    found = identity.identify_search("", frozenset(), Provenance(), exhaustive=True)
-    assert found.fields["encoding"].startswith("0c8778e3ddde80a5")
+def test_a_change_to_the_store_is_checked_against_saved_states():
+    """If the store still reads the same states, renew this hash. If not, raise `identity.ENCODING`."""
+    files = ("store.c", "boxes.c", "tree.c", "shapes.h")
+    code = "little " + "".join((RUNTIME / name).read_text() for name in files)
+    words = re.sub(r"(?s)/\*.*?\*/", " ", code).split()
+    assert identity.hash_text(" ".join(words)).startswith("0c8778e3ddde80a5")

@@ -132,7 +132,7 @@ def test_hunts_are_not_repeated(spec, monkeypatch):
 
 
 @pytest.mark.parametrize("is_upgrade", [False, True])
-def test_other_reductions_never_use_the_saved_states(spec, tmp_path, monkeypatch, is_upgrade):
+def test_other_reductions_never_read_the_saved_states(spec, tmp_path, monkeypatch, is_upgrade):
     path = spec(SYMMETRIC)
     run(path, 300)
     (folder,) = tmp_path.glob("saved/*/search-*")
@@ -150,6 +150,10 @@ def test_other_reductions_never_use_the_saved_states(spec, tmp_path, monkeypatch
             lambda system, goal: reduce(system, replace(goal, allowed=only("slices"))),
         )
     resumed = run(path, **options)
+    if is_upgrade:  # the search continues on the system that it stored
+        assert (resumed.statistics.states, resumed.statistics.earlier > 0) == (715, True)
+        assert [r.word for r in resumed.results] == ["holds", "violated"]
+        return
     assert (resumed.statistics.states, resumed.statistics.earlier) == (10_000, 0)
     assert any(note.startswith("migrated") for note in resumed.notes)
     assert read_files(folder) == before
@@ -161,12 +165,8 @@ def test_a_folder_belongs_to_one_check(spec, tmp_path):
     before = read_files(tmp_path / "saved" / path.stem)
     assert refuse(path, resume=False) == "D711"
     assert refuse(path, properties=("small",)) == "D709"
-    with checkpointing.open_folder(
-        path.stem,
-        compile_job(load(path)[0]),
-        replace(OPTIONS, checkpoint="saved", resume=True),
-        path,
-    ):
+    (job,), options = load(path), replace(OPTIONS, checkpoint="saved", resume=True)
+    with checkpointing.open_folder(job, compile_job(job), options):
         assert refuse(path) == "D755"
     assert refuse(spec(SYMMETRIC.replace("30", "31"))) == "D709"
     assert read_files(tmp_path / "saved" / path.stem) == before

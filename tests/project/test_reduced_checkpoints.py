@@ -12,10 +12,10 @@ import pytest
 
 from dsmc import Limits, Options, Reductions, check, load
 from dsmc.base.frozen import replace
-from dsmc.checker.run import corrections
-from dsmc.checker.run.corrections import Scope, list_corrections
 from dsmc.reduce.monitors import sessions
 from dsmc.reduce.plan import SWITCHES, Generation, at_once
+from dsmc.released.checkpoints import corrections
+from dsmc.released.checkpoints.corrections import Scope, list_corrections
 from tests.support.common import ROOT, system_of, words
 
 DATA = ROOT / "tests/data/reduced_checkpoints"

@@ -12,7 +12,7 @@ import pytest
 from dsmc import Limits, Options, Reductions, check, load
 from dsmc.base.frozen import replace
 from dsmc.checker.run import checkpointing
-from dsmc.search.native.checkpoint.folder import Folder
+from dsmc.released.checkpoints import states
 from tests.checker.test_resume import read_files, summarise
 from tests.project.test_reduced_checkpoints import restore_monotonic_reads
 from tests.support.common import ROOT, words
@@ -38,7 +38,7 @@ def list_restarts(report):
 
 @pytest.mark.sampled
 @pytest.mark.parametrize(
-    ("folder", "spec", "states", "changes"),
+    ("folder", "spec", "count", "changes"),
     [
         ("unreduced", "symmetric", 70, {"to_the_end": True}),
         ("default", "symmetric", 93, {"reductions": Reductions(after=20)}),
@@ -48,9 +48,9 @@ def list_restarts(report):
         ("cf3c3469", "ordered", 90, {}),
     ],
 )
-def test_valid_states_are_loaded(folder, spec, states, changes):
+def test_valid_states_are_loaded(folder, spec, count, changes):
     resumed = run(spec, folder, **changes)
-    assert f"resumed from the checkpoint of {states} states" in resumed.notes
+    assert f"resumed from the checkpoint of {count} states" in resumed.notes
     assert not list_restarts(resumed)
     assert summarise(resumed) == summarise(run(spec, **changes))
 
@@ -118,5 +118,5 @@ def test_other_states_are_left_intact(folder, spec, edit, changes, reason):
 
 
 def test_only_the_word_of_ones_keeps_that_checkpoint_from_loading(monkeypatch):
-    monkeypatch.setattr(Folder, "_has_word_of_ones", lambda *_: False)
+    monkeypatch.setattr(states, "_has_word_of_ones", lambda *_: False)
     assert run("ones", "ones").statistics.earlier

@@ -4,11 +4,9 @@ A resumed check follows the search plan from the start. The plan is repeatable, 
 requests. Those that had finished are answered from the journal, and the others continue from their
 saved states. Both replay their milestones, which brings the supervisors back to where they were.
 
-After an upgrade, the plan uses the `Generation` of reductions that wrote the checkpoint.
-
-Soundness does not rest on that. States are loaded only into a search with the same generated code. A
-result is recalled only for the same system and request, from this version of dsmc or from a release to
-which no correction applies (see `releases`).
+Work is identified by what the user gave (`inputs`), and is used unless one of the `corrections` applies.
+States and runs are read only by the system that wrote them: the same one, built again from the stored
+library text, or else the stored one (`inherited`).
 """
 
 from __future__ import annotations
@@ -16,44 +14,53 @@ from __future__ import annotations
 import functools
 import glob
 import os
-import re
 import shlex
 from collections.abc import Callable, Collection, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from itertools import chain
 from pathlib import Path
+from typing import Protocol
 
 import filelock
 
 from dsmc.backends.python.machine import PythonMachine
+from dsmc.base.diagnostics import Mistakes
 from dsmc.base.files import may_replace, number_names, write_file
 from dsmc.base.frozen import replace
 from dsmc.base.limits import overtime
-from dsmc.checker.cache.key import write_out
+from dsmc.checker.expectations import refuse_unknown
 from dsmc.checker.findings import Outcome
 from dsmc.checker.options import Options, Report
 from dsmc.checker.plan.requests import Attempt, Hunt, Query, Reason
-from dsmc.checker.run.corrections import Scope, list_corrections
-from dsmc.checker.run.journal import Summary, read_entry, summarise_entry, write_entry
-from dsmc.checker.run.releases import WRITERS, list_ordered_requests, write_as
+from dsmc.checker.run import inherited
+from dsmc.checker.run.corrections import list_corrections, list_names, select_for
+from dsmc.checker.run.inputs import identify_inputs
+from dsmc.checker.run.journal import read_entry, read_outcome, write_entry
+from dsmc.checker.run.request_keys import hash_reductions, hash_request, hash_task
+from dsmc.checker.run.saved_library import list_texts, replace_library, write_library
+from dsmc.checker.run.saved_work import SavedWork
 from dsmc.engine.outcome import Provenance
 from dsmc.engine.progress import Progress, SliceProgress, Watcher, list_milestones
 from dsmc.engine.stop import NO_TRACE, RESUMABLE, Abandoned, Cause, cause_of
+from dsmc.frontend.compile import compile_job
+from dsmc.frontend.project import Job
 from dsmc.ir.system import System
 from dsmc.reduce.interface import Reduced, describe
 from dsmc.reduce.plan import NO_REDUCTIONS, Generation, Reductions
 from dsmc.search.native.checkpoint.errors import make_error, report_mismatch
 from dsmc.search.native.checkpoint.folder import has_foreign_files
-from dsmc.search.native.checkpoint.identity import hash_package, hash_text
-from dsmc.search.native.checkpoint.manifest import MANIFEST, read_manifest
+from dsmc.search.native.checkpoint.identity import ENCODING, hash_package, hash_text
+from dsmc.search.native.checkpoint.manifest import Manifest
+from dsmc.search.native.checkpoint.systems import hash_system
 
 _NO_REDUCTIONS = "the checkpoint was written without reductions; to use them, start a new search"
 _OLD_REDUCTIONS = (
     "the checkpoint continues with the reductions of the version that wrote it; a new search may need"
     " fewer states"
 )
-#: The reductions of release 246d402c that cannot be rebuilt, as it described them.
-_LOST_REDUCTIONS = r"partial order|requests saturated| removed"
+_OLD_SYSTEM = (
+    "this version compiles the spec differently; the saved work was used as it was compiled"
+)
 #: A note with one of these says that saved work is done again.
 _RESTARTED, _OTHER_VERSION = "the search started again", "from another version of dsmc"
 #: By whether this version wrote the proof.
@@ -69,16 +76,52 @@ _OWNER = b"dsmc checkpoint of "
 _HUNT_ENDS = (None, Cause.ABANDONED, Cause.FIRST_FOUND)
 
 
-@contextmanager
-def open_folder(name: str, system: System, options: Options, spec: Path) -> Iterator[CheckFolder]:
-    """Lock the subfolder of a model in the file `spec` while it is checked.
+class Engine(Protocol):
+    """Runs an attempt, or continues a saved search in its place."""
 
-    Raises `Mistakes`, `OSError`.
+    def __call__(
+        self, attempt: Attempt, watch: Watcher, saved: inherited.SavedSearch | None = None
+    ) -> Outcome:
+        """Return what the search finds."""
+
+
+def restore_library(job: Job, system: System, options: Options) -> Job:
+    """Return a job with the library text of its checkpoint, where that gives another system and no
+    correction applies. Raises `Mistakes` for a damaged checkpoint.
+    """
+    if not (texts := list_texts(job)):
+        return job
+    try:
+        work = SavedWork(_choose_folder(Path(options.checkpoint), job))
+    except OSError:  # `open_folder` reports it
+        return job
+    library = work.find_library(identify_inputs(job, options), job, system)
+    if library is None or library.texts == texts:
+        return job
+    if any(one.is_in_system for one in list_corrections(job, system, library.corrections)):
+        return job
+    restored = replace_library(job, library.texts)
+    with suppress(Mistakes):  # a spec that needs the present library is not the saved one
+        older = compile_job(restored, options.properties)
+        refuse_unknown(restored, older, options.properties)
+        # The earlier formats depend on names and line numbers too.
+        if work.released or hash_system(older) != hash_system(system):
+            return restored
+    return job
+
+
+@contextmanager
+def open_folder(
+    job: Job, system: System, options: Options, *, is_derived: bool = False
+) -> Iterator[CheckFolder]:
+    """Lock the subfolder of a job while it is checked. Raises `Mistakes`, `OSError`.
+
+    A system that `is_derived` need not follow from the job, so it counts among the inputs.
     """
     root = Path(options.checkpoint)
     root.mkdir(parents=True, exist_ok=True)
-    spec = spec.resolve()
-    path = _choose_folder(root, name, spec)
+    path, inputs = _choose_folder(root, job), identify_inputs(job, options)
+    inputs = hash_text(inputs + hash_system(system)) if is_derived else inputs
     try:
         lock = filelock.FileLock(_locate_beside(path, "lock")).acquire(blocking=False)
     except filelock.Timeout:
@@ -86,15 +129,17 @@ def open_folder(name: str, system: System, options: Options, spec: Path) -> Iter
         raise make_error("D755", message, "wait for it, or choose another directory") from None
     with lock:
         path.mkdir(exist_ok=True)
-        folder = CheckFolder(path, system, options)
-        relative = os.fsencode(os.path.relpath(spec, root.resolve()))
+        folder = CheckFolder(path, inputs, job, system, options)
+        relative = os.fsencode(os.path.relpath(job.path.resolve(), root.resolve()))
         with suppress(OSError):  # a full disk does not stop the check
             write_file(_locate_beside(path, "owner"), _OWNER + relative)
+            write_library(path, inputs, job)
         yield folder
 
 
-def _choose_folder(root: Path, name: str, spec: Path) -> Path:
+def _choose_folder(root: Path, job: Job) -> Path:
     """Return the folder that the spec used before, or else the first free one of `name`, `name-2`, …"""
+    name, spec = "-".join(filter(None, (job.path.stem, job.name))), job.path.resolve()
     used = sorted(root.glob(f"{glob.escape(name)}-[0-9]*"))
     numbered = [path for path in used if path.name.removeprefix(f"{name}-").isdecimal()]
     own = (path for path in (root / name, *numbered) if _read_owner(path) == spec)
@@ -128,110 +173,56 @@ def _locate_beside(folder: Path, extension: str) -> Path:
 class CheckFolder:
     """Saves and resumes the searches and hunts of one check."""
 
-    def __init__(self, path: Path, system: System, options: Options) -> None:
-        self.path, self._resume = path, options.resume
-        self._system, self._write = system, functools.cache(write_as)
-        # Names may contain line numbers, which do not make a different model.
-        model = re.sub(r"'[^']*'", "", self._write(system, Generation.CURRENT))
-        self._label = Provenance(
-            hash_text(f"{model} {options.to_the_end}"), hash_text(write_out(options.reductions))
-        )
-        allowed = options.reductions
-        self._begins_unreduced = bool(allowed.after or options.to_the_end or not allowed.any)
-        self._notes: list[str] = []
-        self._has_recalled = False
-        #: The saved searches that this check may be unable to continue: their transitions, by reductions.
-        self._outdated: dict[str, int] = {}
-        #: The reductions of this check's searches, once it has come to those.
-        self._applied: set[str] = set() if options.reductions.any else {""}
-        #: Whether it continues the one unreduced search of a checkpoint in format 1 or 2.
-        self._is_unreduced = False
-        #: The generations of the saved searches that can be rebuilt, and the other versions that wrote any.
-        self._generations: set[Generation] = set()
-        self._releases: set[Generation] = set()
-        #: The corrections that invalidate another version's results, and its states with observers.
-        self._invalidating = Scope.OBSERVER
-        if self._list_searches() and not options.resume:
+    def __init__(self, path: Path, inputs: str, job: Job, system: System, options: Options) -> None:
+        self.path, self._resume, self._system = path, options.resume, system
+        self._hash = functools.cache(hash_system)
+        self._work = work = SavedWork(path, with_results=options.resume)
+        if work.searches and not options.resume:
             message = f"`{path}` already contains a checkpoint"
             raise make_error(
                 "D711", message, "resume it with `--resume`, or choose another directory"
             )
-        for folder in self._list_searches():
-            self._examine(folder)
-        if self._is_unreduced and options.reductions.any and not options.to_the_end:
-            self._notes.append(_NO_REDUCTIONS)
-        self._is_new = not self._has_progress()
-        paths = self.path.glob("results/*.json") if options.resume else ()
-        self._results = {path: summarise_entry(path) for path in paths}
-        #: The finished proofs that have not been recalled.
-        self._unused = {path for path, one in self._results.items() if one.is_proof}
-        foreign = {path: one for path, one in self._results.items() if not one.is_ours}
-        self._releases.update(one.generation for one in foreign.values())
-        #: Another version's results with a run that have not been recalled.
-        self._unused_runs = {path for path, one in foreign.items() if one.has_run}
-        if self._unused_runs:
-            self._invalidating |= Scope.FALSE_VIOLATION
-        self._generation = self._choose_generation()
-        #: The corrections since the oldest writer that may affect this spec.
-        self._corrections = self._list_corrections()
-        is_corrected = bool(self._corrections)
-        self._label = replace(self._label, generation=self._generation, is_corrected=is_corrected)
+        allowed = options.reductions
+        self._label = Provenance(inputs, hash_reductions(allowed), corrections=list_names())
+        self._begins_unreduced = bool(allowed.after or options.to_the_end or not allowed.any)
+        self._has_recalled, self._is_new = False, not (work.searches or work.results)
+        #: The saved searches that this check may be unable to continue: their transitions, by reductions.
+        self._outdated: dict[str, int] = {}
+        #: The reductions of this check's searches, once it has come to those.
+        self._applied: set[str] = set() if allowed.any else {""}
+        for folder, manifest in work.searches.items():
+            self._examine(folder, manifest)
+        is_pointless = work.is_unreduced and allowed.any and not options.to_the_end
+        self._notes = [_NO_REDUCTIONS] * is_pointless
+        #: The finished proofs, and another version's results with a run, that have not been recalled.
+        self._unused = {path for path, one in work.results.items() if one.proved}
+        self._unused_runs = {
+            p for p, one in work.results.items() if one.has_run and not one.is_ours
+        }
+        #: The corrections that apply to this spec, and the texts of those that saved work lacks.
+        self._corrections = list_corrections(job, system) if options.resume else []
+        self._errors = work.explain_discards(self._corrections, system)
+        generation, is_corrected = work.choose_generation(system), bool(self._errors)
+        self._label = replace(self._label, generation=generation, is_corrected=is_corrected)
 
     def choose_reductions(self, allowed: Reductions, *, is_variant: bool) -> Reductions:
         """Return the settings under which the saved searches continue."""
-        is_plain = self._is_unreduced and not is_variant
-        return NO_REDUCTIONS if is_plain else allowed.revert(self._generation)
+        is_plain = self._work.is_unreduced and not is_variant
+        return NO_REDUCTIONS if is_plain else allowed.revert(Generation(self._label.generation))
 
-    def _choose_generation(self) -> Generation:
-        """Saved states matter more than finished results, and the latest work most."""
-        results = [self._results[path] for path in self._unused] or self._results.values()
-        usable = {one.generation for one in results if not self._list_errors(one, self._system)}
-        return max(self._generations or usable, default=Generation.CURRENT)
-
-    def _list_errors(self, result: Summary, *systems: System) -> list[str]:
-        """Return the corrections that invalidate a stored result for a system and its reduced form."""
-        scopes = self._invalidating | Scope.RESULTS
-        each = (list_corrections(result.generation, scopes, s, result.switches) for s in systems)
-        return [] if result.is_ours else list(chain(*each))
-
-    def _list_corrections(self) -> list[str]:
-        release = min(self._releases, default=Generation.CURRENT)
-        switches = {switch for path in self._unused for switch in self._results[path].switches}
-        return list_corrections(release, Scope.ANY, self._system, switches)
-
-    def _list_searches(self) -> list[Path]:
-        folders = (self.path, *self.path.glob("search-*/"), *self.path.glob("migrated-*/"))
-        return [folder for folder in folders if (folder / MANIFEST).exists()]
-
-    def _has_progress(self) -> bool:
-        return bool(self._list_searches() or any(self.path.glob("results/*.json")))
-
-    def _examine(self, folder: Path) -> None:
-        saved = read_manifest(folder)
-        if saved is None:
-            return
+    def _examine(self, folder: Path, saved: Manifest) -> None:
         whose = saved.identity
-        is_ours, reductions = whose.get("writer") == hash_package(), whose.get("reductions", "")
-        release = WRITERS.get(whose.get("writer", ""), Generation.RELEASE_CF67BFBE)
-        generation = {str(one): one for one in Generation}.get(whose.get("generation", ""), release)
-        if not is_ours:
-            self._releases.add(generation)
-            if saved.decisions:
-                self._invalidating |= Scope.FALSE_VIOLATION
         if not whose.get("check"):
-            if folder == self.path:
-                self._is_unreduced, self._label = True, Provenance()
             return
-        if is_ours and self._label.check not in ("", whose["check"]):
+        if not saved.is_released and whose["check"] != self._label.check:
             advice = "resume with the original spec, constants, faults, `--property` and `--all`"
             raise report_mismatch(self.path, "belongs to another model or other properties", advice)
-        if not (generation.is_narrow and re.search(_LOST_REDUCTIONS, reductions)):
-            self._generations.add(generation)
         is_first = folder == self.path or folder.name.startswith("migrated-")
-        is_first &= self._begins_unreduced  # then its `Checkpointer` reports on it
-        is_current = is_ours and whose["allowed"] == self._label.allowed
+        # Its `Checkpointer` reports on the first search.
+        is_first &= self._begins_unreduced or self._work.is_unreduced
+        is_current = whose["writer"] == hash_package() and whose["allowed"] == self._label.allowed
         if saved.extent.transitions and not (is_first or is_current):
-            self._outdated[reductions] = saved.extent.transitions
+            self._outdated[whose["reductions"]] = saved.extent.transitions
 
     def search(
         self,
@@ -239,18 +230,25 @@ class CheckFolder:
         query: Query,
         attempt: Attempt,
         watch: Watcher,
-        run: Callable[[Attempt, Watcher], Outcome],
+        run: Engine,
+        search: Callable[[Attempt], Outcome] | None,
     ) -> Outcome:
-        """Return the recorded result of an attempt, or `run` it from its saved states."""
+        """Return the recorded result of an attempt, or `run` it from its saved states.
+
+        `search` makes a further attempt. It is None for a variant that the inputs do not identify.
+        """
         request = replace(
             attempt, config=None, part=None, supervisors=(), after=bool(attempt.after)
         )
-        entries = self._locate(machine, query, request, attempt.part)
-        label = self._describe(machine, query, attempt)
+        entry = self._locate(machine, query, request, attempt.part)
+        labels = inherited.label_properties(machine.system)
+        self._label = replace(self._label, attempts=(*self._label.attempts, entry.stem[:16]))
+        label = self._describe(machine, query, attempt, labels)
+        label = replace(label, task=hash_task(label, query, attempt, labels)) if search else label
         if attempt.reason is not Reason.INITIAL:
             self._applied.add(label.reductions)
         asked = () if attempt.after else attempt.properties | {query.error}
-        if recalled := self._recall(entries, machine, attempt.part, asked):
+        if recalled := self._recall(entry, machine, query, request, attempt.part, asked):
             found, passed = recalled
             self._outdated.pop(label.reductions, None)
             s = found.statistics
@@ -267,7 +265,21 @@ class CheckFolder:
             milestones.extend(list_milestones(now))
             watch(now)
 
-        found = run(replace(attempt, config=replace(attempt.config, provenance=label)), record)
+        def search_rest(rest: frozenset[int]) -> Outcome:
+            assert search is not None
+            plain = replace(attempt, properties=rest, supervisors=(), liveness=False)
+            return search(replace(plain, reason=Reason.SHORTEST_TRACE))
+
+        for path, older in self._inherit(label, labels, functools.partial(run, attempt, watch)):
+            if taken := inherited.complete(older, query, attempt, search_rest):
+                self._unused.discard(path)
+                self._unused_runs.discard(path)
+                self._notes.append(_OLD_SYSTEM)
+                self._has_recalled |= path in self._work.results
+                found = taken
+                break
+        else:
+            found = run(replace(attempt, config=replace(attempt.config, provenance=label)), record)
         self._notes += [note for note in found.notes if note != NO_TRACE]
         if earlier := found.statistics.earlier:  # perhaps from the folder of a renamed model
             self._is_new = False
@@ -277,19 +289,56 @@ class CheckFolder:
             if found.graph_note and not attempt.budget.states:
                 self._notes.append(_LIVENESS)
         if not (found.statistics.stopped or any(map(cause_of, found.list_stops()))):
-            self._record(entries[0], machine, found, milestones)
+            self._record(entry, machine, found, milestones, label, labels)
         return found
+
+    def _inherit(
+        self,
+        label: Provenance,
+        labels: tuple[str, ...],
+        resume: Callable[[inherited.SavedSearch], Outcome],
+    ) -> Iterator[tuple[Path, Outcome]]:
+        """Yield what another version has found for the same task on another system."""
+        work, attempt = self._work, label.attempts[-1]
+        # If a saved search came after this very attempt, the plan is about to reach it.
+        is_known = any(attempt in m.identity.get("attempts", "") for m in work.searches.values())
+        if is_known or not label.task:
+            return
+        for path, result in work.results.items():
+            is_same = result.task == label.task and not result.is_ours
+            if is_same and self._is_valid(result.corrections, result.switches):
+                found = read_outcome(path, work.read(path))[0]
+                yield path, inherited.renumber(found, result.labels, labels)
+        searches = sorted(work.searches.items(), key=lambda pair: -pair[1].extent.transitions)
+        for path, manifest in searches:
+            whose = manifest.identity
+            is_same = (whose.get("task"), whose.get("encoding")) == (label.task, ENCODING)
+            if not is_same or whose["writer"] == hash_package():
+                continue
+            saved = inherited.load_search(path, manifest, label, labels)
+            if saved and self._is_valid(whose["corrections"].split(), saved.claims["switches"]):
+                yield path, resume(saved)
+                return
+
+    def _is_valid(self, known: Collection[str], switches: Collection[str]) -> bool:
+        """Return whether the writer of some work had every correction that concerns it."""
+        return all(one.name in known for one in select_for(self._corrections, switches))
+
+    def _list_required(self, switches: Collection[str]) -> tuple[str, ...]:
+        """Return the corrections without which work is invalid although its system is the same."""
+        return tuple(c.name for c in select_for(self._corrections, switches) if not c.is_in_system)
 
     def hunt(
         self, machine: PythonMachine, query: Query, hunt: Hunt, run: Callable[[Hunt], Outcome]
     ) -> Outcome:
         """Return the recorded result of a hunt, or `run` it."""
-        entries = self._locate(machine, query, replace(hunt, part=None), hunt.part)
-        if recalled := self._recall(entries, machine, hunt.part):
+        request = replace(hunt, part=None)
+        entry = self._locate(machine, query, request, hunt.part)
+        if recalled := self._recall(entry, machine, query, request, hunt.part):
             return recalled[0]
         found = run(hunt)
         if found.statistics.cause in _HUNT_ENDS:
-            self._record(entries[0], machine, found, ())
+            self._record(entry, machine, found, (), self._label, ())
         return found
 
     def add_notes(self, report: Report) -> Report:
@@ -300,18 +349,18 @@ class CheckFolder:
         is_resumable = any(cause_of(stop) in RESUMABLE for stop in stops)
         if self._applied or not is_resumable:  # else it stopped before it could compare them
             notes += map(self._explain_restart, self._outdated)
-            notes += (_UNUSED[self._results[path].is_ours] for path in sorted(self._unused))
-            if self._unused_runs and self._corrections:
+            notes += (_UNUSED[self._work.results[path].is_ours] for path in sorted(self._unused))
+            if self._unused_runs and self._errors:
                 notes.append(_UNUSED_RUN)
         is_discarded = any(_RESTARTED in note or _OTHER_VERSION in note for note in notes)
-        if is_discarded and (corrections := "; ".join(dict.fromkeys(self._corrections))):
+        if is_discarded and (corrections := "; ".join(dict.fromkeys(self._errors))):
             notes.append(f"corrected since then, and possibly relevant to this spec: {corrections}")
-        has_old_reductions = self._generation <= Generation.RELEASE_CF67BFBE
+        has_old_reductions = self._label.generation <= Generation.RELEASE_CF67BFBE
         if is_resumable and has_old_reductions and self._applied - {""}:
             notes.append(_OLD_REDUCTIONS)
         if self._resume and self._is_new:
             notes.append("there was no checkpoint")
-        if is_resumable and self._has_progress():
+        if is_resumable and self._work.has_progress():
             where = shlex.quote(str(self.path.parent))
             notes.append(f"to resume: dsmc check … --checkpoint {where} --resume")
         return replace(report, notes=tuple(dict.fromkeys((*report.notes, *notes))))
@@ -323,73 +372,69 @@ class CheckFolder:
             if reductions in self._applied
             else f"was reduced differently ({listed})"
         )
-        if Generation.RELEASE_246D402C in self._releases and re.search(_LOST_REDUCTIONS, listed):
+        if self._work.released and self._work.released.is_lost(listed):
             reason += ", by a reduction that has since been rewritten or removed"
         return (
             f"migrated the checkpoint: it {reason}, so its states were left intact and {_RESTARTED}"
         )
 
-    def _describe(self, machine: PythonMachine, query: Query, attempt: Attempt) -> Provenance:
-        system, budget, limit = machine.system, attempt.budget.states, query.limits.states
-        former = (
-            hash_text(write_as(system.observers, release) + writer)
-            for writer, release in WRITERS.items()
-            if not list_corrections(release, self._invalidating, system)
-        )
+    def _describe(
+        self, machine: PythonMachine, query: Query, attempt: Attempt, labels: Sequence[str]
+    ) -> Provenance:
+        budget, limit, released = attempt.budget.states, query.limits.states, self._work.released
         return replace(
             self._label,
-            former_observers=tuple(former),
             reductions=describe([attempt.part]) if attempt.part else "",
-            observers=hash_text(write_out(system.observers) + hash_package()),
+            required=self._list_required(inherited.list_part_switches(attempt.part)),
+            claims=inherited.describe_claims(query, attempt, labels),
             is_first=attempt.reason is Reason.INITIAL and not query.is_variant,
             has_budget=budget is not None and (limit is None or budget < limit),
+            recognise=released and functools.partial(released.recognise, machine.system),
         )
 
     def _locate(
         self, machine: PythonMachine, query: Query, request: Attempt | Hunt, part: Reduced | None
-    ) -> list[Path]:
-        """Return the file for a result, and then those that the releases would have written."""
-        question = (query.exhaustive, query.fair, query.minimise, query.stop_at_any, query.probes)
-        claims = part and (describe([part]), part.names, part.proves, part.shortest)
-        variants = [(hash_package(), Generation.CURRENT, (request, claims))]
-        is_ordered = any("partial_order" in self._results[p].switches for p in self._unused)
-        oldest = min(self._releases, default=Generation.CURRENT)  # a later release may have resumed
-        for writer, release in (pair for pair in WRITERS.items() if pair[1] >= oldest):
-            variants.append((writer, release, (request, claims)))
-            if release.is_narrow and is_ordered and isinstance(request, Attempt):
-                ordered = list_ordered_requests(request, part, machine.system)
-                variants += ((writer, release, pair) for pair in ordered)
-        texts = (
-            f"{writer} {self._write(machine.system, one)} {write_as((asked, question, claim), one)}"
-            for writer, one, (asked, claim) in variants
-        )
-        return [self.path / "results" / f"{hash_text(text)}.json" for text in texts]
+    ) -> Path:
+        """Return the file for the result of a request."""
+        key = hash_request(self._label.check, self._hash(machine.system), query, request, part)
+        return self.path / "results" / f"{key}.json"
 
     def _recall(
         self,
-        entries: Sequence[Path],
+        entry: Path,
         machine: PythonMachine,
+        query: Query,
+        request: Attempt | Hunt,
         part: Reduced | None,
         asked: Collection[int] = (),
     ) -> tuple[Outcome, tuple[Progress, ...]] | None:
+        work, released = self._work, self._work.released
         systems = (machine.system, part.system) if part else (machine.system,)
-        for path in filter(self._results.__contains__, entries):
-            if errors := self._list_errors(self._results[path], *systems):
-                self._corrections += errors
-            elif recalled := read_entry(path, machine, asked):
+        older = released.locate(machine.system, query, request, part) if released else ()
+        for path in filter(work.results.__contains__, chain([entry], older)):
+            result = work.results[path]
+            errors = released.list_errors(result, *systems) if released and path != entry else []
+            self._errors += errors
+            if not errors and {*self._list_required(result.switches)} <= {*result.corrections}:
                 self._has_recalled = True
                 self._unused.discard(path)
                 self._unused_runs.discard(path)
-                return recalled
+                return read_entry(path, work.read(path, asked), machine)
         return None
 
     @overtime()  # the result would be lost
     def _record(
-        self, entry: Path, machine: PythonMachine, found: Outcome, milestones: Sequence[Progress]
+        self,
+        entry: Path,
+        machine: PythonMachine,
+        found: Outcome,
+        milestones: Sequence[Progress],
+        label: Provenance,
+        labels: Sequence[str],
     ) -> None:
         if found.doubts:
             return
         try:
-            write_entry(entry, machine, found, milestones, self._generation)
+            write_entry(entry, machine, found, milestones, label, labels)
         except OSError as error:
             self._notes.append(f"a result could not be saved: {error.strerror or error}")

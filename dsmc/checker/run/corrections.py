@@ -1,395 +1,45 @@
-"""The wrong results of releases, for which alone a checkpoint's states or proofs may be discarded.
+"""The wrong results of earlier versions, for which alone saved states or proofs are discarded.
 
-Saved states are identified by generated code, and a finished result by the text of the lowered system.
-Neither shows what an observer computes, and a result does not show its reduced system. So a correction
-of an observer, a reduction or an engine must be listed here, or a wrong proof would be reused.
+Saved work names the corrections that its writer had. A later one discards it if it applies to the spec.
+Any change of states or verdicts must be listed here, or a wrong proof would be reused. That includes
+changes of the library, because a resumed check uses the library text with which it began.
 """
 
 from __future__ import annotations
 
-import enum
-from collections.abc import Callable, Collection, Iterator
+from collections.abc import Callable, Collection
 
-from dsmc.backends.codec import width
-from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import Frozen
-from dsmc.checker.cache.key import write_out
-from dsmc.histories.declarations import Subject, list_parts
-from dsmc.ir import stmt as s
-from dsmc.ir import system as y
-from dsmc.ir import types as t
-from dsmc.ir.faults import CASCADE, STOPPING, THROWING
-from dsmc.ir.history import FAULT
-from dsmc.ir.names import numbered
-from dsmc.ir.temporal import has_next
-from dsmc.reduce.monitors.rewrite import has_restarting_client
-from dsmc.reduce.plan import Generation
-from dsmc.reduce.protocol.passes import PROTOCOL
-
-_FIRST, _SECOND = Generation.RELEASE_246D402C, Generation.RELEASE_CF67BFBE
-#: The anomalies that depend on which version a transaction read.
-_OF_VERSIONS_READ = (
-    "non_repeatable_read",
-    "lost_update",
-    "read_skew",
-    "write_skew",
-    "long_fork",
-    "phantom",
-)
-
-
-class Scope(enum.Flag):
-    """What was wrong."""
-
-    #: The identities show whether a spec is affected, so these only explain a mismatch.
-    LOWERING = enum.auto()
-    #: These invalidate saved states and results.
-    OBSERVER = enum.auto()
-    #: These invalidate results. States stay valid if the present reductions rebuild their system.
-    SEARCH = enum.auto()
-    #: An observer gave false violations, or gave up. It then stopped observing, so these invalidate all
-    #: states and results of a check that had found any run.
-    FALSE_VIOLATION = enum.auto()
-    RESULTS = OBSERVER | SEARCH
-    ANY = LOWERING | RESULTS | FALSE_VIOLATION
+from dsmc.frontend.project import Job
+from dsmc.ir.system import System
 
 
 class Correction(Frozen):
-    """An error of the releases up to `last`. With `switches`, it needs one of those reductions."""
+    """An error of earlier versions. Its `name` is stored, so it never changes."""
 
-    last: Generation
-    scope: Scope
+    name: str
     text: str
-    may_affect: Callable[[y.System], object] = lambda _: True
+    applies: Callable[[Job, System], object]
+    #: Whether the error was in the library or the lowering. Work on a system that is still the same
+    #: stays valid then. An error of an observer, a reduction or an engine does not show in the system.
+    is_in_system: bool = True
+    #: If there are any, it concerns only searches with one of these reductions.
     switches: tuple[str, ...] = ()
 
 
-def _has(*purposes: y.Purpose) -> Callable[[y.System], bool]:
-    return lambda system: any(variable.purpose in purposes for variable in system.variables)
+CORRECTIONS: tuple[Correction, ...] = ()
 
 
-def _may_fill_word(system: y.System) -> bool:
-    types = [variable.type for variable in system.variables]
-    return not all(map(t.fixed, types)) or sum(map(width, types)) >= 64
+def list_names() -> tuple[str, ...]:
+    """Return what new work stores: the names of all corrections."""
+    return tuple(one.name for one in CORRECTIONS)
 
 
-def _has_crashes(system: y.System) -> bool:
-    return any(action.origin.fault in STOPPING for action in system.actions)
+def list_corrections(job: Job, system: System, known: Collection[str] = ()) -> list[Correction]:
+    """Return the corrections that apply to a spec, except those that the writer of some work had."""
+    return [one for one in CORRECTIONS if one.name not in known and one.applies(job, system)]
 
 
-def _list_statements(system: y.System) -> Iterator[s.Statement]:
-    return (st for action in system.actions for st in s.walk(action.body))
-
-
-def _has_throwing_fault(system: y.System) -> bool:
-    return any(isinstance(st, s.Mark) and st.kind in THROWING for st in _list_statements(system))
-
-
-def _has_irregular_step(system: y.System) -> bool:
-    has_loop = any(isinstance(statement, s.While) for statement in _list_statements(system))
-    return has_loop or any(isinstance(p, y.Assertion | y.Fires) for p in system.properties)
-
-
-def _names_mutated_action(system: y.System) -> bool:
-    named = {name for p in system.properties if isinstance(p, y.Fires) for name in p.actions}
-    return any(a.name in named and y.Variant.UNGUARDED in a.origin.variants for a in system.actions)
-
-
-def _has_nested_values(system: y.System) -> bool:
-    inner = (of for v in system.variables for of in t.inside(v.type))
-    return any(
-        isinstance(of, t.Message) or t.element_of(t.element_of(of) or t.BOOL) for of in inner
-    )
-
-
-def _has_restarted_session(system: y.System) -> bool:
-    has_sessions = any(one.promise.guarantee != "linearizable" for one in system.observers)
-    return has_sessions and has_restarting_client(system)
-
-
-def _has_temporal(system: y.System) -> bool:
-    return any(isinstance(prop, y.Temporal) for prop in system.properties)
-
-
-def _has_convergent_contains(system: y.System) -> bool:
-    marks = (st.text for st in _list_statements(system) if isinstance(st, s.Mark))
-    forms = (prop.form for prop in system.properties if isinstance(prop, y.Temporal))
-    return "convergent" in forms and any(text.endswith(".contains") for text in marks)
-
-
-def _observes(*guarantees: str) -> Callable[[y.System], bool]:
-    return lambda system: any(one.promise.guarantee in guarantees for one in system.observers)
-
-
-def _observes_versions_read(system: y.System) -> bool:
-    observed = (one for one in system.observers if one.history.object == "transactions")
-    parts = (list_parts(Subject.TRANSACTIONS, one.promise.guarantee)[0] for one in observed)
-    return any(part.name in _OF_VERSIONS_READ for part in parts)
-
-
-def _observes_non_triviality(system: y.System) -> bool:
-    promises = (one.promise for one in system.observers if one.history.object == "commit")
-    parts = (part for p in promises for part in list_parts(Subject.COMMIT, p.guarantee, p.words))
-    return any(part.variant == "ac3" for part in parts)
-
-
-def _keeps_unselected_guarantee(system: y.System) -> bool:
-    names = {prop.name for prop in system.properties}
-    subjects = (v.subject for v in y.Purpose.PROGRESS.select(system.variables).values())
-    return any(names.isdisjoint(one.properties) for one in system.observers) or any(
-        not any(subject.endswith(f".{name}") for name in names) for subject in subjects
-    )
-
-
-def _may_count_merged_steps(system: y.System) -> bool:
-    counts_steps = any(
-        isinstance(p, y.Transition | y.Scenario)
-        or (isinstance(p, y.Temporal) and has_next(p.formula))
-        for p in system.properties
-    )
-    return counts_steps and (bool(system.channels) or _has_throwing_fault(system))
-
-
-def _has_liveness_after_start_error(system: y.System) -> bool:
-    return _has_temporal(system) and PythonMachine(system).start_error is not None
-
-
-_CORRECTIONS = (
-    Correction(
-        _FIRST, Scope.SEARCH, "the C engine could miss states with 64 adjacent ones", _may_fill_word
-    ),
-    Correction(
-        _FIRST,
-        Scope.SEARCH,
-        "dead values and the proof of `no deadlock` could hide range errors",
-        switches=("dead_values", "nonblocking", "dead_steps"),
-    ),
-    Correction(
-        _FIRST,
-        Scope.SEARCH,
-        "reductions of messages, faults and local steps could hide violations",
-        switches=(
-            *PROTOCOL,
-            "monitors",
-            "saturation",
-            "late",
-            "unobserved_faults",
-            "early_byzantine",
-        ),
-    ),
-    Correction(
-        _FIRST,
-        Scope.SEARCH,
-        "reductions mishandled `while`, `assert` and `reachable … by action`",
-        _has_irregular_step,
-        ("slices", "safe_states", "subsystems", "partial_order", "any_order"),
-    ),
-    Correction(
-        _FIRST,
-        Scope.SEARCH,
-        "a value was reset although the postponement of a crash read it",
-        lambda system: system.channels and _has_crashes(system),
-    ),
-    Correction(
-        _SECOND,
-        Scope.SEARCH,
-        "a guard that a reduction moved could capture a name",
-        lambda system: numbered("", "01") in write_out(system),  # see `ir.expr.avoid_names`
-        PROTOCOL,
-    ),
-    Correction(
-        _SECOND,
-        Scope.OBSERVER,
-        "`all_or_compensated` accepted a compensation after success",
-        lambda system: any(one.history.object == "saga" for one in system.observers),
-    ),
-    Correction(
-        _SECOND,
-        Scope.OBSERVER,
-        "a client that restarted between operations kept its session",
-        _has_restarted_session,
-    ),
-    Correction(
-        _SECOND,
-        Scope.SEARCH,
-        "liveness ignored the initial states that a range error removed",
-        _has_liveness_after_start_error,
-    ),
-    Correction(
-        _SECOND,
-        Scope.LOWERING,
-        "assigning the only field of a missing entry created the entry",
-        lambda system: any(t.is_entry(of) for v in system.variables for of in t.inside(v.type)),
-    ),
-    Correction(
-        _SECOND,
-        Scope.LOWERING,
-        "fairness forced competing handlers and timeouts, and `leads to` tested `where` only once",
-        _has_temporal,
-    ),
-    # The restated system is searched as a model of its own, so its results have another identity.
-    Correction(
-        _SECOND, Scope.LOWERING, "a liveness goal could capture a parameter's name", _has_temporal
-    ),
-    Correction(
-        _SECOND,
-        Scope.LOWERING,
-        "a declared property hid an implicit one of the same name",
-        lambda system: any(prop.name.endswith("'") for prop in system.properties),
-    ),
-    Correction(
-        _SECOND,
-        Scope.LOWERING,
-        "`fail` and `lose reply of` hid labels and steps, and `enabled` counted their paths",
-        _has_throwing_fault,
-    ),
-    Correction(
-        _SECOND,
-        Scope.LOWERING,
-        "`reachable … by action` ignored the steps of `mutate`",
-        _names_mutated_action,
-    ),
-    Correction(
-        _SECOND,
-        Scope.LOWERING,
-        "`lose` and `duplicate` spared the items of components",
-        lambda system: any(action.origin.component_fault for action in system.actions),
-    ),
-    Correction(
-        _SECOND,
-        Scope.LOWERING,
-        "processes and threads lacked steps at jumps, labels, calls and locks, and after `stop`",
-        _has(y.Purpose.COUNTER),
-    ),
-    Correction(
-        _SECOND,
-        Scope.LOWERING,
-        "crashes and outages could not strike at every point",
-        _has_crashes,
-    ),
-    Correction(
-        _SECOND,
-        Scope.LOWERING,
-        "patterns, quorums, timers and standard components mishandled some messages",
-        lambda system: any(action.origin.receives for action in system.actions),
-    ),
-    Correction(
-        _SECOND,
-        Scope.LOWERING,
-        "`misconfigure` and failure detectors lacked steps",
-        _has(y.Purpose.SETTING, y.Purpose.DETECTOR),
-    ),
-    Correction(
-        _SECOND,
-        Scope.LOWERING,
-        "`match` ignored a repeated name, and `+=` an empty set as an element",
-        _has_nested_values,
-    ),
-    Correction(
-        Generation.RELEASE_C78C0539,
-        Scope.LOWERING,
-        "`available` missed a second `begin`, and counted bystanders in a majority",
-        lambda system: any(
-            isinstance(prop, y.Temporal) and prop.form == "available" for prop in system.properties
-        ),
-    ),
-    Correction(
-        Generation.RELEASE_C78C0539,
-        Scope.LOWERING,
-        "`convergent` ignored the results of `contains`",
-        _has_convergent_contains,
-    ),
-    Correction(
-        Generation.RELEASE_C78C0539,
-        Scope.LOWERING,
-        "`--property` dropped the state of the guarantees that it did not select",
-        _keeps_unselected_guarantee,
-    ),
-    Correction(
-        Generation.RELEASE_C78C0539,
-        Scope.LOWERING,
-        "`--property` could change how code is divided into steps",
-        _may_count_merged_steps,
-    ),
-    Correction(
-        Generation.RELEASE_C78C0539,
-        Scope.LOWERING,
-        "`atomic_commit` excused an abort only after a crash",
-        lambda system: any(o.kind == FAULT for one in system.observers for o in one.occasions),
-    ),
-    Correction(
-        Generation.RELEASE_C78C0539,
-        Scope.LOWERING,
-        "patterns bound some enum members, messages and fields of outer quorums, instead of comparing",
-        lambda system: (
-            _has_nested_values(system) or _has(y.Purpose.QUORUM, y.Purpose.RECEIVED)(system)
-        ),
-    ),
-    Correction(
-        Generation.RELEASE_C78C0539,
-        Scope.LOWERING,
-        "the `cascade` of a named import depended on the load of its other copies",
-        lambda system: any(action.origin.fault == CASCADE for action in system.actions),
-    ),
-    Correction(
-        Generation.RELEASE_C78C0539,
-        Scope.FALSE_VIOLATION,
-        "a recurring value or a dirty read could give a false isolation anomaly",
-        lambda system: any(one.history.object == "transactions" for one in system.observers),
-    ),
-    Correction(
-        Generation.RELEASE_C78C0539,
-        Scope.FALSE_VIOLATION,
-        "a read that returned to a replaced value could be blamed on the order of writes",
-        _observes("monotonic_writes", "writes_follow_reads"),
-    ),
-    Correction(
-        Generation.RELEASE_C78C0539,
-        Scope.FALSE_VIOLATION,
-        "`monotonic_writes` and `writes_follow_reads` were unknown for several keys",
-        _observes("monotonic_writes", "writes_follow_reads"),
-    ),
-    Correction(
-        Generation.RELEASE_C78C0539,
-        Scope.FALSE_VIOLATION,
-        "`total_order` took a repeated delivery for another order",
-        _observes("total_order"),
-    ),
-    Correction(
-        Generation.RELEASE_C78C0539,
-        Scope.FALSE_VIOLATION,
-        "`causal_order` could count a message as its own cause",
-        _observes("causal_order"),
-    ),
-    Correction(
-        Generation.RELEASE_C78C0539,
-        Scope.FALSE_VIOLATION,
-        "`atomic_commit` could ignore the no vote of a non-member",
-        _observes_non_triviality,
-    ),
-    Correction(
-        Generation.RELEASE_C78C0539,
-        Scope.OBSERVER,
-        "a dirty read could hide an isolation anomaly",
-        _observes_versions_read,
-    ),
-    Correction(
-        Generation.RELEASE_C78C0539,
-        Scope.OBSERVER,
-        "`monotonic_reads` ignored the order in which a session wrote",
-        _observes("monotonic_reads"),
-    ),
-)
-
-
-def list_corrections(
-    release: Generation, scopes: Scope, system: y.System, switches: Collection[str] = ()
-) -> list[str]:
-    """Return the errors of a release that may affect a system, which some switches have reduced."""
-    return [
-        one.text
-        for one in _CORRECTIONS
-        if release <= one.last and one.scope in scopes
-        if not one.switches or any(switch in switches for switch in one.switches)
-        if one.may_affect(system)
-    ]
+def select_for(corrections: Collection[Correction], switches: Collection[str]) -> list[Correction]:
+    """Return the corrections that concern a search with some reductions."""
+    return [one for one in corrections if not one.switches or {*switches} & {*one.switches}]

@@ -64,6 +64,7 @@ from dsmc.traces.minimal import minimal
 
 if TYPE_CHECKING:
     from dsmc.checker.run.checkpointing import CheckFolder
+    from dsmc.checker.run.inherited import SavedSearch
 
 
 class Runner:
@@ -333,10 +334,15 @@ class _Execution:
         watch = self._supervise(attempt)
         if self._folder is None:
             return self._run_engine(attempt, watch)
-        return self._folder.search(self._machine, self._query, attempt, watch, self._run_engine)
+        search = self._search if self._variant in ("", Reason.QUIESCENCE.value) else None
+        return self._folder.search(
+            self._machine, self._query, attempt, watch, self._run_engine, search
+        )
 
     @no_overtime()
-    def _run_engine(self, attempt: Attempt, watch: Watcher) -> Outcome:
+    def _run_engine(
+        self, attempt: Attempt, watch: Watcher, saved: SavedSearch | None = None
+    ) -> Outcome:
         query, budget = self._query, attempt.budget
         limits = self._runner.restrict(query.limits)
         states = min(filter(None, (budget.states, limits.states)), default=limits.states)
@@ -344,7 +350,9 @@ class _Execution:
         if budget.states and (attempt.liveness or attempt.supervisors):
             # With threads, the states and milestones within the budget would vary.
             attempt = replace(attempt, config=replace(attempt.config, threads=1))
-        if attempt.part is not None:
+        if saved is not None:
+            found = saved.resume(query, attempt, limits, watch)
+        elif attempt.part is not None:
             from dsmc.checker.run.reduced.search import search_reduced
 
             found = search_reduced(self._machine, query, attempt, attempt.part, limits, watch)

@@ -111,9 +111,9 @@ def decide(check: Check, variant: Variant, reviewer: Reviewer | None = None) -> 
         return _follow_plan(check, variant, reviewer)
     from dsmc.checker.run.checkpointing import open_folder
 
-    name = "-".join(filter(None, (check.job.path.stem, check.job.name)))
     system = variant.system or lower(variant.program)
-    with open_folder(name, system, check.options, check.job.path) as folder:
+    is_derived = not variant.analyses_faults  # only `check` compiles the job itself
+    with open_folder(check.job, system, check.options, is_derived=is_derived) as folder:
         check.runner.folder = folder
         try:
             return folder.add_notes(_follow_plan(check, variant, reviewer))

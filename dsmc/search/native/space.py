@@ -25,7 +25,13 @@ from dsmc.engine.pumps import Pumps
 from dsmc.reduce.symmetry.permute import Symmetric
 from dsmc.search.goal import Goal
 from dsmc.search.native import binding
-from dsmc.search.native.checkpoint.checkpointer import Checkpoint, Checkpointer
+from dsmc.search.native.checkpoint.checkpointer import (
+    Checkpoint,
+    Checkpointer,
+    Searched,
+    find_layout,
+    hash_searched,
+)
 from dsmc.search.native.checkpoint.numbering import Numbering
 from dsmc.search.native.code import NativeCode
 from dsmc.search.native.compiled import STATE_COST, CompiledSpace
@@ -68,7 +74,9 @@ class NativeSpace(CompiledSpace):
         requested: float,
     ) -> None:
         super().__init__(machine, symmetric, requested)
-        system, layout = machine.system, Layout(machine.system)
+        where = Checkpoint(Path(config.checkpoint), config.resume, config.provenance)
+        system, model = machine.system, config.checkpoint and hash_searched(machine, symmetric)
+        layout = Layout(system, model and find_layout(where, model))
         self.is_depth_first = config.depth_first
         self._deadline = math.inf if limits.seconds is None else requested + limits.seconds
         text = generate(system, layout, symmetric, stubborn=machine.stubborn)
@@ -96,10 +104,8 @@ class NativeSpace(CompiledSpace):
         self.has_liveness_graph = stores_graph and supports_liveness(system)
         self._checkpoint: Checkpointer | None = None
         if config.checkpoint:
-            where = Checkpoint(Path(config.checkpoint), config.resume, config.provenance)
-            self._checkpoint = Checkpointer(
-                where, self.search, numbering, text, goal.properties, exhaustive=goal.exhaustive
-            )
+            searched = Searched(machine, symmetric, layout, text, goal.properties, goal.exhaustive)
+            self._checkpoint = Checkpointer(where, self.search, numbering, searched, model)
         self._opened = time.perf_counter()
 
     def close(self) -> None:

@@ -57,19 +57,27 @@ class Placed(Frozen):
 
 
 class Layout:
-    """The places of the variables of a system."""
+    """The places of the variables of a system: new ones, or the `saved` ones if their widths fit."""
 
-    def __init__(self, system: System) -> None:
+    def __init__(self, system: System, saved: str = "") -> None:
         fixed = {v.name: v.type for v in system.variables if t.fixed(v.type)}
         widths = {name: width(of) for name, of in fixed.items()}
         places, end = _dense(widths) if sum(widths.values()) <= ONE_WORD else _in_words(widths)
-        self.packed = {name: Placed(places[name], of) for name, of in fixed.items()}
         boxed = [(v.name, v.type) for v in system.variables if not t.fixed(v.type)]
         self.boxed: dict[str, Type] = dict(boxed)
         self.bits = end if boxed else _of_its_own(end)
+        numbers = [int(number) for number in saved.split()]
+        if numbers and numbers[2::2] == list(widths.values()):
+            self.bits, places = numbers[0], dict(zip(widths, numbers[1::2], strict=True))
+        self.packed = {name: Placed(places[name], of) for name, of in fixed.items()}
         self.packed_words = -(-self.bits // WORD)
         self.box_at = {name: self.packed_words + i for i, (name, _) in enumerate(boxed)}
         self.words = self.packed_words + len(boxed)
+
+    def describe(self) -> str:
+        """Return the number of bits, and then the offset and width of each variable of fixed width."""
+        places = (f"{placed.offset} {width(placed.type)}" for placed in self.packed.values())
+        return " ".join((str(self.bits), *places))
 
     # ------------------------------------------------------------ between the back ends
 

@@ -45,6 +45,12 @@ int dsmc_arrays(search *s, const extent *m, u64 **states, u64 **levels, u64 **no
 
 /* ---- going on */
 
+/* Another version may have chosen other canonical forms: compute them again when restoring. */
+void dsmc_renew_forms(search *s)
+{
+	s->renews_forms = 1;
+}
+
 static int fill_nodes(search *s)
 {
 	for (u64 node = 1; node <= s->node_count; node++)
@@ -57,6 +63,8 @@ static int fill_nodes(search *s)
 OWN_FRAME static int add_states(search *s, u64 concrete)
 {
 	for (u64 i = 0; i < s->states.count; i++) {
+		if (i >= concrete && s->renews_forms)
+			s->states.at[i] = key_of_kept(s->workers, s->states.at[i]);
 		u64 key = i < concrete ? key_of_kept(s->workers, s->states.at[i]) : s->states.at[i];
 		if (!table_add(&s->set, key, (u32)(i + 1)))
 			return 0;

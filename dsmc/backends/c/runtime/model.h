@@ -77,7 +77,6 @@ struct ctx {
 	void (*abandon)(ctx *);  /* leaves the generated code; does not return */
 	u32 self_loops;          /* does `owing` keep the steps that change nothing? */
 	u32 is_tracing;          /* does `expand` ignore stubborn sets? They differ between symmetric states. */
-	u32 is_unranked;         /* are canonical forms found by signatures alone? */
 	ranking *rankings;       /* 1 << RANKING_BITS of them */
 };
 

@@ -63,7 +63,7 @@ static void rename_or_copy(ctx *c, const u64 *s, u64 *out, u32 renaming)
 /* The canonical form of a state, and the size of its orbit. */
 static u64 ranked_canonical(ctx *c, const u64 *s, u64 *out)
 {
-	u64 left = c->is_unranked ? 0 : find_candidates(c, s), other[STATE_WORDS];
+	u64 left = find_candidates(c, s), other[STATE_WORDS];
 	u32 hits = 1;
 	if (!left || ones(left) > MOST_TIES)
 		return canonical(c, s, out);

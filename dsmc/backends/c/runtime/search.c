@@ -136,14 +136,6 @@ void dsmc_observers(search *s, asked ask)
 		s->workers[i].c.memory->ask = ask;
 }
 
-/* Find canonical forms without `ranking.h`, as a checkpoint did that is about to be restored. */
-void dsmc_disable_ranking(search *s)
-{
-	s->is_unranked = 1;
-	for (u32 i = 0; i < s->threads; i++)
-		s->workers[i].c.is_unranked = 1;
-}
-
 /* Whom to ask, where one state takes longer than the deadline, whether the search is over. */
 void dsmc_ask(search *s, over is_over)
 {

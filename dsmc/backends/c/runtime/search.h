@@ -125,7 +125,7 @@ struct search {
 	u32 alone;               /* is a state one word, which is its key? */
 	u32 hashed;              /* are keys fingerprints, and states kept as records? */
 	u32 stores_forms;        /* is the key of a canonical form stored as the handle of its orbit? */
-	u32 is_unranked;         /* see `ctx` */
+	u32 renews_forms;        /* may the forms that are about to be restored be other ones? */
 	u32 word_nodes;          /* words of a state that are nodes */
 	u32 cells, slots;        /* of the tree of a state */
 	u32 *slot_of;            /* each cell, then each inner node */

@@ -239,7 +239,6 @@ int open_worker(worker *w, search *s)
 	w->c.choice = malloc(2 * 64 * sizeof(u32));
 	w->c.depth = padded(m->functions + 1, sizeof(u32));
 	w->c.memory = calloc(1, sizeof(memory));
-	w->c.is_unranked = s->is_unranked;
 	w->c.rankings = calloc(1 << RANKING_BITS, sizeof(ranking));
 	if (!w->state || !w->out || !w->keys || !w->orbit || !w->form || !w->c.choice || !w->c.depth
 	    || !w->c.memory || !w->c.rankings)

@@ -255,9 +255,9 @@ class Search(Resource):
             for name, address in addresses.items()
         }
 
-    def disable_ranking(self) -> None:
-        """Find canonical forms by signatures alone, as the releases did. Call it before `restore`."""
-        self._c.dsmc_disable_ranking(self._handle)
+    def renew_forms(self) -> None:
+        """Make `restore` replace each stored state by its present canonical form."""
+        self._c.dsmc_renew_forms(self._handle)
 
     def restore(self, extent: Extent, decisions: Mapping[int, Decision]) -> None:
         """Rebuild the visited set from the arrays that the caller has filled, in place of `begin`."""

@@ -19,7 +19,7 @@ SIGNATURES: dict[str, tuple[type | None, ...]] = {
     "dsmc_ask": (None, POINTER, STOP_CALLBACK),
     "dsmc_cancel": (None, POINTER, U32),
     "dsmc_milestone": (None, POINTER, U64),
-    "dsmc_disable_ranking": (None, POINTER),
+    "dsmc_renew_forms": (None, POINTER),
     "dsmc_adopt": (INT, POINTER, U32),
     "dsmc_swap": (None, POINTER, POINTER),
     "dsmc_begin": (INT, POINTER),

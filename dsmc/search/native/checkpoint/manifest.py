@@ -18,6 +18,9 @@ MANIFEST = "checkpoint.json"
 ARRAYS = ("states", "levels", "nodes")
 #: The file with the log of `Numbering`, if the system has observers.
 OBSERVER_LOG = "observers"
+#: The file with the searched system, and with what a search of it shows.
+SYSTEM = "system"
+_LAST_HASHED_FORMAT = 3
 
 JsonObject: TypeAlias = dict[str, Any]
 
@@ -32,12 +35,17 @@ class FileDigest(NamedTuple):
 class Manifest(NamedTuple):
     """The description of a saved search."""
 
-    #: See `Identity.fields`.
+    #: See `identify_search`.
     identity: Mapping[str, str]
     extent: Extent
     decisions: Mapping[int, Decision]
     files: Mapping[str, FileDigest]
     milestones: Sequence[Progress]
+
+    @property
+    def is_released(self) -> bool:
+        """Whether it has one of the formats that `dsmc.released.checkpoints` reads."""
+        return int(self.identity.get("format", 1)) <= _LAST_HASHED_FORMAT
 
 
 def write_manifest(folder: Path, manifest: Manifest) -> None:
@@ -58,14 +66,26 @@ def read_manifest(folder: Path) -> Manifest | None:
     if data is None:
         return None
     try:
-        if int(data["whose"].get("format", 1)) > FORMAT:
-            raise report_mismatch(folder, "has a newer format", "upgrade dsmc")
+        check_format(data["whose"].get("format", 1), folder)
         manifest = _parse_manifest(data)
     except (AttributeError, KeyError, TypeError, ValueError):
         raise report_damage(folder / MANIFEST) from None
     if not _is_consistent(manifest):
         raise report_damage(folder / MANIFEST)
     return manifest
+
+
+def check_format(number: int | str, folder: Path) -> None:
+    """Raise `Mistakes` for the format of a later version, and `ValueError` for what is no format."""
+    if int(number) > FORMAT:
+        raise report_mismatch(folder, "has a newer format", "upgrade dsmc")
+
+
+def load_names(data: object) -> tuple[str, ...]:
+    """Return a JSON list of strings. Raises `TypeError` for other data."""
+    if not (isinstance(data, list) and all(isinstance(name, str) for name in data)):
+        raise TypeError
+    return tuple(data)
 
 
 def _parse_manifest(data: JsonObject) -> Manifest:
@@ -88,9 +108,10 @@ def _parse_manifest(data: JsonObject) -> Manifest:
 def _is_consistent(manifest: Manifest) -> bool:
     """Return whether the files and decisions of a manifest fit its extent, which C relies on."""
     extent = manifest.extent
-    sizes = {name: file.size for name, file in manifest.files.items() if name != OBSERVER_LOG}
+    sizes = {name: file.size for name, file in manifest.files.items() if name in ARRAYS}
     return (
         extent.levels > 0
+        and (manifest.is_released or SYSTEM in manifest.files)
         and extent.event <= max(Event)
         and sizes == {name: 8 * getattr(extent, name) for name in ARRAYS}
         and all(decision.level <= extent.levels for decision in manifest.decisions.values())

@@ -1,9 +1,12 @@
-"""How the releases identified themselves and their finished results in a checkpoint."""
+"""How the releases identified and stored their finished results."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+import json
+from collections.abc import Collection, Iterator
+from importlib import resources
 from itertools import product
+from pathlib import Path
 from typing import Any
 
 from dsmc.base.frozen import Frozen, replace
@@ -15,18 +18,13 @@ from dsmc.ir.system import APART, Assertion, NoError, Origin, System, Variable
 from dsmc.ir.types import Message, Record
 from dsmc.reduce.interface import Reduced, describe
 from dsmc.reduce.plan import Generation
+from dsmc.search.native.checkpoint.errors import report_damage
+from dsmc.search.native.checkpoint.systems import DESCRIPTIVE, name_class
 
 _FIRST, _SECOND = Generation.RELEASE_246D402C, Generation.RELEASE_CF67BFBE
 _THIRD = Generation.RELEASE_C78C0539
-#: The `hash_package` of each release, as a checkout and as a wheel.
-WRITERS = {
-    "7a0ef44259127b914453b2e8fada7331843ba780acf157f11d2def5c4f14bf08": _FIRST,
-    "8eecfbd1a479f7d5aea4bee4224c6483abf8a864f64991176205309afdcc4e5b": _FIRST,
-    "6d4c6ec773d56117064ac41be9e22a598ce5c43dfb58bdbfe1073a191b88b0fb": _SECOND,
-    "33d78461d4a849edcd0b0ebc8ee2890f984685d822c8bed3976abbd5ccba0305": _SECOND,
-    "f44ed13c699368cc57181d2ec2730a42173c9d8dc060c38439bacdabef33a18b": _THIRD,
-    "90bad54d1531cb7c9e2913c1bbc9276e3f0e4396c388f80cd309ef2ef496bcdd": _THIRD,
-}
+#: The fields that each class had in the last version with format 3.
+_FIELDS = json.loads((resources.files(__package__) / "fields.json").read_text(encoding="utf-8"))
 #: The fields that the releases left out of an identity: those of any record, and those of one class.
 _OMITTED = frozenset({"shown", "file", "expanded", "component"})
 _OMITTED_IN: dict[type, set[str]] = {
@@ -56,14 +54,22 @@ _ADDED: dict[tuple[type, str], Generation] = {
 
 def write_as(value: object, release: Generation) -> str:
     """Return the text that `write_out` gave for a value in a release."""
-    if release is Generation.CURRENT:
-        return write_out(value)
 
     def select(record: Frozen) -> dict[str, Any]:
+        known = _FIELDS.get(name_class(type(record)), "").split()
+        fields = {name: getattr(record, name) for name in known}
+        # A later field counts only where it changes the meaning, and then no saved hash matches.
+        fields |= {
+            name: field
+            for name, field in select_fields(record).items()
+            if name not in (*known, *DESCRIPTIVE) and field != record._defaults.get(name, record)
+        }
+        if release is Generation.CURRENT:
+            return fields
         omitted = _OMITTED_IN.get(type(record), ())
         fields = {
             name: field
-            for name, field in select_fields(record).items()
+            for name, field in fields.items()
             if name not in _OMITTED and name not in omitted
             if release > _ADDED.get((type(record), name), 0) or field != record._defaults[name]
         }
@@ -96,3 +102,37 @@ def list_ordered_requests(
         phrase = ("", f"partial order (about {percent}% of transitions explored)")
         listed = ReductionList((*items[:place], phrase, *items[place:]))
         yield request, (listed, part.names, proves, part.shortest)
+
+
+def upgrade_entry(path: Path, data: dict[str, Any], asked: Collection[int]) -> dict[str, Any]:
+    """Return the data of a result as `journal` writes it. Raises `Mistakes` if it is damaged."""
+    try:
+        data = _upgrade(data, asked)
+        int(writer := data.get("writer", "0"), 16)
+    except (KeyError, TypeError, ValueError):
+        raise report_damage(path) from None
+    return data | {"format": 3, "writer": [writer, ""], "corrections": [], "properties": []}
+
+
+def _upgrade(data: dict[str, Any], asked: Collection[int]) -> dict[str, Any]:
+    """Return a result with its findings in the present form.
+
+    In the first form, a complete unreduced search proved what it was `asked` without saying so.
+    """
+    old = data["findings"]
+    if "ledger" in old:
+        return {"generation": Generation.RELEASE_CF67BFBE} | data
+    statistics = old["statistics"] | {"reductions": ()}
+    proof, decided = ["Proved", statistics["applied"], ""], {n for n, *_ in old["decided"]}
+    proven = asked if statistics["complete"] and not statistics["applied"] else old["proven"]
+    ledger = [[n, *proof] for n in proven if n not in decided]
+    ledger += (
+        [n, "RunFound", [*run, None, []], n not in old["not_shortest"], ""]
+        for n, *run in old["decided"]
+    )
+    for n, verdict, note, run in old["lives"]:
+        entry = proof if verdict == "holds" else ["Open", note]
+        ledger.append([n, *(["RunFound", run, False, note] if run else entry)])
+    changed = {"statistics": statistics, "ledger": ledger, "graph_note": old["lives_note"]}
+    findings = old | changed | {"unminimised": ()}
+    return data | {"generation": Generation.RELEASE_246D402C, "findings": findings}

@@ -1,0 +1,189 @@
+"""Uses the saved work of a version that built another system from the same inputs.
+
+A proof is about the user's spec, however that was lowered and reduced. So finished proofs carry over, and
+an unfinished search continues on the system that its checkpoint stores. A run is in the states of that
+system, so the present one is searched for it again.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Callable, Mapping, Sequence
+from pathlib import Path
+from typing import Any
+
+from dsmc.backends.python.machine import PythonMachine
+from dsmc.backends.python.stubborn import StubbornMachine
+from dsmc.base.frozen import Frozen, replace
+from dsmc.checker.findings import Outcome, summarise
+from dsmc.checker.ledger import (
+    Ledger,
+    RunFound,
+    record_search,
+    record_stop,
+    record_temporal,
+)
+from dsmc.checker.plan.requests import Attempt, Query
+from dsmc.checker.run.inputs import normalise
+from dsmc.engine.outcome import NOT_TOLD, Limits, Provenance
+from dsmc.engine.progress import Progress, SliceProgress, Watcher
+from dsmc.engine.stop import RESUMABLE, Cause
+from dsmc.ir.system import Assertion, System
+from dsmc.reduce.interface import Hints, Reduced, list_switches
+from dsmc.search.api import open_space
+from dsmc.search.goal import Goal
+from dsmc.search.loop import explore
+from dsmc.search.native.checkpoint.folder import read_system
+from dsmc.search.native.checkpoint.identity import hash_text
+from dsmc.search.native.checkpoint.manifest import Manifest
+from dsmc.search.native.checkpoint.systems import load_system
+from dsmc.search.temporal.api import check_temporal
+
+
+def label_properties(system: System) -> tuple[str, ...]:
+    """Return for each property a label that depends on neither the lowering nor line numbers."""
+    labels = []
+    for prop in system.properties:
+        name = prop.name
+        if isinstance(prop, Assertion):
+            name = hash_text(f"{normalise(prop.span.source.text[: prop.span.end])} {prop.doc}")[:16]
+        labels.append(f"{type(prop).__name__} {name}")
+    return tuple(labels)
+
+
+def list_asked(query: Query, attempt: Attempt) -> frozenset[int]:
+    """Return the properties that an attempt is to decide."""
+    return attempt.properties | query.temporal if attempt.liveness else attempt.properties
+
+
+def describe_claims(query: Query, attempt: Attempt, labels: Sequence[str]) -> str:
+    """Return, as JSON, what a complete search of the attempt's system would show."""
+    part, numbers = attempt.part, tuple(range(len(labels)))
+    proves, alarms, hints = frozenset(numbers), frozenset[int](), None
+    if part:
+        claims = part.number_claims(query.names)
+        numbers, proves, alarms = claims.numbers, claims.proves, claims.stop_at
+        hints = [part.hints.hides_changes, sorted(part.hints.relaxed), sorted(part.hints.facts)]
+    return json.dumps(
+        {
+            "properties": [labels[n] for n in numbers],
+            "proves": sorted(labels[n] for n in proves),
+            "alarms": sorted(labels[n] for n in alarms),
+            "switches": list_part_switches(part),
+            "hints": hints,
+        }
+    )
+
+
+def list_part_switches(part: Reduced | None) -> tuple[str, ...]:
+    """Return the reductions of an attempt's system."""
+    return list_switches(part.applied) if part else ()
+
+
+class SavedSearch(Frozen):
+    """An unfinished search, with the system that it explores. `numbers` are those of the present system
+    for each of its properties.
+    """
+
+    folder: Path
+    provenance: Provenance
+    machine: PythonMachine
+    hints: Hints
+    numbers: tuple[int, ...]
+    claims: Mapping[str, Any]
+    labels: tuple[str, ...]
+
+    def resume(self, query: Query, attempt: Attempt, limits: Limits, watch: Watcher) -> Outcome:
+        """Continue it. The outcome has no real runs, and must pass through `complete`."""
+        machine, numbers, is_reduced = self.machine, self.numbers, self.claims["hints"] is not None
+        every = frozenset(range(len(numbers)))
+        alarms = frozenset(n for n in every if self.labels[numbers[n]] in self.claims["alarms"])
+        is_exhaustive = attempt.liveness or (query.exhaustive and not is_reduced)
+        goal = query.make_goal(attempt.properties, exhaustive=is_exhaustive).restrict(numbers)
+        goal = replace(goal, stop_at_any=goal.stop_at_any | alarms, untraced=every)
+        if attempt.liveness and is_reduced:
+            goal = Goal(goal.properties | {machine.error}, untraced=every, exhaustive=True)
+        config = replace(attempt.config, checkpoint=str(self.folder), provenance=self.provenance)
+        with open_space(machine, goal, config, limits, self.hints.symmetric) as space:
+            found = explore(space, goal, limits, lambda now: watch(self._renumber(now)))
+            ledger, note = record_search(found), ""
+            if attempt.liveness:
+                hints = self.hints if is_reduced else None
+                found, checked = check_temporal(space, found, limits, fair=query.fair, hints=hints)
+                ledger, note = ledger + record_temporal(checked.found, shortest=False), checked.note
+        switches = tuple(self.claims["switches"])
+        unproved = {n for n in every if self.labels[numbers[n]] not in self.claims["proves"]}
+        ledger = ledger.retract(every if alarms & found.hit else unproved)
+        entries = {
+            numbers[n]: replace(entry, reductions=switches) if n in ledger.proved else entry
+            for n, entry in ledger.entries.items()
+        }
+        statistics = replace(found.statistics, applied=switches)
+        return replace(summarise(found, Ledger(entries), note), statistics=statistics)
+
+    def _renumber(self, now: Progress) -> Progress:
+        if isinstance(now, SliceProgress):
+            now = replace(now, milestones=tuple(map(self._renumber, now.milestones)))
+        return replace(now, decided=frozenset(self.numbers[n] for n in now.decided), find_run=None)
+
+
+def load_search(
+    folder: Path, manifest: Manifest, label: Provenance, labels: tuple[str, ...]
+) -> SavedSearch | None:
+    """Return a saved search, unless this version cannot read its system. Raises `Mistakes`."""
+    stored, whose = read_system(folder, manifest), manifest.identity
+    claims = stored["claims"]
+    try:
+        system, symmetric, stubborn = load_system(stored["records"])
+        numbers = tuple(map(labels.index, claims["properties"]))
+    except ValueError:
+        return None
+    hides_changes, relaxed, facts = claims["hints"] or (False, (), ())
+    hints = Hints(symmetric, hides_changes, frozenset(relaxed), frozenset(facts), stubborn)
+    provenance = replace(
+        label,
+        is_first=True,  # it stays in its folder
+        writer=whose["writer"],
+        reductions=whose["reductions"],
+        attempts=tuple(whose["attempts"].split()),
+        claims=json.dumps(claims),
+    )
+    machine = StubbornMachine(stubborn) if stubborn else PythonMachine(system)
+    return SavedSearch(folder, provenance, machine, hints, numbers, claims, labels)
+
+
+def renumber(found: Outcome, stored: Sequence[str], labels: Sequence[str]) -> Outcome:
+    """Return a stored outcome with the present numbers of its properties."""
+    entries = found.ledger.entries.items()
+    kept = {labels.index(stored[n]): entry for n, entry in entries if stored[n] in labels}
+    return replace(found, ledger=Ledger(kept))
+
+
+def complete(
+    found: Outcome, query: Query, attempt: Attempt, search: Callable[[frozenset[int]], Outcome]
+) -> Outcome | None:
+    """Keep the proofs of another system's outcome, and `search` the present one for the rest.
+
+    Return None if the present system must be searched for everything.
+    """
+    ledger, s = found.ledger, found.statistics
+    probes, hit = query.probes | query.temporal_probes, frozenset(ledger.runs)
+    is_paused = s.cause in (*RESUMABLE, Cause.ABANDONED)
+    if query.error in hit or found.pump or not (ledger.proved or is_paused):
+        return None
+    missing = (hit if is_paused else list_asked(query, attempt) - ledger.proved) - probes
+    if missing & query.temporal or (missing and attempt.liveness and attempt.part):
+        return None
+    kept = Ledger(dict.fromkeys(hit & probes, RunFound(NOT_TOLD)))
+    kept += ledger.select(ledger.proved | ledger.open.keys())
+    # The levels of a reduced system need not be the lengths of runs.
+    s = replace(s, complete_depth=0) if s.applied else s
+    found = replace(found, ledger=kept, statistics=s)
+    if not missing:
+        return found
+    rest = search(missing)
+    found = found.add(rest.ledger.select(missing | rest.ledger.runs.keys())).doubt(*rest.doubts)
+    if stopped := rest.statistics.stopped:
+        found = found.add(record_stop(missing - found.ledger.decided, stopped))
+        found = replace(found, statistics=replace(s, complete=False, stopped=stopped))
+    return found

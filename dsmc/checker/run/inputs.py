@@ -1,0 +1,59 @@
+"""What the user gave a check, as a hash that no version of dsmc changes.
+
+Comments, spacing, paths, the name of the spec and the other models of a file do not count.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Iterator
+
+from dsmc.base.frozen import Node
+from dsmc.checker.options import Options
+from dsmc.frontend.prelude.library import is_prelude
+from dsmc.frontend.project import Job
+from dsmc.frontend.syntax import ast
+from dsmc.frontend.syntax.parser import Parsed
+from dsmc.search.native.checkpoint.identity import hash_text
+
+_TOKEN = re.compile(r'#.*|("(?:[^"\\\n]|\\.)*"|\w+|\S|\n)')
+
+
+def identify_inputs(job: Job, options: Options) -> str:
+    """Return a hash of the user's sources, of what the model and the flags set, and of the selection."""
+    instance = job.instance
+    settings = (instance.faults, instance.network, instance.detector, *instance.explore)
+    given = {
+        "sources": [normalise("".join(_cut_models(parsed))) for parsed in list_own_files(job)],
+        "constants": sorted((name.text, _quote(value)) for name, value in instance.constants),
+        "settings": [_quote(node) for node in (*settings, *instance.typed) if node],
+        "properties": sorted(set(options.properties)),
+        "all": options.to_the_end,
+    }
+    return hash_text(json.dumps(given))
+
+
+def list_own_files(job: Job) -> list[Parsed]:
+    """Return the files of a job that are not part of the library."""
+    return [parsed for parsed in job.all_files if not is_prelude(parsed.source)]
+
+
+def normalise(text: str) -> str:
+    """Return source text without comments, blank lines and differences in spacing."""
+    rows = " ".join(filter(None, _TOKEN.findall(text))).split("\n")
+    return "\n".join(filter(None, map(str.strip, rows)))
+
+
+def _quote(node: Node) -> str:
+    return normalise(node.span.text)
+
+
+def _cut_models(parsed: Parsed) -> Iterator[str]:
+    """Yield the parts of a file around its models and its name."""
+    text, position = parsed.source.text, 0
+    for item in parsed.file.items:
+        if isinstance(item, ast.Model | ast.SpecName):
+            yield text[position : item.span.start]
+            position = item.span.end
+    yield text[position:]

@@ -1,0 +1,54 @@
+"""The hashes under which a checkpoint stores the requests of a search plan.
+
+They list their fields by name, so that a change of the plan's records does not change them.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Sequence
+
+from dsmc.checker.plan.requests import Attempt, Hunt, Query, Reason
+from dsmc.checker.run.inherited import list_asked
+from dsmc.engine.outcome import Provenance
+from dsmc.reduce.interface import Reduced
+from dsmc.reduce.plan import SWITCHES, Reductions
+from dsmc.search.native.checkpoint.identity import hash_text
+from dsmc.search.native.checkpoint.systems import hash_system
+
+
+def hash_reductions(allowed: Reductions) -> str:
+    """Return a hash of what the options say about reductions. A new switch does not change it."""
+    off = sorted(name for name in SWITCHES if not allowed.allows(name)) if allowed.any else "all"
+    return hash_text(json.dumps([off, bool(allowed.after), bool(allowed.patience)]))
+
+
+def hash_request(
+    inputs: str, system: str, query: Query, request: Attempt | Hunt, part: Reduced | None
+) -> str:
+    """Return the key of a request for one system, and for its reduced form if it has one."""
+    claims = None
+    if part:
+        of, hints = part.number_claims(query.names), part.hints
+        reduced = hash_system(part.system, hints.symmetric, hints.stubborn)
+        claims = [reduced, of.switches, of.numbers, sorted(of.proves), sorted(of.shortest)]
+    sets = [sorted(one) for one in (request.properties, query.stop_at_any, query.probes)]
+    work = request.work if isinstance(request, Hunt) else _describe(request)
+    asked = [request.reason.name, request.seed, work, query.exhaustive, query.fair, query.minimise]
+    return hash_text(json.dumps([inputs, system, claims, sets, asked]))
+
+
+def hash_task(label: Provenance, query: Query, attempt: Attempt, labels: Sequence[str]) -> str:
+    """Return a hash of what an attempt is to decide, which does not depend on its system.
+
+    It is empty if the attempt only looks for runs, or if the labels do not tell the properties apart.
+    """
+    if attempt.reason is Reason.SHORTEST_TRACE or len(set(labels)) < len(labels):
+        return ""
+    sets = [sorted(labels[n] for n in one) for one in (list_asked(query, attempt), query.probes)]
+    asked = [attempt.reason.name, _describe(attempt), query.exhaustive, query.fair]
+    return hash_text(json.dumps([label.check, label.allowed, query.is_variant, sets, asked]))
+
+
+def _describe(attempt: Attempt) -> list[object]:
+    return [attempt.budget.states, attempt.traces, attempt.liveness, bool(attempt.after)]

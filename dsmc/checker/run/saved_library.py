@@ -1,0 +1,75 @@
+"""The library text of a checkpoint. A resumed check uses it, so that its states keep their meaning."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from pathlib import Path
+from typing import NamedTuple
+
+from dsmc.base.frozen import replace
+from dsmc.base.source import Source
+from dsmc.checker.run.corrections import list_names
+from dsmc.frontend.prelude.library import is_prelude
+from dsmc.frontend.project import Job
+from dsmc.frontend.syntax.parser import Parsed, parse
+from dsmc.search.native.checkpoint.errors import report_damage
+from dsmc.search.native.checkpoint.identity import FORMAT
+from dsmc.search.native.checkpoint.manifest import (
+    check_format,
+    load_names,
+    read_sealed,
+    write_sealed,
+)
+
+
+class Library(NamedTuple):
+    """The text of each library file by its name, and the corrections that its writer had."""
+
+    texts: Mapping[str, str]
+    corrections: tuple[str, ...] = ()
+
+
+def list_texts(job: Job) -> dict[str, str]:
+    """Return the library files of a job."""
+    return {one.source.name: one.source.text for one in job.all_files if is_prelude(one.source)}
+
+
+def write_library(folder: Path, inputs: str, job: Job) -> None:
+    """Store the library files that a job uses, if any. Raises `OSError`."""
+    if texts := list_texts(job):
+        data = {"format": FORMAT, "corrections": list_names(), "texts": texts}
+        write_sealed(_locate(folder, inputs), data)
+
+
+def read_library(folder: Path, inputs: str) -> Library | None:
+    """Return what `write_library` stored for these inputs, if anything. Raises `Mistakes`."""
+    path = _locate(folder, inputs)
+    if (data := read_sealed(path)) is None:
+        return None
+    try:
+        check_format(data["format"], folder)
+        texts = {name: str(text) for name, text in data["texts"].items()}
+        return Library(texts, load_names(data["corrections"]))
+    except (AttributeError, KeyError, TypeError, ValueError):
+        raise report_damage(path) from None
+
+
+def replace_library(job: Job, texts: Mapping[str, str]) -> Job:
+    """Return a job with other texts for its library files."""
+    parsed = {name: parse(Source(name, texts[name])) for name in list_texts(job) if name in texts}
+    done: dict[int, tuple[Parsed, ...]] = {}
+
+    def change(files: tuple[Parsed, ...]) -> tuple[Parsed, ...]:
+        if id(files) not in done:
+            done[id(files)] = tuple(
+                parsed.get(one.source.name)
+                or replace(one, refined=tuple((path, change(of)) for path, of in one.refined))
+                for one in files
+            )
+        return done[id(files)]
+
+    return replace(job, files=change(job.files))
+
+
+def _locate(folder: Path, inputs: str) -> Path:
+    return folder / f"library-{inputs[:16]}.json"

@@ -1,0 +1,60 @@
+"""Recognises saved states by the hash of the generated C, which is all that these formats say of them.
+
+Each hash that is tried is that of the present code, so it matches no other system. If the generator
+changes, none matches, and the checkpoint is migrated.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Collection
+
+from dsmc.backends.c import RUNTIME
+from dsmc.released.checkpoints.headers import FORMER_HEADERS
+from dsmc.search.native.checkpoint.folder import Folder
+from dsmc.search.native.checkpoint.identity import ENCODING, hash_text
+from dsmc.search.native.checkpoint.manifest import Manifest
+
+#: The hashes of the runtimes that compressed states as the encoding `1 little` does.
+_ENCODINGS = (
+    "3227fa95efa21915260452def0d8c4dc54399db4f5a638a2cda3c9a9d865773a",
+    "0c8778e3ddde80a5198f3f089b099c429b5b134c1baa567f29c8b3c91eabd842",
+)
+#: A `shortcut` changes no result, and the `ranking` only chooses other canonical forms.
+_UNHASHED = r"(?ms)^\t*/\*begin (shortcut|ranking)\*/$.*?^\t*/\*end \1\*/$"
+_ONES = (1 << 64) - 1
+
+
+def has_states_of(
+    folder: Folder, manifest: Manifest, code: str, observers: Collection[str]
+) -> bool:
+    """Return whether a checkpoint holds the states of some C, with one of the hashes of `observers`."""
+    whose = manifest.identity
+    if ENCODING != "1 little" or whose.get("encoding") not in _ENCODINGS:
+        return False
+    code = re.sub(_UNHASHED, "", code.removeprefix((RUNTIME / "model.h").read_text("utf-8")))
+
+    def matches(header: str) -> bool:
+        return any(_hash_code(header + code + one) == whose.get("model") for one in observers)
+
+    if matches(""):
+        return True
+    return any(map(matches, FORMER_HEADERS)) and not _has_word_of_ones(folder, manifest)
+
+
+def _has_word_of_ones(folder: Folder, manifest: Manifest) -> bool:
+    """Return whether a saved state or node is a word of all ones.
+
+    Release 246d402c confused it with zero when a table grew, so that checkpoint may lack states.
+    """
+    # The search for bytes is only a fast filter: it ignores the alignment of words.
+    return any(
+        b"\xff" * 8 in chunk and _ONES in memoryview(chunk)[: len(chunk) // 8 * 8].cast("Q")
+        for name in ("states", "nodes")
+        for chunk in folder.read_chunks(name, manifest.files[name].size)
+    )
+
+
+def _hash_code(code: str) -> str:
+    """Return a hash of C code that ignores comments and the amount of white space."""
+    return hash_text(" ".join(re.sub(r"/\*.*?\*/", " ", code, flags=re.DOTALL).split()))
