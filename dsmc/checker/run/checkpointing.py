@@ -220,7 +220,7 @@ class CheckFolder:
         is_first = folder == self.path or folder.name.startswith("migrated-")
         # Its `Checkpointer` reports on the first search.
         is_first &= self._begins_unreduced or self._work.is_unreduced
-        is_current = whose["writer"] == hash_package() and whose["allowed"] == self._label.allowed
+        is_current = not saved.is_released and whose["allowed"] == self._label.allowed
         if saved.extent.transitions and not (is_first or is_current):
             self._outdated[whose["reductions"]] = saved.extent.transitions
 
@@ -280,6 +280,8 @@ class CheckFolder:
                 break
         else:
             found = run(replace(attempt, config=replace(attempt.config, provenance=label)), record)
+            if not (found.statistics.earlier or label.is_first):
+                self._note_losses(label)
         self._notes += [note for note in found.notes if note != NO_TRACE]
         if earlier := found.statistics.earlier:  # perhaps from the folder of a renamed model
             self._is_new = False
@@ -299,10 +301,8 @@ class CheckFolder:
         resume: Callable[[inherited.SavedSearch], Outcome],
     ) -> Iterator[tuple[Path, Outcome]]:
         """Yield what another version has found for the same task on another system."""
-        work, attempt = self._work, label.attempts[-1]
-        # If a saved search came after this very attempt, the plan is about to reach it.
-        is_known = any(attempt in m.identity.get("attempts", "") for m in work.searches.values())
-        if is_known or not label.task:
+        work = self._work
+        if self._is_repeated(label) or not label.task:
             return
         for path, result in work.results.items():
             is_same = result.task == label.task and not result.is_ours
@@ -319,6 +319,20 @@ class CheckFolder:
             if saved and self._is_valid(whose["corrections"].split(), saved.claims["switches"]):
                 yield path, resume(saved)
                 return
+
+    def _is_repeated(self, label: Provenance) -> bool:
+        """Return whether the writer of a saved search made the same attempt on the same system."""
+        saved = (one.identity.get("attempts", "") for one in self._work.searches.values())
+        return any(label.attempts[-1] in attempts for attempts in saved)
+
+    def _note_losses(self, label: Provenance) -> None:
+        """Remember the searches of another version that a new one for the same task has replaced."""
+        if self._is_repeated(label) and not label.required:
+            return
+        for saved in self._work.searches.values():
+            whose = saved.identity
+            if whose.get("task") == label.task and whose["writer"] != hash_package():
+                self._outdated[whose["reductions"]] = saved.extent.transitions
 
     def _is_valid(self, known: Collection[str], switches: Collection[str]) -> bool:
         """Return whether the writer of some work had every correction that concerns it."""

@@ -7,11 +7,17 @@ changes of the library, because a resumed check uses the library text with which
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Callable, Collection
 
 from dsmc.base.frozen import Frozen
+from dsmc.checker.configuration import describe_clause, list_fault_clauses
+from dsmc.checker.run.inputs import list_own_files, normalise
 from dsmc.frontend.project import Job
-from dsmc.ir.system import System
+from dsmc.frontend.syntax import ast
+from dsmc.frontend.typecheck.program import check_spec
+from dsmc.frontend.typecheck.traffic import inside
+from dsmc.ir.system import AT_REST, Construct, NoDeadlock, System, Temporal
 
 
 class Correction(Frozen):
@@ -27,7 +33,98 @@ class Correction(Frozen):
     switches: tuple[str, ...] = ()
 
 
-CORRECTIONS: tuple[Correction, ...] = ()
+#: The words without which a spec's own code cannot wait, and the faults that make nothing wait.
+_WAITING = {"await", "receive", "lock", "require", "pick", "synchronous", "take", "deadlock"}
+_NONBLOCKING_FAULTS = {"crash", "restart", "lose", "duplicate"}
+
+
+def _uses(job: Job, file: str) -> bool:
+    return any(parsed.source.name == f"prelude/std/{file}.dsm" for parsed in job.all_files)
+
+
+def _enables(job: Job, file: str, constant: str) -> bool:
+    """Return whether a constant of a standard component is positive in some instance."""
+    values = check_spec(job.files, job.instance).constants if _uses(job, file) else ()
+    return any(name.endswith(f".{constant}") and literal.value for name, literal in values)
+
+
+def _list_words(job: Job) -> set[str]:
+    texts = [parsed.source.text for parsed in list_own_files(job)]
+    texts += [job.instance.network.span.text] if job.instance.network else []
+    return {word for text in texts for word in normalise(text).split()}
+
+
+def _list_faults(job: Job) -> set[str]:
+    return {describe_clause(clause).split()[0] for clause in list_fault_clauses(job)}
+
+
+def _has(system: System, *kinds: type) -> bool:
+    return any(isinstance(prop, kinds) for prop in system.properties)
+
+
+def _may_hide_deadlock(job: Job, system: System) -> bool:
+    if not _has(system, NoDeadlock):
+        return False
+    may_wait = (
+        _WAITING & _list_words(job)
+        or _uses(job, "rpc")
+        or _uses(job, "database")
+        or not _list_faults(job) <= _NONBLOCKING_FAULTS
+    )
+    is_interrupted = _enables(job, "queue", "TIMEOUTS") or _enables(job, "topic", "REBALANCES")
+    return _enables(job, "database", "DISCONNECTS") or (is_interrupted and bool(may_wait))
+
+
+def _may_force_cancellation(job: Job, system: System) -> bool:
+    return _enables(job, "rpc", "CANCELLATIONS") and _has(system, Temporal, *AT_REST)
+
+
+def _may_miss_interruption(job: Job, _: System) -> bool:
+    kinds = {type(node) for parsed in list_own_files(job) for node in inside(parsed.file)}
+    can_interrupt = ast.Interruptible in kinds or _enables(job, "rpc", "CANCELLATIONS")
+    reads_label = ast.Labelled in kinds and "at" in _list_words(job)
+    return can_interrupt and (ast.Collect in kinds or reads_label)
+
+
+def _duplicates_items(job: Job, system: System) -> bool:
+    constructs = (action.origin.construct for action in system.actions)
+    return _uses(job, "queue") and Construct.DUPLICATION in constructs
+
+
+def _may_starve_component(_: Job, system: System) -> bool:
+    instances = defaultdict[str, set[str]](set)
+    for origin in (action.origin for action in system.actions if action.origin.receives):
+        instances[origin.role].add(origin.receives.rpartition(".")[0])
+    return _has(system, Temporal) and any(len(some) > 1 for some in instances.values())
+
+
+CORRECTIONS: tuple[Correction, ...] = (
+    Correction(
+        "failure-as-progress",
+        "a lost connection, a delivery timeout or a rebalance could hide a deadlock",
+        _may_hide_deadlock,
+    ),
+    Correction(
+        "forced-cancellation",
+        "the cancellation of a handler counted as progress",
+        _may_force_cancellation,
+    ),
+    Correction(
+        "interrupted-quorum",
+        "`try … or` did not interrupt a quorum, and lost the label of a waiting statement",
+        _may_miss_interruption,
+    ),
+    Correction(
+        "late-duplicate",
+        "a duplicate could not arrive after a `Queue` had looked empty",
+        _duplicates_items,
+    ),
+    Correction(
+        "starved-component",
+        "other messages could starve those of a component",
+        _may_starve_component,
+    ),
+)
 
 
 def list_names() -> tuple[str, ...]:

@@ -1,0 +1,258 @@
+"""Saved work survives another version of dsmc, and is never used for other inputs."""
+
+import os
+import re
+import shutil
+import subprocess
+import sys
+
+import pytest
+
+from dsmc import Limits, Mistakes, Options, Overrides, Reductions, check, load
+from dsmc.base.frozen import replace
+from dsmc.checker.run import checkpointing, corrections, journal
+from dsmc.checker.run.corrections import Correction, list_corrections
+from dsmc.frontend import lower, project
+from dsmc.frontend.compile import compile_job
+from dsmc.reduce.plan import at_once
+from dsmc.search.native.checkpoint import identity
+from tests.project.test_reduced_checkpoints import has_note
+from tests.support.common import ROOT, words
+
+RETRY = """import "std/retry.dsm"
+const MOST = 2
+role Sensor[2] {
+  use link: Retry<Sensor, Hub, bool>
+  action report when link.can_request() { link.request(Hub.1, true) }
+}
+role Hub {
+  use link: Retry<Sensor, Hub, bool>
+  var readings: 0..4 = 0
+  on link.deliver(sensor, value) { readings += 1 }
+}
+invariant no_repeats { Hub.1.readings <= MOST }
+"""
+COUNTERS = """var flag: bool = false
+action flip { flag := not flag }
+role A[3] {
+  var n: 0..6 = 0
+  fair action count when n < 6 { n += 1; assert n != 5 or flag }
+}
+invariant small { forall a in A: a.n < 7 or flag }
+invariant uneven { sum(a.n for a in A) != 2 }
+reachable late { sum(a.n for a in A) == 17 }
+"""
+LIVE = """var flag: bool = false
+action flip { flag := not flag }
+role A[3] {
+  var n: 0..6 = 0
+  fair action count when n < 6 { n += 1 }
+}
+eventually ends { forall a in A: a.n == 6 or (flag and a.n > 6) }
+"""
+OPTIONS = Options(engine="c", compiler="tcc", threads=1, handler_coverage=False, hunt=False)
+REDUCTIONS = pytest.mark.parametrize(
+    "reductions", [Reductions.none(), at_once(Reductions())], ids=["plain", "reduced"]
+)
+
+
+@pytest.fixture(autouse=True)
+def _in_a_folder(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr(os, "fsync", lambda _: None)
+
+
+def run(path, states=None, overrides=None, **changes):
+    saved = {"checkpoint": "saved", "resume": True, "reductions": Reductions.none()}
+    options = replace(OPTIONS, limits=Limits(states), **saved | changes)
+    return check(load(path, overrides or Overrides())[0], options)
+
+
+@pytest.fixture
+def upgrade(monkeypatch):
+    """Become another version, with an edit of the library or another order of variables and actions."""
+
+    def become(library=("", ""), reorder=False, correction=None):
+        for module in (identity, checkpointing, journal):
+            monkeypatch.setattr(module, "hash_package", lambda: "next release")
+        read, build = project._prelude, lower._system
+        monkeypatch.setattr(
+            project,
+            "_prelude",
+            lambda name: project._parsed(
+                f"prelude/{name}", read(name).source.text.replace(*library)
+            ),
+        )
+        if reorder:
+            monkeypatch.setattr(
+                lower,
+                "_system",
+                lambda p: build(replace(p, variables=p.variables[::-1], actions=p.actions[::-1])),
+            )
+        if correction:
+            monkeypatch.setattr(corrections, "CORRECTIONS", (*corrections.CORRECTIONS, correction))
+
+    return become
+
+
+WIDER = ("  role Client {", "  role Client {\n    var unused: 0..5 = 0\n")
+
+
+@REDUCTIONS
+@pytest.mark.parametrize("states", [6, None], ids=["stopped", "finished"])
+@pytest.mark.parametrize("edit", [WIDER, ("the previous request", "a request")])
+def test_work_survives_a_change_of_the_library(spec, upgrade, reductions, states, edit):
+    path = spec(RETRY)
+    assert bool(run(path, states, reductions=reductions).statistics.stopped) == bool(states)
+    upgrade(library=edit)
+    fresh = run(path, checkpoint="", resume=False, reductions=reductions)
+    resumed = run(path, None if states else 2, reductions=reductions)
+    assert resumed.statistics.earlier
+    assert (words(resumed), resumed.statistics.states) == (words(fresh), fresh.statistics.states)
+    assert has_note(resumed, "text of the standard library") == (edit == WIDER)
+    assert not has_note(resumed, "again")
+
+
+@REDUCTIONS
+@pytest.mark.parametrize("states", [40, None], ids=["stopped", "finished"])
+@pytest.mark.parametrize("text", [COUNTERS, LIVE], ids=["safety", "liveness"])
+def test_work_survives_a_change_of_the_lowering(spec, upgrade, reductions, states, text):
+    path = spec(text)
+    run(path, states, reductions=reductions)
+    upgrade(reorder=True)
+    fresh = run(path, checkpoint="", resume=False, reductions=reductions)
+    if states:
+        assert run(path, 60, reductions=reductions).statistics.stopped
+    resumed = run(path, reductions=reductions)
+    assert has_note(resumed, "compiles the spec differently")
+    assert not has_note(resumed, "the search started again")
+    assert resumed.statistics.earlier
+    for report in (resumed, run(path, reductions=reductions)):
+        assert {r.name: (r.word, r.steps) for r in report.results} == {
+            r.name: (r.word, r.steps) for r in fresh.results
+        }
+
+
+@pytest.mark.parametrize("states", [12, None], ids=["stopped", "finished"])
+@pytest.mark.parametrize("applies", [False, True])
+@REDUCTIONS
+def test_only_a_correction_that_applies_discards_work(spec, upgrade, reductions, states, applies):
+    path = spec(RETRY)
+    run(path, states and 6, reductions=reductions)
+    twice = ("deliver(client, payload)", "deliver(client, payload); deliver(client, payload)")
+    upgrade(library=twice, correction=Correction("new", "it delivered once", lambda *_: applies))
+    resumed = run(path, reductions=reductions)
+    assert resumed.result("no_repeats").word == ("violated" if applies else "holds")
+    assert bool(resumed.statistics.earlier) != applies
+    assert has_note(resumed, "it delivered once") == applies
+
+
+@pytest.mark.parametrize("states", [12, None], ids=["stopped", "finished"])
+@pytest.mark.parametrize(
+    ("changes", "is_kept"),
+    [
+        ({}, True),
+        ({"is_in_system": False}, False),
+        ({"is_in_system": False, "switches": ("symmetry",)}, True),
+    ],
+)
+def test_a_correction_that_leaves_the_system_unchanged(spec, upgrade, states, changes, is_kept):
+    path = spec(RETRY)
+    run(path, states)
+    upgrade(correction=Correction("new", "an engine erred", lambda *_: True, **changes))
+    resumed = run(path)
+    assert bool(resumed.statistics.earlier) == is_kept
+    assert has_note(resumed, "an engine erred") != is_kept
+
+
+@pytest.mark.parametrize("is_upgrade", [False, True])
+@pytest.mark.parametrize("states", [12, None], ids=["stopped", "finished"])
+@pytest.mark.parametrize("change", ["source", "import", "constant", "faults", "own library"])
+def test_other_inputs_never_use_the_work(tmp_path, upgrade, is_upgrade, states, change):
+    path, part = tmp_path / "main.dsm", tmp_path / "part.dsm"
+    path.write_text('import "part.dsm"\n' + RETRY.replace("const MOST = 2\n", ""))
+    part.write_text("const MOST = 2\n")
+    run(path, states)
+    if is_upgrade:
+        upgrade(library=WIDER, reorder=True)
+    overrides = {"constant": Overrides(("MOST=1",)), "faults": Overrides(faults="lose")}
+    if change == "source":
+        path.write_text(path.read_text().replace("<=", "<"))
+    elif change == "import":
+        part.write_text("const MOST = 1\n")
+    elif change == "own library":
+        shutil.copytree(ROOT / "dsmc/frontend/prelude/std", tmp_path / "std")
+    if states:
+        with pytest.raises(Mistakes, match="belongs to another model"):
+            run(path, overrides=overrides.get(change))
+    else:
+        report = run(path, overrides=overrides.get(change))
+        assert not report.statistics.earlier
+        assert has_note(report, "was not used")
+        assert not has_note(report, "text of the standard library")
+
+
+@pytest.mark.slow
+def test_work_survives_renamed_c_and_a_reworded_library(spec, tmp_path):
+    """The other version is a real copy of the package."""
+    path, package = spec(RETRY), tmp_path / "next/dsmc"
+    for folder, states in (("stopped", 30), ("finished", None)):
+        run(path, states, checkpoint=folder)
+    shutil.copytree(ROOT / "dsmc", package, ignore=shutil.ignore_patterns("__pycache__"))
+    renamed = 0
+    for file in (package / "backends/c").rglob("*.*"):
+        text, count = re.subn(r"\b(in_flight|CANCEL_POINT)\b", r"\1_2", file.read_text())
+        renamed += count
+        file.write_text(text)
+    assert renamed
+    library = package / "frontend/prelude/std/retry.dsm"
+    text = re.sub(r"\bpending\b", "awaited", library.read_text()).replace(*WIDER)
+    library.write_text("# Reworded.\n" + text)
+    for folder, note in (("stopped", "resumed from"), ("finished", "phases that had finished")):
+        flags = f"--no-reductions --no-cache --threads 1 --checkpoint {folder} --resume".split()
+        done = subprocess.run(
+            [sys.executable, "-m", "dsmc", "check", path, *flags],
+            env=os.environ | {"PYTHONPATH": str(package.parent)},
+            capture_output=True,
+            text=True,
+            check=True,
+        )
+        assert note in done.stdout
+        assert "text of the standard library" in done.stdout
+        assert not re.search("again|not used", done.stdout)
+
+
+QUEUE = """import "std/queue.dsm"
+use jobs: Queue<W, bool> {{ const TIMEOUTS = {} }}
+var x: bool
+role P {{ on start {{ jobs.publish(true) }} }}
+role W {{ on jobs.deliver(j) {{ {} }} }}
+"""
+CALL = """import "std/rpc.dsm"
+use rpc: RemoteCall<C, S, bool, bool> {{ const CANCELLATIONS = {} }}
+var x: bool
+role C {{ process {{ let r = rpc.call(S.1, true); x := true }} }}
+role S {{ on rpc.serve(c, q) {{ return q }}; {} }}
+message Beat
+eventually done {{ x }}
+"""
+QUORUM = "message M\nrole A[2] {{ process {{ broadcast M to A; {} }} }}"
+
+
+@pytest.mark.parametrize(
+    ("text", "names"),
+    [
+        (QUEUE.format(1, "x := j"), []),
+        (QUEUE.format(1, "await x"), ["failure-as-progress"]),
+        (QUEUE.format(0, "await x"), []),
+        (QUEUE.format(0, "x := j") + "faults { duplicate at most 1 }", ["late-duplicate"]),
+        (CALL.format(0, "var y: bool"), []),
+        (CALL.format(1, "var y: bool"), ["forced-cancellation"]),
+        (CALL.format(0, "on start { send Beat to self }; on Beat { skip }"), ["starved-component"]),
+        (QUORUM.format("receive { 2 of M { skip } }"), []),
+        (QUORUM.format("try { receive { 2 of M { skip } } } or { skip }"), ["interrupted-quorum"]),
+    ],
+)
+def test_a_correction_applies_only_to_the_specs_that_it_may_affect(spec, text, names):
+    (job,) = load(spec(text))
+    assert [one.name for one in list_corrections(job, compile_job(job))] == names
