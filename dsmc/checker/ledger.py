@@ -26,7 +26,8 @@ A proof that was made earlier, or for another system, arrives in three ways:
 
 9. `cache.findings` restores it, with its certificate, from the cache or from a checkpoint
    (`run.journal`). Only the latter's reductions are audited again. For the journals of release
-   246d402c, it is inferred from a complete search. `run.corrections` voids those of corrected specs.
+   246d402c, it is inferred from a complete search. `run.inherited` takes it from the system that another
+   version built from the same inputs. `run.corrections` voids those of corrected specs.
 10. `Ledger.transfer` takes it from a variant that has every run of the program (`plan.variants`), or
     from a check of fewer properties (`strategies.side_checks`).
     A proof that may depend on the merging of identical messages is withdrawn first.

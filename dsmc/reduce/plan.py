@@ -37,7 +37,7 @@ RETIRED = ("schedules", "dead_steps")
 class Generation(enum.IntEnum):
     """The reductions of a release. Its checkpoints resume only in the systems that they made.
 
-    If a change makes a reduction give another system, add a member and keep the old system for the others.
+    A checkpoint of format 4 stores its system, so no member is added any more.
     """
 
     #: Narrower dead values, dead messages and local steps, and another order of the properties.

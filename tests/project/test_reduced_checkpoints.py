@@ -1,8 +1,7 @@
 """A checkpoint of every reduction resumes, and a finished proof is used unless it may be wrong.
 
 The version that a folder in `tests/data/reduced_checkpoints` is named after wrote it, with `OPTIONS` and a
-limit of states. Never regenerate one of a release. If a change breaks a test here, add a `Generation` or a
-`Correction`.
+limit of states. Never regenerate one of a release.
 """
 
 import shutil
