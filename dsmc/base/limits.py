@@ -26,6 +26,8 @@ _TICK = 0.05
 #: A search stops by itself at its limit, between two states. `poll` leaves it this share of the
 #: limit to do so, and at least these seconds or bytes.
 _SLACK, _SLACK_SECONDS, _SLACK_BYTES = 0.05, 0.75, 24 << 20
+#: Reusing freed memory can still add this much to the resident size.
+_REUSE_BYTES = 4 << 20
 #: Seconds until `poll` raises again for a time limit that was caught.
 _REPEAT = 0.5
 #: Signals within these seconds count as one. A terminal and the supervisor both deliver Ctrl-C.
@@ -104,6 +106,23 @@ def enforce(
         finally:
             canceller.scopes = outer
             canceller.beat()
+
+
+class SharedCeiling:
+    """One memory limit for several blocks in turn, so that their slack does not add up."""
+
+    def __init__(self, memory: int | None) -> None:
+        self._memory = memory
+        self._ceiling = math.inf
+
+    @contextmanager
+    def enforce(self) -> Iterator[None]:
+        """Like `enforce`. A block that starts above the ceiling may only reuse freed memory."""
+        with enforce(memory=self._memory):
+            scope = _local.canceller.scopes[-1]
+            self._ceiling = min(self._ceiling, scope.find_ceiling())
+            scope.shared_ceiling = self._ceiling
+            yield
 
 
 @contextmanager
@@ -224,13 +243,15 @@ class _Scope:
         self.memory: float = memory or (math.inf if seconds is None else most_bytes())
         #: Freed memory often stays resident, so only growth beyond this size counts.
         self.baseline = resident_bytes() if self.memory < math.inf else 0
+        self.shared_ceiling = math.inf
 
     def find_deadline(self, extension: float) -> float:
         share = _OVERTIME_SHARE if extension else _SLACK
         return self.began + self.seconds + max(share * self.seconds, _SLACK_SECONDS, extension)
 
     def find_ceiling(self) -> float:
-        return max(self.memory, self.baseline) + max(_SLACK * self.memory, _SLACK_BYTES)
+        own = max(self.memory, self.baseline) + max(_SLACK * self.memory, _SLACK_BYTES)
+        return min(own, max(self.shared_ceiling, self.baseline + _REUSE_BYTES))
 
     def find_excess(self, extension: float) -> LimitReached | None:
         now = time.monotonic()

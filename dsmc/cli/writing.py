@@ -9,12 +9,14 @@ from typing import TypeVar
 import click
 
 from dsmc.base.files import describe_os_error
-from dsmc.base.limits import LimitReached, enforce
+from dsmc.base.limits import LimitReached, SharedCeiling
 from dsmc.engine.stop import stop_of
 
 T = TypeVar("T")
 #: Context key: some output was left out, so the command must not exit with 0.
 INCOMPLETE = "dsmc.incomplete_output"
+#: Context key: the memory ceiling of all outputs.
+_CEILING = "dsmc.output_ceiling"
 
 
 def write_all(*writes: Callable[[], object]) -> None:
@@ -39,14 +41,15 @@ def within_memory(what: object, make: Callable[[], T]) -> T | None:
     context = click.get_current_context(silent=True)
     if context is None:
         return make()
+    ceiling = context.meta.setdefault(_CEILING, SharedCeiling(context.params.get("max_memory")))
     try:
-        with enforce(memory=context.params.get("max_memory")):
+        with ceiling.enforce():
             return make()
     except (LimitReached, MemoryError) as error:
         if isinstance(error, LimitReached) and error.resource == "time":
             raise
         stop = stop_of(error)
-    gc.collect()  # the next output may grow beyond what is resident when it starts
+    gc.collect()  # the next output may reuse this memory
     context.meta[INCOMPLETE] = True
     click.echo(f"error[D753]: {what} could not be written within memory ({stop})", err=True)
     return None

@@ -63,6 +63,21 @@ def test_code_that_does_not_poll_is_not_interrupted():
     assert finished
 
 
+def test_blocks_with_a_shared_ceiling_get_the_slack_only_once(monkeypatch):
+    resident = [100 << 20]
+    monkeypatch.setattr(limits, "resident_bytes", lambda: resident[0])
+    ceiling = limits.SharedCeiling(100 << 20)
+    with ceiling.enforce():
+        resident[0] += 20 << 20
+        work(0.15)
+    with ceiling.enforce():
+        resident[0] += 20 << 20
+        with pytest.raises(LimitReached, match="memory"):
+            work()
+    with ceiling.enforce():  # it starts above the ceiling, but does not grow
+        work(0.15)
+
+
 def test_memory_limit_leaves_room_to_report():
     blocks = []
 
