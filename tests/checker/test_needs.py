@@ -155,6 +155,34 @@ def test_what_took_too_long_is_not_known(monkeypatch: pytest.MonkeyPatch) -> Non
     assert "it is unknown whether agreement holds without restarts" in need.text
 
 
+#: Without the crash it has 4 ** 9 states unless it is reduced.
+SYMMETRIC = """role Worker[9] {
+  stable n: 0..3 = 0
+  stable crashed: bool = false
+  action count when n < 3 { n += 1 }
+  on crash { crashed := true }
+}
+faults { crash Worker at most 1 }
+invariant intact { forall w in Worker: not w.crashed }
+"""
+
+
+def test_a_large_search_without_the_fault_is_reduced_and_audited(spec):
+    report = check(*load(spec(SYMMETRIC)))
+    (need,) = report.result("intact").trace.needs
+    assert need.verdict == Verdict.HOLDS.value
+    attempts = [one for one in report.attempts if one.variant == "fault analysis"]
+    assert "symmetry" in attempts[-2].statistics.applied
+    assert attempts[-1].reason == "audit"
+
+
+def test_a_search_that_runs_out_of_work_names_no_limit_of_the_user(spec, monkeypatch):
+    monkeypatch.setattr(checking, "WORK", 0.001)
+    report = check(*load(spec(SYMMETRIC)), Options(engine="python"))
+    (need,) = report.result("intact").trace.needs
+    assert need.text.endswith("(the fault analysis has used up its budget)")
+
+
 def test_without_possible_faults_nothing_is_said() -> None:
     report = next(
         check(job) for job in load(ROOT / "models/peterson.dsm") if job.name == "turn_first"

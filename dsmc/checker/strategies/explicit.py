@@ -19,7 +19,7 @@ from dsmc.base.phases import phase
 from dsmc.checker.cache.store import Cache
 from dsmc.checker.coverage.vacuity import Vacuity
 from dsmc.checker.fault_analysis import explain, minimise, violations
-from dsmc.checker.fault_analysis.needs import QUESTIONS, STATES, Answer
+from dsmc.checker.fault_analysis.needs import QUESTIONS, STATES, WORK, Answer
 from dsmc.checker.findings import Findings, Outcome, skip_search
 from dsmc.checker.ledger import (
     Ledger,
@@ -31,6 +31,7 @@ from dsmc.checker.ledger import (
 from dsmc.checker.options import Options, Report
 from dsmc.checker.plan import variants
 from dsmc.checker.plan.requests import Query, follow
+from dsmc.checker.plan.supervisors import Deadline
 from dsmc.checker.plan.variants import Checked, Decision, Variant, plan_side_check, plan_variants
 from dsmc.checker.results import Result, Surprise, refuse_no_start
 from dsmc.checker.run.announcing import Announcer, Listener
@@ -278,12 +279,20 @@ def decide_with_fewer_faults(
     )
     check = replace(check, job=fewer.job, options=options, cache=None, optional=True)
     try:
-        report = decide(check, Variant(fewer.program, "fault analysis", fewer.system, STATES))
+        variant = Variant(fewer.program, "fault analysis", fewer.system, STATES)
+        report = decide(check, replace(variant, deadline=Deadline(WORK)))
     except Mistakes as mistakes:
         return give_up(mistakes.diagnostics[0].message)
     if report.interrupted:
         raise KeyboardInterrupt
-    return {prop.name: find_result(report, prop) for prop in asked}
+    results = {prop.name: find_result(report, prop) for prop in asked}
+    own_limits = {Cause.ABANDONED}
+    if (options.limits.states or math.inf) > STATES:
+        own_limits.add(Cause.STATE_LIMIT)
+    return {
+        name: replace(result, note=_NO_BUDGET) if cause_of(result.note) in own_limits else result
+        for name, result in results.items()
+    }
 
 
 def _check_variant(
@@ -355,7 +364,7 @@ def _adapt(check: Check, variant: Variant) -> Check:
     options = replace(options, hunt=has_real_runs and _has_side_checks(check, variant))
     if variant.only_proves:
         options = replace(options, first=True, minimise=False)
-    if variant.is_side_check:  # the paused search has shown that the system is large
+    if variant.is_side_check and not check.optional:  # the paused search has shown it to be large
         options = replace(options, reductions=replace(options.reductions, after=0), cluster="")
     announce = None if variant.only_proves or check.optional else check.announce
     job = replace(check.job, expectations=())
@@ -371,7 +380,7 @@ def _search(
     announcer: Announcer | None,
 ) -> Outcome:
     """Search, unless any counterexample is enough and a `previous` one still replays."""
-    audit, note = 0 if check.optional else check.options.audit_length, ""
+    audit, note = check.options.audit_length, ""
     deadlines = (variant.deadline,) if variant.deadline else ()
     query = replace(query, audit=audit, supervisors=deadlines, only_hunt=variant.hunt)
     if (folder := check.runner.folder) and not (check.optional or variant.is_side_check):

@@ -43,6 +43,7 @@ class Searches:
             fair=options.fair,
             minimise=False,
             hunt=False,
+            audit_length=0,
         )
         self._rechecked: dict[Program, Report | None] = {}
 
