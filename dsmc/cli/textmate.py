@@ -29,6 +29,7 @@ def render_grammar() -> str:
         "constant.language": _match_words(("true", "false", "none")),
         "variable.language": _match_words(("self", "others")),
         "support.type": _match_words(_TYPES),
+        "keyword.control.commit": r"\bon\s+commit\b(?=\s*(?:\{|of\b))",
         "keyword.control": _match_words(reserved_words()),
         "keyword.control.contextual": _match_words(contextual | faults) + _NOT_A_NAME,
         "variable.other.constant": r"\b[A-Z][A-Z0-9_]*\b",

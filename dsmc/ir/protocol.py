@@ -190,6 +190,8 @@ class Proc(Node):
     takes_sender: bool = False
     #: It is one of a node's `on start` blocks: `stop` and exceptions end only this block.
     is_hook: bool = False
+    #: The component instance that declares it; of joined instances, the first.
+    instance: str = ""
 
 
 class ComponentInstance(Node):

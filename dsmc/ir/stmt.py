@@ -162,6 +162,8 @@ DESCRIBE = "describe"
 FAILURE_TYPES = {"failure": "component failure", "fault": "component fault"}
 #: The kind of a mark that is the whole body of an endless loop. Its text replaces that of the error.
 LIMIT = "limit"
+#: The kind of the mark that makes an `Atomic` an `on commit` block. Its text names the instance, if any.
+ON_COMMIT = "on commit"
 
 
 class Transact(enum.StrEnum):
@@ -190,6 +192,12 @@ def find_faulty_instance(statement: object) -> str:
         case Mark(kind, (expr.Lit(_, t.Enum(_, (instance,)) as of), *_)) if kind == DESCRIBE:
             return instance if is_fault_type(of) else ""
     return ""
+
+
+def find_commit_mark(statement: object) -> Mark | None:
+    """Return the mark of an `on commit` block; None for any other statement."""
+    body = statement.body if isinstance(statement, Atomic) else ()
+    return next((st for st in body if isinstance(st, Mark) and st.kind == ON_COMMIT), None)
 
 
 def is_emit(statement: object) -> TypeGuard[Mark]:
@@ -260,14 +268,15 @@ class Try(Node):
 class Throw(Node):
     """Runs `undo`, and leaves the innermost `Try` that catches the error; without one it ends the code.
 
-    The throw of a fault has the `label` of the statement that it strikes. One that `is_interrupt`
-    follows the `or` block of a `try`.
+    The throw of a fault has the `label` of the statement that it strikes, and the component `instances`
+    of which that is an operation. One that `is_interrupt` follows the `or` block of a `try`.
     """
 
     error: str = ""
     label: str = ""
     undo: Block = ()
     is_interrupt: bool = False
+    instances: frozenset[str] = frozenset()
 
 
 class Interruptible(Node):

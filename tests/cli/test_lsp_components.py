@@ -110,3 +110,21 @@ def test_a_name_in_an_arm_is_resolved_as_the_type_checker_does(tmp_path, word, l
     document = Document(tmp_path / "main.dsm", {tmp_path / "main.dsm": text}, Index())
     found = Names(document, document.find_word(text.index(word))).resolve()
     assert [symbol.place.line for symbol in found] == [line]
+
+
+def test_on_commit(tmp_path):
+    text = """import "std/database.dsm"
+use db: Database<bool, bool>
+ghost paid: bool
+role R {
+  process {
+    db.begin()
+    on commit of db { paid := true }
+  }
+}
+"""
+    document = Document(tmp_path / "main.dsm", {tmp_path / "main.dsm": text}, Index())
+    for name, line in (("db {", 2), ("paid :=", 3)):
+        word = document.find_word(text.index(name))
+        assert locate(symbol.place for symbol in Names(document, word).resolve()) == [("m", line)]
+    assert [one.name for one in complete(document, text.index("commit"))] == ["commit"]

@@ -34,11 +34,14 @@ def list_failed(report):
         ("db.start(); try { throw other } catch named { skip }", True),
         ("db.start(); try { loop { risk: db.stage(true) } } catch { skip }", True),
         ("db.start(); try { loop { risk: x := 1 } } catch { skip }", False),
+        ("db.start(); try { loop { risk: helper() } } catch { skip }", False),
+        ("db.start(); try { loop { risk: if x == 0 { db.stage(true) } } } catch { skip }", False),
+        ("db.start(); try { loop { risk: inner: db.stage(true) } } catch { skip }", True),
     ],
 )
 def test_which_exceptions_roll_back(checked, code, rolls_back):
     text = f"""enum Error {{ named, other }}
-    role R {{ process {{ {code} }} }}
+    role R {{ proc helper() {{ db.stage(true) }}; process {{ {code} }} }}
     reachable open {{ R.1.finished and db.owner != none }}
     reachable closed {{ R.1.finished and db.owner == none }}"""
     report = checked(BOOK + text, "fail risk at most 1" if "risk" in code else None)
@@ -98,7 +101,7 @@ def test_a_later_transaction_may_take_an_update_back(checked):
     quiescent kept { g == 1 }"""
     report = checked(BOOK + text)
     assert not list_failed(report)
-    assert "D851" not in [one.code for one in report.warnings]
+    assert not [one for one in report.warnings if "at once" in one.label]
 
 
 @pytest.mark.slow

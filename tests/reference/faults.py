@@ -591,7 +591,7 @@ def lose_reply(run, position):
 
 def count_steps(node, scope, run):
     """Count the statements that a thread runs one by one, and the labels between them."""
-    if isinstance(node, ast.Atomic):
+    if isinstance(node, ast.Atomic | ast.OnCommit):
         return 1
     callee = isinstance(node, ast.Call) and scope.resolve(node.function, run.node.group)
     if isinstance(callee, scopes.Procedure) and callee.body:
@@ -602,12 +602,12 @@ def count_steps(node, scope, run):
     return inner + (type(node) in STATEMENTS)
 
 
-def throw_from(run, position):
+def throw_from(run, position, struck=None):
     """Throw from the labelled statement at a position of the stack, whatever it has started."""
     for frame in reversed(run.stack[position:]):
         if frame.kind == "call":
             run.locals = frame.data
-    struck, run.stack = run.stack[position].code, run.stack[:position]
+    struck, run.stack = struck or run.stack[position].code, run.stack[:position]
     return transactions.throw(run, struck=struck)
 
 
@@ -625,7 +625,9 @@ def lose_result(run):
         if frame.kind == "call" or is_joined:
             break
         if is_losing(frame):
-            lost = throw_from(run.fork(), position)
+            call, _ = processes.list_calls(caller.code, run.node)[len(caller.data) - 1]
+            alone = scopes.Code(ast.Call(call.function, ()), caller.code.scope)
+            lost = throw_from(run.fork(), position, alone)
             is_direct = all(one.kind == "label" for one in outer[position:])
             is_final = is_last and is_direct and not has_inner_result(caller.code, run.node)
             return [lost] if is_final else [run, lost]

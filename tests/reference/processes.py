@@ -308,7 +308,7 @@ def is_step(run, code, results):
     sets_local = isinstance(node, ast.Assign) and find_root(node.target) in names
     uses_result = calls and (sets_local or isinstance(node, _BINDING | _TESTING))
     if uses_result and (calls[-1][1].is_atomic or scopes.has_hide_line(calls[-1][1].scope)):
-        return False
+        return transactions.reads_beside(node, calls, code.scope, run.node.group)
     match node:
         case ast.Let(_, value) | ast.MatchStatement(value):
             return not is_fixed(run, code, results, value)
@@ -486,7 +486,7 @@ FRAMES = Table(call=end_call)
 
 #: The statements that an interrupt can replace, apart from assignments and calls.
 _INTERRUPTED = (ast.Send | ast.Broadcast | ast.Reply | ast.Sync | ast.Atomic) | (
-    ast.AwaitStatement | ast.Require | ast.Lock | ast.Receive
+    ast.AwaitStatement | ast.Require | ast.Lock | ast.Receive | ast.OnCommit
 )
 
 

@@ -259,7 +259,7 @@ def run_interruptible(run, node, context):
     return [run.enter(node.body, context.scope)]
 
 
-@STATEMENTS(ast.Atomic)
+@STATEMENTS(ast.Atomic, ast.OnCommit)
 def run_atomic(run, node, context):
     return [run.push("atomic").enter(node.body, context.scope)]
 

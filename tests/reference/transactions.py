@@ -7,8 +7,8 @@ each key has deferred. An effect is a statement with the locals and variables th
 from typing import Any, NamedTuple
 
 from dsmc.frontend.syntax import ast
-from tests.reference import histories, scopes
-from tests.reference.dispatch import STATEMENTS, Unsupported, walk
+from tests.reference import histories, processes, scopes
+from tests.reference.dispatch import STATEMENTS, Unsupported, list_children, walk
 from tests.reference.expressions import Context, evaluate
 
 
@@ -62,7 +62,7 @@ def run_statement(run, call, context):
     effects = logs.pop((instance, key), ()) if kind in ("commit", "abort") else ()
     run.state = run.state._replace(open=now, deferred=frozenset(logs.items()))
     for effect in effects if kind == "commit" else ():
-        replay(run, effect)
+        (replay_block if isinstance(effect.code.node, ast.OnCommit) else replay)(run, effect)
     return [run]
 
 
@@ -76,6 +76,19 @@ def list_kinds(node, scope, role, instance):
     return {find_kind(part, body.scope) for body in own for part in walk(body.node)} - {None}
 
 
+def is_operation(node, scope, role, instance):
+    """Is a statement itself one of the instance's, and not merely code of the user that contains one?"""
+    if isinstance(node, ast.Labelled):
+        return is_operation(node.statement, scope, role, instance)
+    if isinstance(node, ast.Atomic):
+        return any(is_operation(one, scope, role, instance) for one in node.body.items)
+    declares = scope.instance in instance.group and any(find_kind(p, scope) for p in walk(node))
+    called = (procedure for _, procedure in processes.find_calls(node, scope, role))
+    own = [p for p in called if p.scope.instance in instance.group]
+    is_own = any(not isinstance(procedure.node, ast.Callback) for procedure in own)
+    return declares or (is_own and bool(list_kinds(node, scope, role, instance)))
+
+
 def throw(run, error=None, struck=None):
     """Start an exception, which a fault may have caused at the statement `struck`."""
     frames = (frame.code for frame in reversed(run.stack) if frame.kind == "try")
@@ -86,7 +99,7 @@ def throw(run, error=None, struck=None):
         if (
             tried is None
             or "begin" in list_kinds(tried.node.body, tried.scope, *where)
-            or (struck and list_kinds(struck.node, struck.scope, *where))
+            or (struck and is_operation(struck.node, struck.scope, *where))
         ):
             run.push("invoke", one.undo, ())
     return run
@@ -96,8 +109,30 @@ def throw(run, error=None, struck=None):
 
 
 def list_variables(node, scope, role):
-    found = (scope.resolve(part, role) for part in walk(node))
-    return {one for one in found if isinstance(one, scopes.Variable)}
+    """Return the variables that some code mentions, also in its functions and procedures."""
+    bodies, variables = [scope.locate(node)], set()
+    for body in bodies:
+        for part in walk(body.node):
+            found = body.scope.resolve(part, role)
+            if found is None and isinstance(part, ast.Member):  # `self.x`, or a method
+                found = body.scope.find(part.name.text, role)
+            if isinstance(found, scopes.Variable) and found.role in (None, role):
+                variables.add(found)
+            called = [found.body] if isinstance(found, scopes.Procedure) else []
+            called = found if isinstance(found, scopes.Functions) else called
+            bodies += [code for code in called if code and code not in bodies]
+    return variables
+
+
+def reads_beside(node, calls, scope, role):
+    """Does a statement read a variable outside its blocks and its procedure calls?"""
+    if isinstance(node, ast.Block) or any(node is call for call, _ in calls):
+        return False
+    if isinstance(node, ast.IfStatement):
+        return reads_beside(node.condition, calls, scope, role)
+    if any(part is call for part in walk(node) for call, _ in calls):
+        return any(reads_beside(part, calls, scope, role) for part in list_children(node))
+    return not isinstance(node, ast.StatementArm) and bool(list_variables(node, scope, role))
 
 
 def find_ghost(node, scope, role):
@@ -120,16 +155,19 @@ def defer(run, code, context):
     if not run.can_pause or not (transactions := list_open(run)):
         return False
     node, role = code.node, run.node.group
-    ghost = find_ghost(node, code.scope, role)
-    if not ghost and not is_event(node, context):
+    ghost, is_block = find_ghost(node, code.scope, role), isinstance(node, ast.OnCommit)
+    if is_block and node.instance:
+        named = code.scope.find(node.instance.text, role).group[0]
+        transactions = [one for one in transactions if one.instance is named]
+    if not transactions or not (is_block or ghost or is_event(node, context)):
         return False
     if len(transactions) > 1:
         raise Unsupported("an effect inside two transactions")
     if ghost and count_mentions(ghost, role.threads[run.thread][0], role) > 1:
         raise Unsupported("a ghost that a transaction may also read or reset")
-    slots = sorted(
-        one.find_slot(run.node) for one in list_variables(node, code.scope, role) - {ghost}
-    )
+    mentioned = list_variables(node, code.scope, role) - {ghost}
+    kept = (one for one in mentioned if not (is_block and one.storage == "ghost"))
+    slots = sorted(slot for one in kept for slot in one.slots.values())
     values = tuple((slot, run.state.values[slot]) for slot in slots)
     names = (name for name in context.locals if name in code.names or not isinstance(name, str))
     effect = Effect(
@@ -148,13 +186,31 @@ def count_mentions(ghost, routine, role):
     )
 
 
-def replay(run, effect):
-    seen = run.state
+def recall(state, effect):
     for slot, value in effect.values:
-        seen = seen.store(slot, value)
+        state = state.store(slot, value)
+    return state
+
+
+def replay(run, effect):
+    seen = recall(run.state, effect)
     context = Context(
         effect.code.scope, seen, effect.node, dict(effect.locals), effect.thread, None, True
     )
     author = run.fork(node=effect.node, thread=effect.thread)
     (done,) = STATEMENTS[type(effect.code.node)](author, effect.code.node, context)
     run.state = done.state
+
+
+def replay_block(run, effect):
+    """Run an `on commit` block with the values that it saw, and keep what it does to the ghosts."""
+    seen = recall(run.state, effect)
+    locals = tuple(processes.Local(*pair) for pair in effect.locals)
+    block = run.fork(state=seen, node=effect.node, thread=effect.thread, stack=(), locals=locals)
+    block.push("atomic").enter(effect.code.node.body, effect.code.scope)
+    while block.stack:
+        frame = block.pop()
+        (block,) = processes.FRAMES[frame.kind](block, frame)
+    for slot, _ in effect.values:
+        block.state = block.state.store(slot, run.state.values[slot])
+    run.state, run.failures = block.state, block.failures

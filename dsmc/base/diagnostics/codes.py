@@ -545,6 +545,21 @@ CODES: dict[str, Page] = {
         _DATABASE + "use other: Database<bool, bool> with dp\nrole R {}",
         _DATABASE + "use other: Database<bool, bool> with db\nrole R {}",
     ),
+    "D544": Page(
+        "not allowed in `on commit`",
+        "An `on commit` block runs within the step of the commit, and only records that it happened."
+        " It may have ghost updates, saga and `deliver` events, `let`, `if`, `match`, `for`, `assert`,"
+        " and calls of procedures without a result that have only these.",
+        _DATABASE + "var v: bool\nrole R { process { db.begin(); on commit { v := true } } }",
+        _DATABASE + "ghost v: bool\nrole R { process { db.begin(); on commit { v := true } } }",
+    ),
+    "D545": Page(
+        "`on commit` without a transaction",
+        "`on commit` belongs in a thread that begins transactions, outside `atomic`. If the thread"
+        " begins those of several instances, name one: `on commit of db { }`.",
+        _DATABASE + "ghost g: bool\nrole R { process { on commit { g := true } } }",
+        _DATABASE + "ghost g: bool\nrole R { process { db.begin(); on commit { g := true } } }",
+    ),
     "D530": Page(
         "nothing to replay",
         "A Byzantine node with `replaying` repeats `signed` messages. With `forging`, it can send"
@@ -1102,20 +1117,33 @@ CODES: dict[str, Page] = {
         'import "std/queue.dsm"\nrole A { use q: Queue<A, bool>\n  on q.deliver(_) { return } }',
     ),
     "D850": Page(
-        "a locking read outside a transaction",
-        "Outside a transaction a statement commits at once, which releases its lock. Two instances of"
+        "a statement outside its transaction",
+        "Outside a transaction a statement commits at once, which releases its lock, and an `on commit`"
+        " block runs at once. Two instances of"
         " `Database` share their transactions only if one is declared `with` the other.",
         _DATABASE + "role R { process { db.read_for_update(0); db.write(0, true) } }",
         _DATABASE + "role R { process { db.begin(); db.read_for_update(0); db.commit() } }",
     ),
     "D851": Page(
-        "an effect does not coincide with its commit",
-        "A ghost update in a transaction normally takes effect with the commit. That would hide it from"
-        " a transaction that also reads the ghost, and from everything if the thread resets it. Such"
-        " updates, like those inside `atomic`, take effect at once. A saga event after the commit comes"
-        " too late: record it inside the transaction.",
-        _DATABASE + "ghost g: bool\nrole R { process { db.begin(); g := true; g := false } }",
+        "the time of an effect in a transaction",
+        "Say when a ghost update in a transaction takes effect: `atomic { }` means at once, and"
+        " `on commit { }` means with the commit, and never after a rollback. An unmarked update waits"
+        " for the commit, unless the thread's transactions also read the ghost or take the update back."
+        " That can hide a violation. A saga event after the commit comes too late: record it inside"
+        " the transaction.",
         _DATABASE + "ghost g: bool\nrole R { process { db.begin(); g := true; db.commit() } }",
+        _DATABASE
+        + "ghost g: bool\nrole R { process { db.begin(); on commit { g := true }; db.commit() } }",
+    ),
+    "D852": Page(
+        "another thread has this number",
+        "A node's threads are numbered from 0: its processes, its handlers that wait, and the threads"
+        " of its components. A plain event belongs to the saga or session with the number of its thread,"
+        " but `h[node]` means number 0. The holder of a lock has its thread's number too.",
+        "history s: saga\nrole A { process idle { skip }\n  process { s.end } }\n"
+        "role B { process { s[A.1].step(1) } }",
+        "history s: saga\nrole A { process idle { skip }\n  process { s[self].end } }\n"
+        "role B { process { s[A.1].step(1) } }",
     ),
 }
 

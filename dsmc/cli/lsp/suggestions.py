@@ -115,6 +115,8 @@ def _suggest(document: Document, word: Span) -> Iterable[Suggestion]:
             return map(Suggestion, _list_guarantees(document, word))
         case ["history", _]:
             visible = [*(Suggestion(name, "Class") for name in OBJECTS), *visible]
+        case ["on"] if ast.Block in around:
+            return [Suggestion("commit")]
         case ["on" | "send" | "broadcast" | "reply"]:
             visible = [*select("Event"), *visible]
     words = ("bool", "enabled", "partial_map", "signed", "suspects", *BUILT_IN, *sorted(keywords()))

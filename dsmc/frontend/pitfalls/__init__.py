@@ -18,6 +18,7 @@ from dsmc.frontend.pitfalls import (
     quorums,
     sagas,
     scenarios,
+    threads,
     transactions,
 )
 from dsmc.frontend.pitfalls.suspect import Repeat, Suspect
@@ -29,7 +30,8 @@ def list_suspects(written: Program) -> Iterator[Suspect]:
     """Yield the possible pitfalls of a type-checked program."""
     inlined = procs(written)
     yield from map(Suspect, (*effects.check_histories(inlined), *effects.check_labels(inlined)))
-    yield from map(Suspect, transactions.check_transactions(inlined))
+    yield from map(Suspect, transactions.check_transactions(written))
+    yield from map(Suspect, (*threads.check_sessions(inlined), *threads.check_holders(inlined)))
     for code in inlined.codes:
         yield from map(Suspect, effects.check_crash_writes(inlined, code))
     program = map_all(inlined, simplify_block)

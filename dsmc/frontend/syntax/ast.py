@@ -507,6 +507,13 @@ class Atomic(Node):
     body: Block
 
 
+class OnCommit(Node):
+    """`on commit { … }`, or `on commit of instance { … }`"""
+
+    instance: Ident | None
+    body: Block
+
+
 class Lock(Node):
     mutex: Expr
     shared: bool
@@ -570,7 +577,7 @@ Statement: TypeAlias = (
     " | BreakStatement | StopStatement | Skip | ReturnStatement | Either | Pick | AssertStatement"
     " | Require | AwaitStatement | Send | Broadcast | Reply | Receive | Atomic | Lock"
     " | TryStatement | Sync | Event | Emit | MatchStatement | Labelled | LocalVariable | Broken"
-    " | Describe | Interruptible | ThrowStatement"
+    " | Describe | Interruptible | ThrowStatement | OnCommit"
 )
 
 
@@ -678,6 +685,8 @@ class Procedure(Node):
     is_handler: bool = False
     #: It is one of a node's `on start` blocks.
     is_hook: bool = False
+    #: The component instance that declares it; of joined instances, the first.
+    instance: str = ""
 
     @property
     def needs_thread(self) -> bool:

@@ -320,6 +320,7 @@ _MAKERS: dict[str, Maker] = {
         count, pattern, sender, bound, body, when
     ),
     "atomic": ast.Atomic,
+    "on_commit": lambda _, instance, body: ast.OnCommit(instance, body),
     "lock": ast.Lock,
     "lock_mode": lambda *word: bool(word),
     "try_statement": lambda body, *arms: ast.TryStatement(body, arms[:-1], arms[-1]),

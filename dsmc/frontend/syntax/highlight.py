@@ -24,6 +24,7 @@ class DsmLexer(RegexLexer):
             (r"#.*", Comment.Single),
             (r'"[^"\n]*"?', String),
             (r"[0-9]+", Number.Integer),
+            (r"on +commit\b(?= *(\{|of\b))", Keyword),
             (words(_CONSTANTS, suffix=r"\b"), Keyword.Constant),
             (words(_TYPES, suffix=r"\b"), Keyword.Type),
             (r"(?<=[^.]\.)[a-z_]\w*|[a-z_]\w*(?= *(:|[+-]=))", Name),

@@ -109,6 +109,8 @@ class Layout:
                 yield from self._ended_before(token, after.type)
                 if self._is_name(token.type, after.type) or self._lacks_name(token, after):
                     token = Token.new_borrow_pos("NAME", token.value, token)
+                elif token.type == "ON" and after == "commit" and self._open[-1:] == ["code"]:
+                    token = Token.new_borrow_pos("_ON_COMMIT", token.value, token)
                 yield self._placed(token)
 
     def _is_name(self, kind: str, following: str) -> bool:

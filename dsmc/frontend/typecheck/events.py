@@ -139,7 +139,7 @@ def _delegate(
         case [t.Role() | t.NodeId(), t.Int(low)] if low >= 0:
             scope.histories[history.name] = replace(history, delegated=True)
             pair = x.Make(t.Tuple(tuple(part.type for part in client)), tuple(client))
-            return (replace(event, client=pair),)
+            return (replace(event, client=pair.at(written.key.span)),)
         case found if t.UNKNOWN not in found:
             shown = ", ".join(map(t.show, found[: len(parts)]))
             help = f"write `{history.name}[node]`, or `{history.name}[(node, session number)]`"

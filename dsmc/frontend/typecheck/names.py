@@ -121,12 +121,15 @@ def check_ghost(scope: Scope, variable: Variable, env: Env, span: Span) -> None:
     """Report code that depends on a ghost variable."""
     if variable.storage is Storage.GHOST and env.mode is Mode.CODE and not env.ghost:
         short = variable.name.rpartition(".")[2]
+        help = f"declare `{short}` as `var`, or use it in properties and other ghosts only"
+        if is_prelude(variable.span.source):
+            help = "use it in properties only; code learns of an error with `catch NAME { … }`"
         scope.problems.add(
             "D502",
             span,
             f"the code depends on the ghost variable `{short}`",
             label="ghost variables are for properties only",
-            help=f"declare `{short}` as `var`, or use it in properties and other ghosts only",
+            help=help,
         )
 
 

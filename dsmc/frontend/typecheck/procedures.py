@@ -56,9 +56,7 @@ def call(
         message = f"`{ident.text}` takes steps of its own, but this code runs as one step"
         help = "call it from a process, handler, action or timeout, outside `atomic`"
         if frame.atomic:
-            help += (
-                "; ghost updates and saga events inside a transaction take effect with its commit"
-            )
+            help += "; for ghost updates and saga events that belong to a commit, write `on commit { … }`"
         scope.problems.add("D505", span, message, help=help)
         return ()
     written = [(argument, frame.env) for argument in calls.positional(scope, arguments)]
@@ -128,7 +126,9 @@ def _checked(scope: Scope, node: ast.Procedure, name: str, frame: Frame) -> Proc
     handles = node.name.text if node.is_handler else ""
     traits = node.is_atomic, node.is_hidden, node.is_callback, handles, frame.sender is not None
     of = result.type if result else t.UNKNOWN
-    return Proc(name, tuple(parameters), body, of, *traits, is_hook=node.is_hook).at(node.span)
+    return Proc(name, tuple(parameters), body, of, *traits, node.is_hook, node.instance).at(
+        node.span
+    )
 
 
 def _check_parameter(scope: Scope, name: ast.Ident, of: t.Type, env: Env, body: ast.Block) -> None:
@@ -169,7 +169,7 @@ def _assigns_ghosts_only(scope: Scope, written: Node, env: Env, within: tuple[st
             return all(map(inside, branches))
         case ast.Block(items):
             return all(map(inside, items))
-        case ast.ForStatement(_, _, _, body):
+        case ast.ForStatement(_, _, _, body) | ast.Atomic(body) | ast.OnCommit(_, body):
             return inside(body)
         case ast.Let() | ast.Skip() | ast.AssertStatement() | ast.Emit() | ast.Describe():
             return True

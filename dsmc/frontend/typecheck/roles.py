@@ -15,6 +15,7 @@ from dsmc.frontend.typecheck import (
     expressions,
     messages,
     names,
+    on_commit,
     statements,
     variables,
 )
@@ -98,6 +99,7 @@ def _member(
         case ast.Process():
             before = sum(process.count for process in code.processes)
             code.processes.append(_process(scope, member, env, before, parsed.doc(member)))
+            on_commit.check_instances(scope, code.processes[-1].body)
         case ast.Clock():
             code.clocks += _clock(scope, member, role)
         case ast.Procedure(threads=threads) if threads:

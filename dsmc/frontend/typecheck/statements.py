@@ -19,6 +19,7 @@ from dsmc.frontend.typecheck import (
     matching,
     messages,
     names,
+    on_commit,
     places,
     procedures,
     results,
@@ -162,6 +163,8 @@ def _plain(scope: Scope, written: ast.Statement, frame: Frame) -> tuple[s.Statem
             return results.check_return(scope, written, frame) + _return(scope, written.span, frame)
         case ast.Atomic(body):
             return _atomic(scope, body, frame)
+        case ast.OnCommit():
+            return on_commit.check_block(scope, written, frame)
         case ast.TryStatement():
             return exceptions.check_try(scope, written, frame)
         case ast.Interruptible(body, interrupt):

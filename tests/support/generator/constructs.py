@@ -220,13 +220,21 @@ def add_component(draft):
 
 @construct(1)
 def add_transaction(draft):
-    """A transaction on two joined instances, which defers a ghost update and may be rolled back."""
+    """A transaction on two joined instances, which updates a ghost and may be rolled back."""
     first, second, step, spy = (draft.name(stem) for stem in ("book", "book", "use_book", "kept"))
     draft.declare(forms.LEDGER)
     draft.declare(f"use {first}: Ledger<0..2>\nuse {second}: Ledger<bool> with {first}")
     draft.declare(f"ghost {spy}: 0..2 = 0")
+    update = draft.rng.choice(
+        (
+            f"{spy} := $int",
+            f"atomic {{ {spy} := $int }}",
+            f"on commit of {first} {{ {spy} := $int }}",
+            f"on commit of {second} {{ if {spy} == 0 {{ {spy} := $int }} }}",
+        )
+    )
     body = (
-        f"{first}.start(); {first}.stage($int); {spy} := $int; if $bool {{ throw }};"
+        f"{first}.start(); {first}.stage($int); {update}; if $bool {{ throw }};"
         f" {second}.stage($bool); {second}.finish()"
     )
     role = add_member(

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from tests.support.laws import asking, budgets, claims, components, guarantees, rewriting
+from tests.support.laws import asking, budgets, claims, components, ghosts, guarantees, rewriting
 
-_MODULES = (asking, budgets, components, claims, guarantees, rewriting)
+_MODULES = (asking, budgets, components, claims, ghosts, guarantees, rewriting)
 LAWS = {law.name: law for module in _MODULES for law in module.LAWS}

@@ -15,9 +15,11 @@ from dsmc.analyses.conformance.ids.sharing import Sharing, SharingError
 from dsmc.analyses.conformance.whole import SystemChecker, lower_for_logs
 from dsmc.base.diagnostics import Mistakes
 from dsmc.base.frozen import replace
+from dsmc.frontend.lower.procs import map_all
 from dsmc.frontend.project import Job
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck.program import check_spec
+from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.system import Purpose, Storage, System
 
@@ -106,7 +108,14 @@ def _lower_footprints(job: Job, of: IdType, *, complete: bool) -> tuple[System, 
         else v
         for v in program.variables
     )
-    return lower_for_logs(replace(program, variables=variables), complete=complete)[1], type
+    program = map_all(replace(program, variables=variables), _update_at_once)
+    return lower_for_logs(program, complete=complete)[1], type
+
+
+def _update_at_once(block: s.Block) -> s.Block:
+    """Return the code with `atomic` in place of each `on commit`."""
+    kept = (st for st in block if not (isinstance(st, s.Mark) and st.kind == s.ON_COMMIT))
+    return tuple(s.map_parts(st, lambda e: e, _update_at_once) for st in kept)
 
 
 def _lower(job: Job, of: IdType, *, complete: bool) -> tuple[System, t.Type] | None:

@@ -18,6 +18,7 @@ from dsmc.frontend.lower.build import Budget, names_of
 from dsmc.frontend.lower.faults.noticed import noticed
 from dsmc.frontend.lower.procs import map_all, procs, redirect_returns
 from dsmc.frontend.lower.selection import list_step_observers
+from dsmc.frontend.lower.transactions.analysis import list_marks
 from dsmc.ir import stmt as s
 from dsmc.ir.access import looked_at
 from dsmc.ir.build import conj
@@ -67,6 +68,7 @@ class _Throws:
     ) -> None:
         self._program, self._budgets, self._contended = program, budgets, contended
         self._procs = {proc.name: proc.body for proc in program.procs}
+        self._instances = {proc.name: proc.instance for proc in program.procs}
         self._functions = {function.name: function for function in program.functions}
         read = noticed(replace(program, properties=list_step_observers(program)))
         self._follows_labels = bool(read & {one.variable for one in program.label_tests})
@@ -121,7 +123,17 @@ class _Throws:
             effect, later = (), effect
         allowed = s.Require(conj(budget.left, fault.when))
         strike = s.Atomic((allowed, *effect, *budget.spend, s.Mark(fault.name, (), fault.label)))
-        return (strike.at(fault.span), *later, s.Throw(label=fault.label))
+        instances = frozenset(self._list_instances(labelled))
+        return (strike.at(fault.span), *later, s.Throw(label=fault.label, instances=instances))
+
+    def _list_instances(self, statement: s.Statement) -> Iterator[str]:
+        """Yield the instances that a statement uses itself, not in a block or a procedure of the user."""
+        match statement:
+            case s.CallProc(name):
+                yield self._instances[name]
+            case s.Labelled(_, body) | s.Atomic(body):
+                yield from (name for inner in body for name in self._list_instances(inner))
+                yield from (mark.text for mark in list_marks(body))
 
     def _walk_steps(self, block: s.Block) -> Iterator[s.Statement]:
         """Yield the statements outside `atomic` blocks, following calls."""

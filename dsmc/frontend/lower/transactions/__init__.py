@@ -1,31 +1,31 @@
 """Gives the `transaction` statements of components their effect on the code of their callers.
 
 Needs: no procedures, faults of statements as choices. Leaves: no marks of transactions. An exception that
-aborts a transaction first runs its `undo`. A ghost update or event inside one is appended to a log, with
-the values that it reads, and the commit replays the log. Code without such effects gets no variable.
+aborts a transaction first runs its `undo`. An `on commit` block, an event or an unmarked ghost update inside
+one is appended to a log, with the values that it reads, and the commit replays the log. Code without such
+effects gets no variable.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 
 from dsmc.base.frozen import Frozen, replace
 from dsmc.frontend.lower.build import names_of, unique
 from dsmc.frontend.lower.flow.titles import title
 from dsmc.frontend.lower.procs import map_all
 from dsmc.frontend.lower.transactions.analysis import Effect, Transactions, analyse, list_marks
+from dsmc.frontend.lower.transactions.entries import Entry, Splitter, list_statements
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
-from dsmc.ir.access import looked_at
 from dsmc.ir.build import apply, assign, default, internal, me, of_role, read
 from dsmc.ir.fresh import Fresh, code_of
 from dsmc.ir.names import own
 from dsmc.ir.ops import Op
-from dsmc.ir.protocol import Process, Program
+from dsmc.ir.protocol import Hook, Process, Program
 from dsmc.ir.stmt import Transact
 from dsmc.ir.system import Purpose, Storage, Variable
-from dsmc.ir.total import total
 
 
 def transactions(program: Program) -> Program:
@@ -35,19 +35,11 @@ def transactions(program: Program) -> Program:
     return _Lowering(program).lower()
 
 
-class _Entry(Frozen):
-    """An effect whose `values` are stored in the log, and replaced in its `code` by the locals `names`."""
-
-    code: s.Statement
-    names: tuple[str, ...]
-    values: tuple[x.Expr, ...]
-
-
 class _Log:
     """The deferred effects of each transaction of an instance. Each effect is a case of one variant."""
 
     def __init__(
-        self, name: str, key: t.Type, entries: dict[int, _Entry], bound: int | None
+        self, name: str, key: t.Type, entries: dict[int, Entry], bound: int | None
     ) -> None:
         self._entries = entries
         fields = (zip(e.names, (v.type for v in e.values), strict=True) for e in entries.values())
@@ -74,7 +66,7 @@ class _Log:
         for case, (effect, entry) in enumerate(self._entries.items()):
             if effect in effects or not effects:
                 fields = (x.Field(stored, case, i, v.type) for i, v in enumerate(entry.values))
-                code = s.substitute_in((entry.code,), dict(zip(entry.names, fields, strict=True)))
+                code = s.substitute_in(entry.code, dict(zip(entry.names, fields, strict=True)))
                 body.append(s.If(x.IsCase(stored, case), code))
         return s.For(name, stored.type, read(self.variable, key), tuple(body))
 
@@ -94,7 +86,7 @@ class _Lowering:
     def __init__(self, program: Program) -> None:
         self._program, self._fresh = program, Fresh(code_of(program))
         self._taken = names_of(program.variables)
-        self._functions = {function.name: function for function in program.functions}
+        self._splitter = Splitter(program, self._fresh)
         self._analysed = {id(p): analyse(program, p) for c in program.codes for p in c.processes}
         self._logs = dict(self._make_logs())
         self._variables: list[Variable] = [log.variable for log in self._logs.values()]
@@ -107,7 +99,11 @@ class _Lowering:
             for code in self._program.codes
         )
         program = map_all(replace(self._program, codes=codes), lambda b: self._rewrite(b, {}))
-        return replace(program, variables=(*program.variables, *self._variables))
+        return replace(
+            program,
+            variables=(*program.variables, *self._variables),
+            functions=(*program.functions, *self._splitter.list_copies()),
+        )
 
     def _make_logs(self) -> Iterator[tuple[str, _Log]]:
         every = [(body, one) for body, found in self._analysed.values() for one in found]
@@ -115,26 +111,23 @@ class _Lowering:
             users = [one for _, one in every if one.instance == instance]
             marks = (m for body, _ in every for m in list_marks(body, Transact.BEGIN))
             key = next(mark.args[0].type for mark in marks if mark.text == instance)
-            entries = {id(e): self._split(e) for one in users for e in one.list_effects()}
+            entries = {id(e): self._splitter.split(e) for one in users for e in one.list_effects()}
             most = max(len(one.list_effects()) for one in users)
-            bound = None if any(one.repeats for one in users) else most
+            repeats = any(one.repeats for one in users) or self._survives_restart(instance)
+            bound = None if repeats else most
             name = unique(f"{instance}.{own('deferred')}", self._taken)
             yield instance, _Log(name, key, entries, bound)
 
-    def _split(self, effect: Effect) -> _Entry:
-        """Only the variable that an effect updates is read at the commit."""
-        target = effect.place.base.name if isinstance(effect, s.Assign) else ""
-        bound = {name for e in s.exprs_of(effect) for name in x.bound_in(e)}
-        stored: dict[x.Expr, str] = {}
+    def _survives_restart(self, instance: str) -> bool:
+        """May a restarted thread add to its old log, because the component does not abort at a crash?"""
 
-        def store(e: x.Expr) -> x.Expr:
-            is_whole = not (x.free_names(e) & bound or target in looked_at((e,), self._functions))
-            if isinstance(e, x.Lit | x.Make) or not (is_whole and total(e, self._functions)):
-                return x.map_children(store, e)
-            return x.Local(stored.setdefault(e, own(f"stored{len(stored)}")), e.type)
+        def mentions(parts: Iterable[Process | Hook], kind: Transact) -> bool:
+            return any(m.text == instance for part in parts for m in list_marks(part.body, kind))
 
-        (code,) = s.map_exprs((effect,), store)
-        return _Entry(code, tuple(stored.values()), tuple(stored))
+        return any(fault.name in ("restart", "outage") for fault in self._program.faults) and any(
+            mentions(code.processes, Transact.BEGIN) and not mentions(code.on_crash, Transact.ABORT)
+            for code in self._program.codes
+        )
 
     def _lower_process(self, role: t.Role, process: Process) -> Process:
         body, analyses = self._analysed[id(process)]
@@ -164,9 +157,11 @@ class _Lowering:
                 undos = (one.found.undo for one in threads.values() if id(st) in one.found.aborting)
                 undo = tuple(made for code in undos for made in self._fresh.apart(code))
                 return (replace(st, undo=self._rewrite(undo, threads)) if undo else st,)
-            case s.Assign() | s.Event():
-                deferring = [one for one in threads.values() if id(st) in one.effects]
-                return (self._defer(st, deferring) if deferring else st,)
+            case s.Mark(s.ON_COMMIT):
+                return ()
+            case s.Assign() | s.Event() | s.Atomic():
+                if deferring := [one for one in threads.values() if id(st) in one.effects]:
+                    return (self._defer(st, deferring),)
         return (s.map_parts(st, lambda e: e, lambda inner: self._rewrite(inner, threads)),)
 
     def _lower_mark(self, mark: s.Mark, thread: _Thread | None) -> Iterator[s.Statement]:
@@ -184,12 +179,20 @@ class _Lowering:
 
     def _defer(self, effect: Effect, threads: list[_Thread]) -> s.Statement:
         """Append the effect to the log of the first transaction that is open, or else run it."""
-        made: s.Statement = effect
-        text = f"defer {title(effect)} until the commit".replace("{", "{{").replace("}", "}}")
+        made = list_statements(effect)
+        text = f"defer {_describe(made)} until the commit".replace("{", "{{").replace("}", "}}")
         for one in reversed(threads):
             instance, current = one.found.instance, one.current.value
             log = self._logs[instance]
             shown = s.Mark(s.DESCRIBE, (x.Lit(0, t.Enum(instance, (instance,))),), text)
             appended = log.append(x.Field(current, 1, 0, log.key), id(effect))
-            made = s.If(x.IsCase(current, 1), (appended, shown), (made,))
-        return s.Atomic((made,)).at(effect.span)
+            made = (s.If(x.IsCase(current, 1), (appended, shown), made),)
+        return s.Atomic(made).at(effect.span)
+
+
+def _describe(code: s.Block) -> str:
+    """Quote simple statements. A trace shows the changes of other code at the commit."""
+    written = [st for st in code if not isinstance(st, s.Mark)]
+    if written and all(isinstance(st, s.Assign | s.Event) for st in written):
+        return "; ".join(map(title, written))
+    return "the block"

@@ -6,11 +6,12 @@ from collections import defaultdict
 from collections.abc import Iterator
 
 from dsmc.base.frozen import Frozen, replace
-from dsmc.frontend.lower.enabled import is_fault
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
-from dsmc.ir.access import looked_at
+from dsmc.ir.access import looked_at, reads_state
+from dsmc.ir.faults import THROWING
 from dsmc.ir.protocol import Process, Program
+from dsmc.ir.simplify import simplify
 from dsmc.ir.stmt import Transact
 from dsmc.ir.system import Storage
 
@@ -21,7 +22,8 @@ _OPEN, _CLOSED = frozenset({(True, 0)}), frozenset({(False, 0)})
 #: The thread's last step that others can notice was a commit.
 _COMMITTED = (False, -1)
 _NOTICED = s.Atomic | s.Send | s.Broadcast | s.Receive | s.Await
-Effect = s.Assign | s.Event
+#: An unmarked ghost update or event, or an `on commit` block.
+Effect = s.Assign | s.Event | s.Atomic
 
 
 class _Context(Frozen):
@@ -29,9 +31,25 @@ class _Context(Frozen):
 
     around: tuple[s.Statement, ...] = ()
     is_atomic: bool = False
+    #: The locals that are bound to constants.
+    constants: tuple[tuple[str, x.Expr], ...] = ()
 
     def enter(self, statement: s.Statement) -> _Context:
         return replace(self, around=(statement, *self.around))
+
+    def bind(self, let: s.Let) -> _Context:
+        value = self.fold(let.value)
+        if reads_state(value) or x.free_names(value):
+            return self
+        return replace(self, constants=(*self.constants, (let.name, value)))
+
+    def fold(self, e: x.Expr) -> x.Expr:
+        return simplify(x.substitute(e, dict(self.constants)))
+
+    def allows(self, condition: x.Expr, value: bool = True) -> bool:
+        """Do the constants let a condition have this value?"""
+        folded = self.fold(condition)
+        return not isinstance(folded, x.Lit) or bool(folded.value) == value
 
 
 def list_marks(block: s.Block, *kinds: Transact) -> Iterator[s.Mark]:
@@ -63,6 +81,7 @@ class Transactions:
         #: Whether one transaction may have the same effect twice.
         self.repeats = False
         self._immediate: dict[str, s.Statement] = {}
+        self._blocks: dict[int, s.Atomic] = {}
         #: The steps and compensations of sagas that directly follow a commit.
         self.late: dict[int, s.Event] = {}
         self._effects: dict[int, Effect] = {}
@@ -76,15 +95,20 @@ class Transactions:
             end = self._run(process.body, start, _Context()) | self._jumps[0]
             again = {(is_open, 0) for is_open, _ in end if process.is_task}
             start, before = start | again, start
+        self.repeats |= process.is_task and _has_waiting(end)
 
     def list_effects(self) -> list[Effect]:
         """Return the effects that wait for the commit."""
         return [one for one in self._effects.values() if _get_target(one) not in self._immediate]
 
-    def list_immediate(self) -> list[tuple[Effect, s.Statement]]:
-        """Return the first update of each ghost that cannot wait, and the statement that is the reason."""
-        first = {_get_target(one): one for one in reversed(self._effects.values())}
-        return [(first[name], why) for name, why in self._immediate.items() if name in first]
+    def list_unmarked(self) -> list[tuple[s.Assign, s.Statement | None]]:
+        """Return each unmarked ghost update, and the statement for which it does not wait, if any."""
+        updates = (one for one in self._effects.values() if isinstance(one, s.Assign))
+        return [(one, self._immediate.get(_get_target(one))) for one in updates]
+
+    def list_blocks(self) -> list[tuple[s.Atomic, bool]]:
+        """Return each `on commit` block that can run, and whether a transaction may be open there."""
+        return [(block, number in self._effects) for number, block in self._blocks.items()]
 
     def list_unprotected(self) -> list[s.Mark]:
         """Return each `transaction.expect()` that can run only outside a transaction."""
@@ -94,7 +118,11 @@ class Transactions:
         for statement in block:
             if not facts:
                 break
+            if s.find_commit_mark(statement):
+                facts = self._note_block(statement, facts)
+                continue
             facts = self._step(statement, self._note_effects(statement, facts, context), context)
+            context = context.bind(statement) if isinstance(statement, s.Let) else context
         return facts
 
     def _step(self, st: s.Statement, facts: _Facts, context: _Context) -> _Facts:
@@ -105,6 +133,7 @@ class Transactions:
                 if instance != self.instance:
                     return facts
                 self.undo = undo
+                self.repeats |= _has_waiting(facts)
                 return _OPEN
             case s.Throw() | s.Leave() | s.Break() | s.Return() | s.Stop():
                 target = next((one for one in context.around if _is_target(one, st)), None)
@@ -116,24 +145,33 @@ class Transactions:
             case s.Try(body, handler):
                 after = self._run(body, facts, context.enter(st))
                 return after | self._run(handler, self._jumps[id(st)], context)
-            case s.Loop(body) | s.While(_, body) | s.For(_, _, _, body):
-                while not (after := self._run(body, facts, context.enter(st))) <= facts:
-                    facts |= after
-                return self._jumps[id(st)] | (frozenset() if isinstance(st, s.Loop) else facts)
-            case s.If(_, then, orelse):
-                blocks = [then, orelse]
-            case s.Choose(branches):
-                blocks = list(branches)
+            case s.Loop() | s.While() | s.For():
+                return self._loop(st, facts, context)
+            case s.Require(condition) | s.Await(condition):
+                return facts if context.allows(condition) else frozenset()
+            case s.If(condition, then, orelse):
+                branches = ((then, True), (orelse, False))
+                blocks = [block for block, value in branches if context.allows(condition, value)]
+            case s.Choose(choices):
+                blocks = list(choices)
             case s.Receive(arms):
-                blocks = [arm.body for arm in arms]
+                blocks = [arm.body for arm in arms if context.allows(arm.when)]
             case s.Atomic(body):
                 blocks = [body]
-                context = context if any(map(is_fault, body)) else replace(context, is_atomic=True)
+                context = context if _is_strike(st) else replace(context, is_atomic=True)
             case s.Scoped(_, body) | s.Labelled(_, body) | s.Lock(_, _, body):
                 return self._run(body, facts, context.enter(st)) | self._jumps[id(st)]
             case _:
                 return facts
         return frozenset().union(*(self._run(block, facts, context) for block in blocks))
+
+    def _loop(self, loop: s.Loop | s.While | s.For, facts: _Facts, context: _Context) -> _Facts:
+        condition = loop.condition if isinstance(loop, s.While) else x.TRUE
+        if context.allows(condition):
+            while not (after := self._run(loop.body, facts, context.enter(loop))) <= facts:
+                facts |= after
+        may_end = isinstance(loop, s.For) or context.allows(condition, False)
+        return self._jumps[id(loop)] | (facts if may_end else frozenset())
 
     def _mark(self, mark: s.Mark, facts: _Facts) -> _Facts:
         if mark.kind != Transact.EXPECT:
@@ -146,10 +184,24 @@ class Transactions:
         if not isinstance(jump, s.Throw) or not isinstance(target, s.Try):
             return isinstance(jump, s.Throw)
         marks = list(list_marks(target.body, Transact.BEGIN))
-        for one in context.around:
+        for one in context.around if self.instance in jump.instances else ():
             if isinstance(one, s.Labelled) and one.label == jump.label:
                 marks += list_marks(one.body)
         return any(mark.text == self.instance for mark in marks)
+
+    def _note_block(self, block: s.Statement, facts: _Facts) -> _Facts:
+        """An `on commit` block always waits, and has no influence on the unmarked updates."""
+        mark = s.find_commit_mark(block)
+        assert isinstance(block, s.Atomic)
+        if mark and mark.text in ("", self.instance):
+            self._blocks[id(block)] = block
+            facts = self._add_effect(block, facts) if _may_be_open(facts) else facts
+        return facts
+
+    def _add_effect(self, effect: Effect, facts: _Facts) -> _Facts:
+        self._effects[id(effect)] = effect
+        self.repeats |= (True, id(effect)) in facts
+        return facts | {(True, id(effect))}
 
     def _note_effects(self, st: s.Statement, facts: _Facts, context: _Context) -> _Facts:
         target = _get_target(st)
@@ -168,9 +220,7 @@ class Transactions:
         is_effect = is_saga or is_delivery or target in self._ghosts
         if isinstance(st, Effect) and is_effect and not context.is_atomic:
             read.discard(target)
-            self._effects[id(st)] = st
-            self.repeats |= (True, id(st)) in facts
-            facts |= {(True, id(st))}
+            facts = self._add_effect(st, facts)
         self._immediate = dict.fromkeys(read, st) | self._immediate
         return facts
 
@@ -196,6 +246,16 @@ def _get_target(statement: s.Statement) -> str:
 
 def _may_be_open(facts: _Facts) -> bool:
     return (True, 0) in facts
+
+
+def _has_waiting(facts: _Facts) -> bool:
+    """May a transaction be open after one of its effects?"""
+    return any(is_open and effect > 0 for is_open, effect in facts)
+
+
+def _is_strike(block: s.Atomic) -> bool:
+    """Is it the step of `fail` or `lose reply of`, and so no `atomic` of the spec?"""
+    return any(isinstance(st, s.Mark) and st.kind in THROWING for st in block.body)
 
 
 def _close(facts: _Facts) -> _Facts:

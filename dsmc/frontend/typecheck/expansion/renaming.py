@@ -138,6 +138,12 @@ class Renamer:
                 return {**kept, "fields": fields}
             case ast.AssertStatement() if self.space.component:
                 return {"component": f"{self.space.component.name.text} {self.space.prefix[:-1]}"}
+            case ast.Procedure() if self.space.group:
+                return {"instance": self.space.group[0].prefix[:-1]}
+            case ast.OnCommit(ast.Ident() as name):
+                inner = self.scope.find_namespace(name.text)
+                text = inner.group[0].prefix[:-1] if inner and inner.group else name.text
+                return {"instance": replace(name, text=text)}
             case ast.Delay(word):
                 return {"word": word}
             case ast.Network(kind):

@@ -1,0 +1,89 @@
+"""Splits a deferred effect into the values that its statement reads and the code that the commit runs."""
+
+from __future__ import annotations
+
+from dsmc.base.frozen import Frozen, replace
+from dsmc.frontend.lower.transactions.analysis import Effect
+from dsmc.ir import expr as x
+from dsmc.ir import stmt as s
+from dsmc.ir.access import looked_at
+from dsmc.ir.fresh import Fresh
+from dsmc.ir.names import numbered, own
+from dsmc.ir.protocol import Program
+from dsmc.ir.system import Storage
+from dsmc.ir.total import total
+
+
+class Entry(Frozen):
+    """An effect whose `values` are stored in the log, and replaced in its `code` by the locals `names`."""
+
+    code: s.Block
+    names: tuple[str, ...]
+    values: tuple[x.Expr, ...]
+
+
+def list_statements(effect: Effect) -> s.Block:
+    """Return the code of an effect, without the mark of an `on commit` block."""
+    mark = s.find_commit_mark(effect)
+    body = effect.body if isinstance(effect, s.Atomic) else (effect,)
+    return tuple(st for st in body if st is not mark)
+
+
+class Splitter:
+    """A block reads all ghosts at the commit, and an unmarked update reads its own ghost there."""
+
+    def __init__(self, program: Program, fresh: Fresh) -> None:
+        self._fresh = fresh
+        self._functions = {function.name: function for function in program.functions}
+        self._types = {variable.name: variable.type for variable in program.variables}
+        self._ghosts = {v.name for v in program.variables if v.storage is Storage.GHOST}
+        self._names: dict[tuple[str, tuple[str, ...]], str] = {}
+
+    def split(self, effect: Effect) -> Entry:
+        """Return the entry of an effect in the log."""
+        code = list_statements(effect)
+        late = s.assigned(code)
+        if isinstance(effect, s.Atomic):
+            code, late = self._fresh.apart(code), late | self._ghosts
+        bound = {name for e in s.all_exprs(code) for name in x.bound_in(e)}
+        bound.update(name for statement in s.walk(code) for name in s.binds(statement))
+        stored: dict[x.Expr, str] = {}
+
+        def store(e: x.Expr) -> x.Expr:
+            waits = x.free_names(e) & bound or late.intersection(looked_at((e,), self._functions))
+            if waits or isinstance(e, x.Lit | x.Make) or not total(e, self._functions):
+                return x.map_children(store, self._pass_variables(e, late))
+            return x.Local(stored.setdefault(e, own(f"stored{len(stored)}")), e.type)
+
+        return Entry(s.map_exprs(code, store), tuple(stored.values()), tuple(stored))
+
+    def list_copies(self) -> list[x.Function]:
+        """Return the functions that the entries call and the program lacks."""
+        return [self._functions[name] for name in self._names.values()]
+
+    def _pass_variables(self, e: x.Expr, late: frozenset[str]) -> x.Expr:
+        """Turn a call into that of a copy which takes the variables that are not `late` as arguments."""
+        if not isinstance(e, x.Call):
+            return e
+        function = self._functions[e.function]
+        early = tuple(sorted(set(looked_at((function.body,), self._functions)) - late))
+        if not early:
+            return e
+        if (key := (function.name, early)) not in self._names:
+            self._names[key] = name = numbered(function.name, f"deferred{len(self._names)}")
+            self._functions[name] = self._copy(function, name, early, late)
+        values = (x.Global(variable, self._types[variable]) for variable in early)
+        return replace(e, function=self._names[key], args=(*e.args, *values))
+
+    def _copy(
+        self, function: x.Function, name: str, early: tuple[str, ...], late: frozenset[str]
+    ) -> x.Function:
+        added = {v: x.Local(own(f"passed{n}"), self._types[v]) for n, v in enumerate(early)}
+
+        def rewrite(e: x.Expr) -> x.Expr:
+            if isinstance(e, x.Global):
+                return added.get(e.name, e)
+            return x.map_children(rewrite, self._pass_variables(e, late))
+
+        parameters = (*function.parameters, *((one.name, one.type) for one in added.values()))
+        return replace(function, name=name, parameters=parameters, body=rewrite(function.body))

@@ -1,0 +1,18 @@
+"""The law on unmarked ghost updates compares both forms."""
+
+import pytest
+
+from tests.frontend.test_transactions import BOOK
+from tests.support.laws.subject import Spec
+from tests.support.laws.table import LAWS
+from tests.support.laws.trial import run_trial
+
+
+@pytest.mark.parametrize("code", ["g += 1", "g += 1; g -= 1"])
+def test_the_reported_form_keeps_the_verdicts(code):
+    text = f"""role R {{ process {{ db.start(); {code}; either {{ db.finish() }} or {{ throw }} }} }}
+    faults {{ crash R at most 1 }}
+    invariant hidden {{ db.owner == none or g == 0 }}"""
+    trial = run_trial(Spec("unmarked", BOOK + text), [LAWS["marked-ghosts"]])
+    assert trial.list_failures() == []
+    assert sum(outcome.agrees for outcome in trial.outcomes["marked-ghosts"]) > 1
