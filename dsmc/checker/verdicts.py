@@ -38,13 +38,13 @@ from dsmc.engine.stop import CUT_OFF, FIRST_FOUND, Cause, cause_of
 from dsmc.frontend.project import Job
 from dsmc.ir import system as y
 from dsmc.ir.system import Property
-from dsmc.traces.explanation.why import said
 from dsmc.traces.model import Trace
-from dsmc.traces.record.components import add_lanes
+from dsmc.traces.record.code import said
 from dsmc.traces.replay import replay, retell
 from dsmc.traces.runs.validate import Artefact, starts_badly, validate
 from dsmc.traces.scenarios.matching import find_unmatchable
 from dsmc.traces.wording.beginning import beginning
+from dsmc.traces.wording.components import add_lanes
 
 SAFETY_REFINEMENT = "safety refinement; abstract fairness is not checked"
 PROBABILISTIC = "unless two fingerprints collided"

@@ -13,7 +13,7 @@ from dsmc.ir import types as t
 from dsmc.ir.evaluate import World
 from dsmc.ir.faults import BYZANTINE
 from dsmc.ir.names import SIGNED, shown
-from dsmc.ir.show import node_name, show
+from dsmc.ir.show import show
 from dsmc.ir.stmt import EMIT
 from dsmc.ir.system import (
     Construct,
@@ -27,27 +27,29 @@ from dsmc.ir.system import (
     Temporal,
     find_refinement,
 )
-from dsmc.traces.explanation.lasso import explain_lasso
-from dsmc.traces.explanation.why import said
+from dsmc.traces.explanation.lasso import Claim, explain_lasso
 from dsmc.traces.model import Change, Cut, Execution, Lane, Step, Trace
 from dsmc.traces.record.changes import (
     Values,
     apart,
     changes,
     chosen,
-    completes_quorum,
-    told,
+    list_bindings,
     turned,
 )
+from dsmc.traces.record.code import said
 from dsmc.traces.record.components import list_operations
 from dsmc.traces.record.cuts import cut
 from dsmc.traces.record.faulty import fault_in
 from dsmc.traces.record.forgery import find_forger
 from dsmc.traces.record.messages import MessageLog, Traffic
+from dsmc.traces.record.phrases import Code, Phrase, StepRef, fill, join, quote
+from dsmc.traces.record.terms import Shown
 from dsmc.traces.record.threads import find_thread
 from dsmc.traces.runs.alike import arrive_as_one, goes_on_by_copies
 from dsmc.traces.runs.steps import steps_of
 from dsmc.traces.wording.forever import ReplayedLasso, goes_on, sentences, unroll
+from dsmc.traces.wording.formulas import describe_claims
 from dsmc.traces.wording.reasons import headline, reasons
 from dsmc.traces.wording.titles import add_title, place, where
 from dsmc.traces.wording.untaken import list_refusals
@@ -63,8 +65,8 @@ def replay(machine: PythonMachine, prop: Property, run: Run, *, spec: str, model
     assert run.start is not None
     steps_of(machine, prop, run)  # only a valid lasso can be explained
     states = [machine.decode(state) for state in run.states]
-    facts = explain_lasso(machine.system, prop.shown or prop.formula, states, run.start)
-    return teller.tell(unroll(run, facts[-1][0]), facts=[sentence for _, sentence in facts])
+    claims = explain_lasso(machine.system, prop.shown or prop.formula, states, run.start)
+    return teller.tell(unroll(run, claims[-1].time), claims=claims)
 
 
 def retell(
@@ -77,8 +79,8 @@ def retell(
         return trace
     return replace(
         trace, verdict="impossible", headline=f"{prop.name} is not possible",
-        reasons=(f"after step {trace.length}, the scenario cannot continue with"
-            f" `{said(prop.steps[stuck].span)}`",),
+        reasons=(fill("after {}, the scenario cannot continue with {}", StepRef(trace.length),
+            quote(said(prop.steps[stuck].span))),),
     )  # fmt: skip
 
 
@@ -120,9 +122,10 @@ class _Teller:
         self._goes_on_by_copies = False
 
     def tell(
-        self, run: Run, steps: list[TracedStep] | None = None, facts: Sequence[str] = ()
+        self, run: Run, steps: list[TracedStep] | None = None, claims: Sequence[Claim] = ()
     ) -> Trace:
         from dsmc.traces.explanation.relevance import find_decisive, find_relevant, mark_relevance
+        from dsmc.traces.wording.branches import add_outcomes
 
         steps = steps_of(self._machine, self._prop, run) if steps is None else steps
         states = [self._machine.decode(s) for s in run.states]
@@ -141,7 +144,8 @@ class _Teller:
             verdict=_verdict(self._prop),
             headline=self._headline(run, len(steps)), doc=getattr(self._prop, "doc", ""),
             lanes=self._lanes, steps=tuple(told), messages=tuple(self._ledger.messages),
-            reasons=(*facts, *self._reasons(run, steps, states, told)), states=tuple(states),
+            reasons=(*describe_claims(claims), *self._reasons(run, steps, states, told)),
+            states=tuple(states),
             variables=self._variables(), loop=run.start,
             relevant=find_relevant(self._system, self._prop, states),
             decisive=find_decisive(self._prop, len(steps)),
@@ -153,7 +157,7 @@ class _Teller:
         if self._system.observers or any(step.said for step in told):
             from dsmc.traces.wording.diagnosis import diagnose
 
-            trace = diagnose(trace, self._system, story)
+            trace = diagnose(trace, self._system, self._prop, story, claims)
         if refines := find_refinement(self._prop):
             from dsmc.traces.wording.refinement import explain_refinement
 
@@ -161,8 +165,8 @@ class _Teller:
         else:
             from dsmc.traces.wording.witness import find_witness
 
-            trace = replace(trace, witness=find_witness(trace, self._system, self._prop))
-        return mark_relevance(trace, self._prop)
+            trace = replace(trace, witness=find_witness(trace, self._system, self._prop, claims))
+        return add_outcomes(mark_relevance(trace, self._prop))
 
     def _beginning(self, first: State) -> tuple[tuple[Event, ...], Iterable[State]]:
         """What happened in the making of a first state; others that there might have been."""
@@ -176,7 +180,7 @@ class _Teller:
 
     def _headline(self, run: Run, steps: int) -> str:
         if run.start is not None:
-            return f"{self._prop.name} is violated: {goes_on(run)}"
+            return fill("{} is violated: {}", self._prop.name, goes_on(run))
         return headline(self._prop, steps)
 
     def _reasons(
@@ -250,9 +254,11 @@ class _Teller:
         for event in (event for event in events if event.kind == EMIT):
             role = event.types[0]
             assert isinstance(role, t.Role)
-            node, *fields = map(show, event.types, event.values)
-            text = f"{event.text}({', '.join(fields)})" if fields else event.text
-            found.append(text if role.first + event.values[0] == lane else f"{text} at {node}")
+            node, *fields = map(Shown, event.types, event.values)
+            text = fill("{}({})", event.text, join(", ", fields)) if fields else event.text
+            found.append(
+                text if role.first + event.values[0] == lane else fill("{} at {}", text, node)
+            )
         return tuple(found)
 
     def _without_copy(self, step: TracedStep, traffic: Traffic) -> TracedStep:
@@ -270,11 +276,9 @@ class _Teller:
     def _changes(self, step: TracedStep, before: Values, after: Values) -> tuple[Change, ...]:
         from dsmc.traces.record.locations import list_rewrites
 
-        given = told(self._lane_of(step), step.events)
-        if completes_quorum(self._system, step):
-            given = (Change("quorum", "", "reached", self._lane_of(step)), *given)
+        bindings = list_bindings(self._system, step, self._lane_of(step))
         rewrites = list_rewrites(self._system, step, before, after)
-        return (*given, *rewrites, *changes(self._system, before, after))
+        return (*bindings, *rewrites, *changes(self._system, before, after))
 
     def _list_delegators(self, step: TracedStep) -> set[int]:
         """The clients in whose transactions the acting node may act."""
@@ -309,16 +313,19 @@ def _said(events: Sequence[Event], *, others: Container[int]) -> tuple[str, ...]
         return ()
     from dsmc.traces.record.events import list_entries
 
-    return tuple(
-        f"{entry.node}: {entry.phrase}" if entry.lane in others else entry.phrase
-        for entry in list_entries([events])
-    )
+    found = []
+    for entry in list_entries([events]):
+        is_other = entry.lane in others
+        found.append(
+            fill("{}: {}", Code(str(entry.node)), entry.phrase) if is_other else entry.phrase
+        )
+    return tuple(found)
 
 
 def lanes(system: System) -> tuple[Lane, ...]:
     """A lane for each node; one for the system if it has no nodes."""
     found = tuple(
-        Lane(node_name(role, n), role.name) for role in system.roles for n in range(role.size)
+        Lane(Phrase(Shown(role, n)), role.name) for role in system.roles for n in range(role.size)
     )
     return found or (Lane("", ""),)
 

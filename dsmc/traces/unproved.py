@@ -23,7 +23,7 @@ def unproved(
     trace = _in_flight_before(replay(machine, prop, run, spec=spec, model=model))
     first = machine.decode(run.states[0])
     labels = Labels(machine.system, lanes(machine.system), [first, machine.decode(usual)])
-    said = tuple(labels.of(first).splitlines())  # all of the state, and not only what might differ
+    said = tuple(labels.list_lines(first))  # all of the state, and not only what might differ
     start = replace(trace.steps[0], title=_SOME_STATE, said=said, changes=())
     steps = f"{trace.length} step{'s' * (trace.length != 1)}"
     headline = f"{prop.name} is not proved: it fails {steps} after a state that may be unreachable"

@@ -47,7 +47,8 @@ def reduce_all(system: y.System) -> tuple[passes.Reduced, ...]:
     return passes.reduce_system(system, Goal(wanted, frozenset(), Reductions()))
 
 
-def test_no_source_file_parses_a_generated_name_or_a_title() -> None:
+def test_no_source_file_searches_a_name_for_a_generated_word() -> None:
+    """This knows only common spellings. `tests/traces/test_typed_text.py` is strict about `dsmc.traces`."""
     assert PARSING.search("v.name.startswith(BUDGET)")
     assert PARSING.search("CUT_BY in action.name")
     found = [

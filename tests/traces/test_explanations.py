@@ -7,15 +7,19 @@ import pytest
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.checker.api import Options, check, load
 from dsmc.engine.outcome import Run
+from dsmc.ir import types as t
 from dsmc.traces.explanation import turning_point
 from dsmc.traces.minimal import minimal
 from dsmc.traces.model import Message, Witness
 from dsmc.traces.page.trace_view import view_trace
+from dsmc.traces.record.phrases import Phrase
+from dsmc.traces.record.terms import Shown
 from dsmc.traces.replay import replay
 from dsmc.traces.runs.validate import validate
 from dsmc.traces.story.captions import describe_state, describe_traffic
 from dsmc.traces.story.styles import RED
-from dsmc.traces.wording.labels import abbreviate, list_labels
+from dsmc.traces.wording.labels import list_labels
+from dsmc.traces.wording.values import abbreviate
 from tests.support.golden import MODELS
 from tests.traces.test_traces_renderers import drawn, of_class, texts
 
@@ -372,11 +376,31 @@ def test_a_message_is_received_right_after_it_is_sent_if_possible(lowered):
     assert [m.ended - m.sent for m in trace.messages] == [1, 1]
 
 
-def test_a_shortened_label_keeps_the_field_that_differs():
-    votes = (f"Precommit(1000000, 2000000, some(Block.{n}), 3000000)" for n in (1, 2))
-    messages = [
-        Message(n, "Precommit", text, 0, 1, 0, 1, "received") for n, text in enumerate(votes)
+BLOCK, NUMBER = t.Symbols("Block", 2), t.Int(0, 1 << 30)
+
+
+def list_messages(kind, fields, *contents):
+    of = t.Message((t.MessageKind(kind, tuple((f"f{n}", one) for n, one in enumerate(fields))),))
+    texts = [Phrase(Shown(of, (0, *content))) for content in contents]
+    return [Message(n, kind, text, 0, 1, 0, 1, "received") for n, text in enumerate(texts)]
+
+
+def test_a_shortened_label_keeps_the_case_and_the_inner_field_that_differ():
+    request = t.Message(
+        tuple(t.MessageKind(k, (("a", NUMBER), ("b", BLOCK))) for k in ("Put", "Get"))
+    )
+    contents = [((0, 0, 1),), ((0, 1, 1),), ((1, 1, 1),)]
+    labels = list_labels(list_messages("Call", [request], *contents))
+    assert [one[-2] for one in labels.values()] == [
+        "Call(Put(0, …))",
+        "Call(Put(1, …))",
+        "Call(Get(…))",
     ]
+
+
+def test_a_shortened_label_keeps_the_field_that_differs():
+    votes = [(1000000, 2000000, (1, block), 3000000) for block in (0, 1)]
+    messages = list_messages("Precommit", [NUMBER, NUMBER, t.Option(BLOCK), NUMBER], *votes)
     assert [labels[0] for labels in list_labels(messages).values()] == [
         f"Precommit(…, Block.{n}, …)" for n in (1, 2)
     ]
@@ -384,10 +408,11 @@ def test_a_shortened_label_keeps_the_field_that_differs():
 
 
 @pytest.mark.parametrize(
-    ("text", "short"),
-    [("Post([P.1: 0, P.2: 1])", "Post([0, 1])"), ("Post([P.1: 0, P.3: 1])",) * 2],
+    ("entries", "short"),
+    [(((1, 0), (1, 1), (0,)), "[0, 1]"), (((1, 0), (0,), (1, 1)), "[P.1: 0, P.3: 1]")],
 )
-def test_a_label_omits_the_keys_of_a_vector(text, short):
+def test_a_label_omits_the_keys_of_a_vector(entries, short):
+    text = Phrase(Shown(t.partial_map(t.Symbols("P", 3), NUMBER), entries))
     assert abbreviate(text) == short
 
 

@@ -4,9 +4,12 @@ import pytest
 
 from dsmc.checker.api import check, load
 from dsmc.checker.options import Options
+from dsmc.ir import types as t
 from dsmc.traces.model import CULPRIT
+from dsmc.traces.record.phrases import Phrase
+from dsmc.traces.record.terms import Shown
 from dsmc.traces.wording import words
-from dsmc.traces.wording.labels import abbreviate
+from dsmc.traces.wording.values import abbreviate
 from tests.support.geometry import find_collisions
 
 
@@ -148,6 +151,9 @@ def test_a_lock_of_a_node_has_its_written_name(explain):
     assert "`App.a` is held by" in trace.render()
 
 
-@pytest.mark.parametrize("value", ["some(none)", "some(some(none))"])
-def test_an_option_is_not_shortened_to_none(value):
-    assert abbreviate(f"Put({value}, some(1))") == f"Put({value}, 1)"
+@pytest.mark.parametrize(
+    ("value", "short"),
+    [((1, (0,)), "some(none)"), ((1, (1, (0,))), "some(some(none))"), ((1, (1, (1, 1))), "1")],
+)
+def test_an_option_is_not_shortened_to_none(value, short):
+    assert abbreviate(Phrase(Shown(t.Option(t.Option(t.Option(t.Int(0, 1)))), value))) == short

@@ -5,8 +5,11 @@ import re
 import pytest
 
 from dsmc.checker.api import Options, check, load
+from dsmc.ir import types as t
 from dsmc.traces.minimal import budget
 from dsmc.traces.model import Change
+from dsmc.traces.record.phrases import Phrase
+from dsmc.traces.record.terms import Shown
 from dsmc.traces.story.build import build_story
 from dsmc.traces.wording import words
 from tests.support.geometry import find_collisions
@@ -240,8 +243,10 @@ def test_the_headline_is_a_sentence(explain, prop, title):
 
 
 def test_a_long_value_shows_only_what_changes():
-    was = "Lease(holder: some(Candidate.1), version: 1, renewed: false)"
-    change = Change("lease", was, was.replace("version: 1", "version: 2"), None)
+    holder = t.Option(t.Symbols("Candidate", 2))
+    lease = t.Record("Lease", (("holder", holder), ("version", t.Int(0, 2)), ("renewed", t.BOOL)))
+    was, now = (Phrase(Shown(lease, (0, (1, 0), version, False))) for version in (1, 2))
+    change = Change("lease", was, now, None)
     assert words.brief(None, change, None) == "lease.version: 1 → 2"
 
 

@@ -31,7 +31,9 @@ from dsmc.ir.ops import RangeError
 from dsmc.ir.show import show, show_message
 from dsmc.ir.system import Action, Origin, Param, Purpose, System
 from dsmc.ir.types import Value
-from dsmc.traces.explanation.why import Why, said
+from dsmc.traces.explanation.why import Why
+from dsmc.traces.record.code import said
+from dsmc.traces.wording.conditions import describe_inline
 from dsmc.traces.wording.titles import place
 
 #: How many executions of an action, and values of a type, are tried; how many actions are reported.
@@ -242,8 +244,8 @@ class Explainer(Interpreter[_Execution]):
         return at
 
     def _deny(self, condition: x.Expr, at: _Execution) -> _Execution:
-        why = Why(World(self._functions, at.state)).true(condition, at.names)
-        return at.add(_FALSE, " ".join(map(str.strip, why)) or "another branch is taken")
+        why = Why(World(self._functions, at.state)).explain(condition, at.names, wanted=True)
+        return at.add(_FALSE, describe_inline(why) or "another branch is taken")
 
     def _mark(self, mark: s.Mark, at: _Execution) -> _Execution:
         value_of = functools.partial(self._evaluate, at=at)

@@ -20,9 +20,11 @@ from dsmc.ir.evaluate import World, evaluate
 from dsmc.ir.names import UP
 from dsmc.ir.ops import RangeError
 from dsmc.ir.system import Invariant, Quiescent, Reachable, System
-from dsmc.traces.explanation.why import Why
 from dsmc.traces.page.document import Data
 from dsmc.traces.record.changes import Values, shown
+from dsmc.traces.wording.conditions import (
+    explain,
+)
 
 _NOT_ONE = Diagnostic("D102", "expected a single expression", NOWHERE)
 
@@ -48,8 +50,7 @@ class Expression:
             return {"error": f"undefined: {error.reason}"}
         except KeyError:
             return {"error": "the state records this only if a property of the spec uses it"}
-        explain = Why(world).true if value else Why(world).false
-        why = explain(self._expr, {}) if self._expr.type == t.BOOL else []
+        why = explain(world, self._expr, {}, bool(value)) if self._expr.type == t.BOOL else []
         return {"value": shown(self._expr.type, value), "why": why}
 
 

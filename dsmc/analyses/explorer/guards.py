@@ -16,12 +16,15 @@ from dsmc.ir.faults import CASCADE, DRIFT, MISCONFIGURE
 from dsmc.ir.ops import Op, RangeError
 from dsmc.ir.show import show, show_message
 from dsmc.ir.system import Action, Construct, Kind, Origin, Purpose, System
-from dsmc.traces.explanation.why import Why, said
 from dsmc.traces.page.document import Data
 from dsmc.traces.page.trace_view import locate
 from dsmc.traces.record.changes import find_lock, shown
+from dsmc.traces.record.code import said
 from dsmc.traces.replay import lanes
 from dsmc.traces.wording.blocked import Names, choices
+from dsmc.traces.wording.conditions import (
+    explain,
+)
 from dsmc.traces.wording.impossible import impossible
 
 #: Conditions added by lowering, by the purpose of the variable that they read.
@@ -139,7 +142,7 @@ def explain_conjunct(
     """A condition that the spec does not contain is mentioned only if it is false."""
     value = _test(part, world, names)
     if not _is_tick(origin) and (text := said(part.span)):
-        lines = [] if value else Why(world).false(part, names)
+        lines = [] if value else explain(world, part, names)
         why = [line.removeprefix(f"`{text}` is false").removeprefix(": ") for line in lines]
         return _conjunct(text, value, filter(None, why))
     if value is not False:

@@ -17,7 +17,7 @@ from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.ops import Op
 from dsmc.ir.protocol import QuorumHandler
-from dsmc.traces.explanation.why import said
+from dsmc.traces.record.code import said
 
 #: The text after a removal.
 NOTHING = "nothing"

@@ -139,7 +139,7 @@ def _enacted(steps_from: Steps, first: Any, numbers: Any, stuck: Any, vacuous: A
 
 
 def _need_data(need: Need) -> list[Any]:
-    return [need.fault, list(need.steps), need.most, need.verdict, need.text]
+    return [need.fault, list(need.steps), need.most, need.verdict, need.text, need.restriction]
 
 
 def _need(fault: Any, steps: Any, *rest: Any) -> Need:

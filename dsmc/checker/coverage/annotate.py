@@ -9,7 +9,7 @@ from dsmc.base.frozen import Frozen
 from dsmc.base.source import Source, Span
 from dsmc.checker.coverage.count import Coverage
 from dsmc.checker.coverage.points import Point, Sort
-from dsmc.traces.explanation.why import said
+from dsmc.traces.record.code import said
 
 #: Longer lines are cut.
 _WIDTH = 90

@@ -18,7 +18,7 @@ from dsmc.ir import types as t
 from dsmc.ir.build import disj
 from dsmc.ir.ops import Op
 from dsmc.ir.simplify import simplify
-from dsmc.traces.explanation.why import said
+from dsmc.traces.record.code import said
 
 
 class Condition(Frozen):

@@ -13,7 +13,7 @@ from dsmc.base.frozen import Frozen, replace
 from dsmc.base.source import Span
 from dsmc.ir import stmt as s
 from dsmc.ir.protocol import Hook, Proc, Process, Program, RoleCode
-from dsmc.traces.explanation.why import said
+from dsmc.traces.record.code import said
 
 #: What the marks are called.
 POINT = "point"

@@ -37,7 +37,7 @@ def need_of(trace: Trace, group: Group, most: int, result: Result) -> Need:
     what = _many(group.kind, 1) if several or not group.steps else _described(trace, group.steps)
     numbers = tuple(step.number for step in group.steps)
     text = _text(what, _less(group, most), trace.name, result)
-    return Need(group.kind, numbers, most, result.verdict.value, text)
+    return Need(group.kind, numbers, most, result.verdict.value, text, _less(group, most))
 
 
 def describe_instance_need(trace: Trace, instance: str, result: Result) -> Need:
@@ -57,8 +57,11 @@ def need_of_any(trace: Trace, result: Result) -> Need:
     """What becomes of it without any fault."""
     steps = list_fault_steps(trace)
     what = _described(trace, steps) if result.verdict is Verdict.VIOLATED else "at least one fault"
-    text = _text(what, "without any fault", trace.name, result)
-    return Need("", tuple(step.number for step in steps), 0, result.verdict.value, text)
+    restriction = "without any fault"
+    text = _text(what, restriction, trace.name, result)
+    return Need(
+        "", tuple(step.number for step in steps), 0, result.verdict.value, text, restriction
+    )
 
 
 def describe_failures(trace: Trace) -> list[Need]:

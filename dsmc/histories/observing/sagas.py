@@ -91,6 +91,11 @@ class AllOrCompensated:
                 return Breach(_MISSING, self._describe_unfinished(saga), cited, absent)
         return None
 
+    def describe_repetition(self, state: ObserverState, event: HistoryEvent) -> str:
+        """Return the clause for a spurious compensation that the history has had before."""
+        node = _name_orchestrator(self._find_saga(state, event))
+        return f"{node} compensated {_name_steps(event.value)} twice"
+
     def _find_saga(self, state: ObserverState, event: HistoryEvent) -> Saga:
         """All threads of a node work on one saga."""
         return _look_up(state, Saga(event.client[0]))

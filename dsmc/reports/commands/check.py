@@ -39,7 +39,7 @@ from dsmc.reports.document import (
     title,
 )
 from dsmc.reports.text import render_text, table
-from dsmc.traces.explanation.why import said
+from dsmc.traces.record.code import said
 from dsmc.traces.wording.forever import UNFAIR
 
 if TYPE_CHECKING:

@@ -9,13 +9,15 @@ from itertools import product, starmap, takewhile
 from dsmc.backends.python.machine import TracedStep
 from dsmc.base.frozen import replace
 from dsmc.ir import system as y
-from dsmc.ir.names import UP
 from dsmc.ir.show import show
 from dsmc.traces.explanation.replays import Outcome, Replays
 from dsmc.traces.minimal.budget import Spent
 from dsmc.traces.record.accesses import Location
+from dsmc.traces.record.code import begins_with, list_words
 from dsmc.traces.record.components import list_failures
 from dsmc.traces.record.data import AnyTrace, Culprit, Step, TraceData
+from dsmc.traces.record.names import split_qualified
+from dsmc.traces.record.phrases import Code, Part, StepRef, fill, quote, select
 from dsmc.traces.record.threads import find_thread
 
 #: The steps of a race are at most so far apart.
@@ -32,16 +34,22 @@ def find_culprits(trace: TraceData, replays: Replays) -> tuple[Culprit, ...]:
         for n in () if _has_faults(trace) else list_failures(trace):
             outcome = replays.run(n, range(n + 1, trace.length + 1))
             if outcome is not None and (not replays.is_about_end or replays.ends_well(outcome)):
-                found[n] = Culprit(n, f"without the failure in step {n}, {replays.claim}")
+                found[n] = Culprit(
+                    n, fill("without the failure in {}, {}", StepRef(n), replays.claim)
+                )
         if not trace.missed and (race := _find_race(trace, replays)):
             early, late = race
-            sentence = f"if step {late} had come before step {early}, {replays.claim}"
+            sentence = _describe_race(StepRef(late), early, replays)
             found[early] = Culprit(late, sentence, early)
         elif not (trace.missed or replays.is_about_end or _has_faults(trace)) and trace.length:
             tested = (_test_pending(trace, replays, s) for s in replays.list_pending(trace.length))
             if len(pending := list(filter(None, tested))) == 1:
                 found.setdefault(pending[0].step, pending[0])
     return tuple(found.values())
+
+
+def _describe_race(late: Part, early: int, replays: Replays) -> str:
+    return fill("if {} had come before {}, {}", late, StepRef(early), replays.claim)
 
 
 def _find_race(trace: TraceData, replays: Replays) -> tuple[int, int] | None:
@@ -86,17 +94,16 @@ def _test_pending(trace: TraceData, replays: Replays, pending: TracedStep) -> Cu
         return None
     if thread and (thread != begun.thread or _is_same_thread(begun, trace.steps[-1])):
         return None
-    if any(tag.text == f"at {label}" for label in origin.starts_at for tag in trace.tags):
+    if any(one.text in origin.starts_at for tag in trace.tags for one in select(tag.text, Code)):
         return None  # leaving a point that the property names would only erase the evidence
     for n in range(trace.length, since, -1):
         outcome = replays.run(n, (pending, *range(n, trace.length + 1)))
         if outcome and outcome.is_harmless and (thread or not outcome.skipped):
             if replays.erases_witness(pending, n) or not replays.ends_well(outcome):
                 return None
-            work = (
-                f"`{origin.title}` at {trace.lanes[begun.lane].name} (enabled since step {since})"
-            )
-            return Culprit(n, f"if {work} had come before step {n}, {replays.claim}", pending=work)
+            node = trace.lanes[begun.lane].name
+            work = fill("{} at {} (enabled since {})", quote(origin.title), node, StepRef(since))
+            return Culprit(n, _describe_race(work, n, replays), pending=work)
     return None
 
 
@@ -132,16 +139,23 @@ def _list_erased(trace: TraceData, step: Step) -> tuple[str, ...]:
         for a in one
         if a.target and a.target.keys
     ]
-    before = takewhile(lambda v: not v.name.endswith(f".{UP}"), filter(None, written))
+    before = takewhile(
+        lambda v: (v.purpose, v.subject) != (y.Purpose.STATUS, "up"), filter(None, written)
+    )
     lost = (v for v in before if v.storage is y.Storage.VOLATILE and not v.is_hidden)
     names = (v.short_name for v in lost if v.purpose is y.Purpose.DECLARED)
-    return tuple(dict.fromkeys(name for name in names if "." not in name))
+    return tuple(dict.fromkeys(name for name in names if not split_qualified(name)[0]))
 
 
 def _quote_statement(origin: y.Origin) -> str:
     """Return the title of a statement, with its body if that is on the same line."""
-    text = origin.span.text
-    return text if text.startswith(origin.title) and "\n" not in text else origin.title
+    span = origin.span
+    is_one_line = span.source.position(span.end)[0] == span.line
+    return (
+        span.text
+        if is_one_line and begins_with(span.text, *list_words(origin.title))
+        else origin.title
+    )
 
 
 def _is_on_node(trace: TraceData, step: TracedStep, lane: int) -> bool:

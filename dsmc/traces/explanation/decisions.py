@@ -19,7 +19,8 @@ from dsmc.ir.names import own
 from dsmc.ir.ops import Op
 from dsmc.ir.protocol import Program
 from dsmc.ir.simplify import simplify
-from dsmc.traces.record.code import join_lines
+from dsmc.traces.record.code import cut_short, join_lines
+from dsmc.traces.record.phrases import Phrase, fill, join, quote
 
 DECIDE = own("decide")
 _NUMBER = t.Int(0, 1 << 30)
@@ -37,7 +38,7 @@ class Decision(NamedTuple):
     value: bool
     effect: str
     facts: tuple[tuple[str, bool], ...] = ()
-    constants: str = ""
+    constants: tuple[tuple[str, str], ...] = ()
     variable: str = ""
 
 
@@ -81,7 +82,7 @@ class _Marker:
                 is_domain = isinstance(node, s.For) and name == "domain"
                 parts[name] = self.visit(part, node if is_domain else loop)
         if isinstance(node, s.Assign) and _is_written(node.span):
-            decision = Decision(True, f"runs {_quote(node)}", variable=node.place.base.name)
+            decision = Decision(True, Phrase("runs ", _quote(node)), variable=node.place.base.name)
             if node.value.type == node.place.type or isinstance(node.place.type, t.Int):
                 runs = self._mark(x.TRUE, decision)
                 parts["value"] = x.Cond(runs, parts["value"], node.place.value, node.place.type)
@@ -103,9 +104,8 @@ class _Marker:
         if is_closed and _is_written(e.span) and isinstance(known := simplify(e), x.Lit):
             holds = known.value == is_positive
             facts = tuple((one.text, one.value) for one in others[::-1] if one.result != holds)
-            constants = " and ".join(f"{name} is {value}" for name, value in used.items())
             effect = _describe(owner, whole, holds=holds)
-            return self._mark(e, Decision(bool(known.value), effect, facts, constants))
+            return self._mark(e, Decision(bool(known.value), effect, facts, tuple(used.items())))
         if not (used and isinstance(e, x.Apply) and e.op in (Op.NOT, Op.AND, Op.OR)):
             return self.visit(e, None)  # type: ignore[no-any-return]
         is_positive ^= e.op is Op.NOT
@@ -133,16 +133,16 @@ def _describe(owner: Node, condition: x.Expr, *, holds: bool) -> str:
     if isinstance(owner, s.If):
         taken, other = map(_quote, (owner.then, owner.orelse)[:: 1 if holds else -1])
         if taken:
-            return f"runs {taken}" + f" instead of {other}" * bool(other)
+            return Phrase("runs ", join(" instead of ", [taken, other]))
         if other:
-            return f"skips {other}"
+            return Phrase("skips ", other)
     elif isinstance(owner, x.Cond) and _quote(owner):
-        return f"takes the `{'then' if holds else 'else'}` branch of {_quote(owner)}"
+        return fill("takes the `{}` branch of {}", "then" if holds else "else", _quote(owner))
     elif isinstance(body := getattr(owner, "body", None), tuple):
-        return f"{'runs' if holds else 'skips'} {_quote(body) or 'its body'}"
+        return Phrase("runs " if holds else "skips ", _quote(body) or "its body")
     elif isinstance(owner, s.Await | s.Require) and holds:
-        return f"passes {_quote(owner) or _quote(condition)}"
-    return f"takes {_quote(condition)} to be {str(holds).lower()}"
+        return Phrase("passes ", _quote(owner) or _quote(condition))
+    return fill("takes {} to be {}", _quote(condition), str(holds).lower())
 
 
 def _quote(code: Any) -> str:
@@ -150,9 +150,7 @@ def _quote(code: Any) -> str:
     spans = [one.span for one in (code if isinstance(code, tuple) else (code,))]
     spans = [span for span in spans if _is_written(span)]
     text = join_lines(spans[0].to(spans[-1]).text) if spans else ""
-    if len(text) > _LONGEST:
-        text = text[:_LONGEST].rpartition(" ")[0] + " …"
-    return text and f"`{text}`"
+    return text and quote(cut_short(text, _LONGEST))
 
 
 def _is_written(span: Span) -> bool:

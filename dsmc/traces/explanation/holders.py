@@ -10,8 +10,9 @@ from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.evaluate import World, evaluate, field
 from dsmc.ir.ops import Op, RangeError
-from dsmc.ir.show import show
 from dsmc.ir.types import Value
+from dsmc.traces.record.phrases import Phrase
+from dsmc.traces.record.terms import Shown
 
 
 def list_holders(world: World, block: s.Block, names: dict[str, Value]) -> list[str]:
@@ -46,4 +47,4 @@ def list_members(world: World, condition: x.Expr, names: dict[str, Value]) -> It
                 while isinstance(of, t.Tuple):
                     of, first = of.items[0], field(first, 0, 0)
                 if isinstance(of, t.Role | t.NodeId):
-                    yield show(of, first)
+                    yield Phrase(Shown(of, first))

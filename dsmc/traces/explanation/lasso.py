@@ -1,170 +1,189 @@
-"""Where a run that goes on for ever breaks a formula."""
+"""Finds where a run that ends in a cycle violates a temporal formula."""
 
 from __future__ import annotations
 
+import enum
 from collections.abc import Iterator
 from typing import NamedTuple, assert_never
 
 from dsmc.ir import temporal as f
 from dsmc.ir.evaluate import World
 from dsmc.ir.expr import Expr, Let, Lit, Local, substitute, walk
-from dsmc.ir.show import show
+from dsmc.ir.names import written
 from dsmc.ir.system import System
 from dsmc.ir.temporal import Formula
-from dsmc.traces.explanation.why import Why, plain, said
+from dsmc.traces.explanation.why import Binding, Condition, Fact, Why
+from dsmc.traces.record.code import said, substitute_names
+from dsmc.traces.record.phrases import Argument
+from dsmc.traces.record.terms import Shown
 from dsmc.traces.runs.lasso import Lasso, States
 
-#: A number of steps, and a sentence about the state after them.
-Fact = tuple[int, str]
+
+class Truth(enum.Enum):
+    """What a formula is at some time."""
+
+    FALSE = enum.auto()
+    TRUE = enum.auto()
+    UNDEFINED = enum.auto()
+    NEVER = enum.auto()  # it is not true then or later
+
+
+class Recurrence(enum.Enum):
+    """How a claim goes on to hold."""
+
+    IN_EVERY_ITERATION = enum.auto()
+    UNCHANGED = enum.auto()
+
+
+class Claim(NamedTuple):
+    """The truth of a formula after `time` steps. If the `details` vary, they are those at `details_at`."""
+
+    time: int
+    formula: Formula
+    truth: Truth
+    details: tuple[Fact, ...] = ()
+    details_at: int | None = None
+    recurrence: Recurrence | None = None
 
 
 class Goal(NamedTuple):
-    """A condition that should become true after `since` steps. `names` has the values in its `text`."""
+    """A condition that should become true after `since` steps. Its `text` has the values of `names`."""
 
     condition: Expr
     since: int
     text: str
-    names: dict[str, str]
+    names: tuple[Argument, ...]
 
 
-def explain_lasso(system: System, formula: Formula, states: States, start: int) -> list[Fact]:
+def explain_lasso(system: System, formula: Formula, states: States, start: int) -> list[Claim]:
     """Why the formula is false, in time order. The last state is the one after `start` steps again.
 
     Time keeps counting in later iterations of the cycle, so it can exceed the length of the lasso.
     """
-    return sorted(_Broken(system, states, start).why(formula, 0), key=lambda fact: fact[0])
+    return sorted(_Refuter(system, states, start).refute(formula, 0), key=lambda claim: claim.time)
 
 
 def find_goal(system: System, formula: Formula, states: States, start: int) -> Goal | None:
     """Return the condition that a violated formula awaits in vain, if there is exactly one."""
-    broken = _Broken(system, states, start)
-    list(broken.why(formula, 0))
-    return broken.goals[0] if len(broken.goals) == 1 else None
+    goals = []
+    for claim in explain_lasso(system, formula, states, start):
+        if claim.truth is Truth.NEVER and isinstance(now := claim.formula, f.Now):
+            names = tuple(list_given(now))
+            text = substitute_names(quote_formula(now) or "the goal", dict(names))
+            goals.append(Goal(_bind(now.expr), claim.time, text, names))
+    return goals[0] if len(goals) == 1 else None
 
 
-class _Broken(Lasso):
-    """Looks at formulas at the places of a run."""
+def quote_formula(formula: Formula) -> str:
+    """Return the code of a formula, or nothing if the spec does not contain it."""
+    if not isinstance(formula, f.Now) or said(formula.span):
+        return said(formula.span)
+    e = formula.expr
+    while isinstance(e, Let):
+        e = e.body
+    return said(e.span)
 
-    def __init__(self, system: System, states: States, start: int) -> None:
-        super().__init__(system, states, start)
-        self.goals: list[Goal] = []
 
-    # ------------------------------------------------------------ why
+def list_given(formula: Formula) -> Iterator[Argument]:
+    """Yield the values of the quantified names that the conditions of a formula use."""
+    for e in f.conditions(formula):
+        while isinstance(e, Let):
+            is_used = any(isinstance(part, Local) and part.name == e.name for part in walk(e.body))
+            if is_used and isinstance(e.value, Lit):
+                yield Argument(written(e.name), Shown(e.value.type, e.value.value))
+            e = e.body
 
-    def why(self, formula: Formula, place: int) -> Iterator[Fact]:
-        """Sentences that say why it is false at a place."""
+
+class _Refuter(Lasso):
+    def refute(self, formula: Formula, time: int) -> Iterator[Claim]:
+        """Yield the claims that make a formula false at a time."""
         match formula:
             case f.Now():
-                yield place, f"{_text(formula)} is false {_at(place)}"
-                yield from self._reasons(formula, place)
+                yield Claim(time, formula, Truth.FALSE, self._explain(formula, time))
             case f.Both(left, right):
-                yield from self.why(left if not self.holds(left, place) else right, place)
-            case f.Either(f.Not() as given, then):
-                yield from (*self.why(given, place), *self.why(then, place))
+                yield from self.refute(right if self.holds(left, time) else left, time)
             case f.Either(left, right):
-                yield from (*self.why(left, place), *self.why(right, place))
+                yield from self.refute(left, time)
+                yield from self.refute(right, time)
             case f.Always(of):
-                yield from self.why(of, self._first(of, place, wanted=False))
+                yield from self.refute(of, self._find_first(of, time, wanted=False))
             case f.Eventually(of):
-                yield from self._never(of, place)
+                yield from self._refute_eventually(of, time)
             case f.Next(of):
-                yield from self.why(
-                    of, place if self._stutters and place == self._start else place + 1
-                )
+                stays = self._stutters and time == self._start
+                yield from self.refute(of, time if stays else time + 1)
             case f.Until(left, right):
-                yield from self._not_until(left, right, place)
+                if any(self.holds(right, later) for later in self._list_times(time)):  # too late
+                    yield from self.refute(left, self._find_first(left, time, wanted=False))
+                else:
+                    yield from self._refute_eventually(right, time)
             case f.Not(f.Not(of)):
-                yield from self.why(of, place)
+                yield from self.refute(of, time)
             case f.Not(f.Eventually(f.Now() as now)):
-                yield self._not_false(now, self._first(now, place, wanted=True, undefined=True))
+                yield self._affirm(now, self._find_first(now, time, wanted=True, undefined=True))
             case f.Not(of):
-                yield self._not_false(of, place)
+                yield self._affirm(of, time)
             case _:
                 assert_never(formula)
 
-    def _not_false(self, of: Formula, place: int) -> Fact:
-        """Behind a `not`, what has no value is as bad as what is true."""
-        value = "true" if self.holds(of, place) else "undefined"
-        return place, f"{_text(of)} is {value} {_at(place)}"
+    def _affirm(self, formula: Formula, time: int) -> Claim:
+        """Behind a `not`, an undefined condition is as bad as a true one."""
+        return Claim(time, formula, Truth.TRUE if self.holds(formula, time) else Truth.UNDEFINED)
 
-    def _never(self, of: Formula, place: int) -> Iterator[Fact]:
-        match of:
+    def _refute_eventually(self, formula: Formula, time: int) -> Iterator[Claim]:
+        in_cycle = max(time, self._start)
+        match formula:
             case f.Now():
-                yield place, f"{_text(of)} is not true {_at(place)} or in any later state"
-                text = said(of.span) or said(_stripped(of.expr).span) or "the goal"
-                self.goals.append(Goal(_bind(of.expr), place, text, dict(_given(of.expr))))
-                yield from ((place, line) for line in self._explain_cycle(of, place))
+                details = self._explain(formula, in_cycle)
+                others = (self._explain(formula, later) for later in self._list_times(time))
+                varies = not self._stutters and any(
+                    _outline(one) != _outline(details) for one in others
+                )
+                yield Claim(time, formula, Truth.NEVER, details, in_cycle if varies else None)
             case f.Always(inner):
-                yield from self._again_and_again(inner, place)
+                first, *rest = self.refute(inner, self._find_first(inner, in_cycle, wanted=False))
+                has_cycle = len(self._states) - self._start > 1
+                how = Recurrence.IN_EVERY_ITERATION if has_cycle else Recurrence.UNCHANGED
+                yield from (first._replace(recurrence=how), *rest)
             case _:
-                yield place, f"{_text(of)} is not true {_at(place)} or in any later state"
+                yield Claim(time, formula, Truth.NEVER)
 
-    def _explain_cycle(self, now: f.Now, place: int) -> list[str]:
-        """Why a condition is false in the cycle, and in which state if the values vary."""
-        first = max(place, self._start)
-        lines = {t: [line for _, line in self._reasons(now, t)] for t in self._onwards(place)}
-        if self._stutters or all(other == lines[first] for other in lines.values()):
-            return lines[first]
-        return [f"  in the cycle, {_at(first)}:", *(f"  {line}" for line in lines[first])]
+    def _find_first(self, of: Formula, time: int, *, wanted: bool, undefined: bool = False) -> int:
+        times = self._list_times(time)
+        return next(one for one in times if self.holds(of, one, undefined=undefined) == wanted)
 
-    def _again_and_again(self, inner: Formula, since: int) -> Iterator[Fact]:
-        place = self._first(inner, max(since, self._start), wanted=False)
-        (time, first), *rest = self.why(inner, place)
-        round_ = len(self._states) - self._start > 1
-        again = "again in every iteration of the cycle" if round_ else "this never changes"
-        yield time, f"{first}, and {again}"
-        yield from rest
+    def _list_times(self, time: int) -> range:
+        """Return the times from one on, until the states repeat."""
+        return range(time, max(time, self._start) + len(self._states) - self._start)
 
-    def _not_until(self, left: Formula, right: Formula, place: int) -> Iterator[Fact]:
-        if any(self.holds(right, here) for here in self._onwards(place)):
-            yield from self.why(left, self._first(left, place, wanted=False))  # it is true too late
+    def _explain(self, now: f.Now, time: int) -> tuple[Fact, ...]:
+        """Return why a condition is false, leaving out the bare fact that it is."""
+        world = World(self._functions, self._states[self._index(time)])
+        facts: list[Fact] = []
+        for fact in Why(world).explain(_bind(now.expr), {}):
+            match fact:
+                case Condition(text=text, value=False, operands=[]) if text == said(now.span):
+                    facts += fact.details
+                case _:
+                    facts.append(fact)
+        return tuple(facts)
+
+
+def _outline(facts: tuple[Fact, ...]) -> list[object]:
+    """Return what some facts state, without the values of names that they do not mention."""
+    found: list[object] = []
+    for fact in facts:
+        if isinstance(fact, Condition):
+            found.append((fact.text, fact.value, fact.operands, _outline(fact.details)))
+        elif isinstance(fact, Binding):
+            found.append((fact.values, _outline(fact.details)))
         else:
-            yield from self._never(right, place)
-
-    def _first(self, of: Formula, place: int, *, wanted: bool, undefined: bool = False) -> int:
-        onwards = self._onwards(place)
-        return next(here for here in onwards if self.holds(of, here, undefined=undefined) == wanted)
-
-    def _onwards(self, place: int) -> range:
-        """The times from `place` on, until the states repeat."""
-        return range(place, max(place, self._start) + len(self._states) - self._start)
-
-    def _reasons(self, now: f.Now, place: int) -> Iterator[Fact]:
-        """Why it is false at a place, if there is more to say than that."""
-        world = World(self._functions, self._states[self._index(place)])
-        for line in Why(world).false(_bind(now.expr), {}):
-            if line != f"`{said(now.span)}` is false":
-                yield place, f"  {line}"
-
-
-def _text(formula: Formula) -> str:
-    """The formula as it was written, with the values that it was written out for."""
-    own = said(_stripped(formula.expr).span) if isinstance(formula, f.Now) else ""
-    text = f"`{said(formula.span) or own or 'it'}`"
-    given = list(dict.fromkeys(one for e in f.conditions(formula) for one in _given(e)))
-    values = ", ".join(f"{name} = {value}" for name, value in given)
-    return f"{text} with {values}" if given else text
+            found.append(fact)
+    return found
 
 
 def _bind(e: Expr) -> Expr:
-    """The condition with the values of its quantified names written out."""
+    """Return a condition with the values of its quantified names written out."""
     while isinstance(e, Let) and isinstance(e.value, Lit):
         e = substitute(e.body, {e.name: e.value})
     return e
-
-
-def _given(e: Expr) -> Iterator[tuple[str, str]]:
-    """The values for names that a condition speaks of."""
-    while isinstance(e, Let):
-        used = any(isinstance(part, Local) and part.name == e.name for part in walk(e.body))
-        if used and isinstance(e.value, Lit):
-            yield plain(e.name), show(e.value.type, e.value.value)
-        e = e.body
-
-
-def _stripped(e: Expr) -> Expr:
-    return _stripped(e.body) if isinstance(e, Let) else e
-
-
-def _at(place: int) -> str:
-    return f"after step {place}" if place else "in the initial state"

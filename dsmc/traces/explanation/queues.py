@@ -8,9 +8,11 @@ from typing import NamedTuple
 from dsmc.ir import types as t
 from dsmc.ir.evaluate import World
 from dsmc.ir.names import is_own
-from dsmc.ir.show import show, show_message
+from dsmc.ir.show import show_message
 from dsmc.ir.system import System
 from dsmc.ir.types import Value
+from dsmc.traces.record.phrases import Phrase
+from dsmc.traces.record.terms import Shown
 
 
 class Queue(NamedTuple):
@@ -32,7 +34,7 @@ def list_queues(system: System, world: World, node: int) -> Iterator[Queue]:
                     if row[node]:
                         kinds = tuple(of.kinds[message[0]].name for message in row[node])
                         texts = tuple(_show(of, message) for message in row[node])
-                        yield Queue(show(nodes, sender), kinds, texts)
+                        yield Queue(Phrase(Shown(nodes, sender)), kinds, texts)
             case _:
                 pass
 

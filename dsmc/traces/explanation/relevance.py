@@ -4,17 +4,20 @@ to fold.
 
 from __future__ import annotations
 
-import re
+from collections import Counter
 from collections.abc import Iterator, Sequence
 from itertools import pairwise
 
 from dsmc.base.frozen import replace
 from dsmc.ir import system as y
 from dsmc.ir.access import looked_at
+from dsmc.ir.names import written
 from dsmc.traces.explanation.slicing import Slice, has_effects, list_conditions, list_node_keys
 from dsmc.traces.record.changes import HIDDEN, Values
+from dsmc.traces.record.code import list_words
 from dsmc.traces.record.data import STATE, AnyTrace, Change, Step, Tag, TraceData
 from dsmc.traces.record.locations import describe_location
+from dsmc.traces.record.phrases import Code, Phrase, list_terms
 
 #: The properties that the last step decides.
 _DECIDED_BY_STEP = (y.Invariant, y.Transition, y.Reachable, y.Assertion, y.NoError)
@@ -62,17 +65,30 @@ def mark_relevance(trace: AnyTrace, prop: y.Property) -> AnyTrace:
     return replace(trace, steps=tuple(steps), tags=(*trace.tags, *arrivals.values()))
 
 
+def _list_named_labels(system: y.System, prop: y.Property) -> set[str]:
+    """Return the labels that a property names in `.at( )`."""
+    labels = set()
+    for condition in list_conditions(system, prop):
+        words = list_words(condition.span.text)
+        labels |= {words[n + 3] for n in range(len(words)) if words[n : n + 3] == [".", "at", "("]}
+    return labels
+
+
 def _list_arrivals(trace: TraceData, system: y.System, prop: y.Property) -> Iterator[Tag]:
     """Yield a label for each step that brings a thread to a point that the property names."""
-    source = " ".join(e.span.text for e in list_conditions(system, prop))
-    labels = set(re.findall(r"\.at\((\w+)\)", source))
+    labels = _list_named_labels(system, prop)
     counters = y.Purpose.COUNTER.select(system.variables).values() if labels else ()
     for step, (before, after) in zip(trace.steps[1:], pairwise(trace.states), strict=False):
         for counter in (v for v in counters if before[v.name] != after[v.name]):
             for keys in list_node_keys(counter):
                 move = describe_location(counter, keys, before, after)
-                if reached := [one for one in labels if move.now.count(one) > move.was.count(one)]:
-                    yield Tag(step.number, move.owner, f"at {min(reached)}", STATE)
+                if reached := labels & (_count_labels(move.now) - _count_labels(move.was)).keys():
+                    yield Tag(step.number, move.owner, Phrase("at ", Code(min(reached))), STATE)
+
+
+def _count_labels(points: str) -> Counter[str]:
+    """Count the threads at each label, in the value of a node's program counter."""
+    return Counter(written(term.head) for term in list_terms(points))
 
 
 def _is_plain_tick(trace: TraceData, step: Step) -> bool:

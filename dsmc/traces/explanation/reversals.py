@@ -2,10 +2,9 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterator
 from contextlib import suppress
-from itertools import islice
+from itertools import islice, pairwise
 from typing import NamedTuple
 
 from dsmc.backends.python.machine import PythonMachine, TracedStep
@@ -26,8 +25,11 @@ from dsmc.traces.explanation.decisions import DECIDE, Decision, instrument
 from dsmc.traces.explanation.replays import Stepper, list_failed, list_routes
 from dsmc.traces.explanation.slicing import list_conditions, list_node_keys
 from dsmc.traces.minimal.budget import Spent
+from dsmc.traces.record.code import list_tokens
 from dsmc.traces.record.data import Culprit, Step, TraceData
 from dsmc.traces.record.locations import describe_location
+from dsmc.traces.record.phrases import Code, Phrase, StepRef, equate, fill, join, select
+from dsmc.traces.record.terms import Shown
 from dsmc.traces.record.threads import find_thread
 
 #: A node takes at most so many other steps in place of one that a reversal has disabled.
@@ -216,7 +218,7 @@ def find_decision(trace: TraceData, job: Job, prop: y.Property, claim: str) -> C
     program, decisions = instrument(derive(job, properties=names).program, values)
     switches = [k for k, one in enumerate(decisions) if one.constants]
     chosen = {name.text for name, _ in job.instance.constants}
-    likely = [k for k in switches if chosen & {*decisions[k].constants.split()}]
+    likely = [k for k in switches if chosen & dict(decisions[k].constants).keys()]
     others = [k for k in switches if k not in likely]
     seeks_write = not trace.causes and trace.length > _STALE
     if not switches and not seeks_write:
@@ -231,13 +233,18 @@ def find_decision(trace: TraceData, job: Job, prop: y.Property, claim: str) -> C
         if found := found or _find_switch(replays, decisions, others, is_local=bool(likely)):
             step = trace.steps[min(found[1], trace.length)]
             text = _describe_switch(trace, step, found[0])
-            sentence = f"with that decision reversed from there on, {claim}"
-            return Culprit(step.number, f"step {step.number} {text}; {sentence}", decision=text)
+            template = "{} {}; with that decision reversed from there on, {}"
+            sentence = fill(template, StepRef(step.number), text, claim)
+            return Culprit(step.number, sentence, decision=text)
         writes = _list_stale(trace, prop, replays, decisions) if seeks_write else ()
         for _, k, n, reader in sorted(writes):
             if (skipped := replays.reverse(k, n)) is not None and len(skipped) <= _DERAILED:
-                text = f"{decisions[k].effect}, whose value is not read until step {reader}"
-                return Culprit(n, f"step {n} {text}; without it, {claim}", decision=text)
+                text = fill(
+                    "{}, whose value is not read until {}", decisions[k].effect, StepRef(reader)
+                )
+                return Culprit(
+                    n, fill("{} {}; without it, {}", StepRef(n), text, claim), decision=text
+                )
     return None
 
 
@@ -264,10 +271,17 @@ def _describe_switch(trace: TraceData, step: Step, decision: Decision) -> str:
 
     A variable that the step may assign has no single value, and is left out.
     """
-    facts = " and ".join(f"{text} is {str(value).lower()}" for text, value in decision.facts)
-    words = set(re.findall(r"(?<![\w.])\w+", facts))
-    known = {written(name): value for name, value in step.labels if name != SELF}
+    facts = join(
+        " and ", [fill("{} is {}", text, str(value).lower()) for text, value in decision.facts]
+    )
+    words = set()
+    for code in select(facts, Code):
+        words |= {word for before, word in pairwise(("", *list_tokens(code.text))) if before != "."}
     assert trace.execution is not None
+    labels = trace.execution.steps[step.number - 1].labels
+    known: dict[str, str] = {
+        written(name): Phrase(Shown(of, value)) for name, value, of in labels if name != SELF
+    }
     before = trace.states[step.number - 1]
     changed = assigned(trace.execution.steps[step.number - 1].action.body)
     for v in trace.execution.system.variables:
@@ -275,9 +289,16 @@ def _describe_switch(trace: TraceData, step: Step, decision: Decision) -> str:
         if is_declared and v.short_name in words and v.name not in changed:
             values = (describe_location(v, keys, before, before) for keys in list_node_keys(v))
             known |= {c.name: c.was for c in values if c.owner in (None, step.lane)}
-    short = [f"{n} = {v}" for n, v in known.items() if n in words and len(v) <= _SHORT]
-    facts += f" ({', '.join(short)})" * bool(short)
-    return f"{decision.effect}{f' although {facts}' * bool(facts)}, because {decision.constants}"
+    short = [
+        equate(name, value)
+        for name, value in known.items()
+        if name in words and len(value) <= _SHORT
+    ]
+    facts = fill("{} ({})", facts, join(", ", short)) if short else facts
+    constants = join(
+        " and ", [fill("{} is {}", Code(name), value) for name, value in decision.constants]
+    )
+    return fill("{}, because {}", join(" although ", [decision.effect, facts]), constants)
 
 
 def _list_stale(

@@ -97,9 +97,7 @@ class Slice:
             stores |= has_effects(step)
             incidental = (c for c in step.changes if self._is_incidental(c, used, stores=stores))
             step = replace(step, incidental=tuple(incidental))
-        taken = dict.fromkeys(access.branch for access in accesses)
-        branches = tuple(filter(None, taken))
-        return replace(step, reads=tuple(self._describe_reads(step, read)), branches=branches)
+        return replace(step, reads=tuple(self._describe_reads(step, read)))
 
     def list_unrelated(self) -> tuple[int, ...]:
         """Return the messages that Byzantine nodes drop, and those still in flight at a violation
@@ -157,23 +155,17 @@ class Slice:
 
     def _is_among(self, change: Change, locations: Iterable[Location]) -> bool:
         """Does a change concern one of the locations?"""
-        variable, state = self._find_variable(change), self._trace.states[0]
-        for one in locations:
-            if variable is not None and one.variable == variable.name:
-                if not one.keys:
-                    return True
-                other = describe_location(variable, one.keys, state, state)
-                short, long = sorted((f"{other.name}[", f"{change.name}["), key=len)
-                if other.owner == change.owner and long.startswith(short):
-                    return True
-        return False
+        variable, place = self._find_variable(change), change.place
+        if variable is None or place is None:
+            return False
+        keys = [key.value for key in place.keys]
+        own = Location(variable.name, tuple(keys if place.node is None else [place.node, *keys]))
+        return any(map(own.overlaps, locations))
 
     def _find_variable(self, change: Change) -> y.Variable | None:
         """None for a local name."""
-        name = change.name.partition("[")[0]
-        name = name if change.owner is None else f"{self._trace.lanes[change.owner].role}.{name}"
-        variable = self._variables.get(name)
-        return None if variable is None or variable.storage in HIDDEN else variable
+        variable = change.place and self._variables[change.place.variable]
+        return None if not variable or variable.storage in HIDDEN else variable
 
     def _is_incidental(self, change: Change, used: set[Location], *, stores: bool) -> bool:
         """A local name matters if the step `stores` one that is read later."""

@@ -17,8 +17,8 @@ from dsmc.ir import system as y
 from dsmc.ir.ops import RangeError
 from dsmc.traces.explanation.replays import Replays
 from dsmc.traces.minimal.budget import weigh_state
-from dsmc.traces.record.code import substitute_names
 from dsmc.traces.record.data import AnyTrace
+from dsmc.traces.record.phrases import Phrase, quote
 
 #: The transitions that all searches for one trace may take. Beyond them no step is marked.
 TRANSITIONS = 10_000
@@ -47,7 +47,7 @@ def mark_turning_point(
             _Search(machine, reaches_goal, cycles_escape=False),
             states[: trace.loop + 1],
         )
-        claim = f"`{substitute_names(goal.text, goal.names)}` can no longer become true"
+        claim: str = Phrase(quote(goal.text), " can no longer become true")
     else:
 
         def ends_well(found: Expansion) -> bool | None:
@@ -65,7 +65,7 @@ def mark_turning_point(
     if last is None or last == len(states) - 1:
         return trace
     if search.has_ignored_faults:
-        claim += " if no further fault occurs"
+        claim = Phrase(claim, " if no further fault occurs")
     steps = list(trace.steps)
     steps[last + 1] = replace(steps[last + 1], silent=False, is_merged=False)
     return replace(trace, steps=tuple(steps), decisive=last + 1, turning_point=claim)

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from itertools import islice
@@ -17,15 +16,12 @@ from dsmc.ir.access import head_of, looked_at
 from dsmc.ir.evaluate import World, evaluate, members
 from dsmc.ir.execute import Ends, Interpreter, update_variable
 from dsmc.ir.ops import OPS, Op, RangeError
-from dsmc.ir.show import show
 from dsmc.ir.system import System
 from dsmc.ir.types import Value
 
 Values = Mapping[str, Value]
 #: A step with more paths or loop iterations is taken to access every variable in its code.
 _MAX_PATHS, _MAX_ROUNDS = 200, 100
-#: The description of a branch gives the values that are at most so long.
-_SHORT = 20
 
 
 class Location(NamedTuple):
@@ -43,17 +39,24 @@ class Location(NamedTuple):
         return self.contains(other) or other.contains(self)
 
 
+class Branch(NamedTuple):
+    """An `if` inside a step, the value of its condition, and those of the local names."""
+
+    statement: s.If
+    holds: bool
+    names: Values
+
+
 class Access(NamedTuple):
     """An executed statement. Without a `target` it is a condition or a mark.
 
-    It `replaces` the target if nothing of the old value remains. An `if` of the spec has a sentence on
-    the value of its condition as its `branch`.
+    It `replaces` the target if nothing of the old value remains. An `if` of the spec has a `branch`.
     """
 
     sources: frozenset[Location]
     target: Location | None = None
     replaces: bool = False
-    branch: str = ""
+    branch: Branch | None = None
 
 
 class _Path(NamedTuple):
@@ -126,14 +129,12 @@ def _read_fold(e: x.Fold, world: World, names: Values) -> Iterator[Location]:
         yield from _read(e.body, world, one)
 
 
-def _describe_names(condition: x.Expr, text: str, names: Values) -> str:
-    """Return the short values of the local names that are a part of a condition's text."""
-    words = set(re.findall(r"(?<![\w.])\w+(?![\w.])", text)) - {text, "self"}
-    used = (e for e in x.walk(condition) if isinstance(e, x.Local) and e.span.text in words)
-    bound = x.collect_names(condition).bound
-    values = {e.span.text: show(e.type, names[e.name]) for e in used if e.name not in bound}
-    short = [f"{name} = {value}" for name, value in values.items() if len(value) <= _SHORT]
-    return f" with {', '.join(short)}" if short else ""
+def _find_branch(statement: s.If | s.While, holds: bool, names: Values) -> Branch | None:
+    """Return the outcome of an `if` that the spec contains."""
+    span = statement.span
+    if is_prelude(span.source) or not isinstance(statement, s.If) or not span.text:
+        return None
+    return Branch(statement, holds, names)
 
 
 class Tracer(Interpreter[_Path]):
@@ -204,14 +205,8 @@ class Tracer(Interpreter[_Path]):
         """Record a condition and take its branch."""
         condition = statement.condition
         holds = bool(self._evaluate(condition, at))
-        text = condition.span.text
-        if is_prelude(condition.span.source):  # an inlined function of a component
-            text = statement.span.text.removeprefix("if ").partition(" {")[0]
-        is_written = statement.span.text.startswith("if ") and not is_prelude(statement.span.source)
-        branch = f"`{' '.join(text.split())}` is {str(holds).lower()}"
-        branch += _describe_names(condition, text, at.names)
         access = Access(
-            self._find_sources(condition, at), branch=branch * bool(is_written and text)
+            self._find_sources(condition, at), branch=_find_branch(statement, holds, at.names)
         )
         return [(holds, at._replace(accesses=(*at.accesses, access)))]
 

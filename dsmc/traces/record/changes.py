@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterable, Iterator
-from typing import TypeGuard, cast
+from typing import NamedTuple, TypeGuard, cast
 
 from dsmc.backends.python.machine import Event, TracedStep
 from dsmc.base.frozen import replace
@@ -12,11 +12,13 @@ from dsmc.engine.machine import State
 from dsmc.ir import expr as x
 from dsmc.ir import types as t
 from dsmc.ir.names import UP
-from dsmc.ir.show import node_name, show
-from dsmc.ir.stmt import Mark
+from dsmc.ir.ops import Op
+from dsmc.ir.stmt import Mark, walk
 from dsmc.ir.system import Action, Construct, Storage, System, Variable
 from dsmc.ir.types import Type, Value
 from dsmc.traces.record.data import Change
+from dsmc.traces.record.phrases import Code, Phrase, Place, Quorum, join
+from dsmc.traces.record.terms import Shown
 
 Values = dict[str, Value]
 
@@ -77,32 +79,63 @@ def chosen(system: System, first: Values, starts: Iterable[Values]) -> tuple[Cha
     return tuple(found[key] for key in sorted(found, key=lambda key: (key[0] or 0, key[1])))
 
 
-def told(lane: int | None, events: tuple[Event, ...]) -> Iterable[Change]:
-    """The values that a step of a process gives to the names of its code."""
+def list_bindings(system: System, step: TracedStep, lane: int | None) -> Iterator[Change]:
+    """Yield what a step gives to local names, and how it advances a quorum."""
+    counts = list_quorum_counts(system, step.action)
+    if _completes_quorum(system, step):
+        yield Change(Phrase(Quorum(is_reached=True)), "", "reached", lane)
     receiver = lane
-    for event in events:
+    for event in step.events:
         if event.kind == "receive":
             receiver = event.values[1]
+        elif _is_count(event, counts):  # a synchronous message is collected in its sender's step
+            yield Change(Phrase(Quorum(is_reached=False)), "", str(event.values[0]), receiver)
         # A procedure that a handler calls has the sender as a parameter that nobody wrote.
-        if event.kind == "set" and not (
-            event.text == "sender" and type(event.types[0]) is t.NodeId
+        elif event.kind == "set" and (
+            event.text != "sender" or type(event.types[0]) is not t.NodeId
         ):
-            text = shown(event.types[0], event.values[0])
-            # A synchronous message is collected within the step of its sender.
-            yield Change(event.text, "", text, receiver if event.text == "collected" else lane)
+            yield Change(Phrase(Code(event.text)), "", shown(event.types[0], event.values[0]), lane)
 
 
-def completes_quorum(system: System, step: TracedStep) -> bool:
+def list_quorum_counts(system: System, action: Action) -> list[x.Expr]:
+    """Return the expressions with which an action says how many messages a quorum has.
+
+    Their marks have the form of those for a local name `collected`, which read its variable.
+    """
+    counts = []
+    for statement in walk(action.body):
+        match statement:
+            case Mark("set", (value,), "collected"):
+                base = value
+                while isinstance(base, x.Apply) and base.op is Op.GET:
+                    base = base.args[0]
+                variable = system.variable(base.name) if isinstance(base, x.Global) else None
+                if variable is None or variable.storage is not Storage.LOCAL:
+                    counts.append(value)
+    return counts
+
+
+def _is_count(event: Event, counts: list[x.Expr]) -> bool:
+    is_mark = (event.kind, event.text) == ("set", "collected")
+    return is_mark and any(count.type == event.types[0] for count in counts)
+
+
+def _completes_quorum(system: System, step: TracedStep) -> bool:
     """Does the step run the body of a quorum, instead of only collecting a message for it?"""
 
     def only_collects(action: Action) -> bool:
-        marks = [st for st in action.body if isinstance(st, Mark)]
-        return any(m.text == "collected" for m in marks) and all(m.kind != "send" for m in marks)
+        marks = [one for one in action.body if isinstance(one, Mark)]
+        if any(mark.kind == "send" for mark in marks):
+            return False
+        counts = [mark.args[0] for mark in marks if mark.text == "collected" and mark.args]
+        return any(count in list_quorum_counts(system, action) for count in counts)
 
-    siblings = (a for a in system.actions if a.origin.span == step.action.origin.span)
-    is_late = step.action.origin.construct is Construct.LATE_QUORUM
-    is_quorum = is_late or any(map(only_collects, siblings))
-    return is_quorum and all(event.text != "collected" for event in step.events)
+    origin = step.action.origin
+    siblings = [action for action in system.actions if action.origin.span == origin.span]
+    if origin.construct is not Construct.LATE_QUORUM and not any(map(only_collects, siblings)):
+        return False
+    counts = list_quorum_counts(system, step.action)
+    return not any(_is_count(event, counts) for event in step.events)
 
 
 def turned(system: System, before: Values, after: Values) -> tuple[list[int], list[int]]:
@@ -121,7 +154,7 @@ def turned(system: System, before: Values, after: Values) -> tuple[list[int], li
 
 def shown(type: Type, value: Value) -> str:
     """A value as text; of a lock, who holds it."""
-    return _lock(type, value) if is_lock(type) else show(type, value)
+    return _describe_lock(type, value) if is_lock(type) else Phrase(Shown(type, value))
 
 
 def is_lock(of: Type) -> TypeGuard[t.Record]:
@@ -136,43 +169,67 @@ def find_lock(condition: x.Expr) -> x.Expr | None:
 
 
 def _changed(variable: Variable, old: Value, new: Value) -> Iterable[Change]:
-    ghost = variable.storage is Storage.GHOST
     if variable.owner is None:
-        for name, was, now in _parts(variable.name, variable.type, old, new):
-            yield Change(name, was, now, None, ghost)
+        whole = Place(variable.name, variable.name)
+        yield from _list_entries(variable, whole, variable.type, old, new)
         return
     assert isinstance(variable.type, t.Map)
-    short = variable.short_name
-    for node, (a, b) in enumerate(zip(old, new, strict=True)):
-        if a != b:
-            for name, was, now in _parts(short, variable.type.value, a, b):
-                yield Change(name, was, now, variable.owner.first + node, ghost)
-
-
-def _parts(name: str, type: Type, old: Value, new: Value) -> Iterable[tuple[str, str, str]]:
-    """What changed in a value: the entries of a map one by one, else the whole."""
-    if not isinstance(type, t.Map):
-        yield name, shown(type, old), shown(type, new)
-        return
-    for key, was, now in zip(t.values(type.key), old, new, strict=True):
+    for node, (was, now) in enumerate(zip(old, new, strict=True)):
         if was != now:
-            yield from _parts(f"{name}[{show(type.key, key)}]", type.value, was, now)
+            whole = Place(variable.name, variable.short_name, node)
+            yield from _list_entries(variable, whole, variable.type.value, was, now)
 
 
-def _lock(type: t.Record, value: Value) -> str:
-    """`free`, `held by A`, `read by A, B`."""
-    (_, of), *rest = type.fields
-    assert isinstance(of, t.Option)
-    if value[1][0]:
-        return f"held by {holder(of.of, value[1][1])}"
-    readers = sorted(value[2]) if rest else []
-    return f"read by {', '.join(holder(of.of, one) for one in readers)}" if readers else "free"
+def _list_entries(
+    variable: Variable, place: Place, of: Type, old: Value, new: Value
+) -> Iterable[Change]:
+    """Yield what changes in a value: the entries of a map one by one, or else the whole."""
+    if not isinstance(of, t.Map):
+        yield make_change(variable, place, of, old, new)
+        return
+    for key, was, now in zip(t.values(of.key), old, new, strict=True):
+        if was != now:
+            entry = place._replace(keys=(*place.keys, Shown(of.key, key)))
+            yield from _list_entries(variable, entry, of.value, was, now)
 
 
-def holder(type: Type, value: Value) -> str:
-    """Who holds a lock: the node, and its thread if nodes have several."""
-    assert isinstance(type, t.Tuple)
-    nodes, threads = type.items
-    assert isinstance(nodes, t.NodeId)
-    name = node_name(*t.node_role(nodes, value[1]))
-    return name if t.size(threads) == 1 else f"{name} (thread {value[2]})"
+def make_change(variable: Variable, place: Place, of: Type, old: Value, new: Value) -> Change:
+    """Return the change of a place whose values have a type."""
+    owner = (
+        None if variable.owner is None or place.node is None else variable.owner.first + place.node
+    )
+    is_ghost = variable.storage is Storage.GHOST
+    return Change(Phrase(place), shown(of, old), shown(of, new), owner, is_ghost)
+
+
+def _describe_lock(of: t.Record, value: Value) -> str:
+    """Return `free`, `held by A` or `read by A, B`."""
+    holders = join(", ", [one.name for one in list_lock_holders(of, value)])
+    if not holders:
+        return "free"
+    return Phrase("held by " if value[1][0] else "read by ", holders)
+
+
+class Holder(NamedTuple):
+    """A node that holds something, and its thread if nodes have several."""
+
+    node: str
+    thread: int | None = None
+
+    @property
+    def name(self) -> str:
+        """What a sentence calls it."""
+        return self.node if self.thread is None else Phrase(self.node, f" (thread {self.thread})")
+
+
+def list_lock_holders(of: t.Record, value: Value) -> list[Holder]:
+    """Return the owner of a lock, or else its readers."""
+    (_, owner), *rest = of.fields
+    assert isinstance(owner, t.Option)
+    assert isinstance(owner.of, t.Tuple)
+    nodes, threads = owner.of.items
+    held = [value[1][1]] if value[1][0] else sorted(value[2]) if rest else []
+    return [
+        Holder(Phrase(Shown(nodes, node)), None if t.size(threads) == 1 else thread)
+        for _, node, thread in held
+    ]

@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from dsmc.base.frozen import Frozen
+from dsmc.traces.record.phrases import Arguments, Phrase, Place, list_parts, select
 
 if TYPE_CHECKING:
     from dsmc.backends.python.machine import TracedStep
@@ -38,6 +39,11 @@ class Change(Frozen):
     now: str
     owner: int | None
     ghost: bool = False
+
+    @property
+    def place(self) -> Place | None:
+        """What changes; None for a local name or a quorum."""
+        return next(iter(select(self.name, Place)), None)
 
 
 class Message(Frozen):
@@ -244,8 +250,11 @@ class Step(Frozen):
         """The title without the number of the thread."""
         if self.thread is None:
             return self.title
-        number = f"{self.thread.parameter} = {self.thread.number})"
-        return self.title.replace(f" ({number}", "").replace(f", {number}", ")")
+        parts = list(list_parts(self.title))
+        for n, part in enumerate(parts):
+            if isinstance(part, Arguments) and part.items[-1].name == self.thread.parameter:
+                parts[n] = Arguments(part.items[:-1]) if part.items[:-1] else ""
+        return Phrase(*parts)
 
 
 class Need(Frozen):
@@ -258,6 +267,15 @@ class Need(Frozen):
     most: int
     verdict: str
     text: str
+    #: The part of `text` that says what is left out: `without crashes`. Results of earlier releases
+    #: lack it, so it takes no part in equality.
+    restriction: str = ""
+
+    def __eq__(self, other: object) -> bool:
+        return isinstance(other, Need) and self._key(self)[:-1] == self._key(other)[:-1]
+
+    def __hash__(self) -> int:
+        return hash(self.text)
 
 
 class Dependency(Frozen):

@@ -12,26 +12,29 @@ from dsmc.histories import words
 from dsmc.histories.model import Value
 from dsmc.ir import types as t
 from dsmc.traces.record.data import TraceData
+from dsmc.traces.record.names import split_event
+from dsmc.traces.record.phrases import Phrase, fill, join
+from dsmc.traces.record.terms import Shown
 
 #: The events of the initial state, and of each step.
 Story: TypeAlias = Sequence[Sequence[Event]]
 
 DOES = "does"
 OPERATION_KINDS = ("begin", "end", "refused", "unknown")
-#: The phrase and the diagram label of each single event. `{0}` and `{1}` are its arguments.
+#: The phrase and the diagram label of each single event. Each `{}` is an argument.
 _WORDS = {
-    "send": ("broadcasts {0}", "send {0}"),
-    "deliver": ("delivers {0}", "deliver {0}"),
-    "step": ("performs step {0}", "step {0}"),
-    "compensate": ("compensates step {0}", "compensate {0}"),
+    "send": ("broadcasts {}", "send {}"),
+    "deliver": ("delivers {}", "deliver {}"),
+    "step": ("performs step {}", "step {}"),
+    "compensate": ("compensates step {}", "compensate {}"),
     "end": ("ends the saga", "end"),
-    "apply": ("applies {0}", "apply {0}"),
-    "show": ("shows {0}", "show {0}"),
+    "apply": ("applies {}", "apply {}"),
+    "show": ("shows {}", "show {}"),
     "forget": ("forgets its updates", "forget"),
     "begin": ("begins a transaction", "begin"),
-    "read": ("reads {key} = {1}", "read {key} → {1}"),
-    "read_where": ("scans {key} = {1} ({match})", "scan {key} → {1}"),
-    "write": ("writes {key} := {1}", "write {key} := {1}"),
+    "read": ("reads {} = {}", "read {} → {}"),
+    "read_where": ("scans {} = {} ({})", "scan {} → {}"),
+    "write": ("writes {} := {}", "write {} := {}"),
     "commit": ("commits", "commit"),
     "abort": ("aborts", "abort"),
     ("vote", True): ("votes yes", "vote yes"),
@@ -39,7 +42,9 @@ _WORDS = {
     ("decide", True): ("decides to commit", "COMMIT"),
     ("decide", False): ("decides to abort", "ABORT"),
 }
-_MULTICAST = ("multicasts {0} to {1}", "send {0} to {1}")
+_MULTICAST = ("multicasts {} to {}", "send {} to {}")
+#: The events whose first argument is a key.
+_KEYED = ("read", "read_where", "write")
 
 
 class Entry(Frozen):
@@ -53,6 +58,8 @@ class Entry(Frozen):
     history: str
     method: str
     args: tuple[Value, ...]
+    #: The arguments as they are printed.
+    texts: tuple[str, ...]
 
     @property
     def value(self) -> Value:
@@ -60,15 +67,14 @@ class Entry(Frozen):
         return self.args[0] if len(self.args) == 1 or self.method == "send" else self.args or None
 
     @property
-    @words.use_spec_notation()
     def phrase(self) -> str:
         """What the client did: `votes yes`, `invokes reg.write(1)`."""
-        name, values = f"{self.history}.{self.method}", ", ".join(map(words.value, self.args))
+        name, values = f"{self.history}.{self.method}", join(", ", self.texts)
         match self.kind:
             case "begin":
-                return f"invokes {name}({values})" if values else f"invokes {name}"
+                return fill("invokes {}({})", name, values) if values else f"invokes {name}"
             case "end":
-                return f"{name} returns {values}" if values else f"{name} completes"
+                return fill("{} returns {}", name, values) if values else f"{name} completes"
             case "refused":
                 return f"{name} is refused"
             case "unknown":
@@ -86,26 +92,40 @@ class Entry(Frozen):
         actor = trace.steps[self.step].lane if self.method in ("step", "compensate") else None
         return self.lane if actor is None else actor
 
-    @words.use_spec_notation()
     def _fill(self, form: int) -> str:
         template = (_WORDS.get(self.method) or _WORDS[self.method, bool(self.value)])[form]
-        texts = [words.value(arg) for arg in self.args]
+        texts = list(self.texts)
         if self.method == "send" and len(texts) > 1:
             template = _MULTICAST[form]
-        wanted = self.args[-1] if self.args else None
-        matches = isinstance(wanted, frozenset) and len(self.args) > 1 and self.args[1] in wanted
-        key = words.key(texts[0]) if texts else ""
-        return template.format(*texts, key=key, match="a match" if matches else "no match")
+        if self.method in _KEYED and words.key(texts[0]) != texts[0]:
+            texts[0] = Phrase("key ", texts[0])
+        if self.method == "read_where":
+            wanted = self.args[-1]
+            matches = isinstance(wanted, frozenset) and self.args[1] in wanted
+            texts[2:] = ["a match" if matches else "no match"]
+        return fill(template, *texts)
+
+
+@words.use_spec_notation()
+def _show_argument(of: t.Type, value: t.Value) -> str:
+    """Return a value as histories write it. It stays typed if a spec writes it in the same way."""
+    text = words.value(plain(of, value))
+    while isinstance(of, t.Option) and value[0]:
+        of, value = of.of, value[1]
+    typed = Phrase(Shown(of, value))
+    return typed if typed == text else text
 
 
 def list_entries(story: Story) -> Iterator[Entry]:
     """The history events of a run, in order."""
     for step, events in enumerate(story):
         for event in events:
-            history, _, method = event.text.rpartition(".")
+            history, method = split_event(event)
             if history and event.kind in (*OPERATION_KINDS, DOES):
                 node, _, *args = map(plain, event.types, event.values)
                 lane = event.values[0] if isinstance(event.types[0], t.NodeId) else None
+                texts = tuple(map(_show_argument, event.types[2:], event.values[2:]))
+                thread = event.values[1]
                 yield Entry(
-                    step, lane, node, event.values[1], event.kind, history, method, tuple(args)
+                    step, lane, node, thread, event.kind, history, method, tuple(args), texts
                 )

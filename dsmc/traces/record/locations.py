@@ -7,13 +7,14 @@ from collections.abc import Sequence
 from dsmc.backends.python.machine import TracedStep
 from dsmc.ir import types as t
 from dsmc.ir.evaluate import rank
-from dsmc.ir.show import show
 from dsmc.ir.stmt import assigned
 from dsmc.ir.system import Storage, System, Variable
 from dsmc.ir.types import Value
 from dsmc.traces.record.accesses import Tracer
-from dsmc.traces.record.changes import Values, shown
+from dsmc.traces.record.changes import Values, make_change
 from dsmc.traces.record.data import Change
+from dsmc.traces.record.phrases import Place
+from dsmc.traces.record.terms import Shown
 
 
 def list_rewrites(system: System, step: TracedStep, before: Values, after: Values) -> list[Change]:
@@ -37,14 +38,14 @@ def describe_location(
     variable: Variable, keys: Sequence[Value], before: Values, after: Values
 ) -> Change:
     """Return the values of a variable at some map keys. A node's variable needs at least the node."""
-    name, owner, of = variable.short_name, None, variable.type
+    place, of = Place(variable.name, variable.short_name), variable.type
     old, new = before[variable.name], after[variable.name]
     for key in keys:
         assert isinstance(of, t.Map)
-        if variable.owner is not None and owner is None:
-            owner = variable.owner.first + key
+        if variable.owner is not None and place.node is None:
+            place = place._replace(node=key)
         else:
-            name += f"[{show(of.key, key)}]"
+            place = place._replace(keys=(*place.keys, Shown(of.key, key)))
         index = rank(of.key, key)
         of, old, new = of.value, old[index], new[index]
-    return Change(name, shown(of, old), shown(of, new), owner, variable.storage is Storage.GHOST)
+    return make_change(variable, place, of, old, new)

@@ -5,8 +5,10 @@ from __future__ import annotations
 from dsmc.backends.python.machine import Event, TracedStep
 from dsmc.base.frozen import Frozen, replace
 from dsmc.ir import types as t
-from dsmc.ir.show import show, show_message
+from dsmc.ir.show import show
 from dsmc.traces.record.data import Message
+from dsmc.traces.record.phrases import Phrase
+from dsmc.traces.record.terms import Shown
 
 
 class Traffic(Frozen):
@@ -55,7 +57,7 @@ class MessageLog:
                     found["sent"].append((self._joining if joins else self._sent)(step, event))
                     joins = False
                 case "duplicate" if not (arrives and len(self._alike(event)) > 1):
-                    found["sent"].append(self._sent(step, event, self.find(event)))
+                    found["sent"].append(self._sent(step, event, self.find_oldest(event)))
                 case "receive" if forged and not found["received"]:
                     found["received"] += self._ended(step, found["sent"][-1], "received")
                 case "receive" | "lose" | "drop":
@@ -65,7 +67,7 @@ class MessageLog:
                     found["dropped"] += self._forgotten(step, event)
         return Traffic(*(tuple(found[name]) for name in Traffic._fields))
 
-    def find(self, event: Event) -> int | None:
+    def find_oldest(self, event: Event) -> int | None:
         """The oldest message in flight with these ends and this content."""
         return next(iter(self._alike(event)), None)
 
@@ -78,7 +80,7 @@ class MessageLog:
 
     def _joining(self, step: int, event: Event) -> int:
         """A message like one in flight that it is not told apart from."""
-        older = self.find(event)
+        older = self.find_oldest(event)
         number = self._sent(step, event)
         if older is not None:
             self._in_flight.remove(number)
@@ -90,15 +92,15 @@ class MessageLog:
         kinds = event.types[2]
         assert isinstance(kinds, t.Message)
         message = Message(
-            len(self.messages), kinds.kinds[content[0]].name, show(kinds, content), sender,
-            receiver, step, None, "in flight", copy_of, show_message(kinds, content),
+            len(self.messages), kinds.kinds[content[0]].name, Phrase(Shown(kinds, content)), sender,
+            receiver, step, None, "in flight", copy_of, Phrase(Shown(kinds, content, is_named=True)),
         )  # fmt: skip
         self.messages.append(message)
         self._in_flight.append(message.number)
         return message.number
 
     def _met(self, step: int, event: Event, fate: str) -> list[int]:
-        found = self.find(event)
+        found = self.find_oldest(event)
         return self._ended(step, self._sent(step, event) if found is None else found, fate)
 
     def _ended(self, step: int, number: int, fate: str) -> list[int]:

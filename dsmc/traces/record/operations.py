@@ -17,6 +17,7 @@ from dsmc.ir import types as t
 from dsmc.ir.history import History
 from dsmc.traces.record.data import CITED, CULPRIT, Bar, Tag
 from dsmc.traces.record.events import DOES, OPERATION_KINDS, Entry, Story
+from dsmc.traces.record.names import split_event
 
 #: A node, and its thread that asks.
 Client: TypeAlias = tuple[int, int]
@@ -40,7 +41,7 @@ class Recording:
                 self._event(number, event)
 
     def _event(self, number: int, event: Event) -> None:
-        of, _, method = event.text.rpartition(".")
+        of, method = split_event(event)
         if event.kind == "crash" and event.values and event.values[0] in self._lives:
             self._lives[event.values[0]] += 1
         if of != self._history.name or event.kind not in OPERATION_KINDS:

@@ -357,7 +357,7 @@ def _wrap(sentences: Iterable[str], width: int, colour: str) -> list[Text]:
 def _format(**attributes: object) -> str:
     """Empty attributes are left out."""
     return ", ".join(
-        f"{name}={escape_dot(value) if type(value) is str else value}"
+        f"{name}={escape_dot(value) if isinstance(value, str) and not isinstance(value, _Markup) else value}"
         for name, value in attributes.items()
         if value not in ("", None)
     )

@@ -87,7 +87,7 @@ def _data(value: Any) -> Any:
     if isinstance(value, tuple):
         return [_data(part) for part in value]
     if not isinstance(value, Frozen):
-        return value
+        return str(value) if isinstance(value, str) else value
     found = {}
     for key in _KEYS[type(value)].split():
         field = getattr(value, key)

@@ -5,12 +5,12 @@ A row has the uninterrupted steps of one thread. Steps keep the numbers that the
 
 from __future__ import annotations
 
-import re
 from collections.abc import Callable, Collection, Iterator, Sequence
 
 from dsmc.base.frozen import Frozen, replace
-from dsmc.traces.record.components import hide_internals
+from dsmc.traces.record.code import list_mentions
 from dsmc.traces.record.data import Step, Tag, TraceData
+from dsmc.traces.record.phrases import StepRef, select
 from dsmc.traces.story import captions
 from dsmc.traces.story.captions import Caption
 from dsmc.traces.story.excerpts import add_excerpts, describe_constants
@@ -19,6 +19,7 @@ from dsmc.traces.story.state_tags import list_state_tags
 from dsmc.traces.story.thread_lanes import add_index_lanes, split_lanes
 from dsmc.traces.wording import words
 from dsmc.traces.wording.branches import retitle_branches
+from dsmc.traces.wording.components import hide_internals
 from dsmc.traces.wording.labels import LONGEST
 from dsmc.traces.wording.values import Shortener
 
@@ -88,7 +89,7 @@ def build_story(trace: TraceData) -> Story:
     trace = replace(trace, tags=(*trace.tags, *list_state_tags(trace, drawn)))
     trace, repeated = _join_calls(trace, [caption for row in texts for caption in row])
     trace, lanes, nodes = split_lanes(trace, drawn)
-    if idle := _find_idle(trace, lanes, drawn, hidden, " ".join((*lines, *words.why(trace)))):
+    if idle := _find_idle(trace, lanes, drawn, hidden, (*lines, *words.why(trace))):
         lanes = tuple(lane for lane in lanes if lane not in idle)
         notes = (f"not drawn (idle): {', '.join(words.who(trace, n) for n in idle)}", *notes)
     rows = tuple(
@@ -116,8 +117,8 @@ def _write_rows(
     while True:
         groups, shorten = fold_steps(trace, named), Shortener(trace).shorten
         texts = [describe_row(trace, group, hidden, named, shorten) for group in groups]
-        text = "\n".join((*others, *(caption.text for row in texts for caption in row)))
-        found = set(map(int, re.findall(r"\b[Ss]tep (\d+)", text)))
+        lines = (*others, *(caption.text for row in texts for caption in row))
+        found = {one.number for line in lines for one in select(line, StepRef)}
         if found <= named:
             return groups, texts, shorten
         named |= found
@@ -128,7 +129,7 @@ def _find_idle(
     lanes: Sequence[int],
     drawn: Sequence[Step],
     hidden: Collection[int],
-    text: str,
+    texts: Sequence[str],
 ) -> list[int]:
     """Return the lanes on which nothing is drawn, and which the text does not mention."""
     steps = [trace.steps[step.number] for step in drawn]
@@ -136,7 +137,7 @@ def _find_idle(
     used |= {n for m in trace.messages if m.number not in hidden for n in (m.source, m.receiver)}
     used |= {n for step in steps for n in (*step.crashed, *step.restarted)}
     used |= {n for step in steps if step.cut for pair in step.cut.pairs for n in pair}
-    names = set(re.findall(r"\w+(?:\.\d+)?", text))
+    names = set().union(*map(list_mentions, texts))
     idle = [n for n in lanes if n not in used and words.who(trace, n) not in names]
     return idle if len(idle) < len(lanes) and trace.lanes[0].name else []
 
@@ -159,11 +160,13 @@ def _join_calls(trace: TraceData, lines: Sequence[Caption]) -> tuple[TraceData, 
             if not trace.lanes[m.receiver].role:
                 calls.setdefault(m.receiver, []).append(m.number)
         for first, *others in calls.values():
-            labels = [messages[n].label for n in (first, *others)]
-            label = ", ".join(labels)
+            joined = [messages[n] for n in (first, *others)]
+            label = ", ".join(m.label for m in joined)
             if len(label) > LONGEST:  # one that names its key or value says most
-                label = next((one for one in labels if re.match(r"(?!begin )\w+ ", one)), labels[0])
-            messages[first] = replace(messages[first], kind=label, text=label, label=label)
+                label = next(
+                    (m for m in joined if m.kind not in ("begin", m.label)), joined[0]
+                ).label
+            messages[first] = replace(messages[first], kind=label, text=str(label), label=label)
             repeated.update(others)
     return replace(trace, messages=tuple(messages)), repeated
 

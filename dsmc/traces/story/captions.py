@@ -2,21 +2,38 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Collection, Iterator
 from itertools import dropwhile, groupby, islice, takewhile
 
 from dsmc.base.frozen import Frozen, replace
+from dsmc.traces.record.code import list_mentions
 from dsmc.traces.record.data import Change, Culprit, Message, Need, Step, TraceData
+from dsmc.traces.record.names import is_false_edge
+from dsmc.traces.record.phrases import (
+    Arguments,
+    Code,
+    Phrase,
+    Quorum,
+    StepRef,
+    Updates,
+    equate,
+    fill,
+    find_value,
+    join,
+    list_parts,
+    list_terms,
+    quote,
+    select,
+)
+from dsmc.traces.record.terms import expand, is_zero
 from dsmc.traces.story.styles import BLUE, BROWN, GREEN, GREY, INK, ORANGE, PURPLE, RED, Style
 from dsmc.traces.wording import words
-from dsmc.traces.wording.labels import abbreviate
+from dsmc.traces.wording.values import abbreviate
 
 DETAIL, CODE = Style("#4b5563"), Style("#0f766e")
 COLUMNS = 76  # longer text is wrapped
 _SOON = 8  # an arrow across more steps is hard to follow back
 _FEW = 4  # so many messages without an arrow are still named where they are sent
-_EMPTY = ("", "none", "false", "0", "{}", "[]")
 _FATES = {"received": "delivered", "lost": "lost", "dropped": "dropped", "in flight": "undelivered"}
 
 
@@ -99,9 +116,9 @@ def describe_step(
     lost = [n for n in step.lost if trace.message(n).sent != step.number]
     title, tagged = _state_updates(trace, step, tagged)
     if len(merged := _list_merged(trace, step)) > 1:
-        title += f" ({len(merged)} ticks, steps {merged[0].number} to {step.number})"
+        title = Phrase(title, f" ({len(merged)} ticks, steps {merged[0].number} to {step.number})")
     if suspended := _find_suspended(trace, step):
-        title += f" (continuing step {suspended.number})"
+        title = fill("{} (continuing {})", title, StepRef(suspended.number))
     is_faulty = words.is_faulty(trace, step)
     yield Caption(
         title,
@@ -110,26 +127,26 @@ def describe_step(
         (step.number,),
     )
     if step.code:
-        yield Caption(f"code: {step.code}", CODE)
+        yield Caption(Phrase("code: ", Code(step.code)), CODE)
     is_idle = step.received and not any(change.was for change in step.changes)
     if is_idle or step.is_summary or step.number in find_marked(trace):
         yield from (Caption(text, DETAIL) for text in step.branches[-2:])
     for original in _find_repeated(trace, step):
-        yield Caption(f"again, as in step {original.number}", Style(PURPLE, bold=True))
+        yield Caption(Phrase("again, as in ", StepRef(original.number)), Style(PURPLE, bold=True))
     if events := [event for event in step.said if event not in step.stated]:
-        yield Caption("; ".join(events), Style(PURPLE))
+        yield Caption(join("; ", events), Style(PURPLE))
     yield from (Caption(m, Style(RED if is_faulty else GREEN)) for m in words.marks(trace, step))
     if step.prevents:
-        statements = " or ".join(f"`{text}`" for text in step.prevents[:2])
-        yield Caption(f"before it can run {statements}", Style(RED))
+        statements = join(" or ", map(quote, step.prevents[:2]))
+        yield Caption(Phrase("before it can run ", statements), Style(RED))
     if not step.number:
         yield from describe_state(trace, final=False)
     for read in step.reads:  # a handler does not repeat what its node knows of the shared state
         own = (one for one in trace.steps[: step.number] if one.lane == step.lane)
         if step.thread or read.owner is not None or not any(read in one.reads for one in own):
             source = _find_source(trace, step, read)
-            since = f" (since step {source})" * (0 < source < step.number - 1)
-            yield Caption(f"reads {words.change(trace, read, step.lane)}{since}", DETAIL)
+            since = fill(" (since {})", StepRef(source)) if 0 < source < step.number - 1 else ""
+            yield Caption(Phrase("reads ", words.change(trace, read, step.lane), since), DETAIL)
     for change in sorted(
         (c for c in merge_changes(trace, step) if c not in tagged and _is_shown(trace, step, c)),
         key=lambda c: -1 if c.owner is None or c.owner == step.lane else c.owner,
@@ -137,15 +154,21 @@ def describe_step(
         text = words.brief(trace, change, step.lane)
         if not is_relevant(trace, change):
             yield Caption(text, Style(GREY, italic=True) if change.ghost else DETAIL)
-        elif step.number or "[" in change.name:  # the initial state has whole variables
+        elif step.number or (
+            change.place and change.place.keys
+        ):  # the initial state has whole variables
             yield Caption(text, Style(BROWN, step.number == trace.decisive, change.ghost))
     yield from (Caption(text, Style(INK, bold=True)) for text in _describe_leftovers(trace, step))
-    yield from (Caption(f"recovers {one.name} = {one.now}", DETAIL) for one in step.recovered)
+    yield from (
+        Caption(Phrase("recovers ", equate(one.name, one.now)), DETAIL) for one in step.recovered
+    )
     if step.number == trace.decisive and trace.turning_point:
-        yield Caption(f"decisive step: from here on, {trace.turning_point}", Style(RED, bold=True))
+        yield Caption(
+            Phrase("decisive step: from here on, ", trace.turning_point), Style(RED, bold=True)
+        )
     yield from (Caption(text, Style(ORANGE, bold=True)) for text in _describe_causes(trace, step))
     if step.error:
-        yield Caption(f"error: {step.error}", Style(RED, bold=True))
+        yield Caption(Phrase("error: ", Code(step.error)), Style(RED, bold=True))
     if (abstract := step.abstract) is not None:
         action, *state = words.describe_abstract(step)
         colour = PURPLE if abstract.allowed else RED
@@ -166,21 +189,26 @@ def _describe_leftovers(trace: TraceData, step: Step) -> Iterator[str]:
     """Yield the values that the loser of a race has left behind, where a later step replaces them."""
     losers = {cause.step for cause in trace.culprits if cause.overtaken_by is not None}
     for one in (c for c in step.changes if losers and c not in step.incidental and not c.ghost):
-        if one.was not in _EMPTY and (source := _find_source(trace, step, one)) in losers:
-            yield f"{one.name} was still {abbreviate(one.was)} from step {source}"
+        old = find_value(one.was)
+        is_empty = not one.was or (old is not None and is_zero(expand(old)))
+        if not is_empty and (source := _find_source(trace, step, one)) in losers:
+            yield fill("{} was still {} from {}", one.name, abbreviate(one.was), StepRef(source))
 
 
 def _describe_causes(trace: TraceData, step: Step) -> Iterator[str]:
     """Yield the part that a step has in causing the violation."""
     for cause in trace.culprits:
         if cause.step == step.number and cause.decision:
-            yield f"cause: {cause.decision}"
+            yield Phrase("cause: ", cause.decision)
         elif cause.step == step.number and cause.pending:
-            yield f"race: comes before {cause.pending}"
+            yield Phrase("race: comes before ", cause.pending)
         elif cause.step == step.number and cause.overtaken_by is None:
             yield "cause: a replay without this failure avoids the violation"
         elif cause.step == step.number:
-            yield f"too late: before step {cause.overtaken_by}, it would have averted the violation"
+            yield fill(
+                "too late: before {}, it would have averted the violation",
+                StepRef(cause.overtaken_by or 0),
+            )
         elif cause.overtaken_by == step.number:
             before = (
                 words.change(trace, replace(one, was="", now=abbreviate(one.was)), step.lane)
@@ -190,12 +218,15 @@ def _describe_causes(trace: TraceData, step: Step) -> Iterator[str]:
                 and not one.ghost
                 and _is_visible(trace, one, cause)
             )
-            state = ", ".join(islice(before, 2))
-            yield f"race: comes before step {cause.step}" + f", while {state}" * bool(state)
+            race = Phrase("race: comes before ", StepRef(cause.step))
+            yield join(", while ", [race, join(", ", islice(before, 2))])
     for need in _list_required(trace):
         if step.number in need.steps[:1]:
-            without = need.text.rpartition(f"{trace.name} holds ")[2]
-            yield f"cause: {without}, {trace.name} would hold"
+            yield (
+                f"cause: {need.restriction}, {trace.name} would hold"
+                if need.restriction
+                else need.text
+            )
 
 
 def _find_suspended(trace: TraceData, step: Step) -> Step | None:
@@ -215,7 +246,11 @@ def _find_repeated(trace: TraceData, step: Step) -> Iterator[Step]:
     if is_resent or (step.starts_thread and step.operations):
         earlier = reversed(trace.steps[1 : step.number + 1])
         before = dropwhile(lambda s: not (is_resent or words.is_faulty(trace, s)), earlier)
-        repeats = (s for s in islice(before, 1, None) if _write_title(s) == _write_title(step))
+        repeats = (
+            s
+            for s in islice(before, 1, None)
+            if _write_title(trace, s) == _write_title(trace, step)
+        )
         yield from islice((s for s in repeats if s.lane == step.lane or step.operations), 1)
 
 
@@ -229,9 +264,10 @@ def _is_visible(trace: TraceData, change: Change, race: Culprit) -> bool:
     early, *_, late = steps = trace.steps[race.overtaken_by : race.step + 1]
     others = ((one.owner, one.name) for step in steps[:-1] for one in step.changes)
     is_private = change.owner == late.lane != early.lane
-    _, is_entry, key = change.name.partition("[")
-    seen = " ".join((early.title, *(one.name for one in (*early.reads, *early.changes))))
-    is_other_entry = is_entry and early.operations and key[:-1] not in seen
+    texts = (early.title, *(one.name for one in (*early.reads, *early.changes)))
+    seen = {str(term) for text in texts for term in list_terms(text)}
+    keys = change.place.keys if change.place and early.operations else ()
+    is_other_entry = any(str(key) not in seen for key in keys)
     return not (is_private or is_other_entry) and (change.owner, change.name) not in others
 
 
@@ -239,49 +275,53 @@ def _state_updates(
     trace: TraceData, step: Step, stated: Collection[Change]
 ) -> tuple[str, Collection[Change]]:
     """Return the title with values in place of `updates x`, and the changes that need no further line."""
-    title = _write_title(step)
-    names = title.removeprefix("updates ") if step.is_summary else ""
-    shown = [c for c in step.changes if c.was and f", {c.name}, " in f", {names}, "]
-    plain = (c for c in shown if not (step.number == trace.decisive and is_relevant(trace, c)))
-    return "; ".join(words.brief(trace, c, step.lane) for c in shown) or title, [*stated, *plain]
+    title = _write_title(trace, step)
+    is_bare = step.is_summary and not (step.operations or select(title, Arguments))
+    names = {str(one) for part in select(title, Updates) if is_bare for one in part.places}
+    shown = [c for c in step.changes if c.was and c.name in names]
+    plain = [c for c in shown if not (step.number == trace.decisive and is_relevant(trace, c))]
+    return join("; ", [words.brief(trace, c, step.lane) for c in shown]) or title, [*stated, *plain]
 
 
-def _write_title(step: Step) -> str:
-    """Return the title of a step, with the outcome of an `if`."""
+def _write_title(trace: TraceData, step: Step) -> str:
+    """Return the title of a step, with the outcome of an `if` that it quotes."""
     title = "initial state" if not step.number and step.title == "start" else step.plain_title
-    is_plain = step.is_branch and title.startswith("if ") and not title.endswith(": no")
-    return title + ": yes" * is_plain
+    if step.is_branch and trace.execution is not None:
+        origin = trace.execution.steps[step.number - 1].action.origin
+        if list_parts(title)[0] == Code(origin.text) and not is_false_edge(origin):
+            return Phrase(title, ": yes")
+    return title
 
 
 def _is_shown(trace: TraceData, step: Step, change: Change) -> bool:
     """The value of a local name is shown only if the last step uses the name and has no other effect."""
-    if change.was or not step.number or change.name in ("collected", "quorum"):
+    if change.was or not step.number or select(change.name, Quorum):
         return True
     last = trace.steps[-1]
     is_plain = not (last.changes or last.sent or last.operations or last.said)
-    return is_plain and last.lane == step.lane and change.name in re.findall(r"\w+", last.title)
+    return is_plain and last.lane == step.lane and change.name in list_mentions(last.title)
 
 
 def is_relevant(trace: TraceData, change: Change) -> bool:
     """Does the property read the variable of a change?"""
-    variable = (change.owner, change.name.partition("[")[0])
-    return any((one.owner, one.name) == variable for one in trace.relevant)
+    place = change.place
+    return place is not None and any(one.place == place._replace(keys=()) for one in trace.relevant)
 
 
 def describe_state(trace: TraceData, *, final: bool) -> Iterator[Caption]:
     """The variables that the property reads, node by node; `Role.*` if all nodes of a role agree."""
     values: dict[int, list[str]] = {}
     for one in trace.relevant:
-        text = f"{one.name} = {one.now if final else one.was}"
+        text = equate(one.name, one.now if final else one.was)
         if one.owner is None:
             yield Caption(text, Style(BROWN, italic=one.ghost))
         else:
             values.setdefault(one.owner, []).append(text)
     for role, lanes in groupby(sorted(values), lambda lane: trace.lanes[lane].role):
-        lines = {words.who(trace, lane): ", ".join(values[lane]) for lane in lanes}
+        lines = {words.who(trace, lane): join(", ", values[lane]) for lane in lanes}
         if role and len(lines) > 1 and len(set(lines.values())) == 1:
             lines = {f"{role}.*": lines.popitem()[1]}
-        yield from (Caption(f"{node}: {text}", Style(BROWN)) for node, text in lines.items())
+        yield from (Caption(join(": ", [node, text]), Style(BROWN)) for node, text in lines.items())
 
 
 def describe_traffic(
@@ -307,16 +347,16 @@ def describe_traffic(
         text = words.sending(trace, step, sender, label, [name for name, _ in ends])
         if ending or not (is_plain or text in step.stated):
             if len({fate for _, fate in ends}) > 1:
-                receivers = [f"{name} ({fate})" for name, fate in ends]
+                receivers: list[str] = [fill("{} ({})", name, fate) for name, fate in ends]
                 text = words.sending(trace, step, sender, label, receivers)
             elif ends[0][1] != _FATES["received"]:
-                text += f" ({'all ' * (len(ends) > 1)}{ends[0][1]})"
+                text = fill("{} ({}{})", text, "all " if len(ends) > 1 else "", ends[0][1])
             yield Caption(text, DETAIL, ending)
     is_named = len(hidden) <= _FEW and step.number not in find_marked(trace)
     for m in map(trace.message, step.sent if is_named else ()):
         if m.number in hidden and m.ended is None:
             to = words.who(trace, m.receiver)
-            yield Caption(f"its {m.kind} to {to} stays in flight", Style(GREY))
+            yield Caption(fill("its {} to {} stays in flight", m.kind, to), Style(GREY))
     for m in map(trace.message, step.dropped):
         if m.sent != step.number and m.number not in hidden:
             yield Caption(words.drop(trace, m), Style(GREY), (m.number,))
@@ -328,8 +368,12 @@ def describe_late(trace: TraceData) -> Iterator[Caption]:
     for m in map(trace.message, dict.fromkeys(trace.missed)):
         if m.ended is None:
             fate = "cut off" if (m.source, m.receiver) in cut else "still in flight"
-            route = f"from {words.who(trace, m.source)} to {words.who(trace, m.receiver)}"
-            yield Caption(f"{m.label} {route} is {fate}", Style(RED, bold=True), (m.number,))
+            route = words.who(trace, m.source), words.who(trace, m.receiver)
+            yield Caption(
+                fill("{} from {} to {} is {}", m.label, *route, fate),
+                Style(RED, bold=True),
+                (m.number,),
+            )
 
 
 def is_overtaken(trace: TraceData, m: Message) -> bool:

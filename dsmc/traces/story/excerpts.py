@@ -2,19 +2,18 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Collection, Iterable
 from itertools import islice
 
 from dsmc.base.frozen import replace
 from dsmc.frontend.prelude.library import is_prelude
 from dsmc.ir.system import Kind
-from dsmc.traces.record.code import join_lines
+from dsmc.traces.record.code import find_syntax, join_lines, list_mentions
 from dsmc.traces.record.data import AnyTrace, Step, TraceData
+from dsmc.traces.record.names import split_qualified
 
 #: A picture quotes at most so many pieces of code, each of at most so many characters.
 _MOST, _LONGEST = 3, 330
-_TOKEN = re.compile(r'#.*|"[^"\n]*"|[{}]')
 
 
 def add_excerpts(trace: AnyTrace, marked: Collection[int]) -> AnyTrace:
@@ -45,29 +44,21 @@ def _quote(trace: TraceData, step: Step) -> str:
         return ""
     origin = trace.execution.steps[step.number - 1].action.origin
     span, is_declared = origin.span, origin.kind not in (Kind.STEP, Kind.FAULT, Kind.RECOVERY)
+    is_imported = any(split_qualified(name)[0] for name in (origin.text, origin.receives))
+    if is_prelude(span.source):
+        return ""
     if step.is_summary:
         code = span.text
-    elif is_declared and step.thread is None and "." not in origin.text + origin.receives:
-        code = _cut_declaration(span.source.text[span.start :])
+    elif is_declared and step.thread is None and not is_imported and (syntax := find_syntax(span)):
+        code = syntax.span.text
     else:
         return ""
     code = join_lines(code)
-    return code if len(code) <= _LONGEST and not is_prelude(span.source) else ""
-
-
-def _cut_declaration(text: str) -> str:
-    """Return the text up to the brace that closes a body. One that more code follows closes a set."""
-    depth = 0
-    for token in _TOKEN.finditer(text):
-        depth += (token[0] == "{") - (token[0] == "}")
-        rest = text[token.end() :].partition("\n")[0].partition("#")[0].strip()
-        if token[0] == "}" and not depth and rest[:1] in ("", "}", ";"):
-            return text[: token.end()]
-    return ""
+    return code if len(code) <= _LONGEST else ""
 
 
 def describe_constants(trace: TraceData, texts: Iterable[str]) -> tuple[str, ...]:
     """Return a note with the values of the constants that occur in some texts."""
-    used = {word for text in texts for word in re.findall(r"\w+", text)}
+    used = set().union(*map(list_mentions, texts))
     values = [f"{name} = {value}" for name, value in trace.constants if name in used]
     return (f"constants: {', '.join(values)}",) * bool(values)

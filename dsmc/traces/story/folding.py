@@ -6,7 +6,9 @@ from collections.abc import Callable, Collection, Iterable, Sequence
 
 from dsmc.base.frozen import replace
 from dsmc.ir.system import Construct
+from dsmc.traces.record.components import split_description
 from dsmc.traces.record.data import Step, TraceData
+from dsmc.traces.record.phrases import Instance, Phrase, join, list_parts
 from dsmc.traces.story import captions
 from dsmc.traces.story.captions import COLUMNS, Caption
 from dsmc.traces.story.state_tags import find_tagged
@@ -79,7 +81,9 @@ def _continues(trace: TraceData, row: Sequence[Step], step: Step) -> bool:
 
 def _tests_result(row: Sequence[Step], step: Step) -> bool:
     """Does a step branch after an operation of its row has returned a value?"""
-    returns = any(words.ARROW in one.text for other in row for one in other.operations)
+    returns = any(
+        words.ARROW in split_description(one) for other in row for one in other.operations
+    )
     return returns and step.is_branch
 
 
@@ -95,7 +99,7 @@ def describe_row(
     row: Sequence[Step],
     hidden: Collection[int],
     named: Collection[int] = (),
-    shorten: Callable[[str], str] = str,
+    shorten: Callable[[str], str] = Phrase,
 ) -> tuple[Caption, ...]:
     """Return what the steps of a row do. Their titles share a line where they can, but a line shows only
     its first number, so a `named` step begins one.
@@ -115,7 +119,7 @@ def describe_row(
             title = Caption(joined, last.style, messages, steps)
         lines.append(title)
         for detail in details:
-            text = f"{lines[-1].text}; {detail.text}"
+            text = join("; ", [lines[-1].text, detail.text])
             if lines[-1].style == detail.style == captions.DETAIL and len(text) <= COLUMNS:
                 detail = replace(lines.pop(), text=text)
             lines.append(detail)
@@ -129,9 +133,16 @@ def _join_titles(trace: TraceData, line: Caption, title: Caption) -> str:
     if captions.find_marked(trace) & {last.number, step.number} or line.style != title.style:
         return ""
     instances = {one.instance for other in (last, step) for one in other.operations}
-    rest = title.text.removeprefix(f"{min(instances, default='')}: ")
-    if last.operations and len(instances) == 1 and rest != title.text and not step.received:
-        text = f"{line.text}, {rest}"
+    first, *rest = list_parts(title.text)
+    if (
+        last.operations
+        and len(instances) == 1
+        and isinstance(first, Instance)
+        and not step.received
+    ):
+        text = Phrase(line.text, ", ", *rest)
+    elif title.messages or step.is_summary:
+        return ""
     else:
-        text = "" if title.messages or step.is_summary else f"{line.text}; {title.text}"
+        text = join("; ", [line.text, title.text])
     return text if len(text) <= COLUMNS else ""

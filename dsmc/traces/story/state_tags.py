@@ -5,8 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 
 from dsmc.traces.record.data import STATE, WITNESS, Change, Step, Tag, TraceData
+from dsmc.traces.record.phrases import equate
 from dsmc.traces.story import captions
-from dsmc.traces.wording.labels import abbreviate
+from dsmc.traces.wording.values import abbreviate
 
 LONGEST = 32  # a longer tag loses its field names, then the contents of its brackets
 
@@ -46,4 +47,4 @@ def _find_lane(step: Step, change: Change) -> int | None:
 
 
 def _describe(change: Change) -> str:
-    return f"{change.name} = {abbreviate(change.now)}"
+    return equate(change.name, abbreviate(change.now))

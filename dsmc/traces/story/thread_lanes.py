@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterable, Sequence
 from itertools import groupby
 
@@ -10,6 +9,8 @@ from dsmc.base.frozen import replace
 from dsmc.ir.show import show
 from dsmc.ir.types import Symbols
 from dsmc.traces.record.data import AnyTrace, Lane, Step, Thread, TraceData
+from dsmc.traces.record.names import name_process
+from dsmc.traces.record.phrases import Arguments, Phrase, list_parts
 
 Lanes = tuple[int, ...]
 
@@ -33,8 +34,11 @@ def add_index_lanes(trace: AnyTrace) -> AnyTrace:
     def move(step: Step) -> Step:
         if (actor := actors.get(step.number)) is None:
             return step
-        title = re.sub(rf" \(\w+ = {re.escape(actor[2])}(, |\)$)", " (", step.title, count=1)
-        return replace(step, lane=order.index(actor), title=title.removesuffix(" ("))
+        parts = list(list_parts(step.title))
+        for n, part in enumerate(parts):
+            if isinstance(part, Arguments) and str(part.items[0].value) == actor[2]:
+                parts[n] = Arguments(part.items[1:]) if part.items[1:] else ""
+        return replace(step, lane=order.index(actor), title=Phrase(*parts))
 
     lanes = tuple(Lane(name, role) for role, _, name in order)
     return replace(trace, lanes=lanes, steps=tuple(map(move, trace.steps)))
@@ -105,7 +109,6 @@ def _name_thread(thread: Thread, threads: Sequence[Thread]) -> str:
     """The process is named if there are several. A component's handler has the name of its instance."""
     if len({one.process for one in threads}) == 1:
         return f"thread {thread.number}"
-    name = re.sub(r"^on\.(\w+)\.[A-Z]\w*$", r"\1", thread.process)
-    name = re.sub(r"^on\.", "on ", name) or "main"
+    name = name_process(thread.process)
     is_only = sum(one.process == thread.process for one in threads) == 1
     return name if is_only else f"{name} {thread.number}"

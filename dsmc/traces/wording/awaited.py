@@ -2,14 +2,17 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
+
 from dsmc.ir import expr as x
-from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.evaluate import World, convert, evaluate, members
 from dsmc.ir.ops import RangeError
 from dsmc.ir.system import Action, System
 from dsmc.ir.types import Value
 from dsmc.traces.explanation.queues import Queue, list_queues
+from dsmc.traces.record.changes import list_quorum_counts
+from dsmc.traces.record.phrases import fill, join, quote
 
 Names = dict[str, Value]
 
@@ -21,20 +24,17 @@ def awaited(system: System, world: World, action: Action, role: t.Role, names: N
     if count is None:
         queues = list_queues(system, world, role.first + names[action.origin.node])
         places = [_locate(kind, queue) for queue in queues if kind in queue.kinds]
-        told = "; ".join(places) or f"no `{kind}` is in flight"
-    elif count:
-        told = f"`{kind}` is in flight, but cannot be received"
-    else:
-        told = f"no `{kind}` is in flight"
-    collected = _collected(world, action, names)
-    return told if collected is None else f"{told} ({collected} collected so far)"
+        return join("; ", places) or f"no `{kind}` is in flight"
+    return (
+        f"`{kind}` is in flight, but cannot be received" if count else f"no `{kind}` is in flight"
+    )
 
 
 def _locate(kind: str, queue: Queue) -> str:
-    head = f"`{queue.texts[0]}`"
+    head, sender = quote(queue.texts[0]), queue.sender
     if queue.kinds[0] == kind:
-        return f"{head} is at the head of the queue from {queue.sender}, but cannot be received"
-    return f"`{kind}` is stuck behind {head}, the head of the queue from {queue.sender}"
+        return fill("{} is at the head of the queue from {}, but cannot be received", head, sender)
+    return fill("`{}` is stuck behind {}, the head of the queue from {}", kind, head, sender)
 
 
 def _on_the_way(world: World, action: Action, role: t.Role, names: Names) -> int | None:
@@ -55,13 +55,9 @@ def _is_node(node: Value, of: t.Type, role: t.Role, me: Value) -> bool:
         return False
 
 
-def _collected(world: World, action: Action, names: Names) -> int | None:
-    """How many messages of several are there already; None if it waits for one."""
-    for st in s.walk(action.body):
-        match st:
-            case s.Mark("set", (number,), "collected"):
-                try:  # it says how many there are with the one that is awaited
-                    return int(evaluate(number, world, names)) - 1
-                except (RangeError, KeyError):
-                    return None
+def count_collected(system: System, world: World, action: Action, names: Names) -> int | None:
+    """Return how many messages a quorum already has; None if the action collects none."""
+    for count in list_quorum_counts(system, action):
+        with suppress(RangeError, KeyError):
+            return int(evaluate(count, world, names)) - 1  # it includes the awaited message
     return None

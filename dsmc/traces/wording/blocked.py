@@ -14,11 +14,15 @@ from dsmc.ir import types as t
 from dsmc.ir.evaluate import World, evaluate, members
 from dsmc.ir.names import FROM, MESSAGE, written
 from dsmc.ir.ops import RangeError
-from dsmc.ir.show import node_name, show
-from dsmc.ir.system import Action, Kind, Param, System
+from dsmc.ir.system import Action, Kind, Param, Purpose, System
 from dsmc.ir.types import Value
 from dsmc.traces.explanation.why import Why
 from dsmc.traces.record.components import is_internal
+from dsmc.traces.record.phrases import Phrase, equate, join, quote
+from dsmc.traces.record.terms import Shown
+from dsmc.traces.wording.conditions import (
+    describe_inline,
+)
 from dsmc.traces.wording.titles import place
 
 Names = dict[str, Value]
@@ -28,16 +32,23 @@ _MOST = 12
 _TOLD = (Kind.ACTION, Kind.HANDLER, Kind.TIMEOUT, Kind.REQUEST)
 
 
-def blocked(system: System, world: World, processes: set[str]) -> list[str]:
-    """A sentence for each action of no process, and each message that a handler does not take."""
-    told: list[str] = []
+def blocked(system: System, world: World, node: str | None = None) -> list[str]:
+    """A sentence for each action of no process, and each message that a handler does not take.
+
+    With the name of a `node`, only its own sentences among those.
+    """
+    counters = set(Purpose.COUNTER.select(system.variables))
+    actors: dict[str, str] = {}
     for action in system.actions:
         if is_internal(system, x.conjuncts(action.guard), action.origin.span):
             continue
-        if action.origin.kind in _TOLD and not _reads(action, processes):
-            told += [line for line in _Action(system, world, action).lines() if line not in told]
-    more = len(told) - _MOST
-    return told if more <= 0 else [*told[:_MOST], f"and {more} more are blocked"]
+        if action.origin.kind in _TOLD and not _reads(action, counters):
+            actors |= _Action(system, world, action).explain()
+    lines = list(actors)
+    if node is not None:
+        return [line for line in lines[:_MOST] if actors[line] == node]
+    more = len(lines) - _MOST
+    return lines if more <= 0 else [*lines[:_MOST], f"and {more} more are blocked"]
 
 
 def _reads(action: Action, variables: set[str]) -> bool:
@@ -72,23 +83,20 @@ class _Action:
         self._world = world
         self._action = action
 
-    def lines(self) -> Iterator[str]:
-        """For each choice of parameters: what is false of it. Nobody waits for want of a choice."""
+    def explain(self) -> dict[str, str]:
+        """Return what is false for each choice of parameters, with the name of the acting node."""
+        origin, found = self._action.origin, dict[str, str]()
         for names in choices(self._world, self._action):
             with suppress(RangeError):
-                yield from self._line(names)
-
-    def _line(self, names: Names) -> Iterator[str]:
-        wrong = [
-            part for part in x.conjuncts(self._action.guard)
-            if not evaluate(part, self._world, names)
-        ]  # fmt: skip
-        why = [line for part in wrong[:1] for line in Why(self._world).false(part, names)]
-        if wrong and not why:
-            return  # it waits for nothing that was written: a message that is not there
-        reason = " ".join(line.strip() for line in why) or self._explain_enabled()
-        where = place(self._action.origin.span, self._system.file)
-        yield f"{self._who(names)}{f' ({where})' if where else ''}: {reason}"
+                guard = x.conjuncts(self._action.guard)
+                wrong = [part for part in guard if not evaluate(part, self._world, names)]
+                why = describe_inline(Why(self._world).explain(wrong[0], names)) if wrong else ""
+                if wrong and not why:
+                    continue  # it waits for nothing that was written: a message that is not there
+                node, where = self._name_node(names), place(origin.span, self._system.file)
+                what = Phrase(quote(origin.title), self._of(names), where and f" ({where})")
+                found[join(": ", [node, what, why or self._explain_enabled()])] = node
+        return found
 
     def _explain_enabled(self) -> str:
         """Why an action whose guard holds does not count as a further step."""
@@ -98,15 +106,12 @@ class _Action:
             return "its body blocks, or would not change the state"
         return "it would not change the state"
 
-    def _who(self, names: Names) -> str:
-        """Who would do what."""
+    def _name_node(self, names: Names) -> str:
         origin = self._action.origin
-        node = names.get(origin.node) if origin.node else None
-        who = ""
-        if node is not None:
-            role = next(role for role in self._system.roles if role.name == origin.role)
-            who = f"{node_name(role, node)}: "
-        return f"{who}`{origin.title}`{self._of(names)}"
+        if not origin.node or origin.node not in names:
+            return ""
+        role = next(role for role in self._system.roles if role.name == origin.role)
+        return Phrase(Shown(role, names[origin.node]))
 
     def _of(self, names: Names) -> str:
         """The message, or the values of the parameters."""
@@ -116,9 +121,9 @@ class _Action:
                 continue
             if isinstance(param.type, t.Record) and param.name == MESSAGE:
                 sender = t.field_types(param.type, 0)[0], names[param.name][1]
-                parts.append(f"from {show(*sender)}")
+                parts.append(Phrase("from ", Shown(*sender)))
             elif isinstance(param.type, t.NodeId) and param.name == FROM:
-                parts.append(f"from {show(param.type, names[param.name])}")
+                parts.append(Phrase("from ", Shown(param.type, names[param.name])))
             else:
-                parts.append(f"{written(param.name)} = {show(param.type, names[param.name])}")
-        return f" {', '.join(parts)}" if parts else ""
+                parts.append(equate(written(param.name), Shown(param.type, names[param.name])))
+        return Phrase(" ", join(", ", parts)) if parts else ""

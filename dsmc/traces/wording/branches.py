@@ -1,95 +1,166 @@
-"""Says what the branch or loop test of a thread decides, on which values, and what it skips."""
+"""Says what a branch or loop test decides, on which values, and what it skips."""
 
 from __future__ import annotations
 
-import re
 from contextlib import suppress
-from itertools import islice
 
-from dsmc.base.frozen import replace
+from dsmc.backends.python.machine import TracedStep
+from dsmc.base.frozen import Node, replace
+from dsmc.frontend.prelude.library import is_prelude
+from dsmc.frontend.syntax import ast
 from dsmc.ir import expr as x
 from dsmc.ir.evaluate import World, evaluate
 from dsmc.ir.ops import Op, RangeError
-from dsmc.ir.system import Construct
+from dsmc.ir.system import Construct, Origin
 from dsmc.ir.types import BOOL
-from dsmc.traces.explanation.why import Leaf, Why
+from dsmc.traces.explanation.why import Condition, Why
+from dsmc.traces.record.accesses import Branch
+from dsmc.traces.record.code import (
+    begins_with,
+    find_head,
+    find_syntax,
+    join_lines,
+    list_statements,
+    list_tokens,
+    said,
+)
 from dsmc.traces.record.data import AnyTrace, Step, TraceData
+from dsmc.traces.record.names import is_false_edge
+from dsmc.traces.record.phrases import Code, Phrase, equate, fill, join, quote
+from dsmc.traces.record.terms import Shown
+from dsmc.traces.wording.conditions import list_operands, name_truth
 
 _LONGEST = 44  # of quoted code; of a longer block only one statement is quoted
+_SHORT = 20  # the outcome of a branch gives the values that are at most so long
 
 
-def retitle_branches(trace: AnyTrace) -> AnyTrace:
-    """Return the trace for a picture, in which such steps have a sentence as their title."""
-    titles = ((step, _describe(trace, step)) for step in trace.steps)
-    steps = (replace(step, title=title) if title else step for step, title in titles)
+def add_outcomes(trace: AnyTrace) -> AnyTrace:
+    """Return a sliced trace with the outcomes of the `if` statements inside its steps."""
+    if trace.execution is None or not trace.execution.accesses:
+        return trace
+    steps = []
+    for step, accesses in zip(trace.steps, trace.execution.accesses, strict=True):
+        outcomes = [_describe_outcome(one.branch) for one in accesses if one.branch]
+        steps.append(replace(step, branches=tuple(dict.fromkeys(filter(None, outcomes)))))
     return replace(trace, steps=tuple(steps))
 
 
-def _describe(trace: TraceData, step: Step) -> str:
+def _describe_outcome(branch: Branch) -> str:
+    """Return the value of a condition, and the short values of the local names in its code."""
+    condition, span = branch.statement.condition, branch.statement.condition.span
+    if not begins_with(branch.statement.span.text, "if"):
+        return ""
+    if is_prelude(span.source):  # an inlined function of a component
+        syntax = find_syntax(branch.statement.span)
+        span = syntax.condition.span if isinstance(syntax, ast.IfStatement) else span
+    if not (text := said(span)):
+        return ""
+    tokens = ("", *list_tokens(text), "")
+    alone = {
+        tokens[n] for n in range(1, len(tokens) - 1) if "." not in (tokens[n - 1], tokens[n + 1])
+    }
+    bound = x.collect_names(condition).bound
+    values: dict[str, str] = {}
+    for e in x.walk(condition):
+        if isinstance(e, x.Local) and e.span.text in alone - {text, "self"} and e.name not in bound:
+            values[e.span.text] = Phrase(Shown(e.type, branch.names[e.name]))
+    short = [equate(Code(name), value) for name, value in values.items() if len(value) <= _SHORT]
+    return join(
+        " with ", [fill("{} is {}", quote(text), name_truth(branch.holds)), join(", ", short)]
+    )
+
+
+def retitle_branches(trace: AnyTrace) -> AnyTrace:
+    """Return the trace for a picture, in which the tests of threads have a sentence as their title."""
+    steps = []
+    for step in trace.steps:
+        title = _describe_test(trace, step)
+        steps.append(replace(step, title=title) if title else step)
+    return replace(trace, steps=tuple(steps))
+
+
+def _describe_test(trace: TraceData, step: Step) -> str:
     if trace.execution is None or step.thread is None:
         return ""
-    run = trace.execution
-    taken = run.steps[step.number - 1]
-    origin, span = taken.action.origin, taken.action.origin.span
-    head = origin.text.removeprefix("end of ").removesuffix(": no")
-    keyword, _, condition = head.partition(" ")
-    source = " ".join(re.sub(r"\s*(#.*)?\n\s*", "; ", span.text).replace("{;", "{").split())
-    is_test = keyword in ("if", "while") or origin.construct is Construct.LOOP_END
-    if not (is_test and step.plain_title == origin.text and source.startswith(f"{head} {{")):
+    taken = trace.execution.steps[step.number - 1]
+    origin = taken.action.origin
+    may_test = step.is_branch or origin.construct in (Construct.CONTROL, Construct.LOOP_END)
+    if not may_test or step.plain_title != origin.text:
         return ""
-    holds, (body, rest) = head == origin.text, _split_block(source[len(head) :])
-    same = (
-        one.action.origin.text
-        for one, other in zip(run.steps, trace.steps[1 : step.number], strict=False)
-        if one.action.origin.span == span and (other.lane, other.thread) == (step.lane, step.thread)
-    )
-    has_run = keyword != "if" and [*same][-1:] == [head]
-    if keyword == "for":
-        return "" if has_run else f"there is no `{condition}`, so skips {_quote(body)}"
-    world = World({f.name: f for f in run.system.functions}, trace.states[step.number - 1])
+    syntax, holds = find_syntax(origin.span), _passes(origin)
+    if isinstance(syntax, ast.ForStatement) and not holds and not _has_run(trace, step):
+        head = find_head(syntax)._replace(start=syntax.name.span.start)
+        return fill("there is no {}, so skips {}", quote(said(head)), _quote_block(syntax.body))
+    if not isinstance(syntax, ast.IfStatement | ast.WhileStatement):
+        return ""
+    functions = {one.name: one for one in trace.execution.system.functions}
+    world = World(functions, trace.states[step.number - 1])
+    facts = _explain_test(taken, world, syntax, holds)
+    effect: str
+    if isinstance(syntax, ast.IfStatement):
+        skipped = syntax.orelse if holds else syntax.then
+        effect = (
+            Phrase("skips ", _quote_block(skipped))
+            if isinstance(skipped, ast.Block)
+            else "enters the `if`"
+        )
+    elif _has_run(trace, step):
+        effect = "the loop repeats" if holds else "the loop ends"
+    else:
+        effect = "enters the `while`" if holds else Phrase("skips ", _quote_block(syntax.body))
+    return fill("{}, so {}", facts, effect)
+
+
+def _passes(origin: Origin) -> bool:
+    return origin.construct is not Construct.LOOP_END and not is_false_edge(origin)
+
+
+def _has_run(trace: TraceData, step: Step) -> bool:
+    """Did the thread enter the loop when it last took this test?"""
+    assert trace.execution is not None
+    span = trace.execution.steps[step.number - 1].action.origin.span
+    for other in reversed(trace.steps[1 : step.number]):
+        origin = trace.execution.steps[other.number - 1].action.origin
+        if origin.span == span and (other.lane, other.thread) == (step.lane, step.thread):
+            return _passes(origin)
+    return False
+
+
+def _explain_test(
+    taken: TracedStep, world: World, syntax: ast.IfStatement | ast.WhileStatement, holds: bool
+) -> str:
     why, names = Why(world), {name: value for name, value, _ in taken.labels}
     with suppress(RangeError, KeyError):  # the step fails, or a name is no label of it
-        # A negation may have the span of its operand, so the value tells which one is the condition.
-        parts = (e for e in x.walk(taken.action.guard) if e.span.text == condition)
-        tests = (e for e in parts if e.type == BOOL and bool(evaluate(e, world, names)) == holds)
-        for test in islice(tests, 1):
-            (why.true if holds else why.false)(test, names)
-    facts = " and ".join(map(_state, why.leaves)) or f"`{condition}` is {str(holds).lower()}"
-    if not holds:
-        return f"{facts}, so {'the loop ends' if has_run else f'skips {_quote(body)}'}"
-    if rest.startswith("else {"):
-        return f"{facts}, so skips {_quote(_split_block(rest)[0])}"
-    return f"{facts}, so {'the loop repeats' if has_run else f'enters the `{keyword}`'}"
+        for e in x.walk(taken.action.guard):
+            # A negation may have the span of its operand, so the value tells which one is the condition.
+            is_written = e.span.text == syntax.condition.span.text and e.type == BOOL
+            if is_written and bool(evaluate(e, world, names)) == holds:
+                why.explain(e, names, holds)
+                break
+    facts = join(" and ", map(_state, why.conditions))
+    return facts or fill("{} is {}", quote(said(syntax.condition.span)), name_truth(holds))
 
 
-def _state(leaf: Leaf) -> str:
+def _state(condition: Condition) -> str:
     """Return the value of a comparison's operand, or else of the condition with those of its parts."""
-    values = " and ".join(f"`{part}` is {value}" for part, value in leaf.parts)
-    e = leaf.expr
-    if isinstance(e, x.Apply) and e.op in (Op.EQ, Op.NE) and len(leaf.parts) == 1:
-        sides = re.split(" [=!]= ", leaf.text)
-        if len(sides) == 2 and sides[0] == leaf.parts[0][0]:
-            return values + f", not {sides[1]}" * (leaf.value == (" != " in leaf.text))
-    return f"`{leaf.text}` is {str(leaf.value).lower()}" + f" ({values})" * bool(values)
+    values, e = join(" and ", list_operands(condition)), condition.expr
+    if isinstance(e, x.Apply) and e.op in (Op.EQ, Op.NE) and len(condition.operands) == 1:
+        tokens, left = list_tokens(condition.text), list_tokens(condition.operands[0].text)
+        gap, sign, _, *right = (*tokens[len(left) :], "", "", "")
+        if tokens[: len(left)] == left and gap.isspace() and sign in ("==", "!="):
+            differs = condition.value == (sign == "!=")
+            return Phrase(values, ", not ", Code("".join(right))) if differs else values
+    truth = fill("{} is {}", quote(condition.text), name_truth(condition.value))
+    return fill("{} ({})", truth, values) if values else truth
 
 
-def _split_block(text: str) -> tuple[str, str]:
-    """Return what is inside the first braces, and what follows them."""
-    depth = 0
-    for brace in re.finditer("[{}]", text):
-        depth += 1 if brace[0] == "{" else -1
-        if not depth:
-            return text[text.index("{") + 1 : brace.start()].strip("; "), text[
-                brace.end() :
-            ].strip()
-    return text, ""
-
-
-def _quote(block: str) -> str:
+def _quote_block(block: ast.Block) -> str:
     """Return a short block, or its first statement that sends, or else the first that has an effect."""
-    if len(block) <= _LONGEST:
-        return f"`{block}`"
-    statements = [one.partition(" { ")[0] for one in block.split("; ") if one]
-    sends = (one for one in statements if re.match("(send|broadcast|reply) ", one))
-    effects = (one for one in statements if not re.match("(let|var) ", one))
-    return f"the block with `{next(sends, next(effects, statements[0]))}`"
+    inside = block.span._replace(start=block.span.start + 1, end=block.span.end - 1)
+    if len(text := join_lines(inside.text)) <= _LONGEST:
+        return quote(text)
+    statements = list_statements(block)
+    sends = [one for one in statements if isinstance(one, ast.Send | ast.Broadcast | ast.Reply)]
+    effects = [one for one in statements if not isinstance(one, ast.Let | ast.LocalVariable)]
+    chosen: Node = (sends or effects or statements)[0]
+    return Phrase("the block with ", quote(join_lines(find_head(chosen).text)))

@@ -10,12 +10,15 @@ from dsmc.engine.outcome import Run
 from dsmc.ir import types as t
 from dsmc.ir.evaluate import World
 from dsmc.ir.names import CUT, UP
-from dsmc.ir.show import node_name, show
+from dsmc.ir.show import show
 from dsmc.ir.system import Construct, Fairness, Kind, Variant
 from dsmc.ir.types import Value
 from dsmc.traces.record.data import Lane, Message
 from dsmc.traces.record.messages import takes_message
+from dsmc.traces.record.phrases import Part, Phrase, StepRef, fill, join, quote
+from dsmc.traces.record.terms import Shown
 from dsmc.traces.runs.lasso import States
+from dsmc.traces.wording.formulas import describe_time
 from dsmc.traces.wording.untaken import untaken
 from dsmc.traces.wording.waiting import waiting
 
@@ -28,13 +31,10 @@ def goes_on(run: Run) -> str:
     start, last = run.start, len(run.states) - 1
     assert start is not None
     if start == last:
-        return (
-            f"the run stutters forever {_after(start)}"
-            if start
-            else "the run stutters forever in the initial state"
-        )
-    return f"the run repeats {_steps(start + 1, last)} forever" + (
-        f", {_after(start)}" if start else ""
+        return Phrase("the run stutters forever ", describe_time(start))
+    cycle: Part = StepRef(last) if start + 1 == last else f"steps {start + 1} to {last}"
+    return join(
+        ", ", [fill("the run repeats {} forever", cycle), describe_time(start) if start else ""]
     )
 
 
@@ -49,10 +49,6 @@ def unroll(run: Run, length: int) -> Run:
             start=run.start + 1,
         )
     return run
-
-
-def _steps(first: int, last: int) -> str:
-    return f"step {last}" if first == last else f"steps {first} to {last}"
 
 
 class ReplayedLasso(Frozen):
@@ -107,22 +103,19 @@ class Missed(Frozen):
     def sentence(self) -> str:
         """What it is, and why a fair run may leave it undone."""
         if self.needs_slow_node:
-            return f"{self.title} is enabled, but involves a slow node and so need not run"
-        if self.fairness is Fairness.NONE:
-            return f"{self.title} {UNFAIR}"
-        if not self.impossible:
-            return f"{self.title} is continuously enabled, but need not run without fairness"
-        if self.fairness is Fairness.STRONG:
-            return f"{self.title} is enabled infinitely often, but need not run without fairness"
-        when, not_when = _after(self.possible[0]), _after(self.impossible[0])
-        return (
-            f"{self.title} is enabled {when} but not {not_when}, so weak fairness does not require it to"
-            " run"
-        )
-
-
-def _after(place: int) -> str:
-    return f"after step {place}" if place else "in the initial state"
+            why = "is enabled, but involves a slow node and so need not run"
+        elif self.fairness is Fairness.NONE:
+            why = UNFAIR
+        elif not self.impossible:
+            why = "is continuously enabled, but need not run without fairness"
+        elif self.fairness is Fairness.STRONG:
+            why = "is enabled infinitely often, but need not run without fairness"
+        else:
+            times = describe_time(self.possible[0]), describe_time(self.impossible[0])
+            why = fill(
+                "is enabled {} but not {}, so weak fairness does not require it to run", *times
+            )
+        return fill("{} {}", self.title, why)
 
 
 def _missed(machine: PythonMachine, told: ReplayedLasso) -> list[Missed]:
@@ -170,7 +163,7 @@ def _identity(step: TracedStep) -> object:
 def _node(step: TracedStep) -> str:
     for name, value, of in step.labels:
         if name == step.action.origin.node and isinstance(of, t.Role):
-            return node_name(of, value)
+            return Phrase(Shown(of, value))
     return ""
 
 
@@ -187,7 +180,7 @@ def _title(step: TracedStep) -> str:
         named = ", ".join(f"{n} = {v}" for n, v in rest)
         said = f"{origin.title} ({named})" if named else origin.title
     node = _node(step)
-    return f"`{said}` of {node}" if node else f"`{said}`"
+    return join(" of ", [quote(said), node])
 
 
 # ---------------------------------------------------------------- messages
@@ -199,7 +192,9 @@ def _undelivered(machine: PythonMachine, told: ReplayedLasso, round_: States) ->
         if message.fate == "in flight" and message.sent <= (told.run.start or 0):
             sender, receiver = (told.lanes[n].name for n in (message.sender, message.receiver))
             why = _why_not(machine, told, message, round_)
-            yield f"{message.label} from {sender} to {receiver} is never delivered: {why}"
+            yield fill(
+                "{} from {} to {} is never delivered: {}", message.label, sender, receiver, why
+            )
 
 
 def _why_not(machine: PythonMachine, told: ReplayedLasso, message: Message, round_: States) -> str:

@@ -9,16 +9,30 @@ from dsmc.ir.evaluate import World, evaluate, members
 from dsmc.ir.ops import RangeError
 from dsmc.ir.system import Action
 from dsmc.ir.types import Value
-from dsmc.traces.explanation.why import Why, said
+from dsmc.traces.explanation.why import Fact, Why
+from dsmc.traces.record.code import said
+from dsmc.traces.record.phrases import Phrase, join, quote
+from dsmc.traces.wording.conditions import (
+    describe_fact,
+    flatten,
+)
 
 Names = dict[str, Value]
 
 
 def impossible(world: World, action: Action, names: Names) -> list[str]:
+    """Return a sentence for each obstacle of an action."""
+    obstacles = list_obstacles(world, action, names)
+    return list(
+        dict.fromkeys(one if isinstance(one, str) else describe_fact(one) for one in obstacles)
+    )
+
+
+def list_obstacles(world: World, action: Action, names: Names) -> list[Fact | str]:
     """What the code waits for; that it would change nothing, if it waits for nothing."""
     waits = [st for st in s.walk(action.body) if isinstance(st, s.Require | s.Pick)]
     if not waits:
-        return [f"`{action.origin.title}` would not change the state"]
+        return [Phrase(quote(action.origin.title), " would not change the state")]
     try:
         found = _first(world, action.body, dict(names))
     except (RangeError, KeyError):
@@ -26,10 +40,10 @@ def impossible(world: World, action: Action, names: Names) -> list[str]:
     return found or [_somewhere(waits)]
 
 
-def _first(world: World, block: s.Block, names: Names) -> list[str]:
+def _first(world: World, block: s.Block, names: Names) -> list[Fact | str]:
     """What is false before the code has changed anything; nothing if that is not known."""
     for statement in block:
-        found: list[str] = []
+        found: list[Fact | str] = []
         match statement:
             case s.Mark():
                 continue
@@ -37,12 +51,12 @@ def _first(world: World, block: s.Block, names: Names) -> list[str]:
                 names[name] = evaluate(value, world, names)
                 continue
             case s.Require(condition) if not evaluate(condition, world, names):
-                found = Why(world).false(condition, names)
+                found = list(flatten(Why(world).explain(condition, names)))
             case s.Require():
                 continue
             case s.Pick() if not any(_picked(world, statement, names)):
                 found = (
-                    [f"`{said(statement.span)}` has no value to choose"]
+                    [Phrase(quote(said(statement.span)), " has no value to choose")]
                     if said(statement.span)
                     else []
                 )
@@ -51,7 +65,7 @@ def _first(world: World, block: s.Block, names: Names) -> list[str]:
                 found = [reason for one in each for reason in one] if all(each) else []
             case s.Scoped(_, body):
                 found = _first(world, body, names)
-        return list(dict.fromkeys(line.strip() for line in found))
+        return found
     return []
 
 
@@ -64,7 +78,7 @@ def _picked(world: World, pick: s.Pick, names: Names) -> Iterator[bool]:
 def _somewhere(waits: list[s.Require | s.Pick]) -> str:
     """What may be false further on, when the code has changed something."""
     spans = (st.condition.span if isinstance(st, s.Require) else st.span for st in waits)
-    texts = list(dict.fromkeys(f"`{said(span)}`" for span in spans if said(span)))
+    texts = list(dict.fromkeys(quote(said(span)) for span in spans if said(span)))
     if not texts:
         return "its body cannot complete"
-    return f"its body blocks on {'one of ' * (len(texts) > 1)}{', '.join(texts)}"
+    return Phrase("its body blocks on ", "one of " if len(texts) > 1 else "", join(", ", texts))

@@ -2,84 +2,84 @@
 
 from __future__ import annotations
 
-import re
-from collections.abc import Collection, Iterable
-from itertools import accumulate, groupby, pairwise
+from collections.abc import Collection, Iterable, Sequence
 
 from dsmc.traces.record.data import Message
+from dsmc.traces.record.phrases import find_value
+from dsmc.traces.record.terms import Form, Item, Term, expand
+from dsmc.traces.wording.values import abbreviate_term, omit_some, omit_types
 
 LONGEST = 30
-#: The start of an option that is not mistaken for `none` without its `some`.
-PLAIN_SOME = r"some\((?!(?:some\()*none\))"
+_OMITTED = Item(Term(Form.ATOM, "…"))
 
 
 def list_labels(messages: Iterable[Message]) -> dict[int, list[str]]:
     """Return the labels to try for each message, longest first. `…` stands for omitted fields."""
     messages = list(messages)
-    fields = {m.text: _split_fields(m) for m in messages}
-    kinds: dict[str, dict[str, list[str]]] = {}
+    kinds: dict[str, dict[str, Term]] = {}
     for m in messages:
-        kinds.setdefault(m.kind, {})[m.text] = fields[m.text]
-    labels = {
-        text: _shorten(kind, own, [other for other in alike.values() if other != own])
-        for kind, alike in kinds.items()
-        for text, own in alike.items()
-    }
+        value = find_value(m.text)
+        kinds.setdefault(m.kind, {})[m.text] = expand(value or Term(Form.ATOM, m.kind))
+    labels = {}
+    for alike in kinds.values():
+        for text, own in alike.items():
+            labels[text] = _shorten(own, [other for key, other in alike.items() if key != text])
     return {m.number: labels[m.text] for m in messages}
 
 
-def _shorten(kind: str, fields: list[str], others: list[list[str]]) -> list[str]:
-    """All fields, then those in which the other messages differ, then just enough of these."""
-    if not fields:
-        return [kind]
-    differing = [n for n, field in enumerate(fields) if any(o[n] != field for o in others)]
-    needed = list(differing)
-    for n in reversed(differing):
-        if all(any(other[k] != fields[k] for k in needed if k != n) for other in others):
-            needed.remove(n)
-    choices = (range(len(fields)), differing, needed)
+def _shorten(message: Term, others: Sequence[Term]) -> list[str]:
+    """Return all fields, then those in which the other messages differ, then just enough of these."""
+    if not message.items:
+        return [message.head]
+    differing, needed = _list_differing(message, others), _list_needed(message, others)
     # Without such fields, the first one is better than none.
-    texts = [_join(kind, fields, kept or [0]) for kept in choices]
-    is_plain = needed and not any("(" in abbreviate(fields[n]) for n in needed)
-    texts += [_join("", fields, needed)] if is_plain else []  # the receiving step names the type
-    texts = [form for text in texts for form in (abbreviate(text), _omit_types(abbreviate(text)))]
-    return list(dict.fromkeys((*(text for text in texts if len(text) <= LONGEST), f"{kind}(…)")))
+    terms = [_keep(message, kept or [0]) for kept in (range(len(message.items)), differing, needed)]
+    if needed and not any(_has_parentheses(message.items[n].term) for n in needed):
+        terms.append(terms[-1]._replace(head=""))  # the receiving step names the type
+    elif needed:
+        terms.append(_narrow(message, others))
+    labels = []
+    for term in map(abbreviate_term, terms):
+        labels += [text for text in (str(term), str(omit_types(term))) if len(text) <= LONGEST]
+    return list(dict.fromkeys((*labels, f"{message.head}(…)")))
 
 
-def abbreviate(text: str) -> str:
-    """Omit `some`, the field names of records, and the keys of a map from the first nodes of a role."""
-    text = re.sub(r"\[\w+\.1: [^\[\]]*\]", _omit_keys, text)
-    text = re.sub(r"(?<=[( ])[a-z_]\w*: (?=(?:[^\[\]]|\[[^\[\]]*\])*\))", "", text)
-    return re.sub(rf"{PLAIN_SOME}((?:[^()]|\([^()]*\))*)\)", r"\1", text)
+def _list_differing(term: Term, others: Sequence[Term]) -> list[int]:
+    return [n for n, item in enumerate(term.items) if any(o.items[n] != item for o in others)]
 
 
-def _omit_types(text: str) -> str:
-    return re.sub(r"(?<=[( {\[])[A-Z]\w*\(", "(", text)
+def _list_needed(term: Term, others: Sequence[Term]) -> list[int]:
+    """Return just enough fields to tell a term from the others."""
+    needed = _list_differing(term, others)
+    for n in reversed(needed.copy()):
+        rest = [k for k in needed if k != n]
+        if all(any(other.items[k] != term.items[k] for k in rest) for other in others):
+            needed = rest
+    return needed
 
 
-def _omit_keys(found: re.Match[str]) -> str:
-    key = r"(?<=[\[ ])\w+\.(\d+): "
-    numbers = [int(number) for number in re.findall(key, found[0])]
-    is_vector = len(numbers) > 1 and numbers == list(range(1, len(numbers) + 1))
-    return re.sub(key, "", found[0]) if is_vector else found[0]
+def _narrow(term: Term, others: Sequence[Term]) -> Term:
+    """Keep the needed fields, also of the records inside. A case differs from others by its name."""
+    if term.form not in (Form.CASE, Form.RECORD, Form.TUPLE) or not term.items:
+        return term
+    others = [other for other in others if other.head == term.head and other != term]
+    items = list(term.items)
+    for n, item in enumerate(items):
+        inner = _narrow(omit_some(item.term), [omit_some(other.items[n].term) for other in others])
+        items[n] = item._replace(term=inner)
+    return _keep(term._replace(items=tuple(items)), _list_needed(term, others))
 
 
-def _join(kind: str, fields: list[str], kept: Collection[int]) -> str:
-    runs = groupby(range(len(fields)), kept.__contains__)
-    parts = (", ".join(fields[n] for n in run) if is_kept else "…" for is_kept, run in runs)
-    return f"{kind}({', '.join(parts)})"
+def _has_parentheses(term: Term) -> bool:
+    collections = (Form.SET, Form.SEQUENCE, Form.MAP)
+    return any(one.items and one.form not in collections for one in abbreviate_term(term).walk())
 
 
-def _split_fields(m: Message) -> list[str]:
-    return split_value(m.text)[1] if m.text != m.kind else []
-
-
-def split_value(text: str) -> tuple[str, list[str]]:
-    """Return the text of a value up to its first bracket, and the parts inside that."""
-    depths = list(accumulate((char in "([{") - (char in ")]}") for char in text))
-    if 1 not in depths:
-        return text, []
-    commas = [n for n, depth in enumerate(depths) if depth == 1 and text[n] == ","]
-    ends = [depths.index(1), *commas, len(text) - 1]
-    parts = (text[start + 1 : end].strip() for start, end in pairwise(ends))
-    return text[: ends[0] + 1], list(filter(None, parts))
+def _keep(term: Term, kept: Collection[int]) -> Term:
+    items: list[Item] = []
+    for n, item in enumerate(term.items):
+        if n in kept:
+            items.append(item)
+        elif items[-1:] != [_OMITTED]:
+            items.append(_OMITTED)
+    return term._replace(items=tuple(items))

@@ -11,9 +11,12 @@ from dsmc.ir.evaluate import World, evaluate
 from dsmc.ir.ops import RangeError
 from dsmc.ir.system import Property, System
 from dsmc.ir.types import Value
-from dsmc.traces.explanation.why import Why
 from dsmc.traces.record.components import is_internal
 from dsmc.traces.record.data import Step
+from dsmc.traces.record.phrases import Code, Phrase, StepRef, fill
+from dsmc.traces.wording.conditions import (
+    explain,
+)
 from dsmc.traces.wording.waiting import stuck, waiting
 
 
@@ -32,11 +35,11 @@ def headline(prop: Property, steps: int) -> str:
         case y.NoDeadlock():
             return f"deadlock {after}"
         case y.Assertion():
-            return f"an assertion fails in step {steps}"
+            return Phrase("an assertion fails in ", StepRef(steps))
         case y.NoError():
-            return f"a value is undefined or out of range in step {steps}"
+            return Phrase("a value is undefined or out of range in ", StepRef(steps))
         case y.Transition():
-            return f"{prop.name} is violated by step {steps}"
+            return fill("{} is violated by {}", prop.name, StepRef(steps))
         case _:
             return f"{prop.name} is violated {after}"
 
@@ -53,17 +56,21 @@ def reasons(
     world = World(functions, *(reversed(states[-2:]) if len(states) > 1 else states))
     match prop:
         case y.NoError():
-            return [f"step {len(steps) - 1}: {steps[-1].error}"] if steps[-1].error else []
+            return (
+                [fill("{}: {}", StepRef(len(steps) - 1), Code(steps[-1].error))]
+                if steps[-1].error
+                else []
+            )
         case _ if not states or y.find_refinement(prop):  # see `explain_refinement`
             return []
         case _ if any(prop.name in observer.properties for observer in system.observers):
             return stuck(system, world) if isinstance(prop, y.Quiescent) else []  # see `diagnose`
         case y.Quiescent():
-            return [*Why(world).false(_words(prop), {}), *waiting(system, world)]
+            return [*explain(world, _words(prop), {}), *waiting(system, world)]
         case y.Invariant() | y.Transition():
-            return Why(world).false(_words(prop), {})
+            return explain(world, _words(prop), {})
         case y.Reachable():
-            return Why(world).true(_words(prop), {})
+            return explain(world, _words(prop), {}, wanted=True)
         case y.NoDeadlock():
             return stuck(system, world)
         case y.Assertion():
@@ -81,7 +88,7 @@ def failed(system: System, prop: y.Assertion, world: World) -> list[str]:
                 return []
             if any(isinstance(e, x.Local) for e in x.walk(statement.condition)):
                 return []  # what local names stood for is not known any more
-            return Why(world).false(statement.condition, {}) if _is_false(statement, world) else []
+            return explain(world, statement.condition, {}) if _is_false(statement, world) else []
     return []
 
 

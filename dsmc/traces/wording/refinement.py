@@ -19,11 +19,18 @@ from dsmc.ir.evaluate import World, evaluate
 from dsmc.ir.names import is_own, written
 from dsmc.ir.ops import RangeError
 from dsmc.ir.retype import retype
-from dsmc.ir.show import show
-from dsmc.traces.explanation.why import Why
+from dsmc.traces.explanation.why import Binding, Fact, Why
 from dsmc.traces.record.changes import HIDDEN, Values, changes
 from dsmc.traces.record.data import AbstractStep, AnyTrace, Witness
-from dsmc.traces.wording.impossible import impossible
+from dsmc.traces.record.phrases import Code, Contrast, Phrase, StepRef, equate, fill, join, quote
+from dsmc.traces.record.terms import Shown
+from dsmc.traces.wording.conditions import (
+    describe_binding,
+    describe_facts,
+    flatten,
+    join_clauses,
+)
+from dsmc.traces.wording.impossible import impossible, list_obstacles
 from dsmc.traces.wording.titles import place
 
 #: The number of abstract states that are compared to find the one with the best explanation.
@@ -60,16 +67,18 @@ def explain_refinement(trace: AnyTrace, machine: PythonMachine, refines: y.Refin
     steps, reasons = explainer.follow(views, is_initial=is_initial)
     told = (replace(step, abstract=one) for step, one in zip(trace.steps, steps, strict=False))
     number = min(sum(step.allowed for step in steps), trace.length)
-    where = f"by step {number}" if number else "in an initial state"
+    where = Phrase("by ", StepRef(number)) if number else "in an initial state"
     why = "which the abstract spec does not allow"
     if not invalid and all(step.allowed for step in steps):
         why = "because the abstract spec has a range error"
     return replace(
         trace,
-        headline=f"{trace.name} is violated {where}, {why}",
+        headline=fill("{} is violated {}, {}", trace.name, where, why),
         steps=(*told, *trace.steps[len(steps) :]),
         reasons=(*reasons, *invalid),
-        witness=Witness(f"step {number} {explainer.obstacle}") if explainer.obstacle else None,
+        witness=Witness(fill("{} {}", StepRef(number), explainer.obstacle))
+        if explainer.obstacle
+        else None,
     )
 
 
@@ -150,7 +159,9 @@ class _Explainer:
             v for v in self._system.variables if v.name in values and v.storage not in HIDDEN
         ]
         roles = dict(self._refines.roles)
-        state = tuple((v.name, show(retype(v.type, roles), values[v.name])) for v in declared)
+        state = tuple(
+            (v.name, Phrase(Shown(retype(v.type, roles), values[v.name]))) for v in declared
+        )
         hidden = tuple(v.name for v in declared if v.name not in self._refines.variables)
         return AbstractStep(self._system.title, actions, state, hidden, allowed)
 
@@ -162,11 +173,11 @@ class _Explainer:
 
     def _name(self, step: TracedStep) -> str:
         origin, roles = step.action.origin, dict(self._refines.roles)
-        labels = {name: show(retype(of, roles), value) for name, value, of in step.labels}
-        node = f"{labels.pop(origin.node)} " if origin.node in labels else ""
+        labels = {name: Shown(retype(of, roles), value) for name, value, of in step.labels}
+        node = Phrase(labels.pop(origin.node), " ") if origin.node in labels else ""
         chosen = [p.name for p in step.action.params if p.name in labels and not is_own(p.name)]
-        arguments = ", ".join(f"{written(name)} = {labels[name]}" for name in chosen)
-        return f"{node}{origin.title}({arguments})".removesuffix("()")
+        arguments = join(", ", [equate(written(name), labels[name]) for name in chosen])
+        return Phrase(node, Code(origin.title), arguments and fill("({})", arguments))
 
     def _compare(self, values: Values, view: View) -> list[str]:
         """The entries in which a view differs from an abstract state."""
@@ -252,10 +263,13 @@ class _Explainer:
     ) -> Iterator[str]:
         step, world = attempt.step, World(self._functions, values)
         names, where = _list_names(step), place(step.action.origin.span, "")
+        obstacles: list[Fact | str]
         if attempt.untested:
-            lines = list(Why(world).false(attempt.untested[0], names))
+            facts = Why(world).explain(attempt.untested[0], names)
+            lines, obstacles = describe_facts(facts), list(flatten(facts))
         else:
             lines = impossible(world, step.action, names)
+            obstacles = list_obstacles(world, step.action, names)
         name = f"`{self._name(step)}` ({where})"
         enabled = self._machine.steps_from(self._machine.encode(values)) if further else ()
         if any((one.action.name, one.labels) == (step.action.name, step.labels) for one in enabled):
@@ -264,11 +278,13 @@ class _Explainer:
             return
         would = "would make it, but " * (attempt.matches or bool(further))
         if would and lines and not self.obstacle:
-            separator = " " if lines[0].endswith(":") else "; "
-            guard = separator.join(line.strip() for line in lines[:_HEADLINE_LINES])
-            self.obstacle = f"would be `{self._name(step)}`, but {guard.removesuffix(':')}"
+            *first, last = obstacles[:_HEADLINE_LINES]
+            guard = join_clauses(
+                [*first, describe_binding(last) if isinstance(last, Binding) else last]
+            )
+            self.obstacle = Phrase("would be ", quote(self._name(step)), Contrast(), guard)
         yield f"{name} {would}is disabled{':' * bool(lines)}"
-        yield from (f"  {line}" for line in lines)
+        yield from (Phrase("  ", line) for line in lines)
         if further:
             yield f"  it would also change {', '.join(further)}"
 

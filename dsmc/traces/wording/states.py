@@ -38,8 +38,11 @@ class Labels:
 
     def of(self, values: Values) -> str:
         """The label of a state."""
-        lines = [line for v in self._told for line in self._lines(v, values[v.name])]
-        return "\n".join(lines)
+        return "\n".join(self.list_lines(values))
+
+    def list_lines(self, values: Values) -> list[str]:
+        """Return the lines of a state's label."""
+        return [line for v in self._told for line in self._lines(v, values[v.name])]
 
     def _lines(self, variable: Variable, value: Value) -> list[str]:
         if variable.name in self._system.channels:
@@ -83,7 +86,7 @@ def _of_control(node: str, variable: Variable, of: Type, value: Value) -> str:
         return f"{node} is down"
     if variable.purpose is Purpose.COUNTER:
         where = show(of, value)
-        who = f"{node}.{variable.subject}".rstrip(".")
+        who = f"{node}.{variable.subject}" if variable.subject else node
         return f"{who} stopped" if where == "stopped" else f"{who} at {where}"
     said = names.shown(short)
     return f"{node}: {said}" if isinstance(of, t.Bool) else f"{node}.{said} = {show(of, value)}"

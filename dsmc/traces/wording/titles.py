@@ -12,11 +12,14 @@ from dsmc.ir.evaluate import World, evaluate
 from dsmc.ir.faults import BYZANTINE, CORRUPT, DELAY, OMIT_RECEIVE, OMIT_SEND, STOPPING
 from dsmc.ir.names import is_own, written
 from dsmc.ir.ops import RangeError
-from dsmc.ir.show import show, show_message
 from dsmc.ir.system import Construct, Kind, Origin, Variant
+from dsmc.traces.record.code import begins_with
 from dsmc.traces.record.components import describe_operations
 from dsmc.traces.record.data import Cut, Lane, Message, Step
 from dsmc.traces.record.messages import Traffic
+from dsmc.traces.record.names import is_within
+from dsmc.traces.record.phrases import Argument, Arguments, Code, Phrase, Updates, fill, join, quote
+from dsmc.traces.record.terms import Shown
 
 #: The statements of a process whose effects say more than their text.
 _SUMMARISED = (Construct.ATOMIC, Construct.EFFECT, Construct.LOOP_END)
@@ -41,40 +44,63 @@ def add_title(
     before: World,
 ) -> Step:
     """Return the step with a title that says what happens in it."""
-    origin, stated = traced.action.origin, _summarise(lanes, traced, step, messages)
+    origin = traced.action.origin
     step = replace(step, is_interrupted=origin.is_interrupted)
     for event in traced.events:
         if event.kind == "caption":
-            return replace(step, title=event.text.format(*map(show, event.types, event.values)))
-    thrown = throws(traced.events)
-    done = describe_operations(step.operations)
-    is_component = origin.text.startswith(tuple(f"{one.instance}." for one in step.operations))
-    if is_component and origin.written_kind in _SPONTANEOUS and not step.thread:
-        return replace(step, title="; ".join(filter(None, (done, thrown))))
+            return replace(step, title=fill(event.text, *map(Shown, event.types, event.values)))
+    thrown, done = throws(traced.events), describe_operations(step.operations)
+    is_component = any(is_within(origin.text, one.instance) for one in step.operations)
+    if (is_component and origin.written_kind in _SPONTANEOUS and not step.thread) or (
+        thrown and origin.fault
+    ):
+        return replace(step, title=join("; ", [done, thrown]))
     if (
         done
         and (origin.component_fault or origin.construct is Construct.ATOMIC)
         and not origin.fault
     ):
-        text = ": ".join((*origin.labels, done)) + _detail(traced)
-        return replace(step, title="; ".join(filter(None, (text, thrown))))
-    if thrown and origin.fault:
-        return replace(step, title="; ".join(filter(None, (done, thrown))))
-    if not (said := _of_the_network(lanes, traced, traffic, messages, step.cut)):
-        origin = replace(
-            origin, text="; ".join(stated) or origin.text + _show_subject(traced, before)
-        )
-        plain, origin = origin, _of_a_node(lanes, traced, origin, traffic, messages)
-        has_detail = origin is plain or origin.construct is Construct.RECEIVE
-        detail = _detail(traced) if has_detail else ""  # it qualifies the last effect
-        said, step = origin.title + detail, replace(step, stated=stated[:-1] if detail else stated)
-        if step.thread and not origin.labels:
-            is_summary = bool(stated) and not (step.said or step.sent)
-            step = replace(step, is_branch=origin.text.startswith("if "), is_summary=is_summary)
-        if origin.is_interrupted:
-            others = tuple(v for v in origin.variants if v is not Variant.INTERRUPTED)
-            step = replace(step, interrupted_in=replace(origin, variants=others).title)
-    return replace(step, title="; ".join(filter(None, (said, done, thrown, _stops(traced)))))
+        text = Phrase(join(": ", [*origin.labels, done]), _list_arguments(traced))
+        return replace(step, title=join("; ", [text, thrown]))
+    if title := _of_the_network(lanes, traced, traffic, messages, step.cut):
+        step = replace(step, title=title)
+    else:
+        step = _title_by_code(lanes, traced, step, traffic, messages, before)
+    return replace(step, title=join("; ", [step.title, done, thrown, _stops(traced)]))
+
+
+def _title_by_code(
+    lanes: tuple[Lane, ...],
+    traced: TracedStep,
+    step: Step,
+    traffic: Traffic,
+    messages: list[Message],
+    before: World,
+) -> Step:
+    """Return a node's step with its code, its effects or the message that it receives as its title."""
+    origin, stated = traced.action.origin, _summarise(lanes, traced, step, messages)
+    text = join("; ", stated) or Phrase(Code(origin.text), _show_subject(traced, before))
+    plain = replace(origin, text=text)
+    origin = _of_a_node(lanes, traced, plain, traffic, messages)
+    has_arguments = origin is plain or origin.construct is Construct.RECEIVE
+    arguments = _list_arguments(traced) if has_arguments else ""  # they qualify the last effect
+    title = Phrase(_write_title(origin), arguments)
+    step = replace(step, title=title, stated=stated[:-1] if arguments else stated)
+    if step.thread and not origin.labels:
+        is_summary = bool(stated) and not (step.said or step.sent)
+        is_branch = origin is plain and not stated and begins_with(traced.action.origin.text, "if")
+        step = replace(step, is_branch=is_branch, is_summary=is_summary)
+    if origin.is_interrupted:
+        others = tuple(one for one in origin.variants if one is not Variant.INTERRUPTED)
+        step = replace(step, interrupted_in=_write_title(replace(origin, variants=others)))
+    return step
+
+
+def _write_title(origin: Origin) -> str:
+    """Return `origin.title` as a phrase."""
+    return Phrase(
+        join(": ", [*origin.labels, origin.text]), *(one.value for one in origin.variants)
+    )
 
 
 def _show_subject(traced: TracedStep, before: World) -> str:
@@ -83,7 +109,7 @@ def _show_subject(traced: TracedStep, before: World) -> str:
     for one in s.walk(traced.action.body) if origin.construct is Construct.MATCH else ():
         if isinstance(one, s.Let) and one.span == origin.span:
             try:
-                return f": {show(one.value.type, evaluate(one.value, before, names))}"
+                return Phrase(": ", Shown(one.value.type, evaluate(one.value, before, names)))
             except (RangeError, KeyError):  # the step fails, or a name is no label of it
                 break
     return ""
@@ -100,11 +126,12 @@ def _summarise(
     for m in (messages[number] for number in step.sent):
         if m.source == step.lane and m.copy_of is None:
             sent.setdefault(m.label, []).append(lanes[m.receiver].name)
-    effects = step.said or tuple(f"sends {text} to {', '.join(to)}" for text, to in sent.items())
+    sends = [fill("sends {} to {}", label, join(", ", to)) for label, to in sent.items()]
+    effects = step.said or tuple(sends)
     changed = [one for one in step.changes if one.was]
-    names = dict.fromkeys(one.name for one in [c for c in changed if not c.ghost] or changed)
-    if not effects and names and construct is Construct.ATOMIC:
-        effects = (f"updates {', '.join(names)}",)
+    places = {one.name: one.place for one in [c for c in changed if not c.ghost] or changed}
+    if not effects and places and construct is Construct.ATOMIC:
+        effects = (Phrase(Updates(tuple(filter(None, places.values())))),)
     return effects if len("; ".join(effects)) <= _LONGEST else effects[:1]
 
 
@@ -124,7 +151,10 @@ def _stops(step: TracedStep) -> str:
     if step.action.origin.fault:
         return ""
     stopped = (event for event in step.events if event.kind in STOPPING)
-    return ", ".join(f"{show(e.types[0], e.values[0])} stops in `{e.text}`" for e in stopped)
+    return join(
+        ", ",
+        [fill("{} stops in {}", Shown(e.types[0], e.values[0]), quote(e.text)) for e in stopped],
+    )
 
 
 def where(step: TracedStep) -> Span:
@@ -176,28 +206,28 @@ def _of_the_network(
     if traffic.lost:
         what = _travelling(lanes, messages[traffic.lost[0]])
         if origin.fault == CORRUPT and traffic.sent:
-            return f"{what} becomes {messages[traffic.sent[-1]].label}"
-        return f"{what} is {_LOST.get(origin.fault, 'lost')}"
+            return fill("{} becomes {}", what, messages[traffic.sent[-1]].label)
+        return fill("{} is {}", what, _LOST.get(origin.fault, "lost"))
     for event in step.events:
         if event.kind == DELAY:
-            return f"{_reordered(lanes, event)} is delayed beyond its bound"
+            return Phrase(_reordered(lanes, event), " is delayed beyond its bound")
         if event.kind == "reorder":
             copy = "a duplicate of " if traffic.sent else ""
-            return f"{copy}{_reordered(lanes, event)} overtakes earlier messages"
+            return Phrase(copy, _reordered(lanes, event), " overtakes earlier messages")
     if origin.fault == "duplicate" and traffic.sent and not traffic.received:
-        return f"{_travelling(lanes, messages[traffic.sent[0]])} is duplicated"
+        return Phrase(_travelling(lanes, messages[traffic.sent[0]]), " is duplicated")
     return ""
 
 
 def _travelling(lanes: tuple[Lane, ...], message: Message) -> str:
     sender, receiver = lanes[message.sender].name, lanes[message.receiver].name
-    return f"{message.label} from {sender} to {receiver}"
+    return fill("{} from {} to {}", message.label, sender, receiver)
 
 
 def _reordered(lanes: tuple[Lane, ...], event: Event) -> str:
     sender, receiver, content = event.values
-    text = show_message(event.types[2], content)
-    return f"{text} from {lanes[sender].name} to {lanes[receiver].name}"
+    message = Shown(event.types[2], content, is_named=True)
+    return fill("{} from {} to {}", message, lanes[sender].name, lanes[receiver].name)
 
 
 # ---------------------------------------------------------------- a node's doing
@@ -219,25 +249,25 @@ def _of_a_node(
         return origin
     message = messages[traffic.received[0]]
     verb = "receive" if origin.construct is Construct.RECEIVE else "on"
-    text = f"{verb} {message.label} from {lanes[message.sender].name}"
+    text = fill("{} {} from {}", verb, message.label, lanes[message.sender].name)
     remark = {"duplicate": "a copy stays in flight", BYZANTINE: "who is Byzantine"}.get(
         origin.fault
     )
     if message.source != message.sender:
-        remark = f"{message.forgery} by {lanes[message.source].name}"
+        remark = fill("{} by {}", message.forgery, lanes[message.source].name)
     return (
-        replace(origin, text=f"{text}, {remark}", variants=())
+        replace(origin, text=join(", ", [text, remark]), variants=())
         if remark
         else replace(origin, text=text)
     )
 
 
-def _detail(step: TracedStep) -> str:
+def _list_arguments(step: TracedStep) -> str:
     """The parameters of the step that the title does not say."""
     origin = step.action.origin
     is_receive = origin.construct is Construct.RECEIVE
     if (origin.kind is Kind.HANDLER and not is_receive) or origin.is_interrupted:
         return ""
     params = {p.name for p in step.action.params if not is_own(p.name)} - {origin.node}
-    shown = [f"{written(n)} = {show(of, value)}" for n, value, of in step.labels if n in params]
-    return f" ({', '.join(shown)})" if shown else ""
+    items = [Argument(written(n), Shown(of, value)) for n, value, of in step.labels if n in params]
+    return Phrase(Arguments(tuple(items))) if items else ""

@@ -15,7 +15,11 @@ from dsmc.ir.system import Action, Kind, Purpose, Quiescent, System
 from dsmc.ir.types import Value
 from dsmc.traces.explanation.why import Why
 from dsmc.traces.record.data import Lane, Message
+from dsmc.traces.record.phrases import Phrase, fill, join
 from dsmc.traces.wording.blocked import Names, choices
+from dsmc.traces.wording.conditions import (
+    describe_inline,
+)
 
 
 def untaken(system: System, world: World, message: Message, receiver: str) -> str:
@@ -27,9 +31,9 @@ def untaken(system: System, world: World, message: Message, receiver: str) -> st
     if not reasons:
         return f"{receiver} has no handler or `receive` that can accept it"
     told = [reason for reason in reasons if reason]
-    return f"{receiver} does not " + (
-        f"accept it: {'; '.join(told)}" if told else "reach a matching `receive`"
-    )
+    if not told:
+        return Phrase(receiver, " does not reach a matching `receive`")
+    return fill("{} does not accept it: {}", receiver, join("; ", told))
 
 
 def list_refusals(
@@ -45,11 +49,13 @@ def list_refusals(
         Purpose.STATUS.select(system.variables)
     )
     for message in (message for message in messages if message.fate == "in flight"):
-        if reasons := "; ".join(
-            dict.fromkeys(filter(None, _reasons(system, world, message, read)))
+        if reasons := join(
+            "; ", dict.fromkeys(filter(None, _reasons(system, world, message, read)))
         ):
             sender, receiver = lanes[message.sender].name, lanes[message.receiver].name
-            yield f"{receiver} does not accept {message.label} from {sender}: {reasons}"
+            yield fill(
+                "{} does not accept {} from {}: {}", receiver, message.label, sender, reasons
+            )
 
 
 def _before(system: System, world: World, message: Message) -> str:
@@ -91,7 +97,7 @@ def _reasons(
                 continue
             if any(isinstance(part, x.Global) and part.name in counters for part in x.walk(wrong)):
                 yield ""
-            elif why := " ".join(line.strip() for line in Why(world).false(wrong, names)):
+            elif why := describe_inline(Why(world).explain(wrong, names)):
                 yield why
 
 

@@ -1,69 +1,164 @@
-"""Shortens the values in the text of a picture."""
+"""The short forms of values and changes."""
 
 from __future__ import annotations
 
-import re
+from collections.abc import Callable
 
 from dsmc.ir import types as t
-from dsmc.ir.show import show
 from dsmc.traces.record.data import TraceData
-from dsmc.traces.wording.labels import PLAIN_SOME, split_value
+from dsmc.traces.record.phrases import Phrase, fill, find_value, join, map_values
+from dsmc.traces.record.terms import Form, Item, Term, expand, is_zero
 
-_LONG = 44  # a message with longer fields has their names only once
-_ZEROS = ("0", "false", "none", "{}", "[]")
-#: Quoted code, or the start of a value in brackets.
-_START = re.compile(r"`[^`]*`|(?<!= )\bsome\(|\b[A-Z]\w*\(|(?<![\w\]])\[")
+_LONG_MESSAGE = 44  # a message with longer fields has their names only once
+_LONG_CHANGE = 36  # of the old and the new value together; longer ones are compared part by part
+_ABSENT = Term(Form.ATOM, "absent")
+
+
+def omit_some(term: Term) -> Term:
+    """Return the content of an option, unless that could be mistaken for `none`."""
+    inner = term
+    while inner.form is Form.SOME:
+        inner = inner.items[0].term
+    return term if inner.form is Form.NONE else inner
+
+
+def abbreviate(text: str) -> str:
+    """Return a text with the values in it abbreviated."""
+    return map_values(text, lambda term, _: abbreviate_term(term))
+
+
+def abbreviate_term(term: Term) -> Term:
+    """Omit `some`, field names, and the keys of a flat map from the first nodes of a role."""
+    term = _map_items(omit_some(term), abbreviate_term)
+    if term.form is Form.MAP and not _is_vector(term):
+        return term
+    return _omit_labels(term)
+
+
+def omit_types(term: Term) -> Term:
+    """Omit the names of the records inside a term. The name of a case is part of its value."""
+
+    def omit(inner: Term) -> Term:
+        return omit_types(inner._replace(head="") if inner.form is Form.RECORD else inner)
+
+    return _map_items(term, omit)
+
+
+def _map_items(term: Term, change: Callable[[Term], Term]) -> Term:
+    items = []
+    for item in term.items:
+        key = None if item.key is None else change(item.key)
+        items.append(item._replace(key=key, term=change(item.term)))
+    return term._replace(items=tuple(items))
+
+
+def _omit_labels(term: Term) -> Term:
+    return term._replace(items=tuple(item._replace(name="", key=None) for item in term.items))
+
+
+def _is_vector(term: Term) -> bool:
+    """Are the keys of a map the first nodes or symbols in order, and its values without brackets?"""
+    for number, item in enumerate(term.items):
+        key = item.key.source if item.key else None
+        if key is None or any(one.form in (Form.MAP, Form.SEQUENCE) for one in item.term.walk()):
+            return False
+        of, value = key.type, key.value
+        if isinstance(of, t.NodeId):
+            of, value = t.node_role(of, value)
+        if not isinstance(of, t.Role | t.Symbols) or value != number:
+            return False
+    return len(term.items) > 1
 
 
 class Shortener:
     """Takes the lines of a picture from top to bottom, so that it names the fields of a record once."""
 
     def __init__(self, trace: TraceData) -> None:
-        types = {part for _, of in trace.variables for part in t.inside(of)}
-        records = (of for of in types if isinstance(of, t.Record))
-        self._fields = {(f"{r.generic or r.name}(", *(n for n, _ in r.fields)) for r in records}
-        self._keys = {of.key for of in types if isinstance(of, t.Map)}
-        self._messages = {m.label for m in trace.messages}
-        self._seen: set[object] = set()
+        stored = {part for _, of in trace.variables for part in t.inside(of)}
+        self._records = {of.generic or of.name for of in stored if isinstance(of, t.Record)}
+        self._keys = {of.key for of in stored if isinstance(of, t.Map)}
+        self._seen: set[str] = set()
 
     def shorten(self, text: str) -> str:
         """Omit `some`, the field names that an earlier line has, and the zero entries of maps."""
-        done = ""
-        while found := _START.search(text):
-            value = _cut_value(text[found.start() :]) if found[0][0] != "`" else ""
-            done += text[: found.start()] + (self._shorten_value(value) if value else found[0])
-            text = text[found.start() + len(value or found[0]) :]
-        return done + text
+        return map_values(text, self._shorten)
 
-    def _shorten_value(self, value: str) -> str:
-        head, parts = split_value(value)
-        names = tuple(part.partition(": ")[0] for part in parts)
-        is_message = value in self._messages
-        if re.match(PLAIN_SOME, value):
-            return self.shorten(value[len(head) : -1])
-        is_known = (value if is_message else (head, *names)) in self._seen
-        self._seen.update({value, (head, *names)} & (self._messages | self._fields))
-        parts = [self.shorten(part) for part in parts]
-        for zero in _ZEROS if head == "[" and self._is_domain(names) else ():
-            rest = [part for part in parts if part.partition(": ")[2] != zero]
-            if len(parts) - len(rest) > 1:
-                parts = [*rest, f"{'others' if rest else 'all'}: {zero}"]
-        if is_known and not (is_message and len(", ".join(parts)) <= _LONG):
-            parts = [part.partition(": ")[2] for part in parts]
-        parts = [re.sub(r"(?i)^(\w+): (?=\1\()", "", part) for part in parts]
-        return f"{head}{', '.join(parts)}{value[-1]}"
+    def _shorten(self, term: Term, keeps_some: bool = False) -> Term:
+        term = term if keeps_some else omit_some(term)
+        is_message = term.form is Form.MESSAGE
+        name = str(term) if is_message else term.head
+        is_known = False
+        if is_message or (term.form is Form.RECORD and name in self._records):
+            is_known = name in self._seen
+            self._seen.add(name)
+        term = _map_items(term, self._shorten)
+        if term.form is Form.MAP:
+            return self._merge_zeros(term)
+        is_short = is_message and len(", ".join(map(str, term.items))) <= _LONG_MESSAGE
+        if is_known and not is_short:
+            return _omit_labels(term)
+        items = []
+        for item in term.items:  # a field that is named after its type needs no name
+            repeats = item.term.items and item.name.lower() == item.term.head.lower()
+            items.append(item._replace(name="") if repeats else item)
+        return term._replace(items=tuple(items))
 
-    def _is_domain(self, names: tuple[str, ...]) -> bool:
-        """Return whether these are all the keys of some map."""
-        keys = (key for key in self._keys if t.size(key) == len(names))
-        return any(names == tuple(show(key, k) for k in t.values(key)) for key in keys)
+    def _merge_zeros(self, term: Term) -> Term:
+        """Replace the zero entries of a map that has all its keys by one entry."""
+        of = term.source.type if term.source else None
+        if (
+            not isinstance(of, t.Map)
+            or of.key not in self._keys
+            or t.size(of.key) != len(term.items)
+        ):
+            return term
+        zeros = [item.term for item in term.items if is_zero(item.term)]
+        for zero in zeros:
+            rest = [item for item in term.items if str(item.term) != str(zero)]
+            if len(term.items) - len(rest) > 1:
+                return term._replace(items=(*rest, Item(zero, "others" if rest else "all")))
+        return term
 
 
-def _cut_value(text: str) -> str:
-    """Return the text up to the bracket that closes its first one, or nothing."""
-    depth = 0
-    for bracket in re.finditer(r"[][(){}]", text):
-        depth += 1 if bracket[0] in "([{" else -1
-        if not depth:
-            return text[: bracket.end()]
-    return ""
+def describe_difference(name: str, was: str, now: str) -> str:
+    """Return a change as short as it can be: of a long value, only the parts that differ."""
+    old, new = find_value(was), find_value(now)
+    if old is None or new is None:
+        return fill("{}: {} → {}", name, was, now)
+    return _compare(name, expand(old), expand(new))
+
+
+def _compare(name: str, was: Term, now: Term) -> str:
+    """Return the fields and entries that change, or the elements that a collection gains or loses."""
+    old_length = len(str(abbreviate_term(was)))
+    is_long = old_length + len(str(abbreviate_term(now))) > _LONG_CHANGE
+    form = was.form if was.form is now.form and now.items else None
+    if form in (Form.RECORD, Form.MAP) and not any(
+        one.key and one.key.items for one in (*was.items, *now.items)
+    ):
+        before, after = ({item.label: item for item in term.items} for term in (was, now))
+        parts = []
+        for label, item in (before | after).items():
+            old, new = (side[label].term if label in side else _ABSENT for side in (before, after))
+            if old != new:
+                path = f".{label}" if item.key is None else fill("[{}]", item.key)
+                parts.append(_compare(path, old, new))
+        if is_long or len(parts) < len(after):
+            return Phrase(name, join(", ", parts))
+    if is_long and form is Form.SET:
+        gained = [item.term for item in now.items if item not in was.items]
+        lost = [item.term for item in was.items if item not in now.items]
+        if not (gained and lost):
+            return fill(
+                "{} {} {}", name, "gains" if gained else "loses", join(", ", gained or lost)
+            )
+    kept, added = now.items[: len(was.items)], now.items[len(was.items) :]
+    if is_long and form in (Form.SEQUENCE, Form.MAP) and kept and kept == was.items:
+        return fill("{} gains {}", name, join(", ", map(_show_item, added)))
+    return fill("{}: {} → {}", name, was if old_length <= _LONG_CHANGE else "…", now)
+
+
+def _show_item(item: Item) -> str:
+    if item.key is not None:
+        return fill("{}: {}", item.key, item.term)
+    return Phrase(f"{item.copies} × " if item.copies > 1 else "", item.term)

@@ -6,16 +6,33 @@ import re
 
 from dsmc.ir.faults import BYZANTINE
 from dsmc.traces.record.data import Change, Message, Step, TraceData
-from dsmc.traces.wording.labels import abbreviate, split_value
+from dsmc.traces.record.phrases import (
+    Code,
+    Contrast,
+    Phrase,
+    Quorum,
+    StepRef,
+    equate,
+    fill,
+    join,
+    list_parts,
+    select,
+)
+from dsmc.traces.wording.values import describe_difference
 
 ARROW = "→"
-_LONG = 36  # of the old and the new value together; longer ones are compared part by part
 
 
 def summarise(doc: str) -> str:
     """The first sentence of a doc comment, on one line."""
     paragraph = " ".join(doc.strip().split("\n\n")[0].split())
     return re.split(r"(?<=[.!?])(?<!\b\w\.\w\.)(?<!\bal\.) (?=[A-Z`])", paragraph)[0]
+
+
+def _quote_claim(doc: str) -> str:
+    """Return the first sentence of a doc comment in quotation marks. It may name constants and nodes."""
+    claim = summarise(doc).removesuffix(".")
+    return claim and fill("“{}”", Code(claim))
 
 
 def who(trace: TraceData, lane: int | None) -> str:
@@ -43,8 +60,8 @@ def sends(trace: TraceData, step: Step) -> list[str]:
 
 def sending(trace: TraceData, step: Step, sender: int, text: str, to: list[str]) -> str:
     """`sends Ping to B, C`; in a step of another node, or of none, with the sender's name."""
-    name = "" if sender == step.lane else f"{who(trace, sender)} "
-    return f"{name}sends {text} to {', '.join(to)}"
+    name = "" if sender == step.lane else who(trace, sender)
+    return join(" ", [name, fill("sends {} to {}", text, join(", ", to))])
 
 
 def drops(trace: TraceData, step: Step) -> list[str]:
@@ -55,54 +72,34 @@ def drops(trace: TraceData, step: Step) -> list[str]:
 def drop(trace: TraceData, message: Message) -> str:
     """Why a dropped message ends."""
     if message.sent == message.ended:
-        return f"{message.label} to {who(trace, message.receiver)} is undeliverable"
-    return f"{_way(trace, message)} is dropped"
+        return fill("{} to {} is undeliverable", message.label, who(trace, message.receiver))
+    return Phrase(_way(trace, message), " is dropped")
 
 
 def _way(trace: TraceData, message: Message) -> str:
-    return f"{message.label} from {who(trace, message.sender)} to {who(trace, message.receiver)}"
+    return fill(
+        "{} from {} to {}", message.label, who(trace, message.sender), who(trace, message.receiver)
+    )
 
 
 def change(trace: TraceData, one: Change, lane: int | None) -> str:
     """A change as `name: was → is`; another node's with the node's name."""
-    if not one.was and one.name in ("collected", "quorum"):
-        node = "" if one.owner == lane else f"{who(trace, one.owner)} "
-        return node + (
-            "has a quorum" if one.now == "reached" else f"has {one.now} towards a quorum"
-        )
-    other = one.owner is not None and one.owner != lane
-    name = f"{who(trace, one.owner)}.{one.name}" if other else one.name
-    return f"{name}: {one.was} {ARROW} {one.now}" if one.was else f"{name} = {one.now}"
+    for quorum in select(one.name, Quorum):
+        progress = "has a quorum" if quorum.is_reached else f"has {one.now} towards a quorum"
+        return join(" ", ["" if one.owner == lane else who(trace, one.owner), progress])
+    name = _name_change(trace, one, lane)
+    return fill("{}: {} → {}", name, one.was, one.now) if one.was else equate(name, one.now)
 
 
 def brief(trace: TraceData, one: Change, lane: int | None) -> str:
     """A change as short as it can be: of a long value only the parts that differ."""
     if not one.was or one.was == one.now:
         return change(trace, one, lane)
-    name = change(trace, one, lane).removesuffix(f": {one.was} {ARROW} {one.now}")
-    return _compare(name, one.was, one.now)
+    return describe_difference(_name_change(trace, one, lane), one.was, one.now)
 
 
-def _compare(name: str, was: str, now: str) -> str:
-    """The fields and entries that change, or the elements that a set or sequence gains or loses."""
-    (head, old), (other, new) = split_value(was), split_value(now)
-    is_long = len(abbreviate(was) + abbreviate(now)) > _LONG
-    before, after = (dict(part.partition(": ")[::2] for part in parts) for parts in (old, new))
-    keys = [key for key in before | after if before.get(key) != after.get(key)]
-    is_keyed = head == other and all(re.match(r"[\w.]+: ", part) for part in (*old, *new))
-    if is_keyed and old and new and (is_long or len(keys) < len(after)):
-        paths = [f"[{key}]" if head == "[" else f".{key}" for key in keys]
-        parts = (
-            _compare(path, before.get(key, "absent"), after.get(key, "absent"))
-            for path, key in zip(paths, keys, strict=True)
-        )
-        return name + ", ".join(parts)
-    if is_long and head == other == "{" and new and (set(old) < set(new) or set(new) < set(old)):
-        parts = (part for part in (*old, *new) if (part in old) != (part in new))
-        return f"{name} {'gains' if len(new) > len(old) else 'loses'} {', '.join(parts)}"
-    if is_long and head == other == "[" and old and new[: len(old)] == old:
-        return f"{name} gains {', '.join(new[len(old) :])}"
-    return f"{name}: {was if len(abbreviate(was)) <= _LONG else '…'} {ARROW} {now}"
+def _name_change(trace: TraceData, one: Change, lane: int | None) -> str:
+    return one.name if one.owner in (None, lane) else fill("{}.{}", who(trace, one.owner), one.name)
 
 
 #: What a node is, once it has committed a fault that stops it.
@@ -112,14 +109,14 @@ _DOWN = {"crash": "down permanently", BYZANTINE: "byzantine"}
 def marks(trace: TraceData, step: Step) -> list[str]:
     """What else is to be said of a step: its events, nodes that went down or came up, who is not cut off."""
     down = _DOWN.get(step.fault, "down")
-    found = [f"emits {event}" for event in step.emits]
+    found: list[str] = [Phrase("emits ", event) for event in step.emits]
     found += [*_are(trace, step.crashed, down), *_are(trace, step.restarted, "up again")]
     if step.erases:
         found.append(f"the crash erases this step's write to volatile {', '.join(step.erases)}")
     if step.cut is not None and step.cut.groups:
         cut_off = {n for group in step.cut.groups for n in group}
         free = [lane.name for n, lane in enumerate(trace.lanes) if n not in cut_off]
-        found += [f"{', '.join(free)} can still reach every node"] if free else []
+        found += [Phrase(join(", ", free), " can still reach every node")] if free else []
     return found
 
 
@@ -127,15 +124,17 @@ def describe_abstract(step: Step) -> list[str]:
     """For a refinement: what the abstract spec does in a step, then its state."""
     if (one := step.abstract) is None:
         return []
-    actions = ", then ".join(one.actions)
+    actions = join(", then ", one.actions)
     if not one.allowed:
         does = "has no such step" if step.number else "has no such initial state"
     elif step.number:
-        does = f"takes {actions}" if actions else "stutters"
+        does = Phrase("takes ", actions) if actions else "stutters"
     else:
-        does = f"starts and takes {actions}" if actions else "starts"
-    state = (f"{name} = {value}{' (hidden)' * (name in one.hidden)}" for name, value in one.state)
-    return [f"{one.spec} {does}", *state]
+        does = Phrase("starts and takes ", actions) if actions else "starts"
+    lines: list[str] = [fill("{} {}", one.spec, does)]
+    for name, value in one.state:
+        lines.append(Phrase(equate(name, value), " (hidden)" if name in one.hidden else ""))
+    return lines
 
 
 def _are(trace: TraceData, nodes: tuple[int, ...], what: str) -> list[str]:
@@ -152,13 +151,14 @@ def title(trace: TraceData) -> str:
     """Return the heading of a picture: the anomaly, or the doc comment with the refuting values."""
     where = "In a smaller instance: " if trace.is_in_smaller_instance else ""
     if trace.diagnosis is not None:
-        return where + trace.diagnosis.sentence
+        return Phrase(where, Code(trace.diagnosis.sentence))
     if trace.witness is None:
         return trace.headline
-    facts, claim = trace.witness.sentence, summarise(trace.doc).removesuffix(".")
-    if claim:
-        facts = f"“{claim}”, but {facts.replace(', but ', ' and ')}"
-    return f"{where}{outcome(trace)}: {facts}"
+    facts = trace.witness.sentence
+    if claim := _quote_claim(trace.doc):
+        parts = [" and " if isinstance(part, Contrast) else part for part in list_parts(facts)]
+        facts = Phrase(claim, ", but ", *parts)
+    return fill("{}{}: {}", where, outcome(trace), facts)
 
 
 def why(trace: TraceData) -> list[str]:
@@ -171,7 +171,9 @@ def why(trace: TraceData) -> list[str]:
 def list_causes(trace: TraceData) -> list[str]:
     """Return the tested claims: the decisive step, the missed messages and the required faults."""
     decisive = (
-        [f"after step {trace.decisive}, {trace.turning_point}"] if trace.turning_point else []
+        [fill("after {}, {}", StepRef(trace.decisive or 0), trace.turning_point)]
+        if trace.turning_point
+        else []
     )
     return [*decisive, *trace.causes, *(need.text for need in trace.needs)]
 
@@ -189,7 +191,7 @@ def ending(trace: TraceData) -> str:
         return f"final state: {outcome(trace)}"
     if trace.stays:
         return f"{goes_on(trace)}: {outcome(trace)}"
-    return f"the cycle repeats from step {trace.loop + 1}: {outcome(trace)}"
+    return fill("the cycle repeats from {}: {}", StepRef(trace.loop + 1), outcome(trace))
 
 
 def outcome(trace: TraceData) -> str:

@@ -6,15 +6,18 @@ messages that came too late. Renderers decide only how that looks.
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+
 from dsmc.base.frozen import replace
 from dsmc.histories import words
 from dsmc.ir.history import BROKEN, History
-from dsmc.ir.system import Purpose, System
+from dsmc.ir.system import Property, Purpose, Quiescent, System
+from dsmc.traces.explanation.lasso import Claim
 from dsmc.traces.record.data import AnyTrace, Tag
 from dsmc.traces.record.events import DOES, Story, list_entries
 from dsmc.traces.record.operations import Recording, list_transactions
 from dsmc.traces.wording.diagnosis.of_events import diagnose_events, find_inversion
-from dsmc.traces.wording.diagnosis.of_liveness import diagnose_liveness
+from dsmc.traces.wording.diagnosis.of_liveness import diagnose_liveness, find_request
 from dsmc.traces.wording.diagnosis.of_operations import diagnose_operations
 from dsmc.traces.wording.diagnosis.of_transactions import diagnose_transactions
 
@@ -22,7 +25,9 @@ _OF_EVENTS = ("broadcast", "commit", "replicas", "saga")
 
 
 @words.use_spec_notation()
-def diagnose(trace: AnyTrace, system: System, story: Story) -> AnyTrace:
+def diagnose(
+    trace: AnyTrace, system: System, prop: Property, story: Story, claims: Sequence[Claim]
+) -> AnyTrace:
     """The trace with its bars, tags and diagnosis."""
     entries = list(list_entries(story))
     observers = [o for o in system.observers if o.refines is None]
@@ -37,12 +42,18 @@ def diagnose(trace: AnyTrace, system: System, story: Story) -> AnyTrace:
         if kind == "transactions":
             return diagnose_transactions(trace, observer, story, own)
         if kind in _OF_EVENTS:
-            return diagnose_events(trace, observer, story, own)
+            return diagnose_events(
+                trace, observer, story, own, is_at_rest=isinstance(prop, Quiescent)
+            )
         return diagnose_operations(trace, observer, story)
     temporal = {v.subject for v in Purpose.PROGRESS.select(system.variables).values()}
     for history in histories.values():
         if trace.loop is not None and f"{history.name}.{trace.name}" in temporal:
-            return diagnose_liveness(trace, Recording(history, story))
+            return diagnose_liveness(
+                trace,
+                Recording(history, story),
+                find_request(f"{history.name}.{trace.name}", claims),
+            )
     recordings = [Recording(history, story) for history in histories.values()]
     bars = [bar for recording in recordings for bar in recording.bars]
     for name in histories:

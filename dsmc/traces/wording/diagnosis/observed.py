@@ -10,6 +10,8 @@ from dsmc.histories.observing.observers import VIOLATED, HistoryEvent, ObserverS
 from dsmc.ir.history import FAULT, RECOVERED
 from dsmc.ir.system import Observer
 from dsmc.traces.record.events import DOES, Entry, Story
+from dsmc.traces.record.names import split_event
+from dsmc.traces.record.phrases import Code, fill
 
 
 def observe(observer: Observer, story: Story) -> tuple[ObserverState, HistoryEvent | None, int]:
@@ -20,7 +22,7 @@ def observe(observer: Observer, story: Story) -> tuple[ObserverState, HistoryEve
     of_nodes = ("crash", RECOVERED) if RECOVERED in observer.promise.words else ("crash",)
     memory, count = checker.initial, 0
     for event in (event for events in story for event in events):
-        of, _, method = event.text.rpartition(".")
+        of, method = split_event(event)
         if event.kind in of_nodes and event.types and not history.delegated:
             what = HistoryEvent(event.kind, (plain(event.types[0], event.values[0]), 0))
         elif event.kind == FAULT and any(one.kind == FAULT for one in observer.occasions):
@@ -37,4 +39,6 @@ def observe(observer: Observer, story: Story) -> tuple[ObserverState, HistoryEve
 
 def list_events(entries: Iterable[Entry]) -> tuple[str, ...]:
     """The history, one line for each event."""
-    return tuple(e.phrase if e.lane is None else f"{e.node} {e.phrase}" for e in entries)
+    return tuple(
+        e.phrase if e.lane is None else fill("{} {}", Code(str(e.node)), e.phrase) for e in entries
+    )

@@ -11,15 +11,18 @@ from dsmc.histories.observing.commitment import AtomicCommit
 from dsmc.histories.observing.delivery import Broadcast, PerKey
 from dsmc.histories.observing.replication import Converged, StrongConvergence
 from dsmc.histories.observing.sagas import AllOrCompensated, Saga, SagaEffects
+from dsmc.ir.evaluate import World
 from dsmc.ir.system import Observer
 from dsmc.traces.record.causality import find_chain, find_future
 from dsmc.traces.record.data import CITED, CULPRIT, AnyTrace, Diagnosis, Message, Tag, TraceData
 from dsmc.traces.record.events import Entry, Story
+from dsmc.traces.record.phrases import Code, Phrase, StepRef, fill
 from dsmc.traces.wording.diagnosis.observed import list_events, observe
+from dsmc.traces.wording.waiting import explain_standstill
 
 
 def diagnose_events(
-    trace: AnyTrace, observer: Observer, story: Story, entries: Sequence[Entry]
+    trace: AnyTrace, observer: Observer, story: Story, entries: Sequence[Entry], *, is_at_rest: bool
 ) -> AnyTrace:
     """The trace with the anomaly that the observer finds."""
     checker = numbered(observer).remembers
@@ -36,8 +39,11 @@ def diagnose_events(
         return replace(trace, reasons=list_events(entries))
     cited = [e for e in entries if _is_cited(e, breach)]
     if breach.name == "spurious compensation" and len(cited) > 1:
-        clause = breach.clause.rpartition(",")[0]
-        breach = replace(breach, name="duplicate compensation", clause=f"{clause} twice")
+        assert isinstance(checker, AllOrCompensated)
+        assert what is not None
+        breach = replace(
+            breach, name="duplicate compensation", clause=checker.describe_repetition(memory, what)
+        )
     culprit = entries[-1] if what is not None else None
     tags = [
         Tag(
@@ -56,9 +62,12 @@ def diagnose_events(
         sends = (e for e in entries if e.method == "send" and e.value in breach.awaited)
         missed = [m for send in sends for m in _find_carriers(trace, send, lane)]
     details = tuple(_explain(trace, missed))
-    if what is None and breach.absent is not None:  # the reasons say why nothing else happens
-        own = f"{breach.absent[0]}: "
-        blocked = [f"  {r}" for r in trace.reasons if r.startswith(own) or " waits " in r]
+    if is_at_rest and what is None and breach.absent is not None:  # say why nothing else happens
+        assert trace.execution is not None
+        system = trace.execution.system
+        world = World({one.name: one for one in system.functions}, trace.states[-1])
+        lines = explain_standstill(system, world, str(breach.absent[0]))
+        blocked = [Phrase("  ", line) for line in lines]
         details += ("No further step is enabled:", *blocked) if blocked else ()
     events = list_events(entries)
     if isinstance(checker, SagaEffects):
@@ -69,7 +78,7 @@ def diagnose_events(
     causes = (e for e in cited if what is not None or e.method == "deliver")
     return replace(
         trace,
-        reasons=(*events, breach.sentence),
+        reasons=(*events, Phrase(Code(breach.sentence))),
         diagnosis=Diagnosis(breach.name, breach.sentence, details),
         tags=tuple(tags),
         chain=tuple(m.number for e in causes for m in _find_causes(trace, e, entries)),
@@ -92,7 +101,7 @@ def _find_timeout(trace: TraceData, late: Entry) -> tuple[str, ...]:
     sent = min((trace.message(n).sent for n in trace.steps[late.step].received), default=late.step)
     for step in trace.steps[sent : late.step]:
         if step.lane == late.lane and step.sort == "timeout":
-            return (f"{late.node} had timed out in step {step.number}.",)
+            return (fill("{} had timed out in {}.", str(late.node), StepRef(step.number)),)
     return ()
 
 
@@ -147,6 +156,12 @@ def _find_carriers(trace: TraceData, send: Entry, lane: int | None) -> list[Mess
 
 def _explain(trace: TraceData, missed: Sequence[Message]) -> Iterator[str]:
     for m in missed:
-        fate = "is still in flight" if m.ended is None else f"was {m.fate} in step {m.ended}"
+        fate = (
+            "is still in flight"
+            if m.ended is None
+            else fill("was {} in {}", m.fate, StepRef(m.ended))
+        )
         sender, receiver = trace.lanes[m.source].name, trace.lanes[m.receiver].name
-        yield f"The {m.kind} that {sender} sent to {receiver} in step {m.sent} {fate}."
+        yield fill(
+            "The {} that {} sent to {} in {} {}.", m.kind, sender, receiver, StepRef(m.sent), fate
+        )

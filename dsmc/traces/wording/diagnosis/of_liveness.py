@@ -2,26 +2,50 @@
 
 from __future__ import annotations
 
-import re
+from collections.abc import Sequence
 from itertools import combinations
+from typing import NamedTuple
 
 from dsmc.base.frozen import replace
 from dsmc.histories import words
 from dsmc.histories.model import Name, Operation, Status
 from dsmc.histories.naming import Breach
+from dsmc.ir import expr as x
+from dsmc.ir.ops import Op
+from dsmc.ir.show import show
+from dsmc.ir.temporal import Now
+from dsmc.traces.explanation.lasso import Claim, Truth
 from dsmc.traces.record.causality import find_future
 from dsmc.traces.record.data import CULPRIT, AnyTrace, Diagnosis, Tag, TraceData
-from dsmc.traces.record.operations import Recording
-
-#: The fact with which the explanation of `available` begins; see `frontend/lower/available.py`.
-_UNANSWERED = re.compile(
-    r"`(.+?)(?: \(thread 0\))? has an unanswered request[^`]*` is true\D*(\d*)"
-)
+from dsmc.traces.record.operations import Recording, name_client
 
 
-def diagnose_liveness(trace: AnyTrace, recording: Recording) -> AnyTrace:
+class Request(NamedTuple):
+    """A client that has been waiting for a response `since` a step."""
+
+    client: Name
+    since: int
+
+
+def find_request(subject: str, claims: Sequence[Claim]) -> Request | None:
+    """Return the request with which the violation of `available` begins. `subject` names the guarantee.
+
+    Its condition reads the client's flag of an open request; see `frontend/lower/available.py`.
+    """
+    for claim in claims:
+        if claim.truth is Truth.TRUE and isinstance(claim.formula, Now):
+            for e in x.walk(claim.formula.expr):
+                match e:
+                    case x.Apply(
+                        Op.GET, (x.Apply(Op.GET, (x.Global(name), x.Lit() as node)), x.Lit(thread))
+                    ) if name == f"{subject}.open":
+                        return Request(name_client(show(node.type, node.value), thread), claim.time)
+    return None
+
+
+def diagnose_liveness(trace: AnyTrace, recording: Recording, request: Request | None) -> AnyTrace:
     """The trace with the operation that is never answered, or the reads that never agree."""
-    breach = _find_unanswered(trace, recording) or _find_divergence(trace, recording)
+    breach = _find_unanswered(trace, recording, request) or _find_divergence(trace, recording)
     cited = [] if breach is None else recording.emphasise(breach)
     trace = replace(trace, operations=tuple(recording.bars), tags=tuple(recording.list_tags()))
     if breach is None:
@@ -37,14 +61,14 @@ def diagnose_liveness(trace: AnyTrace, recording: Recording) -> AnyTrace:
     )
 
 
-def _find_unanswered(trace: TraceData, recording: Recording) -> Breach | None:
-    fact = next(filter(None, map(_UNANSWERED.match, trace.reasons)), None)
-    if fact is None:
+def _find_unanswered(
+    trace: TraceData, recording: Recording, request: Request | None
+) -> Breach | None:
+    if request is None:
         return None
-    since = int(fact[2] or 0)
     for one, bar in zip(recording.operations, recording.bars, strict=True):
-        is_own = one.session in (Name(fact[1]), "") and one.status is not Status.OK
-        if is_own and (bar.ended is None or bar.ended >= since):
+        is_own = one.session in (request.client, "") and one.status is not Status.OK
+        if is_own and (bar.ended is None or bar.ended >= request.since):
             outcome = "is refused" if one.status is Status.FAIL else "is never answered"
             last = trace.length if bar.ended is None else bar.ended
             cuts = [step.cut for step in trace.steps[: last + 1] if step.cut is not None]

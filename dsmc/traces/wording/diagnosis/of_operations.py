@@ -19,6 +19,7 @@ from dsmc.traces.record.causality import find_between, find_chain, find_future
 from dsmc.traces.record.data import AnyTrace, Bar, Diagnosis, Message, TraceData
 from dsmc.traces.record.events import Story
 from dsmc.traces.record.operations import Recording
+from dsmc.traces.record.phrases import Phrase, fill, join_with_and
 
 
 def diagnose_operations(trace: AnyTrace, observer: Observer, story: Story) -> AnyTrace:
@@ -89,10 +90,12 @@ def _explain_gap(trace: TraceData, update: Bar, read: Bar) -> tuple[tuple[str, .
     if read.lane in {*reached, update.lane} or reached & asked or not (reached or asked or missed):
         return (), missed
     writer, reader = trace.lanes[update.lane].name, trace.lanes[read.lane].name
-    went = f"only {_list_nodes(trace, reached)}" if reached else "no other node"
-    looked = f"only {_list_nodes(trace, asked)}" if asked else "no other node"
-    return (f"{writer}'s update reached {went}, and {reader} consulted {looked}.",), missed
+    went = Phrase("only ", _list_nodes(trace, reached)) if reached else "no other node"
+    looked = Phrase("only ", _list_nodes(trace, asked)) if asked else "no other node"
+    return (
+        fill("{}'s update reached {}, and {} consulted {}.", writer, went, reader, looked),
+    ), missed
 
 
 def _list_nodes(trace: TraceData, lanes: Iterable[int]) -> str:
-    return words.join([trace.lanes[lane].name for lane in sorted(lanes)])
+    return join_with_and([trace.lanes[lane].name for lane in sorted(lanes)])

@@ -2,12 +2,10 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Sequence
 
 from dsmc.backends.python.machine import numbered
 from dsmc.base.frozen import replace
-from dsmc.histories import words
 from dsmc.histories.naming.transactions import name_anomaly
 from dsmc.histories.observing.transacting import TransactionObserver
 from dsmc.histories.verdict import Violated
@@ -17,6 +15,7 @@ from dsmc.traces.record.anomaly import find_anomaly, include_reader
 from dsmc.traces.record.data import CITED, CULPRIT, AnyTrace, Dependency, Diagnosis, Tag, TraceData
 from dsmc.traces.record.events import Entry, Story
 from dsmc.traces.record.operations import Transaction, list_transactions
+from dsmc.traces.record.phrases import list_terms
 from dsmc.traces.wording.diagnosis.observed import list_events, observe
 
 _READS, _WRITES = ("read", "read_where"), ("write",)
@@ -48,7 +47,7 @@ def diagnose_transactions(
         ends = [_find_ends(edge, transactions) for edge in cycle.dependencies]
         marks = {entry: CITED for pair in ends for entry in pair}
         for edge, pair in zip(cycle.dependencies, ends, strict=True):
-            if pair and edge.kind.endswith("rw"):
+            if pair and edge.kind in ("rw", "predicate rw"):
                 marks[pair[0]] = CULPRIT
                 served[pair[0]] = _find_reply(trace, pair[0], transactions[edge.before])
         cycle = replace(
@@ -96,8 +95,11 @@ def _find_reply(trace: TraceData, read: Entry, transaction: Transaction) -> Entr
     received = (
         trace.message(n) for s in steps if _feeds(trace, s.number, read.step) for n in s.received
     )
-    value = re.compile(rf"(?<![\w.]){re.escape(words.value(read.args[1]))}(?![\w.])")
-    replies = [m for m in received if m.receiver == read.lane and value.search(m.text)]
+    replies = [
+        m
+        for m in received
+        if m.receiver == read.lane and read.texts[1] in map(str, list_terms(m.text))
+    ]
     return (
         replace(read, step=replies[0].sent, lane=replies[0].source) if len(replies) == 1 else read
     )

@@ -1,0 +1,145 @@
+"""Finds the threads that wait in a state, what each needs, and who waits for whom."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Container, Iterator, Sequence
+from typing import NamedTuple
+
+from dsmc.ir import expr as x
+from dsmc.ir import types as t
+from dsmc.ir.access import variables_in
+from dsmc.ir.evaluate import World, evaluate
+from dsmc.ir.names import PLACE, UP
+from dsmc.ir.ops import RangeError
+from dsmc.ir.system import Action, Kind, Purpose, System, Variable
+from dsmc.traces.explanation.holders import list_members
+from dsmc.traces.explanation.why import Names
+from dsmc.traces.record.changes import Holder, find_lock, is_lock, list_lock_holders
+from dsmc.traces.record.phrases import Phrase
+from dsmc.traces.record.terms import Shown
+
+#: The point of a program counter at which a process has ended.
+_STOPPED = 0
+
+
+class Attempt(NamedTuple):
+    """A next step of a thread: its conditions apart from the program counter, and the false ones."""
+
+    action: Action
+    names: Names
+    conditions: list[x.Expr]
+    false: list[x.Expr]
+
+
+class Wait(NamedTuple):
+    """A thread that has not stopped: its program counter and point, and for whom it waits."""
+
+    who: Holder
+    counter: Variable
+    point: int
+    attempts: list[Attempt]
+    holders: list[Holder]
+
+
+def list_waits(
+    system: System, world: World, enabled: Container[tuple[str, str]] = ()
+) -> list[Wait]:
+    """Return the threads that have not stopped, on the nodes that are up.
+
+    A thread does not wait if one of its next actions is `enabled`, by its name and that of the node.
+    """
+    counters = Purpose.COUNTER.select(system.variables).values()
+    totals = Counter[t.Role | None]()
+    firsts = []
+    for counter in counters:
+        firsts.append(totals[counter.owner])
+        totals[counter.owner] += _count_threads(counter)
+    # Locks name their holders by numbers that run through all processes of a node.
+    has_locks = any(is_lock(of) for v in system.variables for of in t.inside(v.type))
+    is_numbered = has_locks and any(total > 1 for total in totals.values())
+    waits = []
+    for counter, first in zip(counters, firsts, strict=True):
+        for wait in _list_threads(system, world, counter, first if is_numbered else None):
+            if not any((one.action.name, wait.who.node) in enabled for one in wait.attempts):
+                waits.append(wait)
+    return waits
+
+
+def _count_threads(counter: Variable) -> int:
+    assert isinstance(counter.type, t.Map)
+    of = counter.type.value
+    return (t.size(of.key) or 1) if isinstance(of, t.Map) else 1
+
+
+def _list_threads(
+    system: System, world: World, counter: Variable, first: int | None
+) -> Iterator[Wait]:
+    role = counter.owner
+    assert role is not None
+    up = world.state.get(f"{role.name}.{UP}")
+    start = (
+        evaluate(counter.start.value, world, {})
+        if counter.is_hidden and counter.start.value
+        else _STOPPED
+    )
+    idle = start[0] if isinstance(start, tuple) else start
+    for node, held in enumerate(world.state[counter.name]):
+        points = held if isinstance(held, tuple) else (held,)
+        for thread, point in enumerate(points):
+            if point in (_STOPPED, idle) or not (up is None or up[node]):
+                continue
+            is_numbered = first is not None or len(points) > 1
+            who = Holder(Phrase(Shown(role, node)), (first or 0) + thread if is_numbered else None)
+            attempts = list(_list_attempts(system, world, counter, node, thread))
+            holders = []
+            for attempt in attempts:
+                for condition in attempt.false:
+                    holders += list_blockers(world, condition, attempt.names)
+            yield Wait(who, counter, point, attempts, holders)
+
+
+def _list_attempts(
+    system: System, world: World, counter: Variable, node: int, thread: int
+) -> Iterator[Attempt]:
+    for action in system.actions:
+        if action.origin.kind in (Kind.FAULT, Kind.RECOVERY):
+            continue
+        names: Names = {action.origin.node: node}
+        for param in action.params:
+            if isinstance(param.type, t.Int) and param.name not in (PLACE, action.origin.node):
+                names[param.name] = thread
+        conditions = x.conjuncts(action.guard)
+        at = [one for one in conditions if counter.name in variables_in([one])]
+        if at and all(_test(world, one, names) for one in at):
+            rest = [one for one in conditions if one not in at]
+            yield Attempt(action, names, rest, [e for e in rest if _test(world, e, names) is False])
+
+
+def _test(world: World, e: x.Expr, names: Names) -> bool | None:
+    if not x.free_names(e) <= {*names, *x.bound_in(e)}:
+        return None
+    try:
+        return bool(evaluate(e, world, names))
+    except RangeError:
+        return None
+
+
+def list_blockers(world: World, condition: x.Expr, names: Names) -> list[Holder]:
+    """Return who has the lock that a false condition waits for, or must leave its set of nodes."""
+    if (lock := find_lock(condition)) is None:
+        return [Holder(node) for node in list_members(world, condition, names)]
+    assert isinstance(lock.type, t.Record)
+    return list_lock_holders(lock.type, evaluate(lock, world, names))
+
+
+def find_cycle(waits: Sequence[Wait]) -> list[Holder]:
+    """Return threads that wait for each other in a cycle, the first of them again at the end."""
+    holders = {wait.who: wait.holders for wait in waits}
+    for first in holders:
+        path = [first]
+        while following := holders.get(path[-1]):
+            if following[0] in path:
+                return [*path[path.index(following[0]) :], following[0]]
+            path.append(following[0])
+    return []

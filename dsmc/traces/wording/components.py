@@ -1,0 +1,117 @@
+"""Gives each shared component a lane, and shows its operations as messages to it."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from itertools import takewhile
+
+from dsmc.base.frozen import replace
+from dsmc.ir.system import Variable
+from dsmc.traces.record.components import is_bookkeeping, split_description
+from dsmc.traces.record.data import AnyTrace, Change, Lane, Message, Operation
+from dsmc.traces.record.names import drop_instance, is_within, split_qualified
+from dsmc.traces.record.phrases import Part, Phrase, fill, find_value, join, list_parts, map_values
+from dsmc.traces.record.terms import Term, expand
+from dsmc.traces.wording.values import omit_some
+
+#: An operation with a longer description labels its arrow with the first word.
+_LONGEST_LABEL = 22
+
+
+def add_lanes(trace: AnyTrace) -> AnyTrace:
+    """Return the trace with a lane, without a role, for each instance that has shared variables.
+
+    The lane owns these variables, and each operation is a message to it that arrives at once. The
+    message is named by the first word of the description, and labelled by as much of it as fits.
+    """
+    if trace.execution is None:
+        return trace
+    shared = {v.name: v for v in trace.execution.system.variables if v.is_in_component}
+    names = dict.fromkeys(variable.subject for variable in shared.values())
+    lanes = {name: number for number, name in enumerate(names, len(trace.lanes))}
+    steps, messages = [], list(trace.messages)
+    for step in trace.steps:
+        fields = ("changes", "incidental", "reads", "cited")
+        step = replace(step, **{one: _move(getattr(step, one), shared, lanes) for one in fields})
+        for name in dict.fromkeys(one.instance for one in step.operations):
+            shown = [
+                one for one in step.operations if one.instance == name and not is_bookkeeping(one)
+            ]
+            if name not in lanes or not shown or step.lane is None:
+                continue
+            number, (verb, label) = len(messages), _label_operation(shown[0])
+            route = step.lane, lanes[name], step.number, step.number
+            messages.append(Message(number, verb, verb, *route, "received", label=label))
+            stated = (*step.stated, fill("sends {} to {}", label, name))
+            step = replace(step, sent=(*step.sent, number), stated=stated, reads=())
+        steps.append(step)
+    return replace(
+        trace,
+        lanes=(*trace.lanes, *(Lane(name, "") for name in lanes)),
+        steps=tuple(steps),
+        messages=tuple(messages),
+        relevant=_move(trace.relevant, shared, lanes),
+    )
+
+
+def _move(
+    changes: Iterable[Change], shared: Mapping[str, Variable], lanes: Mapping[str, int]
+) -> tuple[Change, ...]:
+    """Give the shared variables of components to their lanes, and drop the hidden ones."""
+    moved = []
+    for change in changes:
+        place = change.place
+        if place is None or (variable := shared.get(place.variable)) is None:
+            moved.append(change)
+        elif not variable.is_hidden:
+            place = place._replace(name=drop_instance(place.name, variable.subject))
+            moved.append(replace(change, name=Phrase(place), owner=lanes[variable.subject]))
+    return tuple(moved)
+
+
+def _label_operation(operation: Operation) -> tuple[str, str]:
+    """Return the verb of an operation, and the longest form of its description that fits."""
+    words = [map_values(word, _omit_simple_some) for word in split_description(operation)]
+    verb = "".join(takewhile(lambda char: char.isalnum() or char == "_", operation.text))
+    forms = [words]
+    if "→" in words[3:] and ":=" not in words:
+        forms.append(words[:2] + words[words.index(Phrase("→")) :])
+    forms.append(list(takewhile(lambda word: word not in ("→", ":="), words)))
+    for form in forms:
+        if len(label := join(" ", form)) <= _LONGEST_LABEL:
+            return verb, label
+    return verb, verb
+
+
+def _omit_simple_some(term: Term, _: bool) -> Term:
+    inner = omit_some(term)
+    return term if inner.items else inner
+
+
+def hide_internals(trace: AnyTrace) -> AnyTrace:
+    """Return the trace for a picture: the messages of components lose their prefix and serial number."""
+    instances = {one.instance for step in trace.steps for one in step.operations}
+    messages = list(trace.messages)
+    labels: dict[Part, Part] = {}
+    for m in trace.messages:
+        label, text = find_value(m.label), find_value(m.text)
+        if label is None or text is None or not any(is_within(m.kind, one) for one in instances):
+            continue
+        kind = split_qualified(m.kind)[1]
+        fields = expand(label).items
+        first = 1 if len(fields) > 1 and fields[0].name == "number" else 0
+        named, plain = (
+            one._replace(head=kind, items=one.items[first:]) for one in map(expand, (label, text))
+        )
+        messages[m.number] = replace(m, kind=kind, text=Phrase(plain), label=Phrase(named))
+        labels[label] = named
+
+    def rename(text: str) -> str:
+        return Phrase(*(labels.get(part, part) for part in list_parts(text))) if labels else text
+
+    steps = [
+        replace(step, title=rename(step.title), stated=tuple(map(rename, step.stated)))
+        for step in trace.steps
+    ]
+    causes = tuple(map(rename, trace.causes))
+    return replace(trace, steps=tuple(steps), messages=tuple(messages), causes=causes)

@@ -1,0 +1,108 @@
+"""Puts the facts about a condition into words."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+
+from dsmc.ir.evaluate import World
+from dsmc.ir.expr import Expr
+from dsmc.traces.explanation.why import (
+    Binding,
+    Condition,
+    Fact,
+    Likewise,
+    Names,
+    Operand,
+    Summand,
+    Why,
+)
+from dsmc.traces.record.phrases import Code, Phrase, equate, fill, join, quote
+
+#: So many summands of a `count` or `sum` are named.
+_SUMMANDS = 6
+
+
+def explain(world: World, e: Expr, names: Names, wanted: bool = False) -> list[str]:
+    """Return the lines that say why an expression has the wanted value."""
+    return describe_facts(Why(world).explain(e, names, wanted))
+
+
+def describe_facts(facts: Iterable[Fact], depth: int = 0) -> list[str]:
+    """Return a line for each fact, with its details indented below it."""
+    lines: list[str] = []
+    for fact in facts:
+        lines.append(Phrase("  " * depth, describe_fact(fact)))
+        if not isinstance(fact, Likewise):
+            lines += describe_facts(fact.details, depth + 1)
+    return lines
+
+
+def flatten(facts: Iterable[Fact]) -> Iterator[Fact]:
+    """Yield each fact, followed by its details."""
+    for fact in facts:
+        yield fact
+        if not isinstance(fact, Likewise):
+            yield from flatten(fact.details)
+
+
+def describe_inline(facts: Iterable[Fact]) -> str:
+    """Return facts and their details on one line."""
+    return join(" ", map(describe_fact, flatten(facts)))
+
+
+def join_clauses(clauses: Sequence[Fact | str]) -> str:
+    """Return distinct facts and sentences, without details, between semicolons. A binding needs none."""
+    distinct = {one if isinstance(one, str) else describe_fact(one): one for one in clauses}
+    parts: list[str] = []
+    for text, clause in distinct.items():
+        parts += [text, " " if isinstance(clause, Binding) else "; "]
+    return Phrase(*parts[:-1])
+
+
+def describe_fact(fact: Fact) -> str:
+    """Return a fact without its details."""
+    match fact:
+        case Binding():
+            return Phrase(describe_binding(fact), ":")
+        case Likewise(others):
+            return f"and likewise for {others} other{'' if others == 1 else 's'}"
+        case Condition():
+            truth = fill("{} is {}", quote(fact.text), name_truth(fact.value))
+            return join(": ", [truth, join(", ", list_operands(fact))])
+
+
+def describe_binding(binding: Binding) -> str:
+    """Return `with a = 1, b = 2`."""
+    return Phrase(
+        "with ", join(", ", [equate(Code(one.name), one.value) for one in binding.values])
+    )
+
+
+def name_truth(value: bool | None) -> str:
+    """Return `true`, `false` or `undefined`."""
+    return "undefined" if value is None else "true" if value else "false"
+
+
+def list_operands(condition: Condition) -> list[str]:
+    """Return a clause on the value of each operand."""
+    return [fill("{} is {}", quote(one.text), show_operand(one)) for one in condition.operands]
+
+
+def show_operand(operand: Operand) -> str:
+    """Return the value of an operand, and what a `count` or `sum` consists of."""
+    if not operand.summands:
+        return Phrase(operand.value)
+    return fill("{} (from {})", operand.value, describe_summands(operand.summands))
+
+
+def describe_summands(summands: Sequence[Summand]) -> str:
+    """Return the elements that a `count` counts, or the terms of a `sum`."""
+    is_count = all(one.amount == 1 for one in summands)
+    texts: list[str] = []
+    for one in summands[:_SUMMANDS]:
+        text = join(", ", one.binders)
+        text = fill("({})", text) if len(one.binders) > 1 else text
+        texts.append(text if is_count else Phrase(text, f": {one.amount}"))
+    if len(summands) > _SUMMANDS:
+        texts.append(f"and {len(summands) - _SUMMANDS} more")
+    return join(", ", texts)
