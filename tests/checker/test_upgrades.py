@@ -236,12 +236,19 @@ role S {{ on rpc.serve(c, q) {{ return q }}; {} }}
 message Beat
 eventually done {{ x }}
 """
+TABLE = """import "std/database.dsm"
+use db: Database<bool, bool>
+{} x: bool = false
+role A {{ process {{ db.begin(); x := true; db.commit() }} }}
+"""
 QUORUM = "message M\nrole A[2] {{ process {{ broadcast M to A; {} }} }}"
 
 
 @pytest.mark.parametrize(
     ("text", "names"),
     [
+        (TABLE.format("var"), []),
+        (TABLE.format("ghost"), ["transaction-effects"]),
         (QUEUE.format(1, "x := j"), []),
         (QUEUE.format(1, "await x"), ["failure-as-progress"]),
         (QUEUE.format(0, "await x"), []),

@@ -98,6 +98,16 @@ def _may_starve_component(_: Job, system: System) -> bool:
     return _has(system, Temporal) and any(len(some) > 1 for some in instances.values())
 
 
+def _has_transaction_effects(job: Job, _: System) -> bool:
+    words = _list_words(job)
+    has_faults = any(
+        describe_clause(clause).startswith(("fail", "lose reply"))
+        for clause in list_fault_clauses(job)
+    )
+    has_transactions = _uses(job, "database") or "transaction" in words
+    return has_transactions and (has_faults or bool(words & {"ghost", "history"}))
+
+
 CORRECTIONS: tuple[Correction, ...] = (
     Correction(
         "failure-as-progress",
@@ -123,6 +133,11 @@ CORRECTIONS: tuple[Correction, ...] = (
         "starved-component",
         "other messages could starve those of a component",
         _may_starve_component,
+    ),
+    Correction(
+        "transaction-effects",
+        "transactions mishandled some deferred ghost updates, events and failing statements",
+        _has_transaction_effects,
     ),
 )
 
