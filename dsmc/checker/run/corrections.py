@@ -98,6 +98,20 @@ def _may_starve_component(_: Job, system: System) -> bool:
     return _has(system, Temporal) and any(len(some) > 1 for some in instances.values())
 
 
+def _may_defer_ghost(job: Job) -> bool:
+    """An update in `atomic` has always happened at once."""
+    files = list_own_files(job)
+    words = [word for parsed in files for word in normalise(parsed.source.text).split()]
+    ghosts = {w for n, word in enumerate(words) if word == "ghost" for w in words[n + 1 : n + 3]}
+    nodes = [node for parsed in files for node in inside(parsed.file)]
+    at_once = {id(part) for node in nodes if isinstance(node, ast.Atomic) for part in inside(node)}
+    return any(
+        id(node) not in at_once and (ghosts - {":"}) & {*normalise(node.span.text).split()}
+        for node in nodes
+        if isinstance(node, ast.Assign | ast.CallStatement)
+    )
+
+
 def _has_transaction_effects(job: Job, _: System) -> bool:
     words = _list_words(job)
     has_faults = any(
@@ -105,7 +119,7 @@ def _has_transaction_effects(job: Job, _: System) -> bool:
         for clause in list_fault_clauses(job)
     )
     has_transactions = _uses(job, "database") or "transaction" in words
-    return has_transactions and (has_faults or bool(words & {"ghost", "history"}))
+    return has_transactions and (has_faults or "history" in words or _may_defer_ghost(job))
 
 
 CORRECTIONS: tuple[Correction, ...] = (
