@@ -161,6 +161,8 @@ class Construct(enum.Enum):
 
 #: The faults that a component can handle. Their steps have no `Origin.fault`, as they touch no message.
 COMPONENT_FAULTS = {"lose": Construct.LOSS, "duplicate": Construct.DUPLICATION}
+#: The handler that replaces that of `duplicate` for a fault without a limit.
+REPEAT = "repeat"
 
 
 class Variant(enum.Enum):

@@ -172,6 +172,10 @@ def list_steps(spec, state):
 def list_handlers(clause, spec):
     """Return the `shared on` of each instance that a line names, or of all if it has no target."""
     handlers = [one for one in spec.fault_handlers if one.node.fault.text == clause.kind]
+    if clause.kind == "duplicate" and clause.limit is None:
+        repeats = [one for one in spec.fault_handlers if one.node.fault.text == "repeat"]
+        by_instance = {one.scope.instance: one for one in (*handlers, *repeats)}
+        handlers = list(by_instance.values())
     if handlers and clause.targets:
         named = [clause.scope.find(word.text) for word in clause.targets]
         return [one for one in handlers if one.scope.instance in named]

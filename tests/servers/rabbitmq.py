@@ -49,7 +49,7 @@ def _expect_rest(ready, holding):
     def is_at_rest(values):
         seen = values["to_publish"], values["Worker.holding"], len(values["jobs.entries"])
         waiting = sum(holder == _NONE for *_, holder in values["jobs.entries"])
-        return seen == (_NONE, holding, total) and waiting == ready
+        return seen == (_NONE, holding, total) and waiting == ready and not values["jobs.delayed"]
 
     return _expect(is_at_rest, {"may_duplicate": False})
 

@@ -21,17 +21,21 @@ def check_fault_handlers(
     """Yield an action for each `shared on` that a fault may run. Lowering gives it a budget."""
     for node, _ in declared_as(items, ast.FaultHandler):
         word, instance = node.fault, node.instance
-        if word.text not in y.COMPONENT_FAULTS:
-            scope.unknown(word.text, word.span, "component fault", y.COMPONENT_FAULTS, few=True)
+        kind = "duplicate" if word.text == y.REPEAT else word.text
+        if kind not in y.COMPONENT_FAULTS:
+            known = (*y.COMPONENT_FAULTS, y.REPEAT)
+            scope.unknown(word.text, word.span, "component fault", known, few=True)
             continue
+        if (kind, instance) not in scope.fault_handlers:
+            scope.problems.add("D540", word.span, "`on repeat` needs a `shared on duplicate`")
         if scope.fault_handlers[word.text, instance] is not node:
             scope.problems.add("D202", word.span, f"`{word.text}` has two handlers")
         with scope.unit():
             frame = statements.Frame(Env({}, Mode.CODE), statements.Style.STEP)
             body = statements.block(scope, node.body, frame)
-        if any(fault.name == word.text and fault.message in ("", instance) for fault in faults):
-            construct = y.COMPONENT_FAULTS[word.text]
-            origin = y.Origin(y.Kind.FAULT, f"{word.text} {instance}", construct=construct)
+        if any(fault.name == kind and fault.message in ("", instance) for fault in faults):
+            construct = y.COMPONENT_FAULTS[kind]
+            origin = y.Origin(y.Kind.FAULT, f"{kind} {instance}", construct=construct)
             name, span = name_component_fault(word.text, instance), node.body.span
             yield y.Action(name, (), (), x.TRUE, body, y.Fairness.NONE, origin.at(span)).at(span)
 

@@ -6,13 +6,15 @@ for each line that applies to it. A line without a target shares its budget with
 
 from __future__ import annotations
 
+from collections.abc import Container
+
 from dsmc.base.frozen import replace
 from dsmc.frontend.lower.build import Budget, names_of, unique
 from dsmc.ir import expr as x
 from dsmc.ir.build import conj
 from dsmc.ir.names import FROM, TO, name_component_fault
 from dsmc.ir.protocol import Fault, Program
-from dsmc.ir.system import Action
+from dsmc.ir.system import REPEAT, Action
 
 
 def component_faults(program: Program) -> Program:
@@ -24,7 +26,7 @@ def component_faults(program: Program) -> Program:
     variables, faults = program.variables, list(program.faults)
     taken = names_of(actions)
     for number, line in enumerate(program.faults):
-        struck = [handler for handler in handlers.values() if _applies(line, handler)]
+        struck = [handler for handler in handlers.values() if _applies(line, handler, handlers)]
         if not struck or x.free_names(line.when) & {FROM, TO}:
             continue
         if not line.message:
@@ -35,10 +37,13 @@ def component_faults(program: Program) -> Program:
     return replace(program, actions=tuple(actions), variables=variables, faults=tuple(faults))
 
 
-def _applies(line: Fault, handler: Action) -> bool:
-    if line.message:
-        return handler.name == name_component_fault(line.name, line.message)
-    return handler.origin.component_fault == line.name
+def _applies(line: Fault, handler: Action, names: Container[str]) -> bool:
+    instance = handler.origin.text.removeprefix(f"{line.name} ")
+    if handler.origin.component_fault != line.name or line.message not in ("", instance):
+        return False
+    repeat = name_component_fault(REPEAT, instance)
+    repeats = line.name == "duplicate" and line.limit is None and repeat in names
+    return repeats == (handler.name == repeat)
 
 
 def _limit(handler: Action, line: Fault, budget: Budget, taken: set[str]) -> Action:
