@@ -134,11 +134,13 @@ def test_a_violation_may_need_one_of_several_faults(checked):
     assert whole == "needs: at least one fault; stays_closed holds without any fault"
 
 
-@pytest.mark.parametrize("code", ["start { force() }", 'shared on repeat { emit "again" }'])
-def test_a_fault_that_cannot_take_effect_is_rejected(checked, code):
+@pytest.mark.parametrize(
+    ("code", "error"), [("start { force() }", "D540"), ("shared on repeat {}", "D405")]
+)
+def test_a_fault_that_cannot_take_effect_is_rejected(checked, code, error):
     with pytest.raises(Mistakes) as raised:
         checked(GATE.replace("CODE", code).replace("WORD", "fault"))
-    assert [one.code for one in raised.value.diagnostics] == ["D540"]
+    assert [one.code for one in raised.value.diagnostics] == [error]
 
 
 @pytest.mark.slow
@@ -186,7 +188,7 @@ def test_a_statement_that_can_be_cancelled_keeps_its_label_while_it_waits(checke
         ("1", "at most 1", "invariant p { W.runs <= 2 }", "holds"),
         ("1", "at most 2 when W.runs == 0", "invariant p { W.runs <= 2 }", "violated"),
         ("1", "at most 2 when W.runs == 0", "invariant p { W.runs <= 3 }", "holds"),
-        ("1", "when W.runs == 0", "invariant p { W.runs <= 3 }", "violated"),
+        ("1", "", "invariant p { W.runs <= 3 }", "violated"),
         ("1 1", "at most 1 when W.runs == 0", "invariant p { W.runs <= 2 }", "violated"),
         ("1 1", "at most 1", "invariant p { jobs.items().len <= 2 }", "violated"),
         ("1 2", "", "eventually p { W.done == {1, 2} }", "holds"),

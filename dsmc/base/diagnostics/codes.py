@@ -520,7 +520,8 @@ CODES: dict[str, Page] = {
     ),
     "D540": Page(
         "`emit` outside a role",
-        "An event is a line in the log of one node, so only the code of a role can emit it.",
+        "An event is a line in the log of one node, so only the code of a role can emit it. Only a"
+        " component can emit a text, and `emit fault` cannot run in `start`.",
         "event done\naction finish { emit done }",
         "event done\nrole Worker { action finish { emit done } }",
     ),

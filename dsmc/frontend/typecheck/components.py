@@ -27,7 +27,7 @@ def check_fault_handlers(
             scope.unknown(word.text, word.span, "component fault", known, few=True)
             continue
         if (kind, instance) not in scope.fault_handlers:
-            scope.problems.add("D540", word.span, "`on repeat` needs a `shared on duplicate`")
+            scope.problems.add("D405", word.span, "`on repeat` needs a `shared on duplicate`")
         if scope.fault_handlers[word.text, instance] is not node:
             scope.problems.add("D202", word.span, f"`{word.text}` has two handlers")
         with scope.unit():
