@@ -1,0 +1,135 @@
+"""Where a component differs from a product, a constant offers that behaviour or the report says so."""
+
+import pytest
+
+import dsmc
+from tests.support.common import ROOT, words
+from tests.support.meaning.compare import compare
+from tests.support.meaning.sample import open_text
+
+TOPIC = 'import "std/topic.dsm"\nuse events: Topic<Reader, bool> { %s }\n'
+HANDLER = """
+var handled: bool = false
+role Api { on start { events.publish(0, true) } }
+role Reader { on events.deliver(_, _, _) { work: handled := true } }
+quiescent safe { handled }
+"""
+SAVER = """
+role Api { on start { events.publish(0, true); events.publish(0, false) } }
+role Reader[2] {
+  var unsaved: option<0..2>
+  on events.assigned(_) { unsaved := none }
+  on events.deliver(_, offset, _) { unsaved := some(offset + 1) }
+  timeout save when unsaved != none { events.commit(0, unsaved?); unsaved := none }
+}
+transition safe { events.committed[0][0] >= old(events.committed[0][0]) }
+"""
+FAILURE = "faults { fail work at most 1 }\n"
+#: For each constant: the other constants, a spec that it breaks, and the assumption without it.
+OPTIONS = {
+    "STALE_COMMITS": ("const COMMIT = events.manual", SAVER, "only a partition's owner can commit"),
+    "COMMIT_ON_THROW": ("const REBALANCES = 0", HANDLER + FAILURE, "a throw commits nothing"),
+    "START_AT_END": ("const REBALANCES = 0", HANDLER, "groups start at offset 0"),
+}
+THROWER = (
+    TOPIC % "const REBALANCES = 0; const COMMIT = events.manual; const PARTITIONS = 2"
+    + """
+role Api { on start { events.publish(0, true) } }
+role Reader {
+  var lost: set<0..1> = {}
+  var is_refused: bool = false
+  on events.deliver(_, _, _) { work: events.commit(0, 1) }
+  on events.revoked(part) { lost += part; is_refused := not events.commit(part, 0) }
+}
+faults { fail work at most 1 }
+reachable both_revoked { Reader.1.lost == {0, 1} }
+invariant in_time { not Reader.1.is_refused }
+quiescent resumed { events.committed[0][0] == 1 and Reader.1.events.has(1) }
+"""
+)
+
+
+def write_option(name, value):
+    constants, text, _ = OPTIONS[name]
+    return TOPIC % f"{constants}; const {name} = {value}" + text
+
+
+def list_assumptions(report):
+    return "; ".join(text for _, text in report.configuration.assumptions)
+
+
+@pytest.mark.parametrize("name", OPTIONS)
+@pytest.mark.parametrize(("value", "verdict"), [("false", "holds"), ("true", "violated")])
+def test_an_option_of_a_topic_replaces_its_assumption(name, value, verdict, checked):
+    report = checked(write_option(name, value))
+    assert words(report)["safe"] == verdict
+    assert (OPTIONS[name][2] in list_assumptions(report)) == (value == "false")
+
+
+def test_the_options_of_a_topic_cost_nothing_by_default():
+    jobs = dsmc.load(ROOT / "tests/data/release_c78c0539/topic.dsm")
+    (job,) = (job for job in jobs if job.name == "early")
+    found = dsmc.check(job, dsmc.Options(to_the_end=True, threads=1)).statistics
+    assert (found.states, found.transitions) == (342, 1042)  # as released
+
+
+def test_a_topic_names_every_assumption_by_default(checked):
+    found = list_assumptions(checked(TOPIC % "const REBALANCES = 0" + HANDLER))
+    assert all(text in found for *_, text in OPTIONS.values())
+    assert "reordered" in found
+
+
+def test_a_consumer_that_missed_a_rebalance_cannot_commit_even_with_stale_commits(checked):
+    text = (
+        TOPIC % "const COMMIT = events.manual; const STALE_COMMITS = true"
+        + """
+    role Api { on start { events.publish(0, true) } }
+    role Reader {
+      var is_refused: bool = false
+      on events.deliver(part, _, _) { is_refused := not events.commit(part, 1) }
+    }
+    reachable refusal { Reader.1.is_refused }"""
+    )
+    assert words(checked(text))["refusal"] == "reachable"
+
+
+def test_a_group_that_has_committed_does_not_start_at_the_end(checked):
+    text = (
+        TOPIC % "const START_AT_END = true; const COMMIT = events.manual"
+        + """
+    var is_ready: bool = false
+    var handled: bool = false
+    role Api { process { await is_ready; events.publish(0, true) } }
+    role Reader {
+      on events.assigned(part) { if not is_ready { is_ready := events.commit(part, 0) } }
+      on events.deliver(_, _, _) { handled := true }
+    }
+    quiescent safe { handled }"""
+    )
+    assert words(checked(text))["safe"] == "holds"
+
+
+def test_a_consumer_that_throws_runs_revoked_for_each_partition_and_joins_again(checked):
+    found = words(checked(THROWER))
+    assert (found["both_revoked"], found["in_time"], found["resumed"]) == (
+        "reachable",
+        "holds",
+        "holds",
+    )
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", [*OPTIONS, "revoked"])
+def test_the_reference_interpreter_agrees(name):
+    with open_text(write_option(name, "true") if name in OPTIONS else THROWER) as sample:
+        outcome = compare(sample)
+    assert outcome.agrees, outcome
+
+
+@pytest.mark.parametrize("value", ["false", "true"])
+def test_gap_locks_say_what_they_omit(value, checked):
+    text = f"""import "std/database.dsm"
+    use db: Database<0..1, bool> {{ const GAP_LOCKS = {value} }}
+    role User {{ process {{ db.read_for_update(0) }} }}"""
+    found = list_assumptions(checked(text))
+    assert ("that key only" in found) == ("unlike in MySQL" in found) == (value == "true")
