@@ -315,10 +315,12 @@ def _said(events: Sequence[Event], *, others: Container[int]) -> tuple[str, ...]
 
     found = []
     for entry in list_entries([events]):
-        is_other = entry.lane in others
-        found.append(
-            fill("{}: {}", Code(str(entry.node)), entry.phrase) if is_other else entry.phrase
-        )
+        if entry.lane not in others:
+            found.append(entry.phrase)
+        elif entry.is_effect:  # the acting node performs it, in the saga of another
+            found.append(fill("{} for {}", entry.phrase, Code(str(entry.node))))
+        else:
+            found.append(fill("{}: {}", Code(str(entry.node)), entry.phrase))
     return tuple(found)
 
 

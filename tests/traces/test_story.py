@@ -10,9 +10,11 @@ from dsmc.traces.minimal import budget
 from dsmc.traces.model import Change
 from dsmc.traces.record.phrases import Phrase
 from dsmc.traces.record.terms import Shown
+from dsmc.traces.render.text import render_for_terminal
 from dsmc.traces.story.build import build_story
 from dsmc.traces.wording import words
 from tests.support.geometry import find_collisions
+from tests.support.golden import MODELS
 
 
 @pytest.fixture
@@ -277,3 +279,53 @@ def test_every_step_that_a_picture_names_has_its_number(explain, text):
     named = re.findall(r"step (\d+)", " ".join((*list_lines(trace), *words.why(trace))))
     assert named
     assert set(map(int, named)) <= numbers
+
+
+WAIT = """
+enum Key { price, stock }
+role Cache {
+  timer ttl: map<Key, 0..6> = [price: 6, stock: 6]
+  var present: set<Key> = {price, stock}
+  deadline evict(k in Key) when k in present and ttl[k] == 0 { present -= k }
+}
+invariant p { price in Cache.present or stock not in Cache.present }
+"""
+
+
+def test_folded_ticks_end_with_the_values_of_the_run(explain):
+    assert re.findall(r"ttl\[(\w+)\]: (\d) → (\d)", " ".join(list_lines(explain(WAIT)))) == [
+        ("price", "6", "0"),
+        ("stock", "6", "0"),
+    ]
+
+
+def test_a_long_wait_is_one_entry_on_the_terminal_only(explain):
+    trace = explain(WAIT)
+    text = render_for_terminal(trace)
+    assert (text.count("time passes"), trace.render().count("time passes")) == (1, 6)
+    assert "(6 ticks, steps 1 to 6)" in text
+    assert "Cache.ttl[stock]: 6 → 0" in text
+
+
+def test_a_graph_links_its_folded_steps_and_calls(explain):
+    graph = explain("""import "std/database.dsm"
+use db: Database<0..1, bool>
+role App { process { db.begin(); db.insert(0, true); db.write(1, true); db.commit() } }
+invariant p { db.rows.len < 2 }
+""").render("dot")
+    following = dict(re.findall(r'(\w+) -> (\w+) \[kind="lane"', graph))
+    lane = ["start0"]
+    while lane[-1] in following:
+        lane.append(following[lane[-1]])
+    steps = sorted(re.findall(r"(?m)^  (step\d+) \[", graph))
+    assert len(steps) > 3
+    assert ([node for node in lane if node in steps], lane[-1]) == (steps, "end0")
+    assert 'kind="undelivered"' not in graph
+
+
+def test_the_effect_of_a_saga_is_that_of_the_acting_node():
+    job = next(job for job in load(MODELS["trip_saga"]) if job.name == "bug")
+    trace = check(job, Options(("all_or_compensated",))).result("all_or_compensated").trace
+    effects = [text for step in trace.steps for text in step.said if " step " in text]
+    assert effects
+    assert all(re.fullmatch(r"(performs|compensates) step \w+ for \w+", one) for one in effects)

@@ -44,8 +44,11 @@ def describe_instance_need(trace: Trace, instance: str, result: Result) -> Need:
     """Say what becomes of the violation without the faults of a component instance."""
     numbers, texts = zip(*list_component_faults(trace)[instance], strict=True)
     what = f"{' and '.join(dict.fromkeys(texts))} in {instance}"
-    text = _text(what, f"without failures of {instance}", trace.name, result)
-    return Need(COMPONENT, tuple(dict.fromkeys(numbers)), 0, result.verdict.value, text)
+    restriction = f"without failures of {instance}"
+    text = _text(what, restriction, trace.name, result)
+    return Need(
+        COMPONENT, tuple(dict.fromkeys(numbers)), 0, result.verdict.value, text, restriction
+    )
 
 
 def list_fault_steps(trace: Trace) -> list[Step]:

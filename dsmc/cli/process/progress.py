@@ -166,7 +166,7 @@ class _Announcements:
         from dsmc.engine.outcome import Verdict
         from dsmc.reports.commands.check import is_counterexample
         from dsmc.reports.document import brief, is_listed
-        from dsmc.traces.render.text import render
+        from dsmc.traces.render.text import render_for_terminal
 
         key = (result.name, result.vacuity is not None)
         if key in self._known or result.verdict is Verdict.UNKNOWN:
@@ -174,7 +174,7 @@ class _Announcements:
         self._known.add(key)
         is_shown = not self._is_json and is_counterexample(self._job, result)
         trace = result.trace if is_shown else None
-        text = render(trace) if trace else ""
+        text = render_for_terminal(trace) if trace else ""
         self._keep(result, text)
         if any(not one.unknown for one in unexpected(self._job, (result,))):
             keep(is_surprising=True)

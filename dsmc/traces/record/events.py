@@ -87,9 +87,14 @@ class Entry(Frozen):
         """A single event in as few words as possible."""
         return self._fill(1)
 
+    @property
+    def is_effect(self) -> bool:
+        """Is it a step or a compensation of a saga?"""
+        return self.kind == DOES and self.method in ("step", "compensate")
+
     def find_lane(self, trace: TraceData) -> int | None:
         """Return the lane of its label. The effect of a saga belongs to the node that records it."""
-        actor = trace.steps[self.step].lane if self.method in ("step", "compensate") else None
+        actor = trace.steps[self.step].lane if self.is_effect else None
         return self.lane if actor is None else actor
 
     def _fill(self, form: int) -> str:

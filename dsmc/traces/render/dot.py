@@ -11,7 +11,7 @@ import textwrap
 from bisect import bisect_right
 from collections.abc import Iterable, Iterator
 from itertools import pairwise
-from typing import TypeVar
+from typing import TypeVar, cast
 
 from dsmc.base.escaping import escape_dot, show_controls
 from dsmc.traces.record.data import Cut, Message, TraceData
@@ -71,6 +71,9 @@ class _Graph:
         self._ys = sorted({0.0, *layout.ys.values(), *layout.arrivals.values(), *after, self._end})
         self._names: dict[Cell, str] = {}
         self._nodes: dict[Cell, Attributes] = {}
+        self._steps: dict[int, Cell] = {}
+        #: The invisible steps and events that follow a cell on its lane.
+        self._folded: dict[Cell, list[Cell]] = {}
         self._edges: list[tuple[Cell, Cell, Attributes]] = []
 
     def build(self) -> Iterator[str]:
@@ -81,6 +84,7 @@ class _Graph:
         self._add_tags()
         for message in self._trace.messages:
             self._add_message(message)
+        self._link_folded()
         self._add_brackets()
         names = {cell: self._names.get(cell, f"p{n}") for n, cell in enumerate(sorted(self._nodes))}
         yield from (f"{names[cell]} [{_format(**self._nodes[cell])}];" for cell in names)
@@ -178,7 +182,11 @@ class _Graph:
                 look = _style_box(
                     str(step.number), *((WHITE, colour) if is_first else (colour, WHITE)), colour
                 )
-            self._names[cell] = f"step{step.number}"
+            elif lane in self._layout.lanes.order and (
+                step.lane is not None or not self._trace.lanes[0].name
+            ):
+                self._folded.setdefault(self._locate(y, lane), []).append(cell)
+            self._names[cell], self._steps[step.number] = f"step{step.number}", cell
             self._nodes[cell] = look | {
                 "kind": "step",
                 "step": step.number,
@@ -211,11 +219,7 @@ class _Graph:
         data |= {"sender": self._name(m.sender), "receiver": self._name(m.receiver)}
         data |= {name: getattr(m, name) for name in ("sent", "ended", "fate", "forgery", "copy_of")}
         if m.number in self._story.hidden:
-            named = (cell for cell, name in self._names.items() if name == f"step{m.sent}")
-            tail = next(named, self._locate(0.0, m.source))
-            head: Cell = (tail[0], self._text + len(self._whole.steps))
-            self._nodes[head] = {"kind": "undelivered"}
-            self._link(tail, head, "message", **data, **_FREE, style="invis")
+            self._link(*self._find_hidden_ends(m), "message", **data, **_FREE, style="invis")
             return
         (tail, head), colour = self._find_ends(m), captions.colour_message(self._trace, m)
         look = _FREE | {
@@ -239,6 +243,30 @@ class _Graph:
             self._link(bend, head, "layout", arrowhead=tip, **look)
             look, label = _FREE | {"style": "invis", "tailport": "e"}, ""
         self._link(tail, head, "message", **data, **look, xlabel=label, arrowhead=tip)
+
+    def _find_hidden_ends(self, m: Message) -> tuple[Cell, Cell]:
+        """A message without an arrow ends at an invisible node, which says whether it was received."""
+        tail = self._steps.get(m.sent, self._locate(0.0, m.source))
+        column = self._text + len(self._whole.steps)
+        if m.ended is None or m.fate != "received":
+            self._nodes[tail[0], column] = {"kind": "undelivered"}
+            return tail, (tail[0], column)
+        head = self._steps.get(m.ended, tail)[0], column + 1 + m.number
+        self._nodes[head] = {"kind": "event", "step": m.ended, "lane": self._name(m.receiver)}
+        if m.receiver in self._layout.lanes.order:
+            self._folded.setdefault(self._locate(head[0], m.receiver), []).append(head)
+        return tail, head
+
+    def _link_folded(self) -> None:
+        """Lead the `lane` edges through the invisible nodes. The visible line there only draws."""
+        for tail, head, data in list(self._edges):
+            if data["kind"] == "lane" and tail in self._folded:
+                data["kind"] = "layout"
+                inner = sorted(
+                    self._folded[tail], key=lambda cell: cast("int", self._nodes[cell]["step"])
+                )
+                for one, other in pairwise([tail, *inner, head]):
+                    self._link(one, other, "lane", **_FREE, style="invis")
 
     def _find_ends(self, m: Message) -> tuple[Cell, Cell]:
         """A message that does not arrive ends before its receiver or a wall, or else beside its sender."""

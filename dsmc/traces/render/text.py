@@ -4,18 +4,50 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from dsmc.traces.record.data import Step, TraceData
+from dsmc.base.frozen import replace
+from dsmc.traces.record.data import Change, Step, TraceData
 from dsmc.traces.wording import words
+
+#: On a terminal, more consecutive ticks than this share one entry.
+_TICKS = 5
 
 
 def render(trace: TraceData) -> str:
     """The text, ended by a newline."""
+    return _render(trace, trace.steps)
+
+
+def render_for_terminal(trace: TraceData) -> str:
+    """The same, with one entry for a long wait."""
+    steps: list[Step] = []
+    ticks: list[Step] = []
+    for step in trace.steps:
+        ticks.append(step)
+        if not step.is_merged:
+            steps += [_fold(ticks)] if len(ticks) > _TICKS else ticks
+            ticks = []
+    return _render(trace, steps)
+
+
+def _fold(ticks: Sequence[Step]) -> Step:
+    """Return the last tick, with the first and last value of everything that the ticks change."""
+    changes: dict[object, Change] = {}
+    for tick in ticks:
+        for change in tick.changes:
+            key = change.owner, change.name
+            changes[key] = replace(change, was=changes.get(key, change).was)
+    return replace(
+        ticks[-1], title=words.title_ticks(ticks[-1].title, ticks), changes=tuple(changes.values())
+    )
+
+
+def _render(trace: TraceData, steps: Sequence[Step]) -> str:
     lines = [trace.diagnosis.sentence] if trace.diagnosis else []
     lines.append(trace.headline)
     if trace.doc:
         lines += [f"  ({words.summarise(trace.doc)})"]
     lines.append("")
-    lines += [*render_steps(trace, trace.steps), *_end(trace)]
+    lines += [*render_steps(trace, steps), *_end(trace)]
     return "\n".join(line.rstrip() for line in lines) + "\n"
 
 

@@ -95,11 +95,14 @@ def merge_changes(trace: TraceData, step: Step) -> list[Change]:
     if step.is_summary or (step.received and len(step.changes) == 1):
         return list(step.changes)
     found: dict[object, Change] = {}
+    relevant: dict[object, None] = {}
     for one in _list_merged(trace, step):
-        for change in (c for c in one.changes if c not in one.incidental):
+        for change in one.changes:  # those without bearing still give the first and the last value
             key = (change.owner, change.name) if change.was else change
             found[key] = replace(change, was=found.get(key, change).was)
-    return list(found.values())
+            if change not in one.incidental:
+                relevant[key] = None
+    return [found[key] for key in relevant]
 
 
 def _list_operations(trace: TraceData, step: Step) -> list[int]:
@@ -116,7 +119,7 @@ def describe_step(
     lost = [n for n in step.lost if trace.message(n).sent != step.number]
     title, tagged = _state_updates(trace, step, tagged)
     if len(merged := _list_merged(trace, step)) > 1:
-        title = Phrase(title, f" ({len(merged)} ticks, steps {merged[0].number} to {step.number})")
+        title = words.title_ticks(title, merged)
     if suspended := _find_suspended(trace, step):
         title = fill("{} (continuing {})", title, StepRef(suspended.number))
     is_faulty = words.is_faulty(trace, step)

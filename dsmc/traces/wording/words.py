@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Sequence
 
 from dsmc.ir.faults import BYZANTINE
 from dsmc.traces.record.data import Change, Message, Step, TraceData
@@ -176,6 +177,11 @@ def list_causes(trace: TraceData) -> list[str]:
         else []
     )
     return [*decisive, *trace.causes, *(need.text for need in trace.needs)]
+
+
+def title_ticks(title: str, ticks: Sequence[Step]) -> str:
+    """Return the title of consecutive ticks that are shown as one."""
+    return Phrase(title, f" ({len(ticks)} ticks, steps {ticks[0].number} to {ticks[-1].number})")
 
 
 def goes_on(trace: TraceData) -> str:
