@@ -886,10 +886,10 @@ CODES: dict[str, Page] = {
         "`ac5`, `reliable`, `uniform` and `exactly_once` require progress only of nodes that "
         "never crashed. Add `recovered` to require it of restarted nodes too. `convergent` "
         "ignores a restarted replica until it next shows a value.",
-        "history k: commit<P>\nrole P { timeout abort { k.decide(false) } }\nfaults { restart P }"
-        "\nguarantee atomic_commit(k, ac5)",
-        "history k: commit<P>\nrole P { timeout abort { k.decide(false) } }\nfaults { restart P }"
-        "\nguarantee atomic_commit(k, ac5, recovered)",
+        "history k: commit<P>\nrole P { timeout abort { k.decide(false) } }\n"
+        "faults { restart P at most 1 }\nguarantee atomic_commit(k, ac5)",
+        "history k: commit<P>\nrole P { timeout abort { k.decide(false) } }\n"
+        "faults { restart P at most 1 }\nguarantee atomic_commit(k, ac5, recovered)",
     ),
     "D808": Page(
         "a message can be starved",
