@@ -188,7 +188,9 @@ class _Loader:
 
     def _read(self, path: Path, asked_at: Span) -> Parsed | None:
         text = self._texts[path] if path in self._texts else text_of(path, asked_at, self._problems)
-        return None if text is None else _parsed(str(path), text)
+        # Only the library has names that begin with `prelude/`.
+        name = f"./{path}" if path.parts[:1] == ("prelude",) else str(path)
+        return None if text is None else _parsed(name, text)
 
     def _with_imports(self, path: Path, parsed: Parsed) -> tuple[Parsed, ...]:
         """A file after the files that it imports, each once; what it needs of the library first."""
