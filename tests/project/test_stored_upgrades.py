@@ -18,11 +18,16 @@ DATA = ROOT / "tests/data/upgrades"
 FOLDERS = sorted(str(path.relative_to(DATA)) for path in DATA.glob("*/*-*"))
 
 
+@pytest.fixture(autouse=True)
+def _in_a_folder(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+
+
 def resume(folder, tmp_path, edit=("", "")):
     spec, kind, end = folder.partition("/")[2].split("-")
     path = tmp_path / f"{spec}.dsm"
     path.write_text((DATA / path.name).read_text().replace(*edit))
-    (job,) = load(path)
+    (job,) = load(path.name)  # as it was written: c18204e0 hashed the path into each result
     reductions = Reductions.none() if kind == "plain" else at_once(Reductions())
     options = replace(OPTIONS, reductions=reductions)
     saved = str(shutil.copytree(DATA / folder, tmp_path / "saved"))
@@ -32,15 +37,16 @@ def resume(folder, tmp_path, edit=("", "")):
 
 
 def summarise(report):
-    """A release's library numbers its assertions by its own lines."""
-    return [(r.word, r.steps) for r in report.results], report.statistics.states
+    """A release's library has its own assertions, so those count only if they do not hold."""
+    results = [
+        r for r in report.results if not (r.name.startswith("assert_") and r.word == "holds")
+    ]
+    return [(r.name, r.word, r.steps) for r in results], report.statistics.states
 
 
 @pytest.mark.sampled
 @pytest.mark.parametrize("folder", FOLDERS)
-def test_the_work_is_used(folder, tmp_path, request):
-    if folder == "c18204e0/spool-plain-finished":
-        request.applymarker(pytest.mark.xfail(reason="its result is not recognised", strict=True))
+def test_the_work_is_used(folder, tmp_path):
     resumed, fresh = resume(folder, tmp_path)
     assert resumed.statistics.earlier
     assert summarise(resumed) == summarise(fresh)
