@@ -192,6 +192,15 @@ def test_other_inputs_never_use_the_work(tmp_path, upgrade, is_upgrade, states, 
         assert not has_note(report, "text of the standard library")
 
 
+def test_a_folder_named_prelude_is_not_the_library(tmp_path):
+    path = tmp_path / "prelude/spec.dsm"
+    path.parent.mkdir()
+    path.write_text(RETRY)
+    assert run("prelude/spec.dsm").result("no_repeats").word == "holds"
+    path.write_text(RETRY.replace("<=", "<"))
+    assert run("prelude/spec.dsm").result("no_repeats").word == "violated"
+
+
 @pytest.mark.slow
 def test_work_survives_renamed_c_and_a_reworded_library(spec, tmp_path):
     """The other version is a real copy of the package."""
@@ -241,6 +250,13 @@ use db: Database<bool, bool>
 {} x: bool = false
 role A {{ process {{ db.begin(); x := true; db.commit() }} }}
 """
+TOPIC = """import "std/topic.dsm"
+use feed: Topic<W, bool>
+var x: bool
+role P {{ on start {{ feed.publish(0, true) }} }}
+role W {{ on feed.deliver(p, offset, item) {{ {} }}; on feed.revoked(p) {{ x := true }} }}
+"""
+WAITING = "message M\nrole A { process { try { here: receive { M { skip } } } or { skip } } }"
 QUORUM = "message M\nrole A[2] {{ process {{ broadcast M to A; {} }} }}"
 
 
@@ -251,15 +267,36 @@ QUORUM = "message M\nrole A[2] {{ process {{ broadcast M to A; {} }} }}"
         (TABLE.format("ghost"), ["transaction-effects"]),
         (QUEUE.format(1, "x := j"), []),
         (QUEUE.format(1, "await x"), ["failure-as-progress"]),
+        (QUEUE.format(1, "while not x { skip }"), ["failure-as-progress"]),
+        (QUEUE.format(1, "loop { if x { break } }"), ["failure-as-progress"]),
         (QUEUE.format(0, "await x"), []),
         (QUEUE.format(0, "x := j") + "faults { duplicate at most 1 }", ["late-duplicate"]),
         (CALL.format(0, "var y: bool"), []),
         (CALL.format(1, "var y: bool"), ["forced-cancellation"]),
         (CALL.format(0, "on start { send Beat to self }; on Beat { skip }"), ["starved-component"]),
+        (CALL.format(0, "var y: bool") + "faults { lose; crash S }", []),
+        (CALL.format(0, "var y: bool") + "faults { byzantine S at most 1 }", ["stray-reply"]),
+        (CALL.format(0, "var y: bool") + "faults { corrupt at most 1 }", ["stray-reply"]),
+        (CALL.format(0, "on start { send rpc.Reply(1, true) to C.1 }"), ["stray-reply"]),
+        (TOPIC.format("x := item"), []),
+        (TOPIC.format("if item { throw }"), ["revoked-after-throw"]),
+        (
+            TOPIC.format("save: x := item") + "faults { fail save at most 1 }",
+            ["failure-as-progress", "revoked-after-throw"],
+        ),
+        (QUEUE.format(0, "if j { throw }"), []),
         (QUORUM.format("receive { 2 of M { skip } }"), []),
         (QUORUM.format("try { receive { 2 of M { skip } } } or { skip }"), ["interrupted-quorum"]),
     ],
 )
 def test_a_correction_applies_only_to_the_specs_that_it_may_affect(spec, text, names):
     (job,) = load(spec(text))
+    assert [one.name for one in list_corrections(job, compile_job(job))] == names
+
+
+@pytest.mark.parametrize(
+    ("faults", "names"), [(None, []), ("crash A when A.1.at(here)", ["interrupted-quorum"])]
+)
+def test_a_correction_sees_the_faults_of_the_command_line(spec, faults, names):
+    (job,) = load(spec(WAITING), Overrides(faults=faults))
     assert [one.name for one in list_corrections(job, compile_job(job))] == names

@@ -10,13 +10,14 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Callable, Collection
 
-from dsmc.base.frozen import Frozen
+from dsmc.base.frozen import Frozen, Node
 from dsmc.checker.configuration import describe_clause, list_fault_clauses
-from dsmc.checker.run.inputs import list_own_files, normalise
+from dsmc.checker.run.inputs import list_own_files, list_settings, normalise
 from dsmc.frontend.project import Job
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck.program import check_spec
 from dsmc.frontend.typecheck.traffic import inside
+from dsmc.ir.faults import BYZANTINE, CORRUPT, THROWING
 from dsmc.ir.system import AT_REST, Construct, NoDeadlock, System, Temporal
 
 
@@ -35,7 +36,8 @@ class Correction(Frozen):
 
 #: The words without which a spec's own code cannot wait, and the faults that make nothing wait.
 _WAITING = {"await", "receive", "lock", "require", "pick", "synchronous", "take", "deadlock"}
-_NONBLOCKING_FAULTS = {"crash", "restart", "lose", "duplicate"}
+_WAITING |= {"while", "loop"}  # one that changes nothing is blocked
+_NONBLOCKING_FAULTS = ("crash", "restart", "lose", "duplicate")
 
 
 def _uses(job: Job, file: str) -> bool:
@@ -50,12 +52,20 @@ def _enables(job: Job, file: str, constant: str) -> bool:
 
 def _list_words(job: Job) -> set[str]:
     texts = [parsed.source.text for parsed in list_own_files(job)]
-    texts += [job.instance.network.span.text] if job.instance.network else []
+    texts += [node.span.text for node in list_settings(job)]
     return {word for text in texts for word in normalise(text).split()}
 
 
-def _list_faults(job: Job) -> set[str]:
-    return {describe_clause(clause).split()[0] for clause in list_fault_clauses(job)}
+def _list_nodes(job: Job) -> list[Node]:
+    return [node for parsed in list_own_files(job) for node in inside(parsed.file)]
+
+
+def _list_faults(job: Job) -> list[str]:
+    return [describe_clause(clause) for clause in list_fault_clauses(job)]
+
+
+def _has_fault(job: Job, *names: str) -> bool:
+    return any(line.startswith(names) for line in _list_faults(job))
 
 
 def _has(system: System, *kinds: type) -> bool:
@@ -63,13 +73,14 @@ def _has(system: System, *kinds: type) -> bool:
 
 
 def _may_hide_deadlock(job: Job, system: System) -> bool:
+    """These failures were requests, which never kept a system from being at rest."""
     if not _has(system, NoDeadlock):
         return False
     may_wait = (
         _WAITING & _list_words(job)
         or _uses(job, "rpc")
         or _uses(job, "database")
-        or not _list_faults(job) <= _NONBLOCKING_FAULTS
+        or not all(line.startswith(_NONBLOCKING_FAULTS) for line in _list_faults(job))
     )
     is_interrupted = _enables(job, "queue", "TIMEOUTS") or _enables(job, "topic", "REBALANCES")
     return _enables(job, "database", "DISCONNECTS") or (is_interrupted and bool(may_wait))
@@ -80,7 +91,7 @@ def _may_force_cancellation(job: Job, system: System) -> bool:
 
 
 def _may_miss_interruption(job: Job, _: System) -> bool:
-    kinds = {type(node) for parsed in list_own_files(job) for node in inside(parsed.file)}
+    kinds = set(map(type, _list_nodes(job)))
     can_interrupt = ast.Interruptible in kinds or _enables(job, "rpc", "CANCELLATIONS")
     reads_label = ast.Labelled in kinds and "at" in _list_words(job)
     return can_interrupt and (ast.Collect in kinds or reads_label)
@@ -103,7 +114,7 @@ def _may_defer_ghost(job: Job) -> bool:
     files = list_own_files(job)
     words = [word for parsed in files for word in normalise(parsed.source.text).split()]
     ghosts = {w for n, word in enumerate(words) if word == "ghost" for w in words[n + 1 : n + 3]}
-    nodes = [node for parsed in files for node in inside(parsed.file)]
+    nodes = _list_nodes(job)
     at_once = {id(part) for node in nodes if isinstance(node, ast.Atomic) for part in inside(node)}
     return any(
         id(node) not in at_once and (ghosts - {":"}) & {*normalise(node.span.text).split()}
@@ -113,13 +124,22 @@ def _may_defer_ghost(job: Job) -> bool:
 
 
 def _has_transaction_effects(job: Job, _: System) -> bool:
-    words = _list_words(job)
-    has_faults = any(
-        describe_clause(clause).startswith(("fail", "lose reply"))
-        for clause in list_fault_clauses(job)
-    )
+    words, has_faults = _list_words(job), _has_fault(job, *THROWING)
     has_transactions = _uses(job, "database") or "transaction" in words
     return has_transactions and (has_faults or "history" in words or _may_defer_ghost(job))
+
+
+def _may_accept_stray_reply(job: Job, _: System) -> bool:
+    """A client numbers its calls, so only a forged or altered reply can fit one to another server."""
+    sends = (n for n in _list_nodes(job) if isinstance(n, ast.Send | ast.Broadcast | ast.Reply))
+    is_sent = any("Reply" in normalise(node.span.text).split() for node in sends)
+    return _uses(job, "rpc") and (is_sent or _has_fault(job, BYZANTINE, CORRUPT))
+
+
+def _may_throw_in_consumer(job: Job, _: System) -> bool:
+    """Leaving the group now takes several steps, so the states differ even without `revoked`."""
+    throws = any(isinstance(node, ast.ThrowStatement) for node in _list_nodes(job))
+    return _uses(job, "topic") and (throws or _uses(job, "database") or _has_fault(job, *THROWING))
 
 
 CORRECTIONS: tuple[Correction, ...] = (
@@ -152,6 +172,16 @@ CORRECTIONS: tuple[Correction, ...] = (
         "transaction-effects",
         "transactions mishandled some deferred ghost updates, events and failing statements",
         _has_transaction_effects,
+    ),
+    Correction(
+        "stray-reply",
+        "a `RemoteCall` accepted a reply from a node that it had not called",
+        _may_accept_stray_reply,
+    ),
+    Correction(
+        "revoked-after-throw",
+        "a consumer of a `Topic` that threw left its group at once, without running `revoked`",
+        _may_throw_in_consumer,
     ),
 )
 

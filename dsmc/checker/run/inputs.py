@@ -22,12 +22,10 @@ _TOKEN = re.compile(r'#.*|("(?:[^"\\\n]|\\.)*"|\w+|\S|\n)')
 
 def identify_inputs(job: Job, options: Options) -> str:
     """Return a hash of the user's sources, of what the model and the flags set, and of the selection."""
-    instance = job.instance
-    settings = (instance.faults, instance.network, instance.detector, *instance.explore)
     given = {
         "sources": [normalise("".join(_cut_models(parsed))) for parsed in list_own_files(job)],
-        "constants": sorted((name.text, _quote(value)) for name, value in instance.constants),
-        "settings": [_quote(node) for node in (*settings, *instance.typed) if node],
+        "constants": sorted((name.text, _quote(value)) for name, value in job.instance.constants),
+        "settings": [_quote(node) for node in list_settings(job)],
         "properties": sorted(set(options.properties)),
         "all": options.to_the_end,
     }
@@ -37,6 +35,13 @@ def identify_inputs(job: Job, options: Options) -> str:
 def list_own_files(job: Job) -> list[Parsed]:
     """Return the files of a job that are not part of the library."""
     return [parsed for parsed in job.all_files if not is_prelude(parsed.source)]
+
+
+def list_settings(job: Job) -> list[Node]:
+    """Return what the model and the flags set, apart from the values of constants."""
+    given = job.instance
+    nodes = (given.faults, given.network, given.detector, *given.explore, *given.typed)
+    return [node for node in nodes if node]
 
 
 def normalise(text: str) -> str:
