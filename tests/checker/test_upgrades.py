@@ -12,6 +12,7 @@ from dsmc import Limits, Mistakes, Options, Overrides, Reductions, check, load
 from dsmc.base.frozen import replace
 from dsmc.checker.run import checkpointing, corrections, journal
 from dsmc.checker.run.corrections import Correction, list_corrections
+from dsmc.checker.run.inputs import identify_inputs
 from dsmc.frontend import lower, project
 from dsmc.frontend.compile import compile_job
 from dsmc.reduce.plan import at_once
@@ -190,6 +191,12 @@ def test_other_inputs_never_use_the_work(tmp_path, upgrade, is_upgrade, states, 
         assert not report.statistics.earlier
         assert has_note(report, "was not used")
         assert not has_note(report, "text of the standard library")
+
+
+def test_a_backslash_in_a_string_hides_no_code_from_the_inputs(spec):
+    text = 'var n: 0..2\naction put {{ assert n < 3, "\\"; assert n < 3, "#"; n := {} }}'
+    one, two = (identify_inputs(load(spec(text.format(n)))[0], OPTIONS) for n in (1, 2))
+    assert one != two
 
 
 def test_a_folder_named_prelude_is_not_the_library(tmp_path):

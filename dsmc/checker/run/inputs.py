@@ -17,7 +17,7 @@ from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.parser import Parsed
 from dsmc.search.native.checkpoint.identity import hash_text
 
-_TOKEN = re.compile(r'#.*|("(?:[^"\\\n]|\\.)*"|\w+|\S|\n)')
+_TOKEN = re.compile(r'#.*|("[^"\n]*"|\w+|\S|\n)')
 
 
 def identify_inputs(job: Job, options: Options) -> str:
