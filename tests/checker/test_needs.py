@@ -305,3 +305,15 @@ def test_an_omission_that_fails_counts_as_one(checked):
     assert [need.text.partition("; ")[2] for need in result.trace.needs] == [
         "no_range_error holds without receive omissions"
     ]
+
+
+def test_a_fault_in_the_cycle_is_not_counted_as_if_it_ended(spec):
+    text = """message M
+    role A { var odd: bool; timeout beat { odd := not odd; send M to B.1 } }
+    role B { var got: bool; on M { got := true } }
+    faults { lose }
+    explore while network.len <= 1
+    eventually arrives { B.1.got }"""
+    needs = check(*load(spec(text))).result("arrives").trace.needs
+    assert "loss of M from A to B, again and again" in needs[-1].text
+    assert not any(" times" in need.text for need in needs)

@@ -125,8 +125,13 @@ def _less(group: Group, most: int) -> str:
 
 
 def _described(trace: Trace, steps: Sequence[Step]) -> str:
-    times = Counter(_fault(trace, step) for step in first_of(steps))
-    return " and ".join(f"{fault}, {n} times" if n > 1 else fault for fault, n in times.items())
+    faults = [(_fault(trace, step), step.number) for step in first_of(steps)]
+    in_cycle = {fault for fault, number in faults if trace.loop is not None and number > trace.loop}
+    described = []
+    for fault, times in Counter(fault for fault, _ in faults).items():
+        how_often = "again and again" if fault in in_cycle else f"{times} times"
+        described.append(f"{fault}, {how_often}" if times > 1 else fault)
+    return " and ".join(described)
 
 
 def _fault(trace: Trace, step: Step) -> str:

@@ -199,7 +199,7 @@ def _needs_steps(block: s.Block, program: Program) -> bool:
 
 
 def _no_reply(fault: Fault, labelled: Span) -> Diagnostic:
-    message = f"`{fault.label}` does not label a call, so there is no reply to lose"
+    message = f"`{fault.label}` does not label a call of one step, so there is no reply to lose"
     return Diagnostic(
         "D405", message, labelled, "this statement blocks, loops or jumps",
         "label the one statement that is the call", (Note(fault.span, "the fault is declared here"),),
