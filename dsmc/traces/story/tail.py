@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from dsmc.base.frozen import replace
 from dsmc.traces.record.data import AnyTrace, Execution, Step
+from dsmc.traces.record.phrases import Phrase, StepRef, list_parts
 
 
 def take_tail(trace: AnyTrace, length: int) -> AnyTrace:
@@ -58,7 +59,7 @@ def take_tail(trace: AnyTrace, length: int) -> AnyTrace:
         return replace(step, number=step.number - skipped, **lists)
 
     return replace(
-        trace,
+        _shift_citations(_shift_history(trace, skipped), skipped),
         steps=(start, *map(renumber, trace.steps[skipped + 1 :])),
         messages=messages,
         states=trace.states[skipped:],
@@ -68,3 +69,43 @@ def take_tail(trace: AnyTrace, length: int) -> AnyTrace:
         unrelated=tuple(numbers[n] for n in trace.unrelated if n in numbers),
         execution=Execution(run.system, first, run.steps[skipped:]),
     )
+
+
+def _shift_history(trace: AnyTrace, skipped: int) -> AnyTrace:
+    """Renumber the tags and bars that reach into the tail, and drop the others."""
+    tags, bars = [], []
+    for tag in trace.tags:
+        if tag.step is None or tag.step > skipped:
+            tags.append(replace(tag, step=tag.step and tag.step - skipped))
+    for bar in trace.operations:
+        if bar.ended is None or bar.ended > skipped:
+            begun, ended = max(bar.begun - skipped, 0), bar.ended and bar.ended - skipped
+            bars.append(replace(bar, begun=begun, ended=ended))
+    return replace(trace, tags=tuple(tags), operations=tuple(bars))
+
+
+def _shift_citations(trace: AnyTrace, skipped: int) -> AnyTrace:
+    """Renumber the steps that the explanation cites. A dependency on an omitted step has no arrow."""
+
+    def shift(text: str) -> str:
+        parts = list(list_parts(text))
+        for n, part in enumerate(parts):
+            if isinstance(part, StepRef):
+                is_shown = part.number > skipped
+                parts[n] = StepRef(part.number - skipped) if is_shown else "an earlier step"
+        return Phrase(*parts)
+
+    trace = replace(trace, reasons=tuple(map(shift, trace.reasons)))
+    if witness := trace.witness:
+        sentence, context = shift(witness.sentence), shift(witness.context)
+        trace = replace(trace, witness=replace(witness, sentence=sentence, context=context))
+    if diagnosis := trace.diagnosis:
+        sentence, details = shift(diagnosis.sentence), tuple(map(shift, diagnosis.details))
+        trace = replace(trace, diagnosis=replace(diagnosis, sentence=sentence, details=details))
+    if anomaly := trace.anomaly:
+        edges = []
+        for edge in anomaly.dependencies:
+            steps = tuple(n - skipped for n in edge.steps)
+            edges.append(replace(edge, steps=steps if min(steps, default=0) > 0 else ()))
+        trace = replace(trace, anomaly=replace(anomaly, dependencies=tuple(edges)))
+    return trace
