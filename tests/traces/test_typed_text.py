@@ -173,3 +173,20 @@ role P[2] { var done: bool = false }
 ltl p { eventually exists q in P: q.done }
 """)
     assert trace.reasons[1:3] == ("  with q = P.1:", "    `q.done` is false")
+
+
+@pytest.mark.parametrize("code", ["network.len", "count(m for m in network)"])
+def test_a_count_of_several_kinds_of_message_has_one_value(explain, code):
+    trace = explain(f"""
+message A
+message B
+message C
+role R {{
+  on start {{ send A to self; send B to self; send B to self }}
+  on A {{ send C to self }}
+  on B {{ skip }}
+  on C {{ skip }}
+}}
+invariant p {{ {code} < 2 }}
+""")
+    assert trace.reasons == (f"`{code} < 2` is false: `{code}` is 3",)

@@ -230,7 +230,8 @@ class Why:
         if value is not None and text not in ("", str(value)) and not is_known:
             found.append(Operand(text, value, self._list_summands(e, names) if _is_sum(e) else ()))
         if isinstance(e, x.Call) or (isinstance(e, x.Apply) and any(map(_is_sum, x.walk(e)))):
-            found += self._list_operands(e, names)
+            # The parts into which lowering splits a sum have the code of the whole sum.
+            found += [one for one in self._list_operands(e, names) if one.text != text]
         return found
 
     def _list_summands(self, e: x.Fold, names: Names) -> tuple[Summand, ...]:
