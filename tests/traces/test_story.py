@@ -4,14 +4,16 @@ import re
 
 import pytest
 
+from dsmc.base.frozen import replace
 from dsmc.checker.api import Options, check, load
 from dsmc.ir import types as t
 from dsmc.traces.minimal import budget
 from dsmc.traces.model import Change
-from dsmc.traces.record.phrases import Phrase
+from dsmc.traces.record.phrases import Phrase, StepRef
 from dsmc.traces.record.terms import Shown
 from dsmc.traces.render.text import render_for_terminal
 from dsmc.traces.story.build import build_story
+from dsmc.traces.story.tail import take_tail
 from dsmc.traces.wording import words
 from tests.support.geometry import find_collisions
 from tests.support.golden import MODELS
@@ -329,3 +331,50 @@ def test_the_effect_of_a_saga_is_that_of_the_acting_node():
     effects = [text for step in trace.steps for text in step.said if " step " in text]
     assert effects
     assert all(re.fullmatch(r"(performs|compensates) step \w+ for \w+", one) for one in effects)
+
+
+DEFERRING = """
+import "std/database.dsm"
+use db: Database<0..0, 0..2>
+init { db.rows[0] := 0 }
+ghost paid: 0..2 = 0
+role A {
+  process {
+    db.begin()
+    on commit { paid += 2 }
+    db.rollback()
+    db.begin()
+    db.write(0, 1)
+    on commit { paid += 1 }
+    db.commit()
+  }
+}
+invariant p { paid == 0 }
+invariant unrelated { db.rows[0] == 0 }
+"""
+
+
+def test_deferred_code_is_drawn_if_it_runs_and_matters(explain):
+    picture = " ".join(list_lines(explain(DEFERRING)))
+    assert "defer paid += 1 until the commit" in picture
+    assert "paid += 2" not in picture
+    assert "defer" not in " ".join(list_lines(explain(DEFERRING, "unrelated")))
+
+
+def test_a_tail_keeps_its_tags_and_bars_at_their_steps(explain):
+    trace = explain(LATE_WRITE, "linearizable")
+    for length in range(1, trace.length):
+        tail, skipped = take_tail(trace, length), trace.length - length
+        assert [(tag.step + skipped, tag.text) for tag in tail.tags] == [
+            (tag.step, tag.text) for tag in trace.tags if tag.step > skipped
+        ]
+        assert all(tail.render(format) for format in ("text", "svg", "dot", "json", "mermaid"))
+    bars = [(bar.begun, bar.ended) for bar in take_tail(trace, 1).operations]
+    assert bars == [(0, None), (0, 1)]
+
+
+def test_a_tail_cites_its_own_step_numbers(explain):
+    trace = explain(LATE_WRITE, "linearizable")
+    reason = Phrase(StepRef(trace.length), " follows ", StepRef(1))
+    tail = take_tail(replace(trace, reasons=(reason,)), 2)
+    assert tail.reasons == ("step 2 follows an earlier step",)

@@ -15,7 +15,8 @@ from dsmc.ir.names import written
 from dsmc.traces.explanation.slicing import Slice, has_effects, list_conditions, list_node_keys
 from dsmc.traces.record.changes import HIDDEN, Values
 from dsmc.traces.record.code import list_words
-from dsmc.traces.record.data import STATE, AnyTrace, Change, Step, Tag, TraceData
+from dsmc.traces.record.components import is_deferral
+from dsmc.traces.record.data import STATE, AnyTrace, Change, Execution, Step, Tag, TraceData
 from dsmc.traces.record.locations import describe_location
 from dsmc.traces.record.phrases import Code, Phrase, list_terms
 
@@ -55,14 +56,42 @@ def mark_relevance(trace: AnyTrace, prop: y.Property) -> AnyTrace:
         run = replace(run, accesses=tuple(cone.accesses))
         trace = replace(trace, unrelated=cone.list_unrelated(), execution=run)
     arrivals = {tag.step: tag for tag in _list_arrivals(trace, run.system, prop)}
+    kept = {*arrivals, *_list_deferrals(steps, run)}
     for step, taken in zip(steps[1:], run.steps, strict=True):
-        is_silent = step.number not in arrivals and _is_silent(taken.action.origin, step)
+        is_silent = step.number not in kept and _is_silent(taken.action.origin, step)
         steps[step.number] = replace(step, silent=is_silent)
     for step, following in pairwise(steps):
         is_boundary = step.number == trace.loop or step.lane != following.lane
         if _is_plain_tick(trace, step) and _is_plain_tick(trace, following) and not is_boundary:
             steps[step.number] = replace(step, silent=True, is_merged=True)
     return replace(trace, steps=tuple(steps), tags=(*trace.tags, *arrivals.values()))
+
+
+def _list_deferrals(steps: Sequence[Step], run: Execution) -> Iterator[int]:
+    """Yield the steps that defer code to a commit at which it has a bearing on the property."""
+    internal = {v.name for v in run.system.variables if v.is_in_component or v.is_hidden}
+    for step in steps:
+        if any(map(is_deferral, step.operations)) and (n := _find_commit(step.number, run)):
+            commit = steps[n]
+            places = [one.place for one in commit.changes if one not in commit.incidental]
+            writes = any(place and place.variable not in internal for place in places)
+            if writes or commit.said or commit.emits or commit.error:
+                yield step.number
+
+
+def _find_commit(number: int, run: Execution) -> int | None:
+    """Return the step that runs the log to which a step appends, unless the log is cleared first."""
+    hidden = {v.name for v in run.system.variables if v.is_hidden}
+    targets = [one.target for one in run.accesses[number]] if run.accesses else []
+    logs = [target for target in targets if target and target.variable in hidden]
+    for later in range(number + 1, len(run.accesses)):
+        for access in run.accesses[later]:
+            reads = any(log.overlaps(source) for log in logs for source in access.sources)
+            if reads and access.target is None:
+                return later
+            if not reads and access.target in logs:
+                return None
+    return None
 
 
 def _list_named_labels(system: y.System, prop: y.Property) -> set[str]:

@@ -61,7 +61,12 @@ def list_component_faults(trace: TraceData) -> dict[str, list[tuple[int, str]]]:
 
 def is_bookkeeping(operation: Operation) -> bool:
     """Does an operation have no effect that a reader could see?"""
-    return operation.text == _NO_ROLLBACK or split_description(operation)[:1] == ["defer"]
+    return operation.text == _NO_ROLLBACK or is_deferral(operation)
+
+
+def is_deferral(operation: Operation) -> bool:
+    """Does an operation put off some code until its transaction commits?"""
+    return split_description(operation)[:1] == ["defer"]
 
 
 def split_description(operation: Operation) -> list[str]:
