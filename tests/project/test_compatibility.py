@@ -62,6 +62,14 @@ def test_every_module_path_imports_and_shadows_nothing(release):
         assert before is None or names[child] is before, name
 
 
+@pytest.mark.parametrize(
+    "path", ["broken.is_broken", "steps.components.add_lanes", "steps.components.hide_internals"]
+)
+def test_a_moved_trace_function_is_found_at_its_old_path(path):
+    module, _, name = f"dsmc.traces.{path}".rpartition(".")
+    assert getattr(importlib.import_module(module), name).__name__ == name
+
+
 def test_python_api():
     from dsmc.session import Options, Report
 

@@ -6,6 +6,7 @@ import enum
 from collections.abc import Iterator
 from typing import NamedTuple, assert_never
 
+from dsmc.base.aliases import forward
 from dsmc.ir import temporal as f
 from dsmc.ir.evaluate import World
 from dsmc.ir.expr import Expr, Let, Lit, Local, substitute, walk
@@ -17,6 +18,8 @@ from dsmc.traces.record.code import said, substitute_names
 from dsmc.traces.record.phrases import Argument
 from dsmc.traces.record.terms import Shown
 from dsmc.traces.runs.lasso import Lasso, States
+
+__getattr__ = forward(__name__, "dsmc.traces.runs.lasso", "is_broken")
 
 
 class Truth(enum.Enum):

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 
 from dsmc.backends.python.machine import TracedStep
+from dsmc.base.aliases import forward
 from dsmc.base.source import Span
 from dsmc.ir.access import variables_in
 from dsmc.ir.expr import Expr
@@ -14,6 +15,8 @@ from dsmc.traces.record.changes import Values
 from dsmc.traces.record.data import Operation, TraceData
 from dsmc.traces.record.phrases import Instance, Phrase, fill, join, list_parts
 from dsmc.traces.record.terms import Shown
+
+__getattr__ = forward(__name__, "dsmc.traces.wording.components", "add_lanes", "hide_internals")
 
 _ROLLBACK, _NO_ROLLBACK = "rollback", "nothing to roll back"
 

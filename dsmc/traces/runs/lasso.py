@@ -16,6 +16,11 @@ from dsmc.ir.types import Value
 States = Sequence[dict[str, Value]]
 
 
+def is_broken(system: System, formula: Formula, states: States, start: int) -> bool:
+    """Is the formula false of that run?"""
+    return not Lasso(system, states, start).holds(formula)
+
+
 class Lasso:
     """A run whose last state is the one after `start` steps again."""
 

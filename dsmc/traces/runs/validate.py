@@ -17,7 +17,7 @@ from dsmc.ir import system as y
 from dsmc.ir.evaluate import World, evaluate
 from dsmc.ir.ops import RangeError
 from dsmc.traces.runs.alike import arrive_as_one, overtakes_merged
-from dsmc.traces.runs.lasso import Lasso
+from dsmc.traces.runs.lasso import is_broken
 from dsmc.traces.runs.steps import ReplayError, steps_of
 
 
@@ -73,9 +73,7 @@ def decides(machine: PythonMachine, number: int, run: Run) -> bool:
         return False
     if isinstance(prop, y.Temporal):
         states = [machine.decode(state) for state in run.states]
-        return run.start is not None and not Lasso(machine.system, states, run.start).holds(
-            prop.formula
-        )
+        return run.start is not None and is_broken(machine.system, prop.formula, states, run.start)
     successors: list[Any] = []
     violated: list[int] = []
     work, own = machine.expand(last, successors, violated)
