@@ -1,4 +1,4 @@
-"""Below rendering, traces read the parts of a phrase and never search its text."""
+"""Below rendering, traces read the parts of a phrase instead of its text, apart from `EXEMPT`."""
 
 import ast
 import pickle
@@ -18,7 +18,7 @@ SEARCHES = {
     *"startswith endswith partition rpartition split rsplit splitlines removeprefix".split(),
     *"removesuffix strip lstrip rstrip find rfind rindex replace translate".split(),
 }
-#: The code that may use them, and what it reads. None of that is text that a trace prints.
+#: The code that may use them, and what it reads.
 EXEMPT = {
     "render/": "wraps and serialises text",
     "page/": "the same",
