@@ -81,6 +81,7 @@ CASES = {name: (name, text.replace("REVOKED", "skip")) for name, text in TEXTS.i
 CASES["Topic-thread"] = "Topic", TEXTS["Topic"].replace("REVOKED", "await phase > 0")
 #: The code that needs no budget, although it is optional or reports a failure.
 REACTIONS = {
+    "arrive": "it follows a `duplicate`, like the receipt of a copied message",
     "retry {}": "a caller's timer must fire if there is no reply",
     "the outcome of {} is unknown": "likewise",
     "run_late": "it follows a lost connection",

@@ -4,17 +4,20 @@ from tests.support.laws.table import LAWS
 from tests.support.laws.tally import Tally
 from tests.support.laws.trial import BASELINE, try_source
 
-SEEDS = range(1, 15)
+#: Each spec draws a few laws, so specs are added until there are enough comparisons.
+FEWEST_SPECS, MOST_SPECS, COMPARISONS = 14, 40, 50
 
 
 def test_laws_hold_on_generated_specs():
     tally = Tally(LAWS.values())
-    for seed in SEEDS:
+    for seed in range(1, MOST_SPECS + 1):
         (trial,) = try_source(seed, None, seed)
         assert trial.list_failures() == [], f"seed {seed}:\n{trial.spec.text}"
         tally.add(trial)
-    assert tally.counts[BASELINE].compared >= 0.9 * len(SEEDS), str(tally)
-    counts = [tally.counts[name] for name in LAWS]
-    compared = sum(count.compared for count in counts)
-    assert compared >= 3 * len(SEEDS), str(tally)
+        counts = [tally.counts[name] for name in LAWS]
+        compared = sum(count.compared for count in counts)
+        if seed >= FEWEST_SPECS and compared >= COMPARISONS:
+            break
+    assert tally.counts[BASELINE].compared >= 0.9 * seed, str(tally)
+    assert compared >= COMPARISONS, str(tally)
     assert sum(count.skipped.total() for count in counts) <= 0.2 * compared, str(tally)
