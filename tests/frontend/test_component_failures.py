@@ -155,7 +155,9 @@ def test_a_report_names_the_failures_that_a_run_uses(checked):
     ]
     report = checked(QUEUE.replace("TIMEOUTS = 0", "TIMEOUTS = 1") + "faults { crash Api }")
     (need,) = list_needs(report, "at_most_once")
-    assert need == "needs: timeout of a delivery in jobs; at_most_once holds without failures of jobs"
+    assert (
+        need == "needs: timeout of a delivery in jobs; at_most_once holds without failures of jobs"
+    )
 
 
 @pytest.mark.sampled

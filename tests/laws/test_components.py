@@ -104,7 +104,9 @@ def list_committed_faults(subject, budget):
     (use,) = list_instances(subject)
     machine = PythonMachine(compile_job(subject.load(set_budget(subject.text, use, budget))))
     states = list_nearest(machine.initial()[0], lambda one: expand(machine, one).successors, 2_000)
-    events = (event for state in states for step in machine.steps_from(state) for event in step.events)
+    events = (
+        event for state in states for step in machine.steps_from(state) for event in step.events
+    )
     return {e.text for e in events if e.kind == s.DESCRIBE and s.is_fault_type(e.types[0])}
 
 
