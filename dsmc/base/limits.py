@@ -21,8 +21,8 @@ from dsmc.base.resources import most_bytes, resident_bytes
 
 T = TypeVar("T")
 SIGNALS = (signal.SIGINT, signal.SIGTERM)
-#: Seconds between two looks at the limits.
-_TICK = 0.05
+#: Seconds between two looks at the limits, and under a shared ceiling: drawing allocates fast.
+_TICK, _SHORT_TICK = 0.05, 0.005
 #: A search stops by itself at its limit, between two states. `poll` leaves it this share of the
 #: limit to do so, and at least these seconds or bytes.
 _SLACK, _SLACK_SECONDS, _SLACK_BYTES = 0.05, 0.75, 24 << 20
@@ -303,6 +303,10 @@ class _Canceller:
         finally:  # not through a local, whose cycle would keep the abandoned work in memory
             self.error = None
 
+    def _find_tick(self) -> float:
+        is_shared = any(scope.shared_ceiling < math.inf for scope in self.scopes)
+        return _SHORT_TICK if is_shared else _TICK
+
     def _request_excess(self) -> None:
         for scope in self.scopes:
             error = scope.find_excess(self.extension)
@@ -339,7 +343,7 @@ class _Canceller:
             self.check()
 
     def _tick(self, done: threading.Event) -> None:
-        while not done.wait(_TICK):
+        while not done.wait(self._find_tick()):
             due.add(self)
             with self.lock, suppress(MemoryError, OSError, ImportError):
                 if self.section is not None:
