@@ -108,6 +108,11 @@ def probe(properties: tuple[Property, ...], program: Program) -> Program:
     return replace(program, properties=properties, promises=())
 
 
+def add_liveness_probe(prop: Property, program: Program) -> Program:
+    """A `Rewrite`, once it has its `prop`, that adds it and counts merged sends and throws as steps."""
+    return replace(program, properties=(*program.properties, prop), counts_merges=True)
+
+
 def make_fair(program: Program) -> Program:
     """A `Rewrite` in which every message is `fair`."""
     return replace(program, messages=tuple(replace(m, fair=True) for m in program.messages))

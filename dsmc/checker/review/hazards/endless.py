@@ -7,12 +7,12 @@ merely never takes an enabled top-level action is judged by the continuations th
 from __future__ import annotations
 
 from collections.abc import Iterable
+from functools import partial
 from itertools import pairwise
 from typing import NamedTuple
 
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.diagnostics import Diagnostic, Mistakes
-from dsmc.base.frozen import replace
 from dsmc.checker.cache.store import Cache
 from dsmc.checker.results import Result
 from dsmc.checker.review.hazards.sample import Sample
@@ -25,11 +25,10 @@ from dsmc.engine.machine import State
 from dsmc.engine.outcome import Limits, Verdict
 from dsmc.frontend.compile import unchosen
 from dsmc.frontend.project import Job
-from dsmc.frontend.variants import derive
+from dsmc.frontend.variants import add_liveness_probe, derive
 from dsmc.ir import expr as x
 from dsmc.ir import system as y
 from dsmc.ir.names import own
-from dsmc.ir.protocol import Program
 from dsmc.ir.temporal import Eventually, Now
 from dsmc.search.temporal.python_graph import explore_graph
 
@@ -107,17 +106,12 @@ def _search(job: Job, system: y.System, fair: bool) -> _Finding:
     if not _has_busy_cycle(sample):
         return _Finding([], sample.complete)
     try:
-        variant = derive(job, properties=[_PROBE.name], rewrite=_add_probe)
+        variant = derive(job, properties=[_PROBE.name], rewrite=partial(add_liveness_probe, _PROBE))
         sample = Sample(variant.system)
     except Mistakes:  # the fairness constraints make the spec too large
         return _Finding([], is_complete=False)
     cycle = _find_fair_cycle(sample, fair)
     return _Finding(_list_titles(sample.machine, cycle), sample.complete)
-
-
-def _add_probe(program: Program) -> Program:
-    """Also count the steps that only resend a message in flight, or only throw."""
-    return replace(program, properties=(*program.properties, _PROBE), counts_merges=True)
 
 
 def _has_busy_cycle(sample: Sample) -> bool:
