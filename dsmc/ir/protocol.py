@@ -61,7 +61,7 @@ class MessageDecl(Node):
     fair: bool = False
     #: The most ticks that it stays in flight while it can be received; 0 if there is no bound.
     delay: int = 0
-    #: The component instance that declares it, if any.
+    #: The instance of a standard component that declares it, if any.
     instance: str = ""
 
     @property

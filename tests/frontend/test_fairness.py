@@ -214,7 +214,6 @@ COMPONENTS = {
         "process { c.request(B.1, true) }",
         "on c.deliver(_, _) { got := true }",
     ),
-    "own": (OWN_COMPONENT, "process { c.post(B.1) }", "on c.deliver() { got := true }"),
 }
 
 
@@ -226,6 +225,14 @@ def test_a_heartbeat_does_not_starve_a_component(checked, name, faults, expected
     text += f"faults {{ {faults} }}"
     assert verdict(checked, text) == expected
     assert explore("heartbeat.dsm", text=text).verdicts["p"] == expected
+
+
+@pytest.mark.parametrize(("option", "expected"), [("", "violated"), ("fair", "holds")])
+def test_a_users_component_declares_its_own_messages_fair(checked, option, expected):
+    text = OWN_COMPONENT.replace("message Letter", f"message Letter {option}") + HEARTBEAT
+    text = text.replace("CALLER", "process { c.post(B.1) }")
+    text = text.replace("RECEIVER", "on c.deliver() { got := true }")
+    assert verdict(checked, text) == explore("own.dsm", text=text).verdicts["p"] == expected
 
 
 def test_a_heartbeat_does_not_starve_a_nested_component(checked):
@@ -241,19 +248,3 @@ def test_a_heartbeat_does_not_starve_a_nested_component(checked):
     eventually p { R.2.got }
     """
     assert verdict(checked, text) == explore("beat.dsm", text=text).verdicts["p"] == "holds"
-
-
-def test_the_messages_of_one_instance_can_starve_each_other(checked):
-    text = """component Link<Host> {
-      message Beat
-      message Data
-      var phase: bool
-      var got: bool
-      on start { send Beat to self; send Data to self }
-      on Beat { phase := not phase; send Beat to self }
-      on Data { got := true }
-    }
-    role R { use link: Link<R> }
-    eventually p { R.1.link.got }
-    """
-    assert verdict(checked, text) == explore("link.dsm", text=text).verdicts["p"] == "violated"

@@ -2,6 +2,7 @@
 
 from collections import defaultdict
 from functools import cache
+from pathlib import PurePath
 
 from dsmc.frontend.syntax import ast
 from dsmc.ir.ops import RangeError
@@ -122,7 +123,9 @@ def make_faulty(run):
 
 def take(run, letter):
     if run.thread is None:
-        instance = letter.message.form.scope.instance
+        form = letter.message.form
+        is_standard = "std" in PurePath(form.node.span.source.name).parts
+        instance = form.scope.instance if is_standard else None
         run.oblige(Fairness(run.node, ("handlers", letter.sender, instance)))
     if "fair" in letter.message.form.options:
         run.oblige(Fairness(run.node, (letter.sender, letter.message), is_strong=True))

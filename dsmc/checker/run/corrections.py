@@ -13,6 +13,7 @@ from collections.abc import Callable, Collection
 from dsmc.base.frozen import Frozen, Node
 from dsmc.checker.configuration import describe_clause, list_fault_clauses
 from dsmc.checker.run.inputs import list_own_files, list_settings, normalise
+from dsmc.frontend.compile import unchosen
 from dsmc.frontend.project import Job
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck.program import check_spec
@@ -102,10 +103,11 @@ def _duplicates_items(job: Job, system: System) -> bool:
     return _uses(job, "queue") and Construct.DUPLICATION in constructs
 
 
-def _may_starve_component(_: Job, system: System) -> bool:
+def _may_starve_component(job: Job, system: System) -> bool:
+    declaring = {message.kind.name: message.instance for message in unchosen(job).messages}
     instances = defaultdict[str, set[str]](set)
     for origin in (action.origin for action in system.actions if action.origin.receives):
-        instances[origin.role].add(origin.receives.rpartition(".")[0])
+        instances[origin.role].add(declaring[origin.receives])
     return _has(system, Temporal) and any(len(some) > 1 for some in instances.values())
 
 

@@ -49,7 +49,7 @@ def share_fairness(program: Program) -> Program:
 def _join_handlers(program: Program, role: str) -> Program:
     """Give the handlers of a role one constraint, so that no choice between them is forced.
 
-    Each component instance has a constraint of its own, so that other traffic cannot starve it.
+    Each instance of a standard component has its own, since its user cannot declare a message `fair`.
     """
     groups = defaultdict[str, dict[Action, x.Expr]](dict)
     for action in program.actions:

@@ -7,6 +7,7 @@ from itertools import pairwise
 from typing import TypeVar
 
 from dsmc.base.frozen import Node
+from dsmc.frontend.prelude.library import is_prelude
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.parser import Parsed
 from dsmc.frontend.typecheck import assumptions, constants, traffic, types
@@ -136,6 +137,6 @@ def _message(
         delay=delay,
         sender=sender,
         receiver=receiver,
-        instance=node.instance,
+        instance=node.instance if is_prelude(node.span.source) else "",
         **flags,
     ).at(node.name.span)

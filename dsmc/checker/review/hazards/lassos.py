@@ -14,7 +14,6 @@ from dsmc.checker.review.hazards.timelock import list_ticks
 from dsmc.engine.machine import State
 from dsmc.engine.outcome import Verdict
 from dsmc.frontend.lower.network.wire import told_kind
-from dsmc.frontend.prelude.library import is_library
 from dsmc.ir import expr as x
 from dsmc.ir import system as y
 from dsmc.ir.protocol import Program
@@ -82,7 +81,7 @@ def find_starvation(cycle: Cycle, program: Program) -> Iterator[Diagnostic]:
         if message and step.owed in met and message not in moving:
             kind = handlers[step.action.name][1]
             help = f"if every message must arrive, add `fair` to the declaration of `{kind}`"
-            if is_library(program.message(kind).span.source):
+            if program.message(kind).instance:
                 help = "the stream belongs to the same component: bound what makes it repeat"
             yield Diagnostic(
                 "D808",
