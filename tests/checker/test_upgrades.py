@@ -287,6 +287,7 @@ QUORUM = "message M\nrole A[2] {{ process {{ broadcast M to A; {} }} }}"
         (CALL.format(0, "on start { send rpc.Reply(1, true) to C.1 }"), ["stray-reply"]),
         (TOPIC.format("x := item"), []),
         (TOPIC.format("if item { throw }"), ["revoked-after-throw"]),
+        (TOPIC.format("if item { throw }").replace("feed.revoked", "feed.assigned"), []),
         (
             TOPIC.format("save: x := item") + "faults { fail save at most 1 }",
             ["failure-as-progress", "revoked-after-throw"],

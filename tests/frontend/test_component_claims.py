@@ -133,3 +133,20 @@ def test_gap_locks_say_what_they_omit(value, checked):
     role User {{ process {{ db.read_for_update(0) }} }}"""
     found = list_assumptions(checked(text))
     assert ("that key only" in found) == ("unlike in MySQL" in found) == (value == "true")
+
+
+UNHANDLED = """import "std/topic.dsm"
+use events: Topic<C, bool> { const REBALANCES = 0 }
+role P { process { events.publish(0, true) } }
+role C { var n: 0..2
+  on events.deliver(_, _, _) { if n == 0 { n := 1; throw }; n := 2 } }
+invariant never { C.1.n < 2 }
+"""
+
+
+def test_a_throw_without_a_revoked_handler_keeps_its_released_counts(checked):
+    report = checked(UNHANDLED + "model m { expect never violated in 10 steps; expect states 14 }")
+    assert (report.result("never").steps, report.statistics.states) == (10, 14)
+    with open_text(UNHANDLED) as sample:
+        outcome = compare(sample)
+    assert outcome.agrees, outcome

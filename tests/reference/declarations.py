@@ -390,5 +390,5 @@ def connect_callbacks(role):
             role.routines.remove(routine)
             given = callback.fields.name_arguments(handler.pattern.arguments)
             callback.names = [scopes.spell(given.get(name)) or "_" for name in callback.names]
-            callback.body = routine.scope.locate(handler.body)
+            callback.body, callback.is_handled = routine.scope.locate(handler.body), True
             callback.threads = handler.threads and routine.scope.locate(handler.threads)

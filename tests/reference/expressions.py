@@ -568,6 +568,9 @@ def evaluate_call(node, context):
         return found.make(found.fields.evaluate(arguments, context))
     if isinstance(callee, ast.Name):
         name = callee.ident.text
+        asked = name == "handled" and arguments and context.resolve(arguments[0])
+        if isinstance(asked, scopes.Procedure):
+            return asked.is_handled
         if name in FUNCTIONS and not isinstance(found, scopes.Functions):
             return FUNCTIONS[name](arguments, context)
         return call_by_name(name, (), arguments, context)

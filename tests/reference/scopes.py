@@ -323,6 +323,7 @@ class Procedure:
         self.takes_steps = has_hide_line(scope) and not is_callback and not self.is_atomic
         #: The `n` of `on[n] c.f(x)`, as `Code`.
         self.threads = None
+        self.is_handled = False
 
     @cached_property
     def result(self):

@@ -139,7 +139,8 @@ def _may_accept_stray_reply(job: Job, _: System) -> bool:
 
 
 def _may_throw_in_consumer(job: Job, _: System) -> bool:
-    """Leaving the group now takes several steps, so the states differ even without `revoked`."""
+    if "revoked" not in _list_words(job):
+        return False
     throws = any(isinstance(node, ast.ThrowStatement) for node in _list_nodes(job))
     return _uses(job, "topic") and (throws or _uses(job, "database") or _has_fault(job, *THROWING))
 

@@ -19,6 +19,7 @@ from dsmc.ir.names import ON_START, numbered
 _JOINT = ast.Const | ast.Variable | ast.Function
 #: The global declarations that record their instance.
 _OWNED = ast.Variable | ast.Message
+_HANDLED = "handled"
 _CALLBACKS = kinds(ast.Callback)
 #: Traces attribute these members of a hidden component to the callback that they call, or to the `use`.
 _STEPS = ast.Handler | ast.Action | ast.Timeout | ast.Hook
@@ -116,6 +117,10 @@ class RoleExpander:
         own = Renamer(self._project, inner, host=self._own)
         members = self._select_members(use, inner.component, inner)
         code = list(self._expand_members(tuple(m for m in members if not _CALLBACKS(m)), own))
+        if _HANDLED in inner.component.span.text:  # most need no search
+            names = (m.name.text for m in members if isinstance(m, ast.Callback))
+            answers = {name: f"{use.name.text}.{name}" in handlers for name in names}
+            code = [_answer_handled(member, answers) for member in code]
         mine, is_hidden = {member.span for member in members}, bool(_list_hidden(inner.component))
         code = [_hide(m, inner.component) if m.span in mine else m for m in code]
         buffered = [m.name for m in code if isinstance(m, ast.Variable) and m.storage == "buffered"]
@@ -274,6 +279,21 @@ class RoleExpander:
         return replace(
             node, **{f: self._restrict_sync(getattr(node, f), buffered) for f in node._fields}
         )
+
+
+def _answer_handled(node: Any, answers: dict[str, bool]) -> Any:
+    """Replace each `handled(f)` by whether the role has a handler for the callback `f`."""
+    match node:
+        case ast.Call(ast.Name(function), (ast.Name(name),)) if (
+            function.text == _HANDLED and name.text in answers
+        ):
+            return ast.Truth(answers[name.text]).at(node.span)
+        case tuple():
+            return tuple(_answer_handled(part, answers) for part in node)
+        case Node():
+            parts = {f: _answer_handled(getattr(node, f), answers) for f in node._fields}
+            return replace(node, **parts)
+    return node
 
 
 def _list_hidden(component: ast.Component) -> list[ast.Dotted]:
