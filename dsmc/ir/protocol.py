@@ -348,6 +348,8 @@ class Program(Frozen):
     #: Whether a crash may also fall just before or after an `emit`. This adds logs, but no states.
     cuts_at_emits: bool = False
     instances: tuple[ComponentInstance, ...] = ()
+    #: The word and the instance of each `shared on`.
+    fault_handlers: tuple[tuple[str, str], ...] = ()
     abstractions: tuple[Abstraction, ...] = ()
     #: The names of the declared properties, chosen or not. No generated property may have one.
     declared: frozenset[str] = frozenset()

@@ -151,6 +151,7 @@ def check_items(scope: Scope, items: Items, instance: Instance) -> Program:
         events=tuple(scope.events.values()), abstractions=tuple(refined.values()),
         file=items[-1][1].source.name if items else "",
         instances=list_instances(parsed for _, parsed in items[:1]),
+        fault_handlers=tuple(scope.fault_handlers),
         histories=tuple(
             definitions.complete(histories.begun(scope, h), pure) for h in scope.histories.values()
         ),

@@ -6,7 +6,7 @@ for each line that applies to it. A line without a target shares its budget with
 
 from __future__ import annotations
 
-from collections.abc import Container
+from collections.abc import Collection
 
 from dsmc.base.frozen import replace
 from dsmc.frontend.lower.build import Budget, names_of, unique
@@ -26,7 +26,8 @@ def component_faults(program: Program) -> Program:
     variables, faults = program.variables, list(program.faults)
     taken = names_of(actions)
     for number, line in enumerate(program.faults):
-        struck = [handler for handler in handlers.values() if _applies(line, handler, handlers)]
+        names = _name_handlers(line, program.fault_handlers)
+        struck = [handler for handler in handlers.values() if handler.name in names]
         if not struck or x.free_names(line.when) & {FROM, TO}:
             continue
         if not line.message:
@@ -37,13 +38,15 @@ def component_faults(program: Program) -> Program:
     return replace(program, actions=tuple(actions), variables=variables, faults=tuple(faults))
 
 
-def _applies(line: Fault, handler: Action, names: Container[str]) -> bool:
-    instance = handler.origin.text.removeprefix(f"{line.name} ")
-    if handler.origin.component_fault != line.name or line.message not in ("", instance):
-        return False
-    repeat = name_component_fault(REPEAT, instance)
-    repeats = line.name == "duplicate" and line.limit is None and repeat in names
-    return repeats == (handler.name == repeat)
+def _name_handlers(line: Fault, declared: Collection[tuple[str, str]]) -> set[str]:
+    """Return the actions that a line runs. Unlimited duplicates prefer an instance's `on repeat`."""
+    is_unlimited = line.name == "duplicate" and line.limit is None
+    names = set()
+    for word, instance in declared:
+        if word == line.name and line.message in ("", instance):
+            repeats = is_unlimited and (REPEAT, instance) in declared
+            names.add(name_component_fault(REPEAT if repeats else word, instance))
+    return names
 
 
 def _limit(handler: Action, line: Fault, budget: Budget, taken: set[str]) -> Action:
