@@ -333,7 +333,6 @@ def test_tiny_specs_use_the_whole_language():
 def test_tiny_specs_pair_every_two_constructs():
     """`make test-many` covers all pairs, and `make test-slow` a sample."""
     missing = {frozenset(pair): pair for pair in tiny.list_pairs()[:: 1 if is_evening() else 80]}
-    missing.pop(frozenset(("reorder", "message network")), None)  # it leaves nothing to reorder
     for key, pair in list(missing.items()):
         for seed in range(40):
             if key in missing and accept_tiny(spec := tiny.generate(f"{pair} {seed}", pair)):
