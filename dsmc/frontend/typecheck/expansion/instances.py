@@ -285,9 +285,9 @@ def _answer_handled(node: Any, answers: dict[str, bool]) -> Any:
     """Replace each `handled(f)` by whether the role has a handler for the callback `f`."""
     match node:
         case ast.Call(ast.Name(function), (ast.Name(name),)) if (
-            function.text == _HANDLED and name.text in answers
+            function.span.text == _HANDLED and name.span.text in answers
         ):
-            return ast.Truth(answers[name.text]).at(node.span)
+            return ast.Truth(answers[name.span.text]).at(node.span)
         case tuple():
             return tuple(_answer_handled(part, answers) for part in node)
         case Node():
