@@ -8,6 +8,7 @@ from itertools import pairwise
 
 from dsmc.base.frozen import Frozen, Node, replace
 from dsmc.base.source import COMMAND_LINE, Span
+from dsmc.frontend.lower import list_punctual_threads
 from dsmc.frontend.lower.requests import is_majority
 from dsmc.frontend.lower.topology import NodeNames, find_topology
 from dsmc.frontend.project import Job, Overrides
@@ -53,6 +54,8 @@ class Configuration(Frozen):
     #: What component instances assume: pairs of an instance and a text.
     assumptions: tuple[tuple[str, str], ...] = ()
     majorities: tuple[MajorityNodes, ...] = ()
+    #: The threads that use `sleep` or `timeout after`: pairs of a role and the name of a process.
+    punctual: tuple[tuple[str, str], ...] = ()
 
     def group_assumptions(self) -> dict[str, list[str]]:
         """Return the assumptions of each component instance."""
@@ -71,16 +74,31 @@ class Configuration(Frozen):
             "faults": "; ".join(self.faults) or ("none" if self.has_roles else ""),
             **{f"{', '.join(of)} assume{'s' * (len(of) == 1)}": text for text, of in alike.items()},
             **{one.property: one.nodes.describe() for one in self.majorities},
+            "punctual": self._describe_punctual(),
             "network": self.network,
             "detector": self.detector,
             "fairness": "" if self.fair else "none",
         }
         return {name: text for name, text in parts.items() if text}
 
+    def list_punctual(self) -> list[str]:
+        """Return the name of each punctual thread. A process without a name has that of its role."""
+        return [".".join(filter(None, thread)) for thread in self.punctual]
+
+    def _describe_punctual(self) -> str:
+        if not self.punctual:
+            return ""
+        threads = ", ".join(self.list_punctual())
+        pauses = ", ".join(f"`pause {role}`" for role in dict(self.punctual))
+        several = len(self.punctual) > 1
+        return (
+            f"{threads} (time passes only while {'they wait' if several else 'it waits'}, or a node"
+            f" is paused, slow or down; to drop this assumption, allow {pauses})"
+        )
+
     def __str__(self) -> str:
-        parts = replace(
-            self, assumptions=(), majorities=()
-        ).describe()  # too long for a row of a table
+        # These are too long for a row of a table.
+        parts = replace(self, assumptions=(), majorities=(), punctual=()).describe()
         return "; ".join(f"{name}: {text}" for name, text in parts.items())
 
 
@@ -90,7 +108,8 @@ def evaluate_configuration(job: Job) -> Configuration:
     values = {name: show(literal.type, literal.value) for name, literal in checked.constants}
     found = read_configuration(job, {n: v for n, v in values.items() if len(v) <= _LONGEST_VALUE})
     majorities = tuple(_list_majorities(checked.program)) if checked.program else ()
-    return replace(found, assumptions=checked.assumptions, majorities=majorities)
+    punctual = list_punctual_threads(checked.program) if checked.program else ()
+    return replace(found, assumptions=checked.assumptions, majorities=majorities, punctual=punctual)
 
 
 def _list_majorities(program: Program) -> Iterator[MajorityNodes]:

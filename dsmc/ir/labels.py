@@ -6,6 +6,7 @@ from dsmc.ir import names
 from dsmc.ir.system import Purpose, Storage, Variable
 
 _LABELS = {
+    Purpose.TIMER: "the ticks that {role} has left to wait",
     Purpose.BUDGET: "the `{subject}` budget",
     Purpose.CHANNEL: "{subject} messages",
     Purpose.COUNTER: "the position of {role} in its process",

@@ -356,6 +356,8 @@ class Program(Frozen):
     label_tests: frozenset[LabelTest] = frozenset()
     majorities: tuple[Majority, ...] = ()
     unselected: Unselected = Unselected()
+    #: The steps of punctual threads. Time waits for each while it can run.
+    punctual: tuple[str, ...] = ()
 
     @property
     def error_name(self) -> str:

@@ -350,17 +350,21 @@ class Pattern(Node):
 
 
 class Arm(Node):
-    """One way on from a `Receive`. `pattern` is None for a timeout."""
+    """One way on from a `Receive`. `pattern` is None for a timeout, which may be possible only `after`
+    a number of ticks. That number is evaluated when the `Receive` begins.
+    """
 
     pattern: Pattern | None
     when: Expr
     body: Block
+    after: Expr | None = None
 
 
 class Receive(Node):
-    """Waits for one of the messages, or for enough of them."""
+    """Waits for one of the messages, or for enough of them. A `sleep` has only a timeout."""
 
     arms: tuple[Arm | Collect, ...]
+    is_sleep: bool = False
 
 
 class Collect(Node):
@@ -526,6 +530,8 @@ def _find_usage(statement: Statement) -> expr.Usage:
             if isinstance(arm, Collect):
                 usage = usage.bind(arm.bound).join(expr.find_usage(arm.element))
                 found = found.join(expr.find_usage(arm.count))
+            elif arm.after is not None:
+                found = found.join(expr.find_usage(arm.after))
             found = found.join(enclose_in_pattern(usage, arm.pattern) if arm.pattern else usage)
     else:
         for part in _list_parts(statement):

@@ -64,6 +64,7 @@ class Purpose(enum.Enum):
     EARLY = enum.auto()  # monitor state that a process may update early without hiding a violation
     TURNING = enum.auto()  # how many nodes have yet to turn Byzantine before the first step
     AUXILIARY = enum.auto()  # any other generated variable
+    TIMER = enum.auto()  # the ticks left of a `sleep` or a `timeout after`; the process
 
     def select(self, variables: Iterable[Variable]) -> dict[str, Variable]:
         """Return the variables with this purpose, by name and in order."""
@@ -157,6 +158,10 @@ class Construct(enum.Enum):
     # What a fault does to a component:
     LOSS = enum.auto()
     DUPLICATION = enum.auto()
+    # Timed waits of a process:
+    SLEEP = enum.auto()
+    WAKE = enum.auto()
+    WAIT = enum.auto()  # a `receive` starts the timers of its timeouts
 
 
 #: The faults that a component can handle. Their steps have no `Origin.fault`, as they touch no message.

@@ -53,6 +53,7 @@ class Basis(Frozen):
             "faults": list(configuration.faults),
             "component_assumptions": configuration.group_assumptions(),
             "majorities": {one.property: one.nodes.as_data() for one in configuration.majorities},
+            "punctual_threads": configuration.list_punctual(),
             "network": configuration.network or None,
             "detector": configuration.detector or None,
             "fairness": "declared" if configuration.fair else "none",

@@ -518,6 +518,13 @@ CODES: dict[str, Page] = {
         "network synchronous delay at most 1\nmessage Beat",
         "network fifo delay at most 1\nmessage Beat",
     ),
+    "D524": Page(
+        "invalid duration",
+        "The duration of `sleep` or `timeout after` is a number of ticks. It cannot be negative, and its"
+        " type needs an upper bound, because a timer holds it.",
+        "role A { process { sleep -1 } }",
+        "role A { process { sleep 1 } }",
+    ),
     "D540": Page(
         "`emit` outside a role",
         "An event is a line in the log of one node, so only the code of a role can emit it. Only a"

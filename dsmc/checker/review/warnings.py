@@ -25,7 +25,7 @@ from dsmc.frontend.typecheck.expansion.interference import warn_of_interference
 from dsmc.frontend.typecheck.models import ExpectProperty
 from dsmc.frontend.typecheck.warnings import warnings_of
 from dsmc.ir.protocol import Program
-from dsmc.ir.system import NoDeadlock, NoError, System, Temporal
+from dsmc.ir.system import NoDeadlock, NoError, Purpose, System, Temporal
 
 
 def find_warnings(
@@ -95,8 +95,11 @@ def _sort(found: Iterable[Diagnostic]) -> tuple[Diagnostic, ...]:
     return tuple(sorted(first.values(), key=lambda one: one.order))
 
 
-def _has_availability(report: Report) -> bool:
-    return any(isinstance(p, Temporal) and p.form == "available" for p in report.system.properties)
+def _has_assumptions(report: Report) -> bool:
+    """Does the result depend on which nodes are servers, or on punctual threads?"""
+    properties = report.system.properties
+    has_availability = any(isinstance(p, Temporal) and p.form == "available" for p in properties)
+    return has_availability or bool(Purpose.TIMER.select(report.system.variables))
 
 
 @phase("looking for warnings")
@@ -108,7 +111,7 @@ def add_basis(report: Report, options: Options, cache: Cache | None) -> Report:
         if not report.interrupted:
             with enforce_limits(options.limits):
                 configuration = read_configuration(report.job)
-                if configuration.constants or _has_availability(report):
+                if configuration.constants or _has_assumptions(report):
                     configuration = evaluate_configuration(report.job)
                 with overtime(SHORT_OVERTIME):  # `extend` keeps the warnings that precede a limit
                     found.extend(_generate(report.job, report.results, options, cache))

@@ -1,17 +1,20 @@
-"""The steps that time waits for: enabled deadlines, deliveries of messages that are due, and the quorum
-handlers that such messages complete. If one of these waits for `on start`, so does time.
+"""The steps that time waits for: enabled deadlines, deliveries of messages that are due, the quorum
+handlers that such messages complete, and the steps that punctual threads can take. If one of these waits for
+`on start`, so does time.
 
-A run in which time stops would satisfy timing properties vacuously. So such a step must be able to run
-whenever its guard is true, and a deadline must make its own guard false.
+A run in which time stops would satisfy timing properties vacuously. So a deadline or a handler must be able
+to run whenever its guard is true, and a deadline must make its own guard false.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterator
+from itertools import count
 
 from dsmc.base.diagnostics import Diagnostic, Mistakes
 from dsmc.base.frozen import Frozen, replace
 from dsmc.frontend.lower.build import as_node
+from dsmc.frontend.lower.enabled import Precondition
 from dsmc.frontend.lower.network.wire import told_kind
 from dsmc.frontend.lower.procs import append_to_exits
 from dsmc.frontend.lower.scheduling import starting_of
@@ -20,6 +23,7 @@ from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.access import looked_at
 from dsmc.ir.build import apply, conj, disj, exists, me, read
+from dsmc.ir.faults import FAULTS
 from dsmc.ir.names import FROM, MESSAGE, ON_START, SELF, own
 from dsmc.ir.ops import Op
 from dsmc.ir.protocol import Channel, MessageDecl, NetworkKind, Program, Step
@@ -81,7 +85,13 @@ def find_urgent(program: Program) -> Iterator[Urgent]:
         m.kind.name: c for c in program.channels for m in c.kinds if any(k.delay for k in c.kinds)
     }
     quorums = dict(program.timely_quorums)
+    punctual, numbers = set(program.punctual), count(1)
     for action in program.actions:
+        if action.name in punctual:
+            yield Urgent(
+                replace(action, guard=conj(action.guard, _can_run(action, numbers))), x.TRUE
+            )
+            continue
         kind = next(filter(None, (told_kind(st, "receive") for st in action.body)), "")
         if action.name in program.deadlines:
             due: x.Expr = x.TRUE
@@ -99,6 +109,24 @@ def find_urgent(program: Program) -> Iterator[Urgent]:
                 " `pick`, and send no synchronous messages"
             )
             raise Mistakes((Diagnostic("D521", message, action.origin.span, "", help),))
+
+
+def _can_run(action: Action, numbers: Iterator[int]) -> x.Expr:
+    """Can the body of a punctual step run without a fault? If not, its thread waits."""
+    try:
+        return Precondition(action.origin.span, numbers).of_body(_block_faults(action.body))
+    except Mistakes as error:
+        reason = error.diagnostics[0].message.partition(": ")[2]
+        message = f"time waits for this step, but dsmc cannot compute when it can run: {reason}"
+        help = "wait with one `await` at the start of the step"
+        raise Mistakes((Diagnostic("D521", message, action.origin.span, "", help),)) from None
+
+
+def _block_faults(block: s.Block) -> s.Block:
+    is_fault = (isinstance(st, s.Mark) and st.kind in FAULTS for st in block)
+    if any(is_fault) or any(map(s.find_faulty_instance, block)):
+        return (s.Require(x.FALSE),)
+    return tuple(s.map_parts(statement, lambda e: e, _block_faults) for statement in block)
 
 
 def _ignore_start(program: Program, action: Action) -> Action:

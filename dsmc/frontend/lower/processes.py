@@ -19,7 +19,7 @@ from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.build import apply, assign, conj, default, me, of_role, read, up_of
 from dsmc.ir.faults import MUTATE, STOPPING
-from dsmc.ir.names import PC, SELF, THREAD, own, was_own, written
+from dsmc.ir.names import ON_START, PC, SELF, THREAD, own, was_own, written
 from dsmc.ir.ops import Op
 from dsmc.ir.protocol import Hook, LabelTest, NetworkKind, Process, Program, RoleAction, Step
 from dsmc.ir.system import (
@@ -180,16 +180,36 @@ class _Lowered:
         up = up_of(self._role)
         if self._may_stop and all(v.name != up.name for v in program.variables):
             added = (*added, up)
-        steps = tuple(
-            self._step(number, edge)
-            for number in range(len(self._graph.points))
-            for edge in self._graph.edges(number)
-        )
+        edges = [(n, edge) for n in range(len(self._graph.points)) for edge in self._graph.edges(n)]
+        steps = tuple(self._step(number, edge) for number, edge in edges)
+        if self._graph.is_punctual:
+            urgent = (st for st, edge in zip(steps, edges, strict=True) if self._is_urgent(*edge))
+            program = self._with_time(program, [step.name for step in urgent])
         steps += tuple(self._list_mutated())
         program = self._with_opening(program) if self._graph.opening else program
         return replace(
             program, variables=(*program.variables, *added), steps=(*program.steps, *steps)
         )
+
+    @property
+    def _starts_itself(self) -> bool:
+        """Is it a `process` or the thread of a hook, which need no message, request or timeout?"""
+        return not self._process.is_task or self._process.is_due != x.FALSE
+
+    def _is_urgent(self, number: int, edge: Edge) -> bool:
+        """Does time wait for this step of a punctual thread? A message has a delay of its own."""
+        is_trigger = number == self._idle and not self._starts_itself
+        return not (is_trigger or edge.receive or edge.fault or edge.may_be_late)
+
+    def _with_time(self, program: Program, urgent: list[str]) -> Program:
+        """Add the timers, and the steps that time waits for. `on start` precedes all of these."""
+        timers = Purpose.TIMER.select(store.variable for store in self._stores.values())
+        if self._starts_itself:
+            urgent += (
+                st.name for st in program.steps if st.name == f"{self._role.name}.{ON_START}"
+            )
+        punctual = tuple(dict.fromkeys((*program.punctual, *urgent)))
+        return replace(program, timers=(*program.timers, *timers), punctual=punctual)
 
     def _with_opening(self, program: Program) -> Program:
         """Emits before the first step of the process happen when the node starts or restarts."""

@@ -13,6 +13,7 @@ from dsmc.base.frozen import replace
 from dsmc.frontend.lower.build import Budget, all_nodes, caption, names_of, unique
 from dsmc.frontend.lower.clocks import TICK
 from dsmc.frontend.lower.deadlines import Urgent, find_urgent
+from dsmc.frontend.lower.scratch import scratch
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
@@ -27,8 +28,11 @@ from dsmc.ir.system import Action, Construct, Fairness, Kind, Origin, Storage, V
 def timers(program: Program) -> Program:
     """Let timers and delays run down, and keep every tick from passing a deadline."""
     timed = [c.variable for c in program.channels if any(m.delay for m in c.kinds)]
+    _check_drift(program)
     if not (program.timers or timed or program.deadlines or program.timely_quorums):
         return program
+    if program.punctual:  # whether such a step can run may depend on its mutable locals
+        program = scratch(program)
     time = _Time(program, [v for v in program.variables if v.name in (*program.timers, *timed)])
     actions = [
         a for a in program.actions if a.origin.construct is not Construct.TICK
@@ -38,6 +42,16 @@ def timers(program: Program) -> Program:
         if fault.name == DRIFT and program.timers:
             program = time.add_drift(program, fault)
     return program
+
+
+def _check_drift(program: Program) -> None:
+    """The type checker accepts `drift` with any `sleep` or `timeout after`, even if none can run."""
+    has_clocks = any(action.origin.construct is Construct.TICK for action in program.actions)
+    for fault in program.faults:
+        if fault.name == DRIFT and not (program.timers or has_clocks):
+            message = "`drift` requires a role with a clock or a timer"
+            help = "the constants turn off every `sleep` and `timeout after`"
+            raise Mistakes((Diagnostic("D405", message, fault.span, "", help),))
 
 
 class _Time:
@@ -79,7 +93,8 @@ class _Time:
         """Add steps in which the timers of one node tick alone, or miss a tick."""
         budget, taken = Budget(fault, names_of(program.variables)), names_of(program.actions)
         waits = [x.negation(urgent.enabled()) for urgent in self._urgent]
-        deadlines = [u for u in self._urgent if u.action.name in program.deadlines]
+        own_steps = {*program.deadlines, *program.punctual}
+        deadlines = [u for u in self._urgent if u.action.name in own_steps]
         actions = list(program.actions)
         for role in program.roles:
             node = me(role)

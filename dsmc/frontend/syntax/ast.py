@@ -475,8 +475,15 @@ class MessageArm(Node):
 
 
 class TimeoutArm(Node):
+    """`timeout after 3 when g { … }`"""
+
     body: Block
     when: Expr | None = None
+    after: Expr | None = None
+
+
+class Sleep(Node):
+    duration: Expr
 
 
 class Count(Node):
@@ -577,7 +584,7 @@ Statement: TypeAlias = (
     " | BreakStatement | StopStatement | Skip | ReturnStatement | Either | Pick | AssertStatement"
     " | Require | AwaitStatement | Send | Broadcast | Reply | Receive | Atomic | Lock"
     " | TryStatement | Sync | Event | Emit | MatchStatement | Labelled | LocalVariable | Broken"
-    " | Describe | Interruptible | ThrowStatement | OnCommit"
+    " | Describe | Interruptible | ThrowStatement | OnCommit | Sleep"
 )
 
 

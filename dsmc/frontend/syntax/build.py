@@ -315,7 +315,8 @@ _MAKERS: dict[str, Maker] = {
     "emit": lambda event, arguments: ast.Emit(event, arguments or ()),
     "receive": _listing(ast.Receive),
     "message_arm": ast.MessageArm,
-    "timeout_arm": lambda when, body: ast.TimeoutArm(body, when),
+    "timeout_arm": lambda after, when, body: ast.TimeoutArm(body, when, after),
+    "sleep": ast.Sleep,
     "collect": lambda count, pattern, sender, bound, when, body: ast.Collect(
         count, pattern, sender, bound, body, when
     ),

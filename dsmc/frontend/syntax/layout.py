@@ -22,7 +22,7 @@ _VALUE_AFTER = frozenset(
 )
 #: After these too a `{` opens a set, though a newline is not swallowed.
 _SET_AFTER = _VALUE_AFTER | frozenset(
-    "IF WHILE ASSERT REQUIRE AWAIT EXPECT RETURN TO PARTITION MATCH _LBRACE _SEP".split()
+    "IF WHILE ASSERT REQUIRE AWAIT EXPECT RETURN TO PARTITION MATCH _SLEEP _AFTER _LBRACE _SEP".split()
 )
 _NO_END_AFTER = _VALUE_AFTER | {"DOT", "_GIVES", "OR", "ELSE", "CATCH"}
 #: The signs and words that need an operand after them.
@@ -75,6 +75,12 @@ def ends_between(last: str, first: str, second: str) -> bool:
 _NAMES_BEFORE = frozenset(("BECOMES", "ADDS", "REMOVES", "COLON"))
 
 
+def _find_next(tokens: list[Token], position: int) -> Token:
+    """Return the token after a position, which may be a newline or a comment."""
+    later = (tokens[n] for n in range(position + 1, len(tokens)))
+    return next((token for token in later if token.type != "SPACE"), Token("", ""))
+
+
 class Layout:
     """The tokens of a file, ready for the parser, and what was set aside on the way.
 
@@ -91,13 +97,14 @@ class Layout:
         self._previous = "_SEP"
         self._matches: list[str] = []  # the kinds of the `match`es whose braces are still to come
         self._pending: Token | None = None
+        self._receives: set[int] = set()  # the depths of the open braces that follow `receive`
 
     def arrange(self, tokens: Iterable[Token]) -> Iterator[Token]:
         """The tokens that the parser shall see."""
         told = list(tokens)
         words = [token for token in told if token.type not in _UNSEEN]
         following = iter([*words[1:], Token("", "")])
-        for token in told:
+        for position, token in enumerate(told):
             if token.type == "DOC":
                 self._doc.append(token[2:].strip())
             elif token.type == "NEWLINE":
@@ -111,6 +118,10 @@ class Layout:
                     token = Token.new_borrow_pos("NAME", token.value, token)
                 elif token.type == "ON" and after == "commit" and self._open[-1:] == ["code"]:
                     token = Token.new_borrow_pos("_ON_COMMIT", token.value, token)
+                elif token == "sleep" and self._is_sleep(_find_next(told, position)):
+                    token = Token.new_borrow_pos("_SLEEP", token.value, token)
+                elif token == "after" and self._previous == "TIMEOUT" and self._is_in_receive():
+                    token = Token.new_borrow_pos("_AFTER", token.value, token)
                 yield self._placed(token)
 
     def _is_name(self, kind: str, following: str) -> bool:
@@ -141,6 +152,21 @@ class Layout:
         is_operator = following.type in _NO_END_BEFORE - {"LEADS"}
         is_name = following.isidentifier() and following.line == token.line and not is_operator
         return not (begins and (is_name or (token.type, following.type) == ("EMIT", "STRING")))
+
+    def _is_sleep(self, following: Token) -> bool:
+        """Does `sleep` begin a statement, with a value after it? `sleep(…)` is a call."""
+        if self._open[-1:] != ["code"] or self._is_in_receive():
+            return False
+        is_first = self._previous in ("_SEP", "_LBRACE")
+        if following.type == "MINUS":
+            return is_first
+        is_word = following.isidentifier() and following.type not in _NO_END_BEFORE - _PERHAPS_NAMES
+        is_labelled = (self._previous, self._length) == ("COLON", 2)
+        return (is_first or is_labelled) and (is_word or following.type == "INT")
+
+    def _is_in_receive(self) -> bool:
+        """Do the innermost braces hold the arms of a `receive`?"""
+        return len(self._open) in self._receives
 
     def _declares(self, following: str) -> bool:
         begins = self._previous in ("_SEP", "_LBRACE", "VOLATILE", "STABLE", "GHOST")
@@ -236,6 +262,9 @@ class Layout:
     def _opened(self, kind: str, token_type: str) -> str:
         self._open.append(kind)
         self._thens.append(0)
+        self._receives = {depth for depth in self._receives if depth < len(self._open)}
+        if self._previous == "RECEIVE":
+            self._receives.add(len(self._open))
         return token_type
 
     def _close_values(self) -> None:

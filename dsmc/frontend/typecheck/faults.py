@@ -114,7 +114,7 @@ def _condition(scope: Scope, fault: Fault, written: ast.Expr | None) -> x.Expr:
 
 def _has_clocks(scope: Scope) -> bool:
     members = (m for of in scope.role_members.values() for m in of.values())
-    return any(isinstance(member.node, ast.Clock | ast.Timer) for member in members)
+    return scope.has_durations or any(isinstance(m.node, ast.Clock | ast.Timer) for m in members)
 
 
 def _names() -> list[str]:

@@ -8,7 +8,16 @@ from dsmc.base.diagnostics import Problems, did_you_mean
 from dsmc.base.frozen import replace
 from dsmc.base.source import Span
 from dsmc.frontend.syntax import ast
-from dsmc.frontend.typecheck import binding, expressions, names, patterns, roles, statements, types
+from dsmc.frontend.typecheck import (
+    binding,
+    durations,
+    expressions,
+    names,
+    patterns,
+    roles,
+    statements,
+    types,
+)
 from dsmc.frontend.typecheck.conversion import OPEN, POISON, as_only_node, convert
 from dsmc.frontend.typecheck.elsewhere import a_message, a_type
 from dsmc.frontend.typecheck.scope import Env, Scope
@@ -333,9 +342,11 @@ def receive(scope: Scope, written: ast.Receive, frame: Frame) -> tuple[s.Stateme
     arms: list[s.Arm | s.Collect | None] = []
     for arm in written.arms:
         match arm:
-            case ast.TimeoutArm(body, when):
+            case ast.TimeoutArm(body, when, after):
+                ticks = durations.check_duration(scope, after, frame.env) if after else None
                 guard = roles.guard(scope, when, frame.env)
-                arms.append(s.Arm(None, guard, statements.block(scope, body, frame)).at(arm.span))
+                made = s.Arm(None, guard, statements.block(scope, body, frame), ticks)
+                arms.append(made.at(arm.span))
             case ast.MessageArm():
                 arms.append(_arm(scope, arm, frame))
             case ast.Collect():

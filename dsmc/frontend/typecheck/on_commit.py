@@ -16,7 +16,7 @@ from dsmc.ir.stmt import Transact
 if TYPE_CHECKING:
     from dsmc.frontend.typecheck.statements import Frame
 
-_WAITING = ast.AwaitStatement | ast.Require | ast.Receive | ast.Lock
+_WAITING = ast.AwaitStatement | ast.Require | ast.Receive | ast.Lock | ast.Sleep
 #: Other statements that would get the errors of an `atomic` block.
 _MISPLACED = ast.Loop | ast.BreakStatement | ast.StopStatement | ast.ReturnStatement | ast.OnCommit
 _HARMLESS = s.Let | s.If | s.For | s.Assert | s.CallProc | s.Return

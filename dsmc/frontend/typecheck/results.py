@@ -25,6 +25,7 @@ _EAGER: dict[Any, tuple[str, ...]] = {
     ast.MatchStatement | ast.MatchValue: ("subject",),
     ast.ForStatement | ast.Pick: ("domain",),
     ast.Send | ast.Broadcast: ("message", "to"),
+    ast.Sleep: ("duration",),
     ast.Reply: ("message",),
     ast.Emit: ("arguments",),
     ast.Event: ("arguments", "result"),

@@ -113,6 +113,8 @@ class Scope:
         self.messages: tuple[t.MessageKind, ...] = ()
         #: Whether the model's partitions are asymmetric. It may have both kinds.
         self.cuts_one_way = {False}
+        #: Whether some code has a `sleep` or a `timeout after`.
+        self.has_durations = False
         #: The `shared on` of components, by fault and instance.
         self.fault_handlers: dict[tuple[str, str], ast.FaultHandler] = {}
         self.events: dict[str, EventDecl] = {}

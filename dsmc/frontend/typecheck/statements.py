@@ -11,6 +11,7 @@ from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck import (
     assignments,
     binding,
+    durations,
     emits,
     events,
     exceptions,
@@ -204,6 +205,8 @@ def _of_process(scope: Scope, written: ast.Statement, frame: Frame) -> tuple[s.S
             return _lock(scope, mutex, shared, body, frame)
         case ast.Receive():
             return messages.receive(scope, written, frame)
+        case ast.Sleep():
+            return (durations.check_sleep(scope, written, frame.env),)
         case _:
             raise AssertionError(written)
 

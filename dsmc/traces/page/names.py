@@ -11,6 +11,7 @@ _SUFFIXES = {
     Purpose.COUNTER: "position",
     Purpose.LOOP: "loop values left",
     Purpose.QUORUM: "collected",
+    Purpose.TIMER: "ticks left to wait",
     Purpose.RECEIVED: "messages collected",
 }
 #: Descriptions of a node's flags; None if the panel shows the flag otherwise.

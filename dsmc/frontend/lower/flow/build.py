@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from typing import NamedTuple
 
 from dsmc.base.frozen import Frozen, replace
-from dsmc.frontend.lower.flow import loops, mutexes
+from dsmc.frontend.lower.flow import loops, mutexes, waits
 from dsmc.frontend.lower.flow.graph import DONE, Edge, Exit, Graph, Point
 from dsmc.frontend.lower.flow.merging import Constants, continues_arm, continues_step
 from dsmc.frontend.lower.flow.titles import classify, title, unlabelled
@@ -87,6 +87,8 @@ class Builder:
         self._count = 0
         self._is_task = is_task
         self._loop_heads: set[int] = set()
+        #: For the point at which a timed statement begins, that at which it waits.
+        self._waiting: dict[int, int] = {}
 
     def whole(self, body: s.Block) -> Graph:
         """The graph of the process."""
@@ -174,8 +176,8 @@ class Builder:
                 return self._loop(statement, after, context)
             case s.For():
                 return self._for(statement, after, context)
-            case s.Choose(((s.Receive(arms),), *rest)) if _is_interrupt(rest) and _collects(arms):
-                return self._interrupt_quorum(statement, after, context)
+            case s.Choose(((s.Receive() as wait,), *rest)) if _is_interrupt(rest) and _lasts(wait):
+                return self._interrupt_wait(statement, after, context)
             case s.Choose(branches):
                 return self._choose(statement, branches, after, context)
             case s.Labelled():
@@ -318,6 +320,8 @@ class Builder:
                 self._edge(at, statement, Edge(entry, body=emits, title="skip"))
             else:
                 self.graph.points[at].choices.append((emits, entry))
+                if _is_interrupt((branch,)):
+                    self._allow_late(entry)
         if _is_strike(branches[-1]):
             self._share_labels(at, branches)
         elif _is_interrupt(branches[1:]):  # a statement that waits may return to its own point
@@ -325,16 +329,27 @@ class Builder:
                 self.graph.points[at].labels = self.graph.points[entry].labels
         return at
 
-    def _interrupt_quorum(self, statement: s.Choose, after: int, context: _Context) -> int:
-        """Offer the interrupts at the point of the `receive`, to which each message of a quorum leads."""
+    def _allow_late(self, at: int) -> None:
+        point = self.graph.points[at]
+        point.steps = [replace(edge, may_be_late=True) for edge in point.steps]
+
+    def _interrupt_wait(self, statement: s.Choose, after: int, context: _Context) -> int:
+        """Offer the interrupts at each point of a `receive` that takes several steps."""
         plain, *interrupts = statement.branches
         at = self._block(plain, after, context)
-        point, stored = self.graph.points[at], self.graph.stored
+        waiting = self._waiting.get(at, at)
+        point, stored = self.graph.points[waiting], self.graph.stored
         cleared = tuple(s.SetLocal(n, stored[n], default(stored[n])) for n in sorted(point.fresh))
         for step, *rest in interrupts:
             assert isinstance(step, s.Atomic)
             branch = (replace(step, body=(*cleared, *step.body)), *rest)
-            point.choices.append(((), self._block(branch, after, context)))
+            entry = self._block(branch, after, context)
+            self._allow_late(entry)
+            point.choices.append(((), entry))
+            if waiting != at:
+                entry = self._block((step, *rest), after, context)
+                self._allow_late(entry)
+                self.graph.points[at].choices.append(((), entry))
         return at
 
     def _share_labels(self, at: int, branches: tuple[s.Block, ...]) -> None:
@@ -392,7 +407,10 @@ class Builder:
         at = self._point(statement)
         collecting = set()
         point = self.graph.points[at]
-        for arm in statement.arms:
+        timers = waits.list_timers(statement)
+        for position, arm in enumerate(statement.arms):
+            if waits.is_switched_off(arm):
+                continue
             entry = self._block(arm.body, after, context)
             first = next((st for st in arm.body if not isinstance(st, s.Mark)), None)
             if first and continues_arm(first, arm, self._program):
@@ -402,8 +420,12 @@ class Builder:
                 collecting.add(len(point.steps))
                 self._collect(arm, at, entry)
                 continue
-            if arm.pattern is None:
-                edge = Edge(entry, arm.when, timeout=True, title="timeout")
+            if position in timers:
+                timer, _ = timers[position]
+                self.graph.hidden[timer.name] = Purpose.TIMER
+                edge = waits.build_expiry(statement, arm, self._keep(timer.name, timer.type), entry)
+            elif arm.pattern is None:
+                edge = Edge(entry, arm.when, timeout=True, title="timeout", may_be_late=True)
             else:
                 kept = self._bound(arm.pattern)
                 edge = _receiving(arm.pattern, Edge(entry, arm.when, (), arm.pattern, kept))
@@ -414,7 +436,11 @@ class Builder:
             edge if i in collecting else replace(edge, sets=(*edge.sets, *cleared))
             for i, edge in enumerate(point.steps)
         ]
-        return at
+        if not timers:
+            return at
+        start = self._one(statement, waits.build_start(statement, at))
+        point.labels, self._waiting[start] = self.graph.points[start].labels, at
+        return start
 
     def _bound(self, pattern: s.Pattern) -> tuple[tuple[str, x.Expr], ...]:
         """What a message brings."""
@@ -479,8 +505,9 @@ def _is_interrupt(branches: Sequence[s.Block]) -> bool:
     return any(isinstance(st, s.Throw) and st.is_interrupt for st in ends)
 
 
-def _collects(arms: Sequence[s.Arm | s.Collect]) -> bool:
-    return any(isinstance(arm, s.Collect) for arm in arms)
+def _lasts(wait: s.Receive) -> bool:
+    """Does it take several steps, to collect a quorum or to start a timer?"""
+    return any(isinstance(arm, s.Collect) for arm in wait.arms) or bool(waits.list_timers(wait))
 
 
 def _is_strike(branch: s.Block) -> bool:

@@ -40,6 +40,8 @@ class Edge(Node):
     receives: str = ""
     labels: tuple[str, ...] = ()
     starts_at: tuple[str, ...] = ()
+    #: Time does not wait for it: it is a timeout without `after`, or the `or` block of a `try`.
+    may_be_late: bool = False
 
     def moved(self, place: Callable[[int], int]) -> Edge:
         """The step between other points."""
@@ -85,6 +87,11 @@ class Graph:
         self.hidden: dict[str, Purpose] = {}
         self.entry = DONE
         self.opening: s.Block = ()
+
+    @property
+    def is_punctual(self) -> bool:
+        """Can the process reach a `sleep` or a `timeout after`? Needs: a pruned graph."""
+        return any(self.hidden.get(name) is Purpose.TIMER for name in self.stored)
 
     def resolve(self, number: int) -> int:
         """The point that a number stands for."""

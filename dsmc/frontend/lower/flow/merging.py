@@ -41,8 +41,8 @@ def continues_arm(first: s.Statement, arm: s.Arm | s.Collect, program: Program) 
         return not reads_state(first.value)
     if not isinstance(first, s.Atomic) or first.span != arm.span:
         return False
-    tests = s.exprs_of(s.Receive((replace(arm, body=()),)))
-    if any(map(reads_state, tests)) or may_block(first.body):
+    head = replace(arm, body=(), after=None) if isinstance(arm, s.Arm) else replace(arm, body=())
+    if any(map(reads_state, s.exprs_of(s.Receive((head,))))) or may_block(first.body):
         return False
     if arm.pattern is None:
         return True

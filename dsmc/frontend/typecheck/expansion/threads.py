@@ -13,7 +13,7 @@ from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck.instance import Instance
 from dsmc.frontend.typecheck.traffic import inside
 
-_BLOCKING = ast.AwaitStatement | ast.Lock | ast.Receive
+_BLOCKING = ast.AwaitStatement | ast.Lock | ast.Receive | ast.Sleep
 
 
 class Task(ast.Process):

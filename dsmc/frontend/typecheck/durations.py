@@ -1,0 +1,43 @@
+"""`sleep n` and `timeout after n`."""
+
+from __future__ import annotations
+
+from dsmc.frontend.syntax import ast
+from dsmc.frontend.typecheck import expressions
+from dsmc.frontend.typecheck.scope import Env, Scope
+from dsmc.ir import expr as x
+from dsmc.ir import stmt as s
+from dsmc.ir import types as t
+from dsmc.ir.simplify import simplify
+
+#: The type of an integer without a bound, such as the length of a `seq<T>`, reaches this value.
+_UNBOUNDED = (1 << 31) - 1
+
+
+def check_sleep(scope: Scope, written: ast.Sleep, env: Env) -> s.Statement:
+    """A `sleep` is a `receive` that can only time out."""
+    arm = s.Arm(None, x.TRUE, (), check_duration(scope, written.duration, env))
+    return s.Receive((arm.at(written.span),), is_sleep=True)
+
+
+def check_duration(scope: Scope, written: ast.Expr, env: Env) -> x.Expr:
+    """Return a number of ticks. One that is negative only in some states is a range error there."""
+    scope.has_durations = True
+    duration = expressions.infer(scope, written, env)
+    match duration.type:
+        case t.Int(_, high) if high >= _UNBOUNDED:
+            help = f"limit it, as in `min({written.span.text}, 10)`"
+            scope.problems.add("D524", written.span, "this duration has no upper bound", help=help)
+        case t.Int(_, high) if high < 0 or _is_negative(simplify(duration)):
+            help = f"write `max({written.span.text}, 0)` if the thread should not wait then"
+            scope.problems.add("D524", written.span, "this duration is negative", help=help)
+        case t.Int() | t.Unknown():
+            pass
+        case other:
+            message = f"a duration is a number of ticks, found `{t.show(other)}`"
+            scope.problems.add("D301", written.span, message)
+    return duration
+
+
+def _is_negative(e: x.Expr) -> bool:
+    return isinstance(e, x.Lit) and isinstance(e.value, int) and e.value < 0
