@@ -10,6 +10,7 @@ from dsmc.traces.render import svg
 from tests.support import catalogue, golden
 from tests.support.common import MODELS, jobs_of, small_jobs
 from tests.support.geometry import find_collisions
+from tests.support.pictures.facts import find_falsehoods
 
 
 @pytest.mark.sampled
@@ -20,7 +21,9 @@ def test_counterexamples(job: Job, request: pytest.FixtureRequest) -> None:
     assert not report.surprises  # so the model itself is no test of its own: see `conftest.py`
     for result in report.results:
         if result.trace is not None:
-            assert not find_collisions(svg.render(result.trace)), result.name
+            picture = svg.render(result.trace)
+            assert not find_collisions(picture), result.name
+            assert not find_falsehoods(result.trace, picture), result.name
     made = golden.counterexamples(report, f"{spec}/{name}")
     kept = {
         path: path.read_text(encoding="utf-8") for path in golden.list_files(f"{spec}/{name}/*")

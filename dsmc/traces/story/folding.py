@@ -128,8 +128,16 @@ def describe_row(
 
 
 def _join_titles(trace: TraceData, line: Caption, title: Caption) -> str:
-    """Return one line for both, or nothing if an arrow or a mark needs the second to stand alone."""
+    """Return one line for both, or nothing if an arrow, a mark or a second value of a variable needs
+    the second to stand alone.
+    """
     last, step = trace.steps[line.steps[-1]], trace.steps[title.steps[0]]
+    changed = {
+        one.place for other in trace.steps[line.steps[0] : step.number] for one in other.changes
+    }
+    shown = [one for one in step.changes if step.is_summary or one not in step.incidental]
+    if any(one.was and one.place in changed for one in shown):
+        return ""
     if captions.find_marked(trace) & {last.number, step.number} or line.style != title.style:
         return ""
     instances = {one.instance for other in (last, step) for one in other.operations}

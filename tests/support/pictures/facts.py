@@ -1,0 +1,320 @@
+"""Finds the statements of a picture that are false in its run."""
+
+import re
+from collections import Counter
+from itertools import pairwise
+
+from tests.support.pictures.reading import Picture
+from tests.support.pictures.run import Run
+from tests.support.pictures.values import Tree, is_short_for, parse, split
+
+#: The colours of quoted code, of events and the abstract state of a refinement, and of causes.
+CODE, PURPLE, ORANGE, RED = "#0f766e", "#6d28d9", "#c2410c", "#b91c1c"
+_NAME = r"[A-Za-z_][\w.]*(?:\[.*?\](?:\.\w+)*)*"
+_NODE = r"[A-Za-z_][\w.]*"
+_ARROW = (
+    r"(.*) from (.*) to (.*): sent (?:in step (\d+)|at the start), ([a-z ]+?)(?: in step (\d+))?"
+)
+_VERBS = (": ", " gains ", " loses ")
+_ENDS = {"received": "receive", "lost": "lose", "dropped": "drop"}
+
+
+def find_falsehoods(trace, svg=None):
+    """Return the false statements in the diagram of a trace."""
+    return Comparison(trace, svg or trace.render("svg")).falsehoods
+
+
+class Comparison:
+    """`counts` has the number of statements of each kind that were compared."""
+
+    def __init__(self, trace, svg):
+        self.picture, self.run = Picture(svg), Run(trace.execution, trace.loop)
+        self.falsehoods, self.counts = [], Counter()
+        self._steps = self._assign_steps()
+        for line in self.picture.lines:
+            self._check_actor(line)
+            for text in line.texts:
+                self._check_text(line, text)
+        for label in self.picture.labels:
+            self._check_label(label)
+        self._check_arrows()
+        self._check_ending()
+
+    def _expect(self, kind, is_true, statement):
+        self.counts[kind] += 1
+        if not is_true:
+            self.falsehoods.append(f"{kind}: {statement}")
+
+    def _assign_steps(self):
+        """Return the steps of each line by its number: those up to the next line that are not omitted."""
+        lines, run = self.picture.lines, self.run
+        firsts = []
+        for line in lines:
+            ticks = re.search(r"\((\d+) ticks, steps (\d+) to (\d+)\)", line.texts[0].text)
+            firsts.append(int(ticks[2]) if ticks else line.number)
+        found = {}
+        for line, (first, end) in zip(lines, pairwise([*firsts, run.length + 1]), strict=True):
+            steps = [n for n in range(first, end) if n not in self.picture.omitted]
+            is_drawn = line.number in steps and line.number <= run.length
+            self._expect("number", is_drawn and line.circled in (None, line.number), line.number)
+            found[line.number] = [n for n in steps if n <= run.length] or [run.length]
+        return found
+
+    def _check_actor(self, line):
+        for n in self._steps[line.number] if self.run.nodes else ():
+            actor = self.run.find_actor(n)
+            names = {_get_node(line.actor), _get_node(line.lane or "")}
+            self._expect("actor", names == {actor}, f"step {n} of {actor} is drawn at {names}")
+
+    def _check_text(self, line, text):
+        if text.colour == CODE or text.text.endswith(" …"):
+            return
+        self._check_references(line, text.text)
+        if text.colour == ORANGE:
+            for state in re.findall(r"^race: comes before step \d+, while (.*)", text.text):
+                self._check_state(state, _get_node(line.actor), line.number - 1)
+        elif text.colour != PURPLE and not (text.colour == RED and text is not line.texts[0]):
+            for statement in split(text.text, "; "):
+                self._check_statement(line, statement)
+        for names, status in re.findall(r"^([\w., ]+) (?:is|are) (down|up again)", text.text):
+            for name in names.split(", "):
+                up, steps = self.run.find_history("up", name), self._steps[line.number]
+                is_true = any(
+                    up[n] != up[n - 1] and up[n].head == str(status != "down").lower()
+                    for n in steps
+                )
+                self._expect("status", is_true, f"step {line.number}: {text.text}")
+
+    def _check_statement(self, line, text):
+        steps, actor = self._steps[line.number], _get_node(line.actor)
+        first, last, where = steps[0], steps[-1], f"step {line.number}: {text}"
+        text = re.sub(r" \(continuing step \d+\)$", "", text)
+        if self._is_access(text, steps):
+            self.counts["read"] += 1
+        elif found := re.fullmatch(rf"reads ({_NAME}) = (.*?)(?: \(since step (\d+)\))?", text):
+            history, value = self.run.find_history(found[1], actor), parse(found[2])
+            since = range(int(found[3] or last - 1), last)
+            is_true = history and since and all(is_short_for(value, history[n]) for n in since)
+            self._expect("read", is_true, where)
+            if found[3]:
+                self._expect("reference", self._writes(since.start, history), where)
+        elif found := re.fullmatch(rf"({_NAME}) was still (.*) from step (\d+)", text):
+            history, since = self.run.find_history(found[1], actor), range(int(found[3]), last)
+            is_true = history and all(is_short_for(parse(found[2]), history[n]) for n in since)
+            self._expect("read", is_true and self._writes(since.start, history), where)
+        elif found := re.fullmatch(rf"(?:\w+: )*(?:on|receive) (.*?) from ({_NODE})(.*)", text):
+            self._check_receipt(steps, actor, parse(found[1]), found[2], where)
+        elif found := re.fullmatch(rf"(?:\w+: )*(?:({_NODE}) )?sends (.*) to (.*)", text):
+            self._check_sending(steps, found[1] or actor, parse(found[2]), found[3], where)
+        elif found := re.fullmatch(rf"its (\w+) to ({_NODE}) stays in flight", text):
+            sent = [one for n in steps for one in self.run.list_transfers(n, "send", "duplicate")]
+            kinds = [one.content.head.split(".")[-1] for one in sent if one.receiver == found[2]]
+            self._expect("message", found[1] in kinds, where)
+        elif self._is_change(text):
+            self._check_changes(text, actor, first - 1, last, where)
+        elif re.match(rf"(recovers |{_NODE}\*?: )?{_NAME} = ", text):
+            self._check_state(text.removeprefix("recovers "), actor, last, steps)
+        if found := re.search(r" \((\w+ = .*)\)$", text):
+            self._check_arguments(found[1], steps, where)
+
+    def _is_access(self, text, steps):
+        """Is it the read of a key that a transaction records in one of the steps?"""
+        found = re.fullmatch(r"reads (\S+) = (.*?)(?: \(\w+ = .*\))?", text)
+        for values in (one for n in steps if found for one in self.run.list_recorded(n)):
+            if all(any(is_short_for(parse(one), v) for v in values) for one in found.groups()):
+                return True
+        return False
+
+    def _is_change(self, text):
+        """The operations of a component have arrows too, but follow the name of an instance."""
+        found = re.match(rf"({_NAME})(: .* → | gains | loses )", text)
+        return found and found[1] not in self.run.instances
+
+    def _writes(self, number, history):
+        return (
+            0 < number <= self.run.length
+            and history is not None
+            and history.may_change(self.run.steps[number])
+        )
+
+    def _check_changes(self, text, actor, before, after, where):
+        """A long value has only its parts that change, such as `x.a: 1 → 2, .b gains 3`."""
+        parts = []
+        for piece in split(text, ", "):
+            if not parts or re.match(r"[.\[].*?(: .* → | gains | loses )", piece):
+                parts.append(piece)
+            else:
+                parts[-1] += f", {piece}"
+        names = []
+        for part in parts:
+            name, verb, rest = _split_change(part)
+            prefixes = [
+                one[: found.start()] for one in names[-1:] for found in re.finditer(r"[.\[]", one)
+            ]
+            for full in [prefix + name for prefix in reversed(prefixes)] or [name]:
+                history = self.run.find_history(full, actor)
+                if history and _is_change(history[before], history[after], verb, rest):
+                    names.append(full)
+                    break
+        self._expect("change", len(names) == len(parts), where)
+
+    def _check_state(self, text, lane, number, steps=()):
+        """Check `a = 1, b = 2`, perhaps after the name of a node or `Role.*`, after a step."""
+        lanes = [lane]
+        if found := re.fullmatch(rf"({_NODE}\*?): (.*)", text):
+            text, role = found[2], found[1].removesuffix("*")
+            lanes = (
+                [one for one in self.run.nodes if one.startswith(role)]
+                if role != found[1]
+                else [role]
+            )
+        equations = []
+        for piece in split(text, ", "):
+            if len(sides := split(piece, " = ")) == 2:
+                equations.append(sides)
+            elif equations:
+                equations[-1][1] += f", {piece}"
+        bindings = [one for n in steps for one in self.run.list_bindings(n)]
+        for owner in lanes:
+            for name, value in equations:
+                history = self.run.find_history(name, owner)
+                values = [one for local, one in bindings if local == name]
+                values += [history[number]] if history else []
+                is_true = any(is_short_for(parse(value), one) for one in values)
+                self._expect("value", is_true, f"after step {number}: {owner} {name} = {value}")
+
+    def _check_arguments(self, text, steps, where):
+        bindings = [one for n in steps for one in self.run.list_bindings(n)]
+        for name, value in (piece.split(" = ", 1) for piece in split(text, ", ")):
+            values = [one for local, one in bindings if local == name]
+            self._expect("argument", any(is_short_for(parse(value), one) for one in values), where)
+
+    def _check_receipt(self, steps, actor, content, sender, where):
+        received = [one for n in steps for one in self.run.list_transfers(n, "receive")]
+        self._expect("message", _count(received, sender, actor, content), where)
+
+    def _check_sending(self, steps, sender, content, receivers, where):
+        sent = [one for n in steps for one in self.run.list_transfers(n, "send", "duplicate")]
+        for receiver in split(receivers, ", "):
+            self._expect("message", _count(sent, sender, _get_node(receiver), content), where)
+
+    def _check_references(self, line, text):
+        steps, run, where = self._steps[line.number], self.run, f"step {line.number}: {text}"
+        for phrase, number in re.findall(r"(\w+) step (\d+)\b", text):
+            n = int(number)
+            is_true = n in self._steps
+            if is_true and phrase == "continuing":
+                is_true = n < steps[-1] and run.find_actor(n) == run.find_actor(steps[-1])
+            elif is_true and text.startswith("again, as in"):
+                is_true = (
+                    n < steps[-1]
+                    and run.steps[n].action.origin.span == run.steps[steps[-1]].action.origin.span
+                )
+            elif text.startswith("race: comes before step"):
+                is_true &= n > steps[-1]
+            elif text.startswith("too late: before step"):
+                is_true &= n < steps[0]
+            self._expect("reference", is_true, where)
+
+    def _check_label(self, label):
+        """The labels of a line are stacked, from a little above it."""
+        if " = " in label.text:
+            line = self.picture.find_line(label.y + 12)
+            steps = self._steps[line.number if line else self.picture.lines[-1].number]
+            self._check_state(label.text, _get_node(label.lane), steps[-1])
+
+    def _check_arrows(self):
+        for arrow in self.picture.arrows:
+            label, *ends, sent, fate, ended = re.fullmatch(_ARROW, arrow.tooltip).groups()
+            (sender, receiver), sent = map(_get_node, ends), int(sent or 0)
+            if receiver not in self.run.nodes:  # a call to a component
+                is_true = sent == int(ended) and self.run.find_actor(sent) == sender
+            else:
+                is_true = self._is_sent(arrow, sender, receiver, parse(label), sent)
+                is_true &= not ended or self._is_ended(receiver, parse(label), fate, int(ended))
+            self._expect("arrow", is_true, arrow.tooltip)
+            is_true = self._touches(arrow.start, ends[0], sent) or self._is_copy(sent)
+            if fate == "received":
+                is_true &= self._touches(arrow.end, ends[1], int(ended))
+            self._expect("arrow end", is_true, arrow.tooltip)
+
+    def _is_copy(self, number):
+        """The arrow of a duplicate starts where the original was sent."""
+        return bool(self.run.list_transfers(number, "duplicate"))
+
+    def _is_sent(self, arrow, sender, receiver, content, number):
+        """A Byzantine node may send in the name of another."""
+        sent = self.run.list_transfers(number, "send", "duplicate")
+        if number and self.run.steps[number].action.origin.is_forgery:
+            sent += [one._replace(sender=sender) for one in sent[:1]]
+        alike = [one for one in sent if _count([one], sender, receiver, content)]
+        return any(
+            all(_is_message(parse(text), one.content) for text in arrow.labels) for one in alike
+        )
+
+    def _is_ended(self, receiver, content, fate, number):
+        if fate == "dropped" and any(
+            e.kind in ("forget", "disown") for e in self.run.events[number]
+        ):
+            return True
+        ended = self.run.list_transfers(number, _ENDS[fate])
+        return any(one.receiver == receiver and _is_message(content, one.content) for one in ended)
+
+    def _touches(self, point, lane, number):
+        """Is a point on a lane beside the text of a step? An arrow ends at the rim of a circle."""
+        lines = [self.picture.find_line(point.imag + dy) for dy in (0, 9)]
+        is_beside = any(line and number in self._steps[line.number] for line in lines)
+        xs = [x for name, x in self.picture.lanes.items() if lane in (name, _get_node(name))]
+        return is_beside and any(abs(x - point.real) < 10 for x in xs)
+
+    def _check_ending(self):
+        for text in self.picture.ending:
+            if found := re.match(r"the cycle repeats from step (\d+)", text.text):
+                is_closed = self.run.states[int(found[1]) - 1] == self.run.states[-1]
+                self._expect("reference", is_closed, text.text)
+            elif re.match(rf"({_NODE}\*?: )?{_NAME} = ", text.text) and not text.text.endswith(
+                " …"
+            ):
+                self._check_state(text.text, "", self.run.length)
+        for number in re.findall(r"(?:after|before|in|if) step (\d+)\b", self.picture.prose):
+            self._expect("reference", int(number) in self._steps, f"step {number} has no line")
+
+
+def _get_node(lane):
+    """The lane of a thread has the name of its node first."""
+    return lane.partition(" (")[0]
+
+
+def _split_change(text):
+    """Return the name, the word after it, and the rest."""
+    name, verb = min(((split(text, verb)[0], verb) for verb in _VERBS), key=lambda one: len(one[0]))
+    return name, verb, text[len(name + verb) :]
+
+
+def _is_change(was, now, verb, text):
+    if verb == ": ":
+        values = [parse(value) for value in split(text, " → ")]
+        return len(values) == 2 and is_short_for(values[0], was) and is_short_for(values[1], now)
+    smaller, larger = (was, now) if verb == " gains " else (now, was)
+    extra = list(larger.items)
+    for item in smaller.items:
+        if item not in extra:
+            return False
+        extra.remove(item)
+    return is_short_for(parse(f"[{text}]"), Tree("", "[", tuple(extra)))
+
+
+def _count(transfers, sender, receiver, content):
+    ends = [one for one in transfers if (one.sender, one.receiver) == (sender, receiver)]
+    return sum(_is_message(content, one.content) for one in ends)
+
+
+def _is_message(drawn, whole):
+    """The message of a component may lack the name of its instance and its serial number."""
+    if is_short_for(drawn, whole):
+        return True
+    if "." not in whole.head:
+        return False
+    plain = whole._replace(head=whole.head.split(".")[-1])
+    has_number = whole.items[1:] and whole.items[0][0] == "number"
+    return is_short_for(drawn, plain._replace(items=plain.items[1:]) if has_number else plain)

@@ -1,0 +1,140 @@
+"""Reads a space-time diagram from its SVG, as a person would: by position, colour and text."""
+
+import re
+from dataclasses import dataclass, field
+from xml.etree import ElementTree as ET
+
+from tests.support.geometry import SVG, parse_points
+
+WHITE, GREY = "#ffffff", "#6b7280"
+
+
+@dataclass
+class Text:
+    x: float
+    y: float
+    text: str
+    colour: str
+
+
+@dataclass
+class Line:
+    """A numbered line of a row, and the text up to the next one. `lane` is the one under its circle."""
+
+    number: int
+    y: float
+    actor: str
+    lane: str | None
+    circled: int | None
+    texts: list[Text] = field(default_factory=list)
+
+
+@dataclass
+class Arrow:
+    tooltip: str
+    start: complex
+    end: complex
+    labels: list[str]
+
+
+@dataclass
+class Label:
+    """A box beside a lane that states the values of variables."""
+
+    lane: str
+    y: float
+    text: str
+
+
+class Picture:
+    """`lanes` has the x of each lane by name. `omitted` are the steps that the legend lists."""
+
+    def __init__(self, svg):
+        self._groups = list(ET.fromstring(svg).iter(f"{SVG}g"))
+        self.lanes = {
+            _read_texts(group)[0].text: _measure(group.find(f"{SVG}rect"))[0] + 0.75
+            for group in self._select("lane")
+        }
+        self.lines = [line for group in self._select("step") for line in self._read_row(group)]
+        self.arrows = [_read_arrow(group) for group in self._select("message")]
+        self.labels = [self._read_label(group) for group in self._select("state", "witness")]
+        (final,) = self._select("final")
+        self.bottom = parse_points(final.find(f"{SVG}path").get("d"))[0].imag
+        self.ending = _unwrap(_read_texts(final))
+        self.legend = self._read_prose("legend")
+        self.prose = self._read_prose("heading", "verdict")
+        listed = re.search(r"not drawn \([^)]*\): steps? (\d+(?:, \d+)*)", self.legend)
+        self.omitted = set(map(int, listed[1].split(", "))) if listed else set()
+
+    def find_line(self, y):
+        """Return the line whose text includes a height, or None below the last row."""
+        above = [line for line in self.lines if line.y <= y + 1]
+        return above[-1] if above and y < self.bottom else None
+
+    def find_lane(self, x):
+        """Return the name of the nearest lane."""
+        return min(self.lanes, key=lambda name: abs(self.lanes[name] - x))
+
+    def _select(self, *kinds):
+        return [group for group in self._groups if set(kinds) & set(group.get("class").split())]
+
+    def _read_prose(self, *kinds):
+        texts = [text.text for group in self._select(*kinds) for text in _read_texts(group)]
+        return " ".join(texts).replace("\N{NO-BREAK SPACE}", " ")
+
+    def _read_row(self, group):
+        texts = _read_texts(group)
+        circled = [int(text.text) for text in texts if text.colour == WHITE]
+        texts = [text for text in texts if text.colour != WHITE]
+        numbers = []
+        while texts[0].colour == GREY and texts[0].text.isdigit():
+            numbers.append(texts.pop(0))
+        actor = texts.pop(0).text if texts[1:] and texts[0].y == texts[1].y else ""
+        circles = {float(one.get("cy")): float(one.get("cx")) for one in group.iter(f"{SVG}circle")}
+        lines = []
+        for number in numbers:
+            lanes = [self.find_lane(x) for y, x in circles.items() if abs(y - number.y) < 1]
+            inner = None if lines or not circled else circled[0]
+            lines.append(Line(int(number.text), number.y, actor, next(iter(lanes), None), inner))
+        for text in _unwrap(texts):
+            [line for line in lines if line.y <= text.y][-1].texts.append(text)
+        return lines
+
+    def _read_label(self, group):
+        x, y, width, height = _measure(group.find(f"{SVG}rect"))
+        gaps = {
+            name: min(abs(x - at - 16), abs(at - x - width - 16)) for name, at in self.lanes.items()
+        }
+        return Label(min(gaps, key=gaps.get), y + height / 2, _read_texts(group)[0].text)
+
+
+def _measure(rect):
+    return [float(rect.get(name)) for name in ("x", "y", "width", "height")]
+
+
+def _read_texts(group):
+    """The y of a text is its middle."""
+    found = []
+    for one in group.iter(f"{SVG}text"):
+        y = float(one.get("y")) - 0.35 * float(one.get("font-size", 11))
+        found.append(Text(float(one.get("x")), y, one.text or "", one.get("fill")))
+    return found
+
+
+def _unwrap(texts):
+    """Append each indented line to the one before it."""
+    found = []
+    for text in texts:
+        if found and text.x > found[0].x + 1:
+            found[-1].text += f" {text.text}"
+        else:
+            found.append(text)
+    return found
+
+
+def _read_arrow(group):
+    points = parse_points(group.find(f"{SVG}path").get("d"))
+    head = group.find(f"{SVG}polygon")
+    end = points[-1] if head is None else parse_points(head.get("points"))[0]
+    labels = [text.text for text in _read_texts(group)]
+    return Arrow(group.find(f"{SVG}title").text, points[0], end, labels)

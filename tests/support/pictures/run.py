@@ -1,0 +1,104 @@
+"""The facts of a run, taken from the machine's states, labels and events."""
+
+import re
+from typing import NamedTuple
+
+from dsmc.backends.python.machine import PythonMachine
+from dsmc.ir.names import written
+from dsmc.ir.show import node_name, show, show_message
+from dsmc.ir.stmt import assigned
+from tests.support.pictures.values import Tree, follow, parse
+
+
+class Transfer(NamedTuple):
+    """An event of a message: `send`, `receive`, `lose`, `drop` or `duplicate`."""
+
+    kind: str
+    sender: str
+    receiver: str
+    content: Tree
+
+
+class Run:
+    """Lists have an entry for each step, and one for the start. `states` are those after the steps."""
+
+    def __init__(self, execution, loop):
+        system, self.loop = execution.system, loop
+        machine = PythonMachine(system)
+        self.system, self.steps = system, [None, *execution.steps]
+        self.length = len(execution.steps)
+        self.nodes = [node_name(role, n) for role in system.roles for n in range(role.size)]
+        self.states = [machine.decode(execution.first)]
+        for step in execution.steps:
+            is_failed = step.target is None
+            self.states.append(self.states[-1] if is_failed else machine.decode(step.target))
+        self.events = [
+            machine.starts.get(execution.first, ()),
+            *(s.events for s in execution.steps),
+        ]
+        names = [one.short_name for one in system.variables]
+        #: The names of the instances of components.
+        self.instances = {name[: dot.start()] for name in names for dot in re.finditer(r"\.", name)}
+        self._variables = {}
+        for variable in sorted(system.variables, key=lambda one: one.name == written(one.name)):
+            if variable.owner is None:
+                self._variables[written(variable.name)] = variable, None
+            for n in range(variable.owner.size if variable.owner else 0):
+                name = f"{node_name(variable.owner, n)}.{written(variable.short_name)}"
+                self._variables[name] = variable, n
+
+    def find_actor(self, number):
+        """Return the name of the node that takes a step, or nothing."""
+        step = self.steps[number]
+        for name, value, of in step.labels if step else ():
+            if name == step.action.origin.node:
+                return show(of, value)
+        return ""
+
+    def find_history(self, name, lane=""):
+        """Return the values of `variable[key].field` after each step, as a lane names it; else None."""
+        for full in (f"{lane}.{name}", name):
+            for end in reversed([found.start() for found in re.finditer(r"[.\[]|$", full)]):
+                if full[:end] in self._variables:
+                    return _History(self.states, *self._variables[full[:end]], full[end:])
+        return None
+
+    def list_bindings(self, number):
+        """Return the names and values of a step's parameters and local names."""
+        labels = self.steps[number].labels if number else ()
+        found = [(written(name), parse(show(of, value))) for name, value, of in labels]
+        for event in self.events[number]:
+            if event.kind == "set":
+                found.append((event.text, parse(show(event.types[0], event.values[0]))))
+        return found
+
+    def list_recorded(self, number):
+        """Return the values of each event that a step adds to a history."""
+        events = [one for one in self.events[number] if one.kind in ("begin", "end", "does")]
+        return [list(map(parse, map(show, one.types, one.values))) for one in events]
+
+    def list_transfers(self, number, *kinds):
+        found = []
+        for event in self.events[number]:
+            if event.kind in kinds:
+                sender, receiver, content = event.values
+                text = show_message(event.types[2], content)
+                found.append(
+                    Transfer(event.kind, self.nodes[sender], self.nodes[receiver], parse(text))
+                )
+        return found
+
+
+class _History:
+    def __init__(self, states, variable, node, path):
+        self._states, self._variable, self._node, self._path = states, variable, node, path
+
+    def __getitem__(self, number):
+        of, value = self._variable.type, self._states[number][self._variable.name]
+        if self._node is not None:
+            of, value = of.value, value[self._node]
+        return follow(parse(show(of, value)), self._path)
+
+    def may_change(self, step):
+        """Does the code of a step assign the variable?"""
+        return self._variable.name in assigned(step.action.body)

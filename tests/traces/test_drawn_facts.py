@@ -1,0 +1,97 @@
+"""Every value, actor and step number in a diagram is that of the run.
+
+`tests/project/test_counterexamples.py` makes the same comparison for the shipped models.
+"""
+
+import re
+from collections import Counter
+from functools import cache
+
+import pytest
+
+from dsmc.checker.api import Options, check
+from dsmc.engine.outcome import Limits
+from tests.support import generator
+from tests.support.meaning import tiny
+from tests.support.pictures.facts import Comparison, find_falsehoods
+
+SOURCES = {"protocol": generator.generate, "tiny": tiny.generate}
+
+
+@cache
+def list_traces(text):
+    options = Options(engine="python", limits=Limits(states=3000), hunt=False)
+    results = check(generator.load_text(text), options).results
+    return [result.trace for result in results if result.trace and result.trace.execution]
+
+
+@pytest.mark.parametrize(
+    ("source", "seeds"),
+    [
+        pytest.param("tiny", range(1000, 1004), marks=pytest.mark.smoke),
+        pytest.param("protocol", range(20), marks=pytest.mark.slow),
+        pytest.param("tiny", range(1004, 1100), marks=pytest.mark.slow),
+    ],
+    ids=str,
+)
+def test_the_pictures_of_generated_specs_are_true(source, seeds):
+    counts = Counter()
+    for seed in seeds:
+        text = SOURCES[source](seed).text
+        for trace in list_traces(text):
+            comparison = Comparison(trace, trace.render("svg"))
+            assert not comparison.falsehoods, f"{trace.name} of seed {seed}:\n{text}"
+            counts += comparison.counts
+    assert min(counts[kind] for kind in ("number", "actor", "value")) >= len(seeds)
+
+
+RELAY = """spec relay
+message Put(n: 0..3)
+var limit: 0..3 = 0
+role A {
+  var n: 0..3 = 0
+  process { limit := 2; n := 1; n := n + 2; send Put(n) to B.1 }
+}
+role B {
+  var seen: 0..3 = 0
+  on Put(k) { if k > limit { seen := k } }
+}
+invariant p { B.seen == 0 }
+"""
+#: A replacement in the SVG, and the kind of statement that it falsifies.
+FAULTS = {
+    "new value in a folded row": ("n: 1 → 3", "n: 1 → 2", "change"),
+    "old value in a folded row": ("n: 1 → 3", "n: 0 → 3", "change"),
+    "variable": ("n: 0 → 1", "m: 0 → 1", "change"),
+    "label on a lane": (r'(font-size="10">seen = )3', r"\g<1>2", "value"),
+    "final value": ("B: seen = 3", "B: seen = 0", "value"),
+    "value read": ("reads limit = 2", "reads limit = 0", "read"),
+    "source of a value": (r"since step 1", "since step 2", "reference"),
+    "name of the actor": (r'(fill="#0f766e" font-weight="bold">)B<', r"\1A<", "actor"),
+    "lane": (r'(?s)(id="step-5".*?<circle cx=")[\d.]+', r"\g<1>60", "actor"),
+    "number of a row": (r'(fill="#6b7280">)5<', r"\g<1>4<", "actor"),
+    "number in a folded row": (r'(fill="#6b7280">)3<', r"\g<1>4<", "change"),
+    "number in a circle": (r'(font-size="10">)5<', r"\g<1>4<", "number"),
+    "content of a message": (r"on Put\(n: 3\)", "on Put(n: 2)", "message"),
+    "label of an arrow": (r">Put\(3\)<", ">Put(1)<", "arrow"),
+    "sending step": ("sent in step 4", "sent in step 3", "arrow"),
+    "start of an arrow": (r'(?s)(id="message-0".*?d="M[\d.]+,)[\d.]+', r"\g<1>150", "arrow end"),
+}
+
+
+@pytest.mark.parametrize("fault", FAULTS)
+def test_a_planted_fault_is_found(fault):
+    (trace,) = list_traces(RELAY)
+    pattern, replacement, kind = FAULTS[fault]
+    svg = trace.render("svg")
+    assert not find_falsehoods(trace, svg)
+    found = find_falsehoods(trace, re.sub(pattern, replacement, svg, count=1))
+    assert kind in [one.partition(":")[0] for one in found]
+
+
+def test_two_steps_that_change_one_variable_do_not_share_a_line():
+    (trace,) = list_traces("""spec twice
+role A { var x: 0..2 = 0
+  process { x := 1; x := 2; x := 0 } }
+transition p { A.x >= old(A.x) }""")
+    assert not find_falsehoods(trace)
