@@ -8,7 +8,6 @@ import networkx as nx
 import pytest
 
 from dsmc.reports.stale_traces import is_replaceable
-from dsmc.traces.render.lanes import order_lanes
 from dsmc.traces.story.build import build_story
 from tests.traces.test_traces_renderers import RUNS, trace_of
 
@@ -61,7 +60,7 @@ def test_dot_draws_the_rows_and_lanes_of_the_svg(tmp_path, text, name):
     story, places = build_story(trace), lay_out(trace)
     ys = [places[f"step{row.number}"][1] for row in story.rows[1:]]
     assert ys == sorted(set(ys), reverse=True)
-    xs = [places[f"start{lane}"][0] for lane in order_lanes(story)]
+    xs = [places[f"start{lane}"][0] for lane in story.order]
     assert xs == sorted(set(xs))
     for row in (row for row in story.rows[1:] if row.lane is not None):
         assert places[f"step{row.number}"][0] == pytest.approx(

@@ -18,6 +18,7 @@ from dsmc.traces.replay import replay
 from dsmc.traces.runs.validate import validate
 from dsmc.traces.story.captions import describe_state, describe_traffic
 from dsmc.traces.story.styles import RED
+from dsmc.traces.story.texts import Texts
 from dsmc.traces.wording.labels import list_labels
 from dsmc.traces.wording.values import abbreviate
 from tests.support.golden import MODELS
@@ -229,7 +230,7 @@ def test_a_step_lists_all_its_sends_or_none(explain):
         invariant p { B.1.n < 2 }
         """
     )
-    assert [caption.text for caption in describe_traffic(trace, trace.steps[1])] == [
+    assert [caption.text for caption in describe_traffic(trace, Texts(trace), trace.steps[1])] == [
         "sends Ping to B.1",
         "sends Pong to B.1 (delivered), B.2 (undelivered)",
     ]

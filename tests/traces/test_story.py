@@ -87,14 +87,14 @@ quiescent p { Host.n == 2 }
 def test_racing_threads_have_lanes_and_a_race(explain):
     trace = explain(THREADS)
     story = build_story(trace)
-    names = [story.trace.lanes[lane].name for lane in story.lanes]
+    names = [story.name_lane(lane) for lane in story.order]
     assert names == ["Host (thread 0)", "Host (thread 1)"]
     assert [lane.name for lane in trace.lanes] == ["Host"]
     (race,) = story.edges
-    late, early = (story.trace.steps[n] for n in (race.source, race.target))
+    late, early = (trace.steps[n] for n in (race.source, race.target))
     assert late.title.startswith("n := seen + 1")
     assert early.title.startswith("let seen = n")
-    assert late.lane != early.lane
+    assert story.steps[late.number].lane != story.steps[early.number].lane
     assert sum(line.startswith("reads n = 0") for line in list_lines(trace)) == 2
     assert "n: 1 → 1" in list_lines(trace)
 
@@ -270,7 +270,7 @@ var n: map<Site, bool>
 action raise(s in Site) { n[s] := true }
 invariant p { exists s in Site: not n[s] }""")
     story = build_story(trace)
-    assert [story.trace.lanes[lane].name for lane in story.lanes] == ["Site.1", "Site.2"]
+    assert [story.name_lane(lane) for lane in story.order] == ["Site.1", "Site.2"]
     assert "Site.2" in trace.render("dot")
 
 

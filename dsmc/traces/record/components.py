@@ -16,7 +16,9 @@ from dsmc.traces.record.data import Operation, TraceData
 from dsmc.traces.record.phrases import Instance, Phrase, fill, join, list_parts
 from dsmc.traces.record.terms import Shown
 
-__getattr__ = forward(__name__, "dsmc.traces.wording.components", "add_lanes", "hide_internals")
+__getattr__ = forward(
+    __name__, "dsmc.traces.wording.components", "add_lanes", hide_internals="dsmc.released.traces"
+)
 
 _ROLLBACK, _NO_ROLLBACK = "rollback", "nothing to roll back"
 

@@ -238,7 +238,7 @@ class Step(Frozen):
     is_branch: bool = False
     #: Whether its title only names the variables that an atomic block changes.
     is_summary: bool = False
-    #: Its source, if a picture quotes it.
+    #: Always empty; earlier releases have this field.
     code: str = ""
     #: Of a crash: the statements that the node's threads were about to run.
     prevents: tuple[str, ...] = ()

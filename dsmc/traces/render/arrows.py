@@ -5,13 +5,11 @@ from __future__ import annotations
 import math
 
 from dsmc.base.frozen import replace
-from dsmc.traces.record.data import Message, TraceData
 from dsmc.traces.render.layout import Layout
 from dsmc.traces.render.routing import Router
 from dsmc.traces.render.shapes import Circle, Curve, Group, Point, Shape, connect, draw_cross, move
-from dsmc.traces.story.captions import colour_message, is_overtaken
+from dsmc.traces.story.model import Arrow
 from dsmc.traces.story.styles import GREY, RED, WHITE, Style
-from dsmc.traces.wording import words
 
 #: The class of a message, by its fate.
 FATES = {"received": "received", "lost": "lost", "dropped": "dropped", "in flight": "flying"}
@@ -22,9 +20,9 @@ _RING, DOT = 3.5, 3.0
 class Arrows:
     """Draws each message as a group. `steps` maps the centres of step circles to their radii."""
 
-    def __init__(self, trace: TraceData, layout: Layout, steps: dict[Point, float]) -> None:
-        self._trace, self._layout, self._steps = trace, layout, steps
-        self._drawn = [m for m in trace.messages if m.number not in layout.hidden]
+    def __init__(self, layout: Layout, steps: dict[Point, float]) -> None:
+        self._story, self._layout, self._steps = layout.story, layout, steps
+        self._drawn = [m for m in layout.story.arrows if not m.is_hidden]
         self._ending = [m for m in self._drawn if m.number in layout.arrivals]
         self._curves: dict[int, Curve] = {}
         self._shapes: dict[int, list[Shape]] = {}
@@ -50,30 +48,23 @@ class Arrows:
 
     def draw(self, router: Router) -> list[Group]:
         """The routed arrows, with labels in the remaining space. The highlighted ones choose first."""
-        for m in sorted(self._ending, key=lambda m: not self._classify(m)):
-            curve, is_key = self._curves[m.number], bool(self._classify(m))
+        for m in sorted(self._ending, key=lambda m: not m.emphasis):
+            curve, is_key = self._curves[m.number], bool(m.emphasis)
             style = Style(curve.colour, bold=is_key, size=10 if is_key else 9)
-            labels = (router.label(curve, text, style) for text in self._layout.labels[m.number])
+            labels = (router.label(curve, text, style) for text in m.forms)
             self._shapes[m.number] += next(filter(None, labels), [])
         return [self._group(m, self._shapes[m.number]) for m in self._drawn]
 
-    def _classify(self, m: Message) -> str:
-        if m.number in self._trace.missed:
-            return " missed"
-        if is_overtaken(self._trace, m):
-            return " late"
-        return " chain" if m.number in self._trace.chain else ""
-
-    def _start(self, m: Message) -> Point:
+    def _start(self, m: Arrow) -> Point:
         while m.copy_of is not None:
-            m = self._trace.message(m.copy_of)
+            m = self._story.arrows[m.copy_of]
         x = self._layout.xs[m.source]
         if m.sent != m.ended:
             return x, self._layout.follow_calls(m.sent, m.source, m.number)
         loops = m.source == m.receiver and m.fate == "received"
         return x, self._layout.arrivals[m.number] - (12 if loops else 0)
 
-    def _end(self, m: Message) -> Point:
+    def _end(self, m: Arrow) -> Point:
         x, y = self._layout.xs[m.receiver], self._layout.arrivals[m.number]
         if m.fate == "received":
             return x, y
@@ -86,37 +77,34 @@ class Arrows:
                         return wall - math.copysign(9, x - source), y
         return x if m.ended is None else x - math.copysign(_SHORT, x - source), y
 
-    def _route(self, router: Router, m: Message) -> Curve:
+    def _route(self, router: Router, m: Arrow) -> Curve:
         has_tip = m.fate in ("received", "in flight")
-        colour = colour_message(self._trace, m)
-        curve = router.route(self._start(m), self._end(m), colour, tip=has_tip)
-        width = 2.4 if self._classify(m) else curve.width
+        curve = router.route(self._start(m), self._end(m), m.colour, tip=has_tip)
+        width = 2.4 if m.emphasis else curve.width
         return replace(curve, dashed=m.fate != "received", width=width)
 
-    def _mark_end(self, m: Message) -> list[Shape]:
+    def _mark_end(self, m: Arrow) -> list[Shape]:
         x, y = self._end(m)
         if m.fate == "in flight":
             return [Circle(x, y, DOT, WHITE, RED)]
         if m.fate != "received":
-            return draw_cross(x, y, RED if colour_message(self._trace, m) == RED else GREY)
+            return draw_cross(x, y, RED if m.colour == RED else GREY)
         return self._mark((x, y), m.receiver)
 
     def _mark(self, point: Point, lane: int) -> list[Shape]:
         return [] if point in self._steps else [Circle(*point, DOT, self._layout.colour(lane))]
 
-    def _draw_stub(self, router: Router, m: Message) -> list[Shape]:
+    def _draw_stub(self, router: Router, m: Arrow) -> list[Shape]:
         side = 1 if self._layout.xs[m.receiver] > self._layout.xs[m.source] else -1
         start, end = router.place_stub(self._start(m), side, _RING)
-        line = Curve(
-            connect(start, move(end, start, _RING)), colour_message(self._trace, m), dashed=True
-        )
+        line = Curve(connect(start, move(end, start, _RING)), m.colour, dashed=True)
         return [line, Circle(*end, _RING, WHITE, line.colour)]
 
-    def _group(self, m: Message, shapes: list[Shape]) -> Group:
+    def _group(self, m: Arrow, shapes: list[Shape]) -> Group:
         sent = f"sent in step {m.sent}" if m.sent else "sent at the start"
         ended = m.fate if m.ended is None else f"{m.fate} in step {m.ended}"
-        ends = f"from {words.who(self._trace, m.source)} to {words.who(self._trace, m.receiver)}"
-        kind = f"message {FATES[m.fate]}{self._classify(m)}"
-        kind += " duplicate" * (m.copy_of is not None) + f" {m.forgery}" * (m.forger is not None)
+        ends = f"from {self._story.name_lane(m.source)} to {self._story.name_lane(m.receiver)}"
+        kind = f"message {FATES[m.fate]} {m.emphasis}".rstrip()
+        kind += " duplicate" * (m.copy_of is not None) + f" {m.forgery}" * bool(m.forgery)
         parts = (*shapes, *self._mark(self._start(m), m.source))
         return Group(kind, parts, f"message-{m.number}", f"{m.label} {ends}: {sent}, {ended}")

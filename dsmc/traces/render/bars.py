@@ -4,8 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from dsmc.ir.faults import BYZANTINE
-from dsmc.traces.record.data import CITED, CULPRIT, TraceData
+from dsmc.traces.record.data import CITED, CULPRIT
 from dsmc.traces.render.layout import Layout
 from dsmc.traces.render.routing import Router
 from dsmc.traces.render.shapes import Box, Group, Shape, centre
@@ -17,7 +16,7 @@ TINTS = ("#dcfce7", "#e0f2fe", "#fae8ff", "#f5f5dc")
 BAR_LOOKS = {"": ("#ede9fe", "#a78bfa"), CITED: ("#bfdbfe", BLUE), CULPRIT: ("#fecaca", RED)}
 
 
-def draw_partitions(trace: TraceData, layout: Layout, router: Router) -> Iterator[Group]:
+def draw_partitions(layout: Layout, router: Router) -> Iterator[Group]:
     """A tint for each side and a wall between them; without sides, a tint on the affected lanes."""
     for top, bottom, cut in layout.partitions:
         sides = cut.groups or (tuple(sorted({lane for pair in cut.pairs for lane in pair})),)
@@ -39,24 +38,21 @@ def draw_partitions(trace: TraceData, layout: Layout, router: Router) -> Iterato
         yield Group("partition", tuple(shapes), tooltip=cut.text)
 
 
-def draw_outages(trace: TraceData, layout: Layout) -> Iterator[Group]:
+def draw_outages(layout: Layout) -> Iterator[Group]:
     """A bar on a lane while its node is down or Byzantine."""
-    for step in trace.steps:
-        for lane in (lane for lane in step.crashed if lane in layout.lanes.order):
-            top = layout.follow_calls(step.number, lane)
-            ups = (layout.ys[s.number] for s in trace.steps[step.number :] if lane in s.restarted)
-            bar = Box(
-                layout.xs[lane] - 3, top, 6, next(ups, layout.final.top) - top, "#fecaca", RED
-            )
-            yield Group("byzantine" if step.fault == BYZANTINE else "down", (bar,))
+    for one in layout.story.outages:
+        if one.lane in layout.lanes.order:
+            top, bottom = layout.follow_calls(one.begun, one.lane), layout.find_end(one.ended)
+            bar = Box(layout.xs[one.lane] - 3, top, 6, bottom - top, "#fecaca", RED)
+            yield Group("byzantine" if one.is_byzantine else "down", (bar,))
 
 
-def draw_operations(trace: TraceData, layout: Layout) -> Iterator[Group]:
+def draw_operations(layout: Layout) -> Iterator[Group]:
     """A bar from each beginning to its outcome, or to the end if it has none."""
-    for one in trace.operations:
+    for one in layout.story.operations:
         x = (
             layout.right - 20
-            if one.lane is None and trace.lanes[0].name
+            if one.lane is None and layout.story.has_nodes
             else layout.xs[one.lane or 0]
         )
         top, bottom = layout.ys[one.begun] - 12, layout.final.top

@@ -26,8 +26,8 @@ from dsmc.traces.render.shapes import (
     connect,
 )
 from dsmc.traces.render.tags import Stack
-from dsmc.traces.story import captions
-from dsmc.traces.story.build import RACE, Edge, Row, build_story
+from dsmc.traces.story.build import build_story
+from dsmc.traces.story.model import RACE, Edge, Row, Story
 from dsmc.traces.story.styles import CHAR, GREY, ORANGE, RED, WHITE, Style
 from dsmc.traces.wording import words
 
@@ -68,23 +68,23 @@ def draw(trace: TraceData) -> Drawing:
     body = draw_body(Layout(story))
     body = replace(body, title=words.title(trace))
     context = trace.witness.context if trace.witness else ""
-    return frame(body, [source], words.why(story.trace), good=trace.is_good, context=context)
+    return frame(body, [source], story.reasons, good=trace.is_good, context=context)
 
 
 def draw_body(layout: Layout) -> Drawing:
     """The lanes, steps and legend: the part that the viewer shows too."""
-    story, trace = layout.story, layout.story.trace
-    circles = dict.fromkeys(filter(None, map(layout.locate, trace.steps)), DOT)
+    story = layout.story
+    circles = dict.fromkeys(filter(None, map(layout.locate, story.steps)), DOT)
     circles |= dict.fromkeys(filter(None, (layout.locate(r.steps[0]) for r in story.rows)), RADIUS)
-    arrows = Arrows(trace, layout, circles)
+    arrows = Arrows(layout, circles)
     sketch, router = (Router(arrows.find_events(), MARGIN + 4, layout.right - 6) for _ in range(2))
-    end, half = layout.final.top, 12 if trace.operations else 2
+    end, half = layout.final.top, 12 if story.operations else 2
     for one in (sketch, router):
         for x in layout.xs:
             one.reserve(x - half, TOP, 2 * half, end - TOP)
         for y in (TOP - 12, end):
             one.reserve(0, y, layout.right, 8)
-    stacks = _stack_tags(trace, layout)
+    stacks = _stack_tags(layout)
     if stacks:
         arrows.sketch(sketch)
     for stack in stacks:
@@ -92,33 +92,33 @@ def draw_body(layout: Layout) -> Drawing:
     arrows.route(router)
     tags = [group for stack in stacks for group in stack.draw(router)]
     groups = (
-        *_draw_bands(trace, layout),
-        *bars.draw_partitions(trace, layout, router),
+        *_draw_bands(layout),
+        *bars.draw_partitions(layout, router),
         *(
-            draw_lane(trace.lanes[n].name or trace.spec, layout.xs[n], end, layout.colour(n))
-            for n in story.lanes
+            draw_lane(story.name_lane(n) or story.spec, layout.xs[n], end, layout.colour(n))
+            for n in sorted(story.order, key=lambda lane: story.lanes[lane].node)
         ),
-        *bars.draw_operations(trace, layout),
-        *bars.draw_outages(trace, layout),
-        *(_draw_row(trace, layout, row) for row in story.rows),
+        *bars.draw_operations(layout),
+        *bars.draw_outages(layout),
+        *(_draw_row(layout, row) for row in story.rows),
         *_draw_edges(layout),
         *arrows.draw(router),
         *tags,
-        *_draw_end(trace, layout),
+        *_draw_end(layout),
     )
-    body = Drawing(words.outcome(trace), layout.width, layout.bottom, groups)
-    body = add_cycle(body, trace.anomaly)
-    return add_legend(body, [*write_legend(trace, groups), *story.notes])
+    body = Drawing(story.outcome, layout.width, layout.bottom, groups)
+    body = add_cycle(body, story.anomaly)
+    return add_legend(body, [*write_legend(story, groups), *story.notes])
 
 
-def _stack_tags(trace: TraceData, layout: Layout) -> list[Stack]:
+def _stack_tags(layout: Layout) -> list[Stack]:
     """The tags by row and lane. Those of the leftmost lane go on its left if they can."""
     found: dict[tuple[float, float], list[Tag]] = {}
     for tag in layout.story.tags:
-        if tag.lane is not None or not trace.lanes[0].name:
+        if tag.lane is not None or not layout.story.has_nodes:
             y = layout.epilogue.y if tag.step is None else layout.ys[tag.step]
             found.setdefault((layout.xs[tag.lane or 0], y), []).append(tag)
-    leftmost = min(layout.xs) if len(trace.lanes) > 1 else None
+    leftmost = min(layout.xs) if len(layout.xs) > 1 else None
     return [Stack(tags, at, -1 if at[0] == leftmost else 1) for at, tags in found.items()]
 
 
@@ -144,9 +144,9 @@ def _draw_edges(layout: Layout) -> Iterator[Group]:
         yield Group(RACE if edge.kind == RACE else "dependency", shapes, tooltip=edge.because)
 
 
-def _draw_bands(trace: TraceData, layout: Layout) -> Iterator[Group]:
+def _draw_bands(layout: Layout) -> Iterator[Group]:
     """Stripes that lead the eye from a circle to its text, and a colour behind each marked step."""
-    width, marked = layout.width - 2 * MARGIN, captions.find_marked(trace)
+    width = layout.width - 2 * MARGIN
     for place, row in enumerate(layout.story.rows):
         band = layout.rows[row.number]
         if place % 2 == 0:
@@ -154,25 +154,25 @@ def _draw_bands(trace: TraceData, layout: Layout) -> Iterator[Group]:
         lines = [line.steps[0] for line in row.captions if line.steps]
         tops = [band.top, *(layout.ys[n] - 11 for n in lines[1:]), band.bottom]
         for n, (top, bottom) in zip(lines, pairwise(tops), strict=True):
-            kind, fill = ("decisive", "#fef9c3") if n == trace.decisive else ("cause", "#ffedd5")
-            if n in marked:
+            if kind := layout.story.steps[n].mark:
+                fill = "#fef9c3" if kind == "decisive" else "#ffedd5"
                 yield Group(kind, (Box(MARGIN, top, width, bottom - top, fill),))
 
 
-def _draw_row(trace: TraceData, layout: Layout, row: Row) -> Group:
+def _draw_row(layout: Layout, row: Row) -> Group:
     """A circle for the first step, and a bar down to the last. Each line of steps has its number."""
     band, colour = layout.rows[row.number], layout.colour(row.lane or 0)
-    x = layout.numbers_x + len(str(trace.length)) * CHAR
+    x = layout.numbers_x + len(str(layout.story.steps[-1].number)) * CHAR
     firsts = [line.steps[0] for line in row.captions if line.steps]
     shapes: list[Shape] = [
         Text(x - len(str(n)) * CHAR, layout.ys[n], str(n), Style(GREY)) for n in firsts
     ]
-    if name := words.who(trace, row.lane):
+    if name := layout.story.name_lane(row.lane):
         shapes.append(Text(x + CHAR, band.y, name, Style(colour, bold=True)))
     if point := layout.locate(row.steps[0]):
         if length := layout.follow_calls(row.steps[-1].number, row.lane or 0) - band.y:
             shapes.append(Box(point[0] - 1.5, band.y, 3, length, colour))
-        fills = {s.number: RED if words.is_faulty(trace, s) else colour for s in row.steps}
+        fills = {s.number: RED if s.is_faulty else colour for s in row.steps}
         number = str(row.number)
         style = Style(WHITE, bold=True, size=min(10, 24 / len(number)))
         shapes += [
@@ -180,31 +180,31 @@ def _draw_row(trace: TraceData, layout: Layout, row: Row) -> Group:
             Circle(*point, RADIUS, fills[row.number]),
             centre(*point, number, style),
         ]
-    return Group("step", (*shapes, *band.texts), f"step-{row.number}", row.steps[0].place)
+    return Group("step", (*shapes, *band.texts), f"step-{row.number}", row.place)
 
 
-def _draw_end(trace: TraceData, layout: Layout) -> Iterator[Group]:
+def _draw_end(layout: Layout) -> Iterator[Group]:
     """The final state, and for a lasso an arrow back to the start of its cycle."""
     final, right = layout.final, layout.width - MARGIN
-    colour = captions.colour_verdict(trace)
+    colour = layout.story.end[0].style.colour
     rule = Curve(connect((MARGIN, final.top), (right, final.top)), colour, dashed=True)
     yield Group("final", (rule, *layout.epilogue.texts, *final.texts))
-    if trace.loop is not None and not trace.stays:
-        top = next(row.top for number, row in layout.rows.items() if number > trace.loop)
+    if (loop := layout.story.loop) is not None:
+        top = next(row.top for number, row in layout.rows.items() if number > loop)
         back = connect((MARGIN, final.top), (4, final.top), (4, top), (MARGIN, top))
         arrow = Curve(back, RED, width=1.8, tip=(MARGIN + TIP, top))
         start = Box(MARGIN + TIP, top - 0.5, right - MARGIN - TIP, 1, "#fca5a5")
-        yield Group("round", (start, arrow), tooltip=words.goes_on(trace))
+        yield Group("round", (start, arrow), tooltip=words.CYCLE_STARTS)
 
 
-def write_legend(trace: TraceData, groups: Sequence[Group]) -> list[str]:
+def write_legend(story: Story, groups: Sequence[Group]) -> list[str]:
     """Return the key to the marks in some groups."""
     kinds = {kind for group in groups for kind in group.kind.split()}
     entries = ["time runs down", *(text for kind, text in _LEGEND.items() if kind in kinds)]
     if "decisive" in kinds:
-        shows = "decisive step" if trace.turning_point else f"where {words.outcome(trace)}"
+        shows = "decisive step" if story.has_turning_point else f"where {story.outcome}"
         entries.append(f"yellow: {shows}")
-    entries += ["brown: state that the property reads"] if trace.relevant else []
+    entries += ["brown: state that the property reads"] if story.has_state else []
     texts = (shape for group in groups for shape in group.shapes if isinstance(shape, Text))
     entries += ["italic: ghost variable"] * any(text.style.italic for text in texts)
     return [" · ".join(entry.replace(" ", "\N{NO-BREAK SPACE}") for entry in entries)]

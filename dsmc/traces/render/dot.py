@@ -14,7 +14,7 @@ from itertools import pairwise
 from typing import TypeVar, cast
 
 from dsmc.base.escaping import escape_dot, show_controls
-from dsmc.traces.record.data import Cut, Message, TraceData
+from dsmc.traces.record.data import Cut, TraceData
 from dsmc.traces.render.bars import BAR_LOOKS, TINTS
 from dsmc.traces.render.diagram import colour_edge, draw_body, write_legend
 from dsmc.traces.render.layout import Layout
@@ -22,6 +22,7 @@ from dsmc.traces.render.shapes import Box, Text
 from dsmc.traces.render.tags import TAG_LOOKS
 from dsmc.traces.story import captions
 from dsmc.traces.story.build import build_story
+from dsmc.traces.story.model import Arrow
 from dsmc.traces.story.styles import GREY, INK, PALE, RED, WHITE, Style
 from dsmc.traces.wording import words
 
@@ -62,8 +63,8 @@ class _Graph:
     """Fills a grid of cells from the layout of the SVG."""
 
     def __init__(self, trace: TraceData) -> None:
-        self._whole, self._story = trace, build_story(trace)
-        self._trace, self._layout = self._story.trace, (layout := Layout(self._story))
+        self._trace, self._story = trace, build_story(trace)
+        self._layout = layout = Layout(self._story)
         self._groups = draw_body(layout).groups
         self._xs = [layout.xs[lane] for lane in layout.lanes.order]
         self._end, self._text = layout.final.y, len(self._xs)
@@ -82,7 +83,7 @@ class _Graph:
         self._add_captions()
         self._add_steps()
         self._add_tags()
-        for message in self._trace.messages:
+        for message in self._story.arrows:
             self._add_message(message)
         self._link_folded()
         self._add_brackets()
@@ -93,7 +94,7 @@ class _Graph:
         for y in sorted({y for y, _ in names}):
             rank = " -> ".join(name for cell, name in names.items() if cell[0] == y)
             # The first rank keeps the lanes far enough apart for labels.
-            gap = max(7, 16 - 2 * self._text) if self._trace.messages and not y else 2
+            gap = max(7, 16 - 2 * self._text) if self._story.arrows and not y else 2
             yield f"{{rank=same; edge [style=invis, weight=1, minlen={gap}]; {rank}}}"
 
     def _locate(self, y: float, lane: int) -> Cell:
@@ -120,7 +121,7 @@ class _Graph:
                 self._link(
                     *ends, "lane", headclip="false", tailclip="false", **self._style_lane(lane, top)
                 )
-            name = self._trace.lanes[lane].name or self._trace.spec
+            name = self._story.name_lane(lane) or self._story.spec
             for kind, y, step in (("start", 0.0, 0), ("end", self._end, self._trace.length)):
                 self._names[cell := self._locate(y, lane)] = f"{kind}{lane}"
                 self._nodes[cell] = {"kind": kind, "step": step, "lane": self._name(lane)}
@@ -139,7 +140,7 @@ class _Graph:
         bars = self._select(Box, "down", "byzantine")
         if any(b.x < x < b.x + b.width and b.y <= y < b.y + b.height for b in bars):
             return {"color": RED, "penwidth": 5}
-        for one in self._trace.operations:
+        for one in self._story.operations:
             end = self._end if one.ended is None else ys[one.ended]
             if (one.lane or 0) == lane and ys[one.begun] <= y < end:
                 return {"color": BAR_LOOKS[one.emphasis][0], "penwidth": 14}
@@ -163,27 +164,27 @@ class _Graph:
             self._nodes[top, self._text] = {"kind": "caption"} | _style_table(row)
         self._ys.append(self._layout.bottom)
         self._add_rule((0.0, self._ys[-1]), self._text, "layout", {"style": "invis"})
-        why, legend = words.why(self._trace), write_legend(self._trace, self._groups)
+        why, legend = self._story.reasons, write_legend(self._story, self._groups)
         rows = _write_row(_wrap(why, width, INK), width, "#f5f6f8" if why else WHITE)
         rows += _write_row(_wrap([*legend, *self._story.notes], width, GREY), width, WHITE)
         self._nodes[self._ys[-1], self._text] = {"kind": "legend"} | _style_table(rows)
 
     def _add_steps(self) -> None:
         """Add a node for every step. One that has no mark in the SVG is invisible, after the caption."""
-        y, rows = self._ys[1], self._story.index_rows()
-        for step, whole in zip(self._trace.steps[1:], self._whole.steps[1:], strict=True):
+        y, firsts = self._ys[1], self._layout.rows
+        for step, whole in zip(self._story.steps[1:], self._trace.steps[1:], strict=True):
             y, lane = self._layout.ys.get(step.number, y), step.lane or 0
             cell: Cell = (y, self._text + step.number)
             look: Attributes = {}
             if self._layout.locate(step) and self._locate(y, lane) not in self._names:
-                colour = RED if words.is_faulty(self._trace, step) else self._layout.colour(lane)
-                is_first = rows[step.number].number == step.number
+                colour = RED if step.is_faulty else self._layout.colour(lane)
+                is_first = step.number in firsts
                 cell = self._locate(y, lane)
                 look = _style_box(
                     str(step.number), *((WHITE, colour) if is_first else (colour, WHITE)), colour
                 )
             elif lane in self._layout.lanes.order and (
-                step.lane is not None or not self._trace.lanes[0].name
+                step.lane is not None or not self._story.has_nodes
             ):
                 self._folded.setdefault(self._locate(y, lane), []).append(cell)
             self._names[cell], self._steps[step.number] = f"step{step.number}", cell
@@ -197,7 +198,7 @@ class _Graph:
                 "fault": whole.fault,
                 "abstract": "; ".join(words.describe_abstract(whole)),
                 "changes": "; ".join(
-                    words.change(self._whole, c, whole.lane) for c in whole.changes
+                    words.change(self._trace, c, whole.lane) for c in whole.changes
                 ),
             }
 
@@ -205,7 +206,7 @@ class _Graph:
         """Replace a node that has tags by a table of them, below its number."""
         cells: dict[Cell, str] = {}
         for tag in self._story.tags:
-            if tag.lane is not None or not self._trace.lanes[0].name:
+            if tag.lane is not None or not self._story.has_nodes:
                 y = self._layout.epilogue.y if tag.step is None else self._layout.ys[tag.step]
                 cell, (colour, fill, _) = self._locate(y, tag.lane or 0), TAG_LOOKS[tag.emphasis]
                 text = "" if cell in cells else self._nodes[cell].get("label", "")
@@ -214,21 +215,21 @@ class _Graph:
         for cell, rows in cells.items():
             self._nodes[cell] |= _style_table(rows)
 
-    def _add_message(self, m: Message) -> None:
-        data = {"message": m.number, "type": m.kind, "text": self._whole.message(m.number).label}
+    def _add_message(self, m: Arrow) -> None:
+        data = {"message": m.number, "type": m.kind, "text": self._trace.message(m.number).label}
         data |= {"sender": self._name(m.sender), "receiver": self._name(m.receiver)}
         data |= {name: getattr(m, name) for name in ("sent", "ended", "fate", "forgery", "copy_of")}
-        if m.number in self._story.hidden:
+        if m.is_hidden:
             self._link(*self._find_hidden_ends(m), "message", **data, **_FREE, style="invis")
             return
-        (tail, head), colour = self._find_ends(m), captions.colour_message(self._trace, m)
+        (tail, head), colour = self._find_ends(m), m.colour
         look = _FREE | {
             "color": colour,
             "fontcolor": colour,
             "style": "dashed" * (m.fate != "received"),
         }
         look |= {"penwidth": 1 if colour in (INK, GREY) else 2}
-        label, tip = self._layout.labels.get(m.number, [m.kind])[0], _TIPS.get(m.fate)
+        label, tip = (m.forms or [m.kind])[0], _TIPS.get(m.fate)
         if tip is None:
             self._nodes[head] |= {
                 "shape": "plain",
@@ -244,10 +245,10 @@ class _Graph:
             look, label = _FREE | {"style": "invis", "tailport": "e"}, ""
         self._link(tail, head, "message", **data, **look, xlabel=label, arrowhead=tip)
 
-    def _find_hidden_ends(self, m: Message) -> tuple[Cell, Cell]:
+    def _find_hidden_ends(self, m: Arrow) -> tuple[Cell, Cell]:
         """A message without an arrow ends at an invisible node, which says whether it was received."""
         tail = self._steps.get(m.sent, self._locate(0.0, m.source))
-        column = self._text + len(self._whole.steps)
+        column = self._text + len(self._trace.steps)
         if m.ended is None or m.fate != "received":
             self._nodes[tail[0], column] = {"kind": "undelivered"}
             return tail, (tail[0], column)
@@ -268,11 +269,11 @@ class _Graph:
                 for one, other in pairwise([tail, *inner, head]):
                     self._link(one, other, "lane", **_FREE, style="invis")
 
-    def _find_ends(self, m: Message) -> tuple[Cell, Cell]:
+    def _find_ends(self, m: Arrow) -> tuple[Cell, Cell]:
         """A message that does not arrive ends before its receiver or a wall, or else beside its sender."""
         layout, first = self._layout, m
         while first.copy_of is not None:
-            first = self._trace.message(first.copy_of)
+            first = self._story.arrows[first.copy_of]
         start = layout.follow_calls(first.sent, first.source, first.number)
         end = layout.arrivals.get(m.number, self._ys[self._ys.index(start) + 1])
         tail = self._mark_event(
@@ -305,7 +306,7 @@ class _Graph:
 
     def _add_brackets(self) -> None:
         """Add a bracket beside the text for each dependency, and one in the margin for a cycle."""
-        ys, trace = self._layout.ys, self._trace
+        ys, loop = self._layout.ys, self._story.loop
         edges = sorted(self._story.edges, key=lambda edge: abs(edge.source - edge.target))
         for place, edge in enumerate(edges):
             colour = colour_edge(edge)
@@ -319,9 +320,9 @@ class _Graph:
             self._add_bracket(
                 ys[edge.source], ys[edge.target], (column, self._text), "dependency", colour, **data
             )
-        if trace.loop is not None and not trace.stays:
-            top = min(y for step, y in ys.items() if step > trace.loop)
-            self._add_bracket(self._end, top, (-1, 0), "loop", RED, target=trace.loop + 1)
+        if loop is not None:
+            top = min(y for step, y in ys.items() if step > loop)
+            self._add_bracket(self._end, top, (-1, 0), "loop", RED, target=loop + 1)
 
     def _add_bracket(
         self,
@@ -347,8 +348,8 @@ class _Graph:
 
     def _name(self, lane: int | None) -> str:
         """Return the name of the node behind a lane."""
-        node = None if lane is None else self._story.nodes[lane]
-        return words.who(self._trace, node) or self._trace.spec
+        node = None if lane is None else self._story.lanes[lane].node
+        return self._story.name_lane(node) or self._story.spec
 
 
 def _style_box(label: str, colour: str, fill: str, stroke: str = "") -> Attributes:

@@ -10,20 +10,16 @@ import math
 import textwrap
 from collections import Counter
 from collections.abc import Iterable
-from itertools import pairwise
 
-from dsmc.base.frozen import Frozen, replace
-from dsmc.traces.record.data import Step
+from dsmc.base.frozen import Frozen
 from dsmc.traces.render.frame import LEAST_WIDTH, MARGIN, TOP, indent_text
 from dsmc.traces.render.lanes import Lanes
 from dsmc.traces.render.shapes import LINE, Point, Text
 from dsmc.traces.render.tags import PITCH
-from dsmc.traces.story import captions
-from dsmc.traces.story.build import Story
-from dsmc.traces.story.captions import COLUMNS, Caption
+from dsmc.traces.story.captions import COLUMNS
+from dsmc.traces.story.model import Caption, Marker, Story
 from dsmc.traces.story.styles import CHAR, Style
 from dsmc.traces.wording import words
-from dsmc.traces.wording.labels import list_labels
 
 RADIUS = 9.0  # of a step's circle
 GUTTER = 36.0  # the width that each dependency takes, between the lanes and the text
@@ -51,54 +47,47 @@ class Layout:
     """
 
     def __init__(self, story: Story) -> None:
-        self.story, self._trace, self.hidden = story, story.trace, story.hidden
-        trace = story.trace
-        drawn = (m for m in trace.messages if m.number not in story.hidden)
-        arriving = (m for m in drawn if m.ended is not None or m.number in trace.missed)
-        self.labels = list_labels(arriving)
-        label = max((Style(size=10).measure(texts[0]) for texts in self.labels.values()), default=0)
+        self.story = story
+        labels = (one.forms[0] for one in story.arrows if one.forms)
+        label = max(map(Style(size=10).measure, labels), default=0)
         self.lanes = Lanes(story, label)
         self.xs, self.right = self.lanes.xs, self.lanes.right
         #: Where the column of step numbers begins.
         self.numbers_x = self.right + GUTTER * len(story.edges)
-        longest = max(len(words.who(trace, row.lane)) for row in story.rows)
-        self._text_x = self.numbers_x + (len(str(trace.length)) + longest + 3) * CHAR
+        longest = max(len(story.name_lane(row.lane)) for row in story.rows)
+        self._text_x = self.numbers_x + (len(str(story.steps[-1].number)) + longest + 3) * CHAR
         self.bottom = TOP
         self.arrivals: dict[int, float] = {}
         self.ys: dict[int, float] = {}
         self.rows = {row.number: self._add_band(row.captions) for row in story.rows}
-        late, end = (
-            [replace(line, text=story.shorten(line.text)) for line in describe(trace)]
-            for describe in (captions.describe_late, captions.describe_end)
+        self.epilogue = self._add_band(
+            story.late, self._count_tags([None]), 10.0 * bool(story.late)
         )
-        self.epilogue = self._add_band(late, self._count_tags([None]), padding=10.0 * bool(late))
-        self.final = self._add_band(end)
+        self.final = self._add_band(story.end)
         rows = (*self.rows.values(), self.epilogue, self.final)
         self.width = max(
             LEAST_WIDTH, max(t.x + t.width for r in rows for t in r.texts) + MARGIN + 8
         )
-        cuts = [(self.ys[s.number], s.cut) for s in trace.steps if s.cut is not None]
         #: The top and bottom of each partition.
         self.partitions = [
-            (top, bottom, cut)
-            for (top, cut), (bottom, _) in pairwise([*cuts, (self.final.top, None)])
-            if cut is not None and cut.pairs
+            (self.ys[p.begun], self.find_end(p.ended), p.cut) for p in story.partitions
         ]
 
-    def locate(self, step: Step) -> Point | None:
+    def find_end(self, step: int | None) -> float:
+        """The y at which something ends in a step, or with the run if that is None."""
+        return self.final.top if step is None else self.ys[step]
+
+    def locate(self, step: Marker) -> Point | None:
         """The centre of a step's circle; None if it is folded or belongs to no lane."""
-        lane = step.lane if self._trace.lanes[0].name else 0
+        lane = step.lane if self.story.has_nodes else 0
         if lane is None or not step.number or step.number not in self.ys:
             return None
         return self.xs[lane], self.ys[step.number]
 
     def follow_calls(self, step: int, lane: int, before: float = math.inf) -> float:
         """The y of a lane after its synchronous messages of a step that are numbered below `before`."""
-        sent = (
-            self._trace.message(n)
-            for n in self._trace.steps[step].sent
-            if n < before and n not in self.hidden
-        )
+        arrows = (self.story.arrows[n] for n in self.story.steps[step].sent if n < before)
+        sent = (one for one in arrows if not one.is_hidden)
         calls = (
             m
             for m in sent
@@ -108,9 +97,11 @@ class Layout:
 
     def colour(self, lane: int) -> str:
         """One colour per role, or per node if there is only one role."""
-        roles = list(dict.fromkeys(one.role for one in self._trace.lanes))
+        roles = list(dict.fromkeys(one.role for one in self.story.lanes))
         index = (
-            roles.index(self._trace.lanes[lane].role) if len(roles) > 1 else self.story.nodes[lane]
+            roles.index(self.story.lanes[lane].role)
+            if len(roles) > 1
+            else self.story.lanes[lane].node
         )
         return _COLOURS[index % len(_COLOURS)]
 

@@ -9,6 +9,8 @@ from itertools import chain
 from dsmc.base.escaping import escape_mermaid
 from dsmc.traces.record.data import Message, Step, TraceData
 from dsmc.traces.story import captions
+from dsmc.traces.story.texts import Texts
+from dsmc.traces.story.thread_lanes import ThreadLanes
 from dsmc.traces.wording import words
 
 #: Mermaid's default `maxTextSize`: it refuses to draw a longer source.
@@ -29,10 +31,8 @@ def render(trace: TraceData) -> str:
     ]
     if trace.witness is not None:
         head.append(_note(trace, None, [trace.witness.sentence, trace.witness.context]))
-    final = (
-        caption.text
-        for caption in chain(captions.describe_late(trace), captions.describe_end(trace))
-    )
+    late = captions.describe_late(trace, Texts(trace), ThreadLanes(trace, ()))
+    final = (caption.text for caption in chain(late, captions.describe_end(trace)))
     folded = set(captions.find_folded(trace))
     drawn = set(range(len(trace.steps))) - folded
     notes = captions.describe_omitted(trace, drawn, captions.find_hidden(trace))
@@ -68,8 +68,8 @@ def _render_block(trace: TraceData, step: Step) -> list[str]:
 
 
 def _render_step(trace: TraceData, step: Step) -> Iterator[str]:
-    title, *details = captions.describe_step(trace, step)
-    details += captions.describe_traffic(trace, step, captions.find_hidden(trace))
+    title, *details = captions.describe_step(trace, Texts(trace), step)
+    details += captions.describe_traffic(trace, Texts(trace), step, captions.find_hidden(trace))
     yield from (_arrow(trace.message(n)) for n in title.messages)
     heading = f"{step.number}. {'FAULT: ' * words.is_faulty(trace, step)}{title.text}"
     texts = [heading, *(one.text for one in details if not one.messages)]

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator
 from itertools import dropwhile, groupby, islice, takewhile
 
-from dsmc.base.frozen import Frozen, replace
+from dsmc.base.frozen import replace
 from dsmc.traces.record.code import list_mentions
 from dsmc.traces.record.data import Change, Culprit, Message, Need, Step, TraceData
 from dsmc.traces.record.names import is_false_edge
@@ -26,7 +26,10 @@ from dsmc.traces.record.phrases import (
     select,
 )
 from dsmc.traces.record.terms import expand, is_zero
-from dsmc.traces.story.styles import BLUE, BROWN, GREEN, GREY, INK, ORANGE, PURPLE, RED, Style
+from dsmc.traces.story.model import Caption
+from dsmc.traces.story.styles import BROWN, GREEN, GREY, INK, ORANGE, PURPLE, RED, Style
+from dsmc.traces.story.texts import Texts
+from dsmc.traces.story.thread_lanes import ThreadLanes
 from dsmc.traces.wording import words
 from dsmc.traces.wording.values import abbreviate
 
@@ -35,15 +38,6 @@ COLUMNS = 76  # longer text is wrapped
 _SOON = 8  # an arrow across more steps is hard to follow back
 _FEW = 4  # so many messages without an arrow are still named where they are sent
 _FATES = {"received": "delivered", "lost": "lost", "dropped": "dropped", "in flight": "undelivered"}
-
-
-class Caption(Frozen):
-    """A statement about a step. The arrows of `messages` end level with it. A title has its `steps`."""
-
-    text: str
-    style: Style = Style()
-    messages: tuple[int, ...] = ()
-    steps: tuple[int, ...] = ()
 
 
 def find_marked(trace: TraceData) -> set[int]:
@@ -111,13 +105,13 @@ def _list_operations(trace: TraceData, step: Step) -> list[int]:
 
 
 def describe_step(
-    trace: TraceData, step: Step, tagged: Collection[Change] = ()
+    trace: TraceData, texts: Texts, step: Step, tagged: Collection[Change] = ()
 ) -> Iterator[Caption]:
     """The title of a step, then its effects other than messages and the `tagged` changes."""
     earlier = [n for n in step.received if trace.message(n).sent != step.number]
     forged = [n for n in step.received if trace.message(n).forger is not None]
     lost = [n for n in step.lost if trace.message(n).sent != step.number]
-    title, tagged = _state_updates(trace, step, tagged)
+    title, tagged = _state_updates(trace, texts, step, tagged)
     if len(merged := _list_merged(trace, step)) > 1:
         title = words.title_ticks(title, merged)
     if suspended := _find_suspended(trace, step):
@@ -129,12 +123,12 @@ def describe_step(
         (*earlier, *forged, *lost, *_list_operations(trace, step)),
         (step.number,),
     )
-    if step.code:
-        yield Caption(Phrase("code: ", Code(step.code)), CODE)
+    if code := texts.excerpts.get(step.number):
+        yield Caption(Phrase("code: ", Code(code)), CODE)
     is_idle = step.received and not any(change.was for change in step.changes)
     if is_idle or step.is_summary or step.number in find_marked(trace):
         yield from (Caption(text, DETAIL) for text in step.branches[-2:])
-    for original in _find_repeated(trace, step):
+    for original in _find_repeated(trace, texts, step):
         yield Caption(Phrase("again, as in ", StepRef(original.number)), Style(PURPLE, bold=True))
     if events := [event for event in step.said if event not in step.stated]:
         yield Caption(join("; ", events), Style(PURPLE))
@@ -151,7 +145,11 @@ def describe_step(
             since = fill(" (since {})", StepRef(source)) if 0 < source < step.number - 1 else ""
             yield Caption(Phrase("reads ", words.change(trace, read, step.lane), since), DETAIL)
     for change in sorted(
-        (c for c in merge_changes(trace, step) if c not in tagged and _is_shown(trace, step, c)),
+        (
+            c
+            for c in merge_changes(trace, step)
+            if c not in tagged and _is_shown(trace, texts, step, c)
+        ),
         key=lambda c: -1 if c.owner is None or c.owner == step.lane else c.owner,
     ):
         text = words.brief(trace, change, step.lane)
@@ -169,7 +167,9 @@ def describe_step(
         yield Caption(
             Phrase("decisive step: from here on, ", trace.turning_point), Style(RED, bold=True)
         )
-    yield from (Caption(text, Style(ORANGE, bold=True)) for text in _describe_causes(trace, step))
+    yield from (
+        Caption(text, Style(ORANGE, bold=True)) for text in _describe_causes(trace, texts, step)
+    )
     if step.error:
         yield Caption(Phrase("error: ", Code(step.error)), Style(RED, bold=True))
     if (abstract := step.abstract) is not None:
@@ -198,7 +198,7 @@ def _describe_leftovers(trace: TraceData, step: Step) -> Iterator[str]:
             yield fill("{} was still {} from {}", one.name, abbreviate(one.was), StepRef(source))
 
 
-def _describe_causes(trace: TraceData, step: Step) -> Iterator[str]:
+def _describe_causes(trace: TraceData, texts: Texts, step: Step) -> Iterator[str]:
     """Yield the part that a step has in causing the violation."""
     for cause in trace.culprits:
         if cause.step == step.number and cause.decision:
@@ -219,7 +219,7 @@ def _describe_causes(trace: TraceData, step: Step) -> Iterator[str]:
                 if one.was
                 and one.was != one.now
                 and not one.ghost
-                and _is_visible(trace, one, cause)
+                and _is_visible(trace, texts, one, cause)
             )
             race = Phrase("race: comes before ", StepRef(cause.step))
             yield join(", while ", [race, join(", ", islice(before, 2))])
@@ -242,7 +242,7 @@ def _find_suspended(trace: TraceData, step: Step) -> Step | None:
     return own[-len(between) - 1] if is_interrupted and len(between) < len(own) else None
 
 
-def _find_repeated(trace: TraceData, step: Step) -> Iterator[Step]:
+def _find_repeated(trace: TraceData, texts: Texts, step: Step) -> Iterator[Step]:
     """Yield the step whose work this one does again, because of a fault or a failure in between."""
     sources = (trace.steps[trace.message(n).sent] for n in step.received)
     is_resent = any(words.is_faulty(trace, s) or s.restarted for s in sources)
@@ -252,7 +252,7 @@ def _find_repeated(trace: TraceData, step: Step) -> Iterator[Step]:
         repeats = (
             s
             for s in islice(before, 1, None)
-            if _write_title(trace, s) == _write_title(trace, step)
+            if _write_title(trace, texts, s) == _write_title(trace, texts, step)
         )
         yield from islice((s for s in repeats if s.lane == step.lane or step.operations), 1)
 
@@ -262,23 +262,23 @@ def _list_required(trace: TraceData) -> list[Need]:
     return [need for need in trace.needs if need.verdict == "holds"]
 
 
-def _is_visible(trace: TraceData, change: Change, race: Culprit) -> bool:
+def _is_visible(trace: TraceData, texts: Texts, change: Change, race: Culprit) -> bool:
     """Could the early step of a race see the old value of a variable that the late step changes?"""
     early, *_, late = steps = trace.steps[race.overtaken_by : race.step + 1]
     others = ((one.owner, one.name) for step in steps[:-1] for one in step.changes)
     is_private = change.owner == late.lane != early.lane
-    texts = (early.title, *(one.name for one in (*early.reads, *early.changes)))
-    seen = {str(term) for text in texts for term in list_terms(text)}
+    names = (texts.write_title(early), *(one.name for one in (*early.reads, *early.changes)))
+    seen = {str(term) for text in names for term in list_terms(text)}
     keys = change.place.keys if change.place and early.operations else ()
     is_other_entry = any(str(key) not in seen for key in keys)
     return not (is_private or is_other_entry) and (change.owner, change.name) not in others
 
 
 def _state_updates(
-    trace: TraceData, step: Step, stated: Collection[Change]
+    trace: TraceData, texts: Texts, step: Step, stated: Collection[Change]
 ) -> tuple[str, Collection[Change]]:
     """Return the title with values in place of `updates x`, and the changes that need no further line."""
-    title = _write_title(trace, step)
+    title = _write_title(trace, texts, step)
     is_bare = step.is_summary and not (step.operations or select(title, Arguments))
     names = {str(one) for part in select(title, Updates) if is_bare for one in part.places}
     shown = [c for c in step.changes if c.was and c.name in names]
@@ -286,9 +286,11 @@ def _state_updates(
     return join("; ", [words.brief(trace, c, step.lane) for c in shown]) or title, [*stated, *plain]
 
 
-def _write_title(trace: TraceData, step: Step) -> str:
+def _write_title(trace: TraceData, texts: Texts, step: Step) -> str:
     """Return the title of a step, with the outcome of an `if` that it quotes."""
-    title = "initial state" if not step.number and step.title == "start" else step.plain_title
+    if not step.number and step.title == "start":
+        return "initial state"
+    title = texts.write_plain_title(step)
     if step.is_branch and trace.execution is not None:
         origin = trace.execution.steps[step.number - 1].action.origin
         if list_parts(title)[0] == Code(origin.text) and not is_false_edge(origin):
@@ -296,13 +298,17 @@ def _write_title(trace: TraceData, step: Step) -> str:
     return title
 
 
-def _is_shown(trace: TraceData, step: Step, change: Change) -> bool:
+def _is_shown(trace: TraceData, texts: Texts, step: Step, change: Change) -> bool:
     """The value of a local name is shown only if the last step uses the name and has no other effect."""
     if change.was or not step.number or select(change.name, Quorum):
         return True
     last = trace.steps[-1]
     is_plain = not (last.changes or last.sent or last.operations or last.said)
-    return is_plain and last.lane == step.lane and change.name in list_mentions(last.title)
+    return (
+        is_plain
+        and last.lane == step.lane
+        and change.name in list_mentions(texts.write_title(last))
+    )
 
 
 def is_relevant(trace: TraceData, change: Change) -> bool:
@@ -328,7 +334,7 @@ def describe_state(trace: TraceData, *, final: bool) -> Iterator[Caption]:
 
 
 def describe_traffic(
-    trace: TraceData, step: Step, hidden: Collection[int] = ()
+    trace: TraceData, texts: Texts, step: Step, hidden: Collection[int] = ()
 ) -> Iterator[Caption]:
     """What a step sends, then the earlier messages that it drops.
 
@@ -339,16 +345,14 @@ def describe_traffic(
         return m.sender, m.label, (m.number,) if m.ended == step.number else ()
 
     omitted = {*hidden, *_list_operations(trace, step)}
-    sent = (
-        m for m in map(trace.message, step.sent) if m.forger is None and m.number not in omitted
-    )
-    shown = [m for m in sent if m.copy_of is None or m.ended == step.number]
+    sent = [texts.messages[n] for n in step.sent if n not in omitted]
+    shown = [m for m in sent if m.forger is None and (m.copy_of is None or m.ended == step.number)]
     is_plain = all(m.fate == "received" and 0 < (m.ended or 0) - m.sent <= _SOON for m in shown)
     is_plain &= not words.is_faulty(trace, step)
     for (sender, label, ending), messages in groupby(shown, identify):
         ends = [(words.who(trace, m.receiver), _FATES[m.fate]) for m in messages]
         text = words.sending(trace, step, sender, label, [name for name, _ in ends])
-        if ending or not (is_plain or text in step.stated):
+        if ending or not (is_plain or text in map(texts.relabel, step.stated)):
             if len({fate for _, fate in ends}) > 1:
                 receivers: list[str] = [fill("{} ({})", name, fate) for name, fate in ends]
                 text = words.sending(trace, step, sender, label, receivers)
@@ -356,44 +360,28 @@ def describe_traffic(
                 text = fill("{} ({}{})", text, "all " if len(ends) > 1 else "", ends[0][1])
             yield Caption(text, DETAIL, ending)
     is_named = len(hidden) <= _FEW and step.number not in find_marked(trace)
-    for m in map(trace.message, step.sent if is_named else ()):
+    for m in (texts.messages[n] for n in step.sent if is_named):
         if m.number in hidden and m.ended is None:
             to = words.who(trace, m.receiver)
             yield Caption(fill("its {} to {} stays in flight", m.kind, to), Style(GREY))
-    for m in map(trace.message, step.dropped):
+    for m in (texts.messages[n] for n in step.dropped):
         if m.sent != step.number and m.number not in hidden:
             yield Caption(words.drop(trace, m), Style(GREY), (m.number,))
 
 
-def describe_late(trace: TraceData) -> Iterator[Caption]:
+def describe_late(trace: TraceData, texts: Texts, lanes: ThreadLanes) -> Iterator[Caption]:
     """The missed messages that are still in flight."""
     cut = next((step.cut.pairs for step in reversed(trace.steps) if step.cut is not None), ())
-    for m in map(trace.message, dict.fromkeys(trace.missed)):
+    for m in (texts.messages[n] for n in dict.fromkeys(trace.missed)):
         if m.ended is None:
             fate = "cut off" if (m.source, m.receiver) in cut else "still in flight"
-            route = words.who(trace, m.source), words.who(trace, m.receiver)
+            moved = lanes.move_message(m)
+            route = lanes.tracks[moved.source].name, lanes.tracks[moved.receiver].name
             yield Caption(
                 fill("{} from {} to {} is {}", m.label, *route, fate),
                 Style(RED, bold=True),
                 (m.number,),
             )
-
-
-def is_overtaken(trace: TraceData, m: Message) -> bool:
-    """Does a message lose the race that causes the violation?"""
-    races = (cause for cause in trace.culprits if cause.overtaken_by is not None)
-    return m.fate == "received" and any(m.sent < cause.step == m.ended for cause in races)
-
-
-def colour_message(trace: TraceData, m: Message) -> str:
-    """Return the colour of a message's arrow."""
-    if m.fate == "lost" or m.forger is not None or m.number in trace.missed:
-        return RED
-    if is_overtaken(trace, m):
-        return ORANGE
-    if m.copy_of is not None:
-        return PURPLE
-    return BLUE if m.number in trace.chain else INK if m.fate == "received" else GREY
 
 
 def colour_verdict(trace: TraceData) -> str:

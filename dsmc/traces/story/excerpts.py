@@ -5,19 +5,18 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable
 from itertools import islice
 
-from dsmc.base.frozen import replace
 from dsmc.frontend.prelude.library import is_prelude
 from dsmc.ir.system import Kind
 from dsmc.traces.record.code import find_syntax, join_lines, list_mentions
-from dsmc.traces.record.data import AnyTrace, Step, TraceData
+from dsmc.traces.record.data import Step, TraceData
 from dsmc.traces.record.names import split_qualified
 
 #: A picture quotes at most so many pieces of code, each of at most so many characters.
 _MOST, _LONGEST = 3, 330
 
 
-def add_excerpts(trace: AnyTrace, marked: Collection[int]) -> AnyTrace:
-    """Quote the code of the marked steps, then of those that act without a missed message, then of
+def choose_excerpts(trace: TraceData, marked: Collection[int]) -> dict[int, str]:
+    """Return the code of the marked steps, then of those that act without a missed message, then of
     the one that sends the last message received. Each piece occurs once. If a faulty decision is
     known, quote only its step.
     """
@@ -34,8 +33,7 @@ def add_excerpts(trace: AnyTrace, marked: Collection[int]) -> AnyTrace:
     for step in decided or candidates:
         if len(found) < _MOST and (code := _quote(trace, step)):
             found.setdefault(code, step.number)
-    quoted = {n: replace(trace.steps[n], code=code) for code, n in found.items()}
-    return replace(trace, steps=tuple(quoted.get(step.number, step) for step in trace.steps))
+    return {number: code for code, number in found.items()}
 
 
 def _quote(trace: TraceData, step: Step) -> str:

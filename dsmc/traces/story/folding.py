@@ -10,8 +10,10 @@ from dsmc.traces.record.components import split_description
 from dsmc.traces.record.data import Step, TraceData
 from dsmc.traces.record.phrases import Instance, Phrase, join, list_parts
 from dsmc.traces.story import captions
-from dsmc.traces.story.captions import COLUMNS, Caption
+from dsmc.traces.story.captions import COLUMNS
+from dsmc.traces.story.model import Caption
 from dsmc.traces.story.state_tags import find_tagged
+from dsmc.traces.story.texts import Texts
 from dsmc.traces.wording import words
 
 #: A picture with more rows also folds the unrelated steps that a node takes in succession, then its faults.
@@ -96,6 +98,7 @@ def _is_control(trace: TraceData, step: Step) -> bool:
 
 def describe_row(
     trace: TraceData,
+    texts: Texts,
     row: Sequence[Step],
     hidden: Collection[int],
     named: Collection[int] = (),
@@ -111,7 +114,7 @@ def describe_row(
     lines: list[Caption] = []
     for step in row:
         tagged = [one for one in find_tagged(trace, step) if one.owner is not None]
-        title, *details = adapt(captions.describe_step(trace, step, tagged))
+        title, *details = adapt(captions.describe_step(trace, texts, step, tagged))
         joined = _join_titles(trace, lines[-1], title) if lines and lines[-1].steps else ""
         if joined and step.number not in named:
             last = lines.pop()
@@ -123,7 +126,7 @@ def describe_row(
             if lines[-1].style == detail.style == captions.DETAIL and len(text) <= COLUMNS:
                 detail = replace(lines.pop(), text=text)
             lines.append(detail)
-        lines += adapt(captions.describe_traffic(trace, step, hidden))
+        lines += adapt(captions.describe_traffic(trace, texts, step, hidden))
     return tuple(lines)
 
 

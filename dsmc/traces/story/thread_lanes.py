@@ -2,15 +2,16 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
-from itertools import groupby
+from collections.abc import Collection, Iterable, Sequence
+from itertools import groupby, product
 
 from dsmc.base.frozen import replace
 from dsmc.ir.show import show
 from dsmc.ir.types import Symbols
-from dsmc.traces.record.data import AnyTrace, Lane, Step, Thread, TraceData
+from dsmc.traces.record.data import AnyTrace, Cut, Lane, Message, Step, Thread, TraceData
 from dsmc.traces.record.names import name_process
 from dsmc.traces.record.phrases import Arguments, Phrase, list_parts
+from dsmc.traces.story.model import Arrow, Partition, Track
 
 Lanes = tuple[int, ...]
 
@@ -44,58 +45,72 @@ def add_index_lanes(trace: AnyTrace) -> AnyTrace:
     return replace(trace, lanes=lanes, steps=tuple(map(move, trace.steps)))
 
 
-def split_lanes(trace: TraceData, drawn: Sequence[Step]) -> tuple[TraceData, Lanes, Lanes]:
-    """Return the trace with the further lanes, the lanes to draw in order, and the node of each lane.
+class ThreadLanes:
+    """The lanes of a trace, and a further one for each thread that races among the `drawn` steps."""
 
-    A node keeps its own lane only if it also acts outside its threads.
+    def __init__(self, trace: TraceData, drawn: Sequence[Step]) -> None:
+        self._steps = trace.steps
+        self._numbers: dict[tuple[int, Thread | None], int] = {}
+        tracks = [Track(lane.name, lane.role, node) for node, lane in enumerate(trace.lanes)]
+        for node, lane in enumerate(trace.lanes):
+            threads = _list_racing(step.thread for step in drawn if step.lane == node)
+            for thread in threads:
+                self._numbers[node, thread] = len(tracks)
+                name = f"{lane.name} ({_name_thread(thread, threads)})"
+                tracks.append(Track(name, lane.role, node))
+        self.tracks = tuple(tracks)
+
+    def locate(self, node: int | None, number: int | None) -> int | None:
+        """Return the lane on which a node, if any, takes part in a step."""
+        return None if node is None else self._move(node, number)
+
+    def move_message(self, m: Message) -> Message:
+        """Return a message between the lanes of the threads that send and receive it."""
+        sender, receiver = self._move(m.sender, m.sent), self._move(m.receiver, m.ended)
+        return replace(m, sender=sender, receiver=receiver)
+
+    def widen(self, nodes: Iterable[int]) -> Lanes:
+        """Return all lanes of some nodes."""
+        return tuple(n for node in nodes for n, one in enumerate(self.tracks) if one.node == node)
+
+    def widen_cut(self, cut: Cut) -> Cut:
+        """Return a cut between all lanes of its nodes."""
+        pairs: list[tuple[int, int]] = []
+        for sender, receiver in cut.pairs:
+            pairs += product(self.widen([sender]), self.widen([receiver]))
+        return Cut(tuple(pairs), tuple(map(self.widen, cut.groups)), cut.text)
+
+    def _move(self, node: int, number: int | None) -> int:
+        step = self._steps[number or 0]
+        return self._numbers.get((node, step.thread), node) if step.lane == node else node
+
+
+def order_lanes(
+    tracks: Sequence[Track],
+    used: Collection[int | None],
+    partitions: Sequence[Partition],
+    arrows: Sequence[Arrow],
+) -> Lanes:
+    """Return the lanes from left to right. Of a node with several, only the `used` ones are drawn.
+
+    The sides of the first partition stand together, and a node outside it goes beside the only side
+    that it talks to, or else first.
     """
-    lanes, nodes = list(trace.lanes), list(range(len(trace.lanes)))
-    numbers: dict[tuple[int | None, Thread | None], int] = {}
-    for node, lane in enumerate(trace.lanes):
-        threads = _list_racing(step.thread for step in drawn if step.lane == node)
-        for thread in threads:
-            numbers[node, thread] = len(lanes)
-            lanes.append(Lane(f"{lane.name} ({_name_thread(thread, threads)})", lane.role))
-            nodes.append(node)
+    nodes = [one.node for one in tracks]
+    shown = [n for n, node in enumerate(nodes) if n in used or nodes.count(node) < 2]
+    groups = next((one.cut.groups for one in partitions if one.cut.groups), ())
+    sides = {lane: n for n, group in enumerate(groups) for lane in group}
 
-    def move(node: int, number: int | None) -> int:
-        step = trace.steps[number or 0]
-        return numbers.get((node, step.thread), node) if step.lane == node else node
+    def rank(node: int) -> float:
+        if node in sides:
+            return sides[node]
+        if any(tracks[other].role == tracks[node].role for other in sides):
+            return 0.5  # it bridges the sides
+        ends = [(one.source, one.receiver) for one in arrows if one.fate == "received"]
+        partners = {sides[n] for pair in ends if node in pair for n in pair if n in sides}
+        return len(groups) if partners == {len(groups) - 1} else -1
 
-    def widen(group: Iterable[int]) -> Lanes:
-        return tuple(n for node in group for n in range(len(lanes)) if nodes[n] == node)
-
-    def move_step(step: Step) -> Step:
-        cut = step.cut and replace(
-            step.cut,
-            pairs=tuple((a, b) for p, q in step.cut.pairs for a in widen([p]) for b in widen([q])),
-            groups=tuple(map(widen, step.cut.groups)),
-        )
-        lane = None if step.lane is None else move(step.lane, step.number)
-        crashed, restarted = widen(step.crashed), widen(step.restarted)
-        return replace(step, lane=lane, cut=cut, crashed=crashed, restarted=restarted)
-
-    trace = replace(
-        trace,
-        lanes=tuple(lanes),
-        steps=tuple(map(move_step, trace.steps)),
-        messages=tuple(
-            replace(m, sender=move(m.sender, m.sent), receiver=move(m.receiver, m.ended))
-            for m in trace.messages
-        ),
-        operations=tuple(
-            bar if bar.lane is None else replace(bar, lane=move(bar.lane, bar.begun))
-            for bar in trace.operations
-        ),
-        tags=tuple(
-            tag if tag.lane is None else replace(tag, lane=move(tag.lane, tag.step))
-            for tag in trace.tags
-        ),
-    )
-    used = {trace.steps[step.number].lane for step in drawn}
-    used |= {m.receiver if m.fate == "received" else m.source for m in trace.messages}
-    shown = (n for n in range(len(lanes)) if n in used or nodes.count(n) < 2)
-    return trace, tuple(sorted(shown, key=nodes.__getitem__)), tuple(nodes)
+    return tuple(sorted(shown, key=lambda lane: (rank(nodes[lane]), nodes[lane])))
 
 
 def _list_racing(threads: Iterable[Thread | None]) -> list[Thread]:

@@ -70,16 +70,8 @@ def _describe_outcome(branch: Branch) -> str:
     )
 
 
-def retitle_branches(trace: AnyTrace) -> AnyTrace:
-    """Return the trace for a picture, in which the tests of threads have a sentence as their title."""
-    steps = []
-    for step in trace.steps:
-        title = _describe_test(trace, step)
-        steps.append(replace(step, title=title) if title else step)
-    return replace(trace, steps=tuple(steps))
-
-
-def _describe_test(trace: TraceData, step: Step) -> str:
+def describe_test(trace: TraceData, step: Step) -> str:
+    """Return a sentence on what the test of a thread decides; nothing for another step."""
     if trace.execution is None or step.thread is None:
         return ""
     taken = trace.execution.steps[step.number - 1]

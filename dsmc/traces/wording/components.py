@@ -8,9 +8,9 @@ from itertools import takewhile
 from dsmc.base.frozen import replace
 from dsmc.ir.system import Variable
 from dsmc.traces.record.components import is_bookkeeping, split_description
-from dsmc.traces.record.data import AnyTrace, Change, Lane, Message, Operation
+from dsmc.traces.record.data import AnyTrace, Change, Lane, Message, Operation, TraceData
 from dsmc.traces.record.names import drop_instance, is_within, split_qualified
-from dsmc.traces.record.phrases import Part, Phrase, fill, find_value, join, list_parts, map_values
+from dsmc.traces.record.phrases import Phrase, fill, find_value, join, map_values
 from dsmc.traces.record.terms import Term, expand
 from dsmc.traces.wording.values import omit_some
 
@@ -88,11 +88,10 @@ def _omit_simple_some(term: Term, _: bool) -> Term:
     return term if inner.items else inner
 
 
-def hide_internals(trace: AnyTrace) -> AnyTrace:
-    """Return the trace for a picture: the messages of components lose their prefix and serial number."""
+def simplify_messages(trace: TraceData) -> tuple[Message, ...]:
+    """Return the messages of a trace. Those of components lose their prefix and serial number."""
     instances = {one.instance for step in trace.steps for one in step.operations}
     messages = list(trace.messages)
-    labels: dict[Part, Part] = {}
     for m in trace.messages:
         label, text = find_value(m.label), find_value(m.text)
         if label is None or text is None or not any(is_within(m.kind, one) for one in instances):
@@ -104,14 +103,4 @@ def hide_internals(trace: AnyTrace) -> AnyTrace:
             one._replace(head=kind, items=one.items[first:]) for one in map(expand, (label, text))
         )
         messages[m.number] = replace(m, kind=kind, text=Phrase(plain), label=Phrase(named))
-        labels[label] = named
-
-    def rename(text: str) -> str:
-        return Phrase(*(labels.get(part, part) for part in list_parts(text))) if labels else text
-
-    steps = [
-        replace(step, title=rename(step.title), stated=tuple(map(rename, step.stated)))
-        for step in trace.steps
-    ]
-    causes = tuple(map(rename, trace.causes))
-    return replace(trace, steps=tuple(steps), messages=tuple(messages), causes=causes)
+    return tuple(messages)

@@ -22,6 +22,7 @@ from dsmc.traces.record.phrases import (
 from dsmc.traces.wording.values import describe_difference
 
 ARROW = "→"
+CYCLE_STARTS = "the cycle starts here and repeats forever"
 
 
 def summarise(doc: str) -> str:
@@ -186,9 +187,7 @@ def title_ticks(title: str, ticks: Sequence[Step]) -> str:
 
 def goes_on(trace: TraceData) -> str:
     """How a run that has no end goes on where it begins to go round."""
-    return (
-        "the run stutters forever" if trace.stays else "the cycle starts here and repeats forever"
-    )
+    return "the run stutters forever" if trace.stays else CYCLE_STARTS
 
 
 def ending(trace: TraceData) -> str:

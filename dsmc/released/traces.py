@@ -1,0 +1,18 @@
+"""Functions on traces that earlier releases offered, and that pictures no longer use."""
+
+from __future__ import annotations
+
+from dsmc.base.frozen import replace
+from dsmc.traces.record.data import AnyTrace
+from dsmc.traces.story.texts import DiagramTexts
+
+
+def hide_internals(trace: AnyTrace) -> AnyTrace:
+    """Return a trace in which the messages of components have no prefix and serial number."""
+    texts = DiagramTexts(trace, ())
+    steps = []
+    for step in trace.steps:
+        stated = tuple(map(texts.relabel, step.stated))
+        steps.append(replace(step, title=texts.relabel(step.title), stated=stated))
+    causes = tuple(map(texts.relabel, trace.causes))
+    return replace(trace, steps=tuple(steps), messages=texts.messages, causes=causes)

@@ -1,0 +1,148 @@
+"""The elements of a picture of a trace, without coordinates.
+
+Steps and messages keep the numbers that they have in the trace. A lane is an index into `Story.lanes`.
+"""
+
+from __future__ import annotations
+
+from dsmc.base.frozen import Frozen
+from dsmc.traces.record.data import Anomaly, Bar, Cut, Tag
+from dsmc.traces.story.styles import Style
+
+RACE = "race"
+
+
+class Caption(Frozen):
+    """A statement about a step. The arrows of `messages` end level with it. A title has its `steps`."""
+
+    text: str
+    style: Style = Style()
+    messages: tuple[int, ...] = ()
+    steps: tuple[int, ...] = ()
+
+
+class Track(Frozen):
+    """The lane of a `node`, or of one of its racing threads. Only a system without nodes has no name."""
+
+    name: str
+    role: str
+    node: int
+
+
+class Marker(Frozen):
+    """A step, whether it is drawn or not. `lane` is None if no node acts."""
+
+    number: int
+    lane: int | None
+    sent: tuple[int, ...]
+    is_faulty: bool
+    #: `decisive`, `cause` or empty.
+    mark: str
+
+
+class Row(Frozen):
+    """The drawn steps that one lane takes in succession. The first caption is the title of the first,
+    and `place` is where its code is.
+    """
+
+    steps: tuple[Marker, ...]
+    captions: tuple[Caption, ...]
+    place: str
+
+    @property
+    def number(self) -> int:
+        """The number of its first step."""
+        return self.steps[0].number
+
+    @property
+    def lane(self) -> int | None:
+        """None if no node acts."""
+        return self.steps[0].lane
+
+
+class Arrow(Frozen):
+    """A message from the lane that really sent it. `Message` describes the fields of the same name."""
+
+    number: int
+    kind: str
+    label: str
+    source: int
+    sender: int
+    receiver: int
+    sent: int
+    ended: int | None
+    fate: str
+    copy_of: int | None
+    forgery: str
+    colour: str
+    #: `missed`, `late`, `chain` or empty.
+    emphasis: str
+    is_hidden: bool
+    #: The texts to try beside it, longest first. Only an arrow that arrives somewhere has any.
+    forms: tuple[str, ...]
+
+
+class Edge(Frozen):
+    """A relation between two steps that is not a message: `ww`, `wr`, `rw`, or a `RACE`."""
+
+    source: int
+    target: int
+    kind: str
+    because: str
+
+
+class Outage(Frozen):
+    """The steps between which a lane is down or Byzantine. `ended` is None if it stays so."""
+
+    lane: int
+    begun: int
+    ended: int | None
+    is_byzantine: bool
+
+
+class Partition(Frozen):
+    """The steps between which a cut lasts. `ended` is None if it lasts to the end."""
+
+    cut: Cut
+    begun: int
+    ended: int | None
+
+
+class Story(Frozen):
+    """Everything that a diagram shows. `steps` and `arrows` are complete, and indexed by number."""
+
+    spec: str
+    outcome: str
+    lanes: tuple[Track, ...]
+    #: The lanes to draw, from left to right.
+    order: tuple[int, ...]
+    steps: tuple[Marker, ...]
+    rows: tuple[Row, ...]
+    arrows: tuple[Arrow, ...]
+    tags: tuple[Tag, ...]
+    operations: tuple[Bar, ...]
+    outages: tuple[Outage, ...]
+    partitions: tuple[Partition, ...]
+    edges: tuple[Edge, ...]
+    anomaly: Anomaly | None
+    #: The step after which a cycle of at least one step begins.
+    loop: int | None
+    #: The lines below the rows: the missed messages, then how the run ends.
+    late: tuple[Caption, ...]
+    end: tuple[Caption, ...]
+    reasons: tuple[str, ...]
+    has_turning_point: bool
+    #: Whether the property reads any state, and whether some messages lead to the violation.
+    has_state: bool
+    has_chain: bool
+    #: What is left out, and the values of constants.
+    notes: tuple[str, ...] = ()
+
+    @property
+    def has_nodes(self) -> bool:
+        """If not, the only lane stands for the whole system."""
+        return bool(self.lanes[0].name)
+
+    def name_lane(self, lane: int | None) -> str:
+        """Return the name of a lane, or nothing for None."""
+        return "" if lane is None else self.lanes[lane].name

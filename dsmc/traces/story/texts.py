@@ -1,0 +1,49 @@
+"""The wording in which a diagram differs from the text of its trace."""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+
+from dsmc.traces.record.data import Message, Step, TraceData
+from dsmc.traces.record.phrases import Part, Phrase, find_value, list_parts
+from dsmc.traces.story.excerpts import choose_excerpts
+from dsmc.traces.wording.branches import describe_test
+from dsmc.traces.wording.components import simplify_messages
+
+
+class Texts:
+    """The trace's own wording, as the viewer and Mermaid have it."""
+
+    def __init__(self, trace: TraceData) -> None:
+        self.messages: tuple[Message, ...] = trace.messages
+        #: The code to quote, by the number of the step.
+        self.excerpts: dict[int, str] = {}
+        self._tests: dict[int, str] = {}
+        self._labels: dict[Part | None, Part] = {}
+
+    def write_title(self, step: Step) -> str:
+        """Return the title of a step."""
+        return self._tests.get(step.number) or self.relabel(step.title)
+
+    def write_plain_title(self, step: Step) -> str:
+        """Return the title without the number of the thread."""
+        return self._tests.get(step.number) or self.relabel(step.plain_title)
+
+    def relabel(self, text: str) -> str:
+        """Return a text of the trace with the labels of `messages`."""
+        if not self._labels:
+            return text
+        return Phrase(*(self._labels.get(part, part) for part in list_parts(text)))
+
+
+class DiagramTexts(Texts):
+    """Quotes the code of `marked` steps, explains tests, and simplifies the messages of components."""
+
+    def __init__(self, trace: TraceData, marked: Collection[int]) -> None:
+        super().__init__(trace)
+        self.messages = simplify_messages(trace)
+        self.excerpts = choose_excerpts(trace, marked)
+        self._tests = {step.number: describe_test(trace, step) for step in trace.steps}
+        for message, simple in zip(trace.messages, self.messages, strict=True):
+            if simple is not message:
+                self._labels[find_value(message.label)] = simple.label
