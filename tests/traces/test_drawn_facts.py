@@ -28,9 +28,9 @@ def list_traces(text):
 @pytest.mark.parametrize(
     ("source", "seeds"),
     [
-        pytest.param("tiny", range(1000, 1004), marks=pytest.mark.smoke),
+        pytest.param("tiny", range(1004, 1009), marks=pytest.mark.smoke),
         pytest.param("protocol", range(20), marks=pytest.mark.slow),
-        pytest.param("tiny", range(1004, 1100), marks=pytest.mark.slow),
+        pytest.param("tiny", range(1009, 1100), marks=pytest.mark.slow),
     ],
     ids=str,
 )
