@@ -76,6 +76,17 @@ def find_observed_channels(system: y.System) -> set[str]:
     return variables_in((system.within, *conditions)).intersection(system.channels)
 
 
+def find_renumbered_channels(system: y.System) -> set[str]:
+    """The channels whose messages may get another number while they are in flight."""
+    loops = (st for a in system.actions for st in s.walk(a.body) if isinstance(st, s.For))
+    return {
+        name
+        for loop in loops
+        if any(isinstance(st, s.Mark) and st.kind == s.RENUMBER for st in loop.body)
+        for name in s.assigned(loop.body)
+    }
+
+
 def head_of(action: y.Action) -> Iterator[x.Expr]:
     """What an action looks at before its body: parameters, names, guard."""
     for param in action.params:

@@ -251,6 +251,14 @@ class Channel(Frozen):
     observed: bool = False
 
 
+class HandledMessage(Frozen):
+    """The variables in which the threads of a handler keep the sender and the first field of its message."""
+
+    kind: str
+    sender: Variable
+    first_field: Variable
+
+
 class Abstraction(Frozen):
     """The abstract spec of a `refines`; see `Refinement` for the other fields.
 
@@ -358,6 +366,7 @@ class Program(Frozen):
     unselected: Unselected = Unselected()
     #: The steps of punctual threads. Time waits for each while it can run.
     punctual: tuple[str, ...] = ()
+    handled_messages: tuple[HandledMessage, ...] = ()
 
     @property
     def error_name(self) -> str:

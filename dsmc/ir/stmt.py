@@ -162,6 +162,8 @@ DESCRIBE = "describe"
 FAILURE_TYPES = {"failure": "component failure", "fault": "component fault"}
 #: The kind of a mark that is the whole body of an endless loop. Its text replaces that of the error.
 LIMIT = "limit"
+#: The kind of the mark of a message that gets another number: its ends, and its old and new content.
+RENUMBER = "renumber"
 #: The kind of the mark that makes an `Atomic` an `on commit` block. Its text names the instance, if any.
 ON_COMMIT = "on commit"
 
@@ -302,6 +304,19 @@ class Forget(Node):
     sent: bool = False
 
 
+class Renumber(Node):
+    """Frees a number of a node's remote calls: whatever still has it gets the lowest number of its type.
+
+    That is the first field of the `request` messages from the node, also of those that a thread is
+    handling, and of the `reply` messages to it.
+    """
+
+    request: str
+    reply: str
+    node: Expr
+    number: Expr
+
+
 class Event(Node):
     """Something that a client asks or gets, for a history; without a history, what concerns them all.
 
@@ -412,7 +427,7 @@ class Stop(Node):
 Statement: TypeAlias = (
     "Assign | Let | Pick | Choose | If | For | While | Require | Assert | Scoped | Leave | Mark"
     " | Send | Broadcast | CallProc | Return | Labelled | Try | Throw | Sync | Forget | Event"
-    " | Await | Receive | Atomic | Lock | Loop | Break | Stop | SetLocal | Interruptible"
+    " | Await | Receive | Atomic | Lock | Loop | Break | Stop | SetLocal | Interruptible | Renumber"
 )
 Block: TypeAlias = tuple["Statement", ...]
 
@@ -427,7 +442,7 @@ _PARTS = frozenset({Place, Key, Part, Pattern, Arm, Collect})
 _STATEMENTS = frozenset({
     Assign, Let, Pick, Choose, If, For, While, Require, Assert, Scoped, Leave, Mark, Send,
     Broadcast, CallProc, Return, Labelled, Try, Throw, Sync, Forget, Event, Await, Receive, Atomic,
-    Lock, Loop, Break, Stop, SetLocal, Interruptible,
+    Lock, Loop, Break, Stop, SetLocal, Interruptible, Renumber,
 })  # fmt: skip
 #: The common statements without blocks.
 _FLAT = frozenset({Assign, Mark, Let, Require})

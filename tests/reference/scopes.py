@@ -273,8 +273,8 @@ class Message(datatypes.Form):
     @cached_property
     def bound(self):
         """The number of ticks after which a message is due, or None."""
-        if self.node.delay:
-            return self.scope.compute(self.node.delay.limit)
+        if own := self.node.delay and self.scope.compute(self.node.delay.limit):
+            return own
         declared = self.scope.spec.find_network(self.scope)
         if declared and declared.node.delay and self.network != "synchronous":
             return declared.scope.compute(declared.node.delay.limit)

@@ -6,7 +6,7 @@ Each function gets the run, the statement and its context, and returns the runs 
 from typing import Any, NamedTuple
 
 from dsmc.frontend.syntax import ast
-from tests.reference import datatypes, expressions, faults, histories, scopes, transactions
+from tests.reference import calls, datatypes, expressions, faults, histories, scopes, transactions
 from tests.reference.dispatch import STATEMENTS, Unsupported
 from tests.reference.expressions import evaluate
 from tests.reference.processes import FRAMES, Frame, Local, Mark, is_constant, list_calls
@@ -155,6 +155,8 @@ def run_call(run, node, context):
         return [run]
     if transactions.find_kind(call, context.scope):
         return transactions.run_statement(run, call, context)
+    if calls.is_renumbering(call):
+        return calls.renumber(run, call, context)
     if procedures := scopes.list_each(call, context.scope, context.role):
         for procedure in reversed(procedures):
             run.push("invoke", procedure, tuple(procedure.fields.evaluate(call.arguments, context)))

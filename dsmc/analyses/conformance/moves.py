@@ -13,6 +13,7 @@ from dsmc.backends.acting import labels
 from dsmc.backends.python.machine import PythonMachine, RawStep
 from dsmc.engine.machine import State
 from dsmc.ir import types as t
+from dsmc.ir.access import find_renumbered_channels
 from dsmc.ir.faults import Trait, list_faults
 from dsmc.ir.names import PLACE
 from dsmc.ir.ops import RangeError
@@ -53,10 +54,11 @@ class Move(NamedTuple):
 def find_plain_bags(machine: PythonMachine) -> dict[int, str]:
     """Return the channels in which a further message disables nothing, by their place in a state."""
     system = machine.system
+    inspected = {*system.watched, *find_renumbered_channels(system)}
     return {
         place: name
         for place, (name, of) in enumerate(machine.layout.boxed, 1)
-        if name in system.channels and name not in system.watched and isinstance(of, t.Bag)
+        if name in system.channels and name not in inspected and isinstance(of, t.Bag)
     }
 
 

@@ -21,7 +21,16 @@ from dsmc.ir.build import apply, assign, conj, default, me, of_role, read, up_of
 from dsmc.ir.faults import MUTATE, STOPPING
 from dsmc.ir.names import ON_START, PC, SELF, THREAD, own, was_own, written
 from dsmc.ir.ops import Op
-from dsmc.ir.protocol import Hook, LabelTest, NetworkKind, Process, Program, RoleAction, Step
+from dsmc.ir.protocol import (
+    HandledMessage,
+    Hook,
+    LabelTest,
+    NetworkKind,
+    Process,
+    Program,
+    RoleAction,
+    Step,
+)
 from dsmc.ir.system import (
     Fairness,
     Kind,
@@ -187,6 +196,8 @@ class _Lowered:
             program = self._with_time(program, [step.name for step in urgent])
         steps += tuple(self._list_mutated())
         program = self._with_opening(program) if self._graph.opening else program
+        handled = (*program.handled_messages, *self._list_handled())
+        program = replace(program, handled_messages=handled)
         return replace(
             program, variables=(*program.variables, *added), steps=(*program.steps, *steps)
         )
@@ -210,6 +221,13 @@ class _Lowered:
             )
         punctual = tuple(dict.fromkeys((*program.punctual, *urgent)))
         return replace(program, timers=(*program.timers, *timers), punctual=punctual)
+
+    def _list_handled(self) -> Iterator[HandledMessage]:
+        """Yield where a handler keeps the sender and the first field of its message, if it keeps both."""
+        match self._process.body if self._process.is_handler else ():
+            case (s.Receive((s.Arm(s.Pattern(kind, ((first, _), *_), _, sender)),)),):
+                if {sender, first} <= self._stores.keys():
+                    yield HandledMessage(kind, *(self._stores[n].variable for n in (sender, first)))
 
     def _with_opening(self, program: Program) -> Program:
         """Emits before the first step of the process happen when the node starts or restarts."""

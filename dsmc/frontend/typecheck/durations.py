@@ -16,13 +16,19 @@ _UNBOUNDED = (1 << 31) - 1
 
 def check_sleep(scope: Scope, written: ast.Sleep, env: Env) -> s.Statement:
     """A `sleep` is a `receive` that can only time out."""
-    arm = s.Arm(None, x.TRUE, (), check_duration(scope, written.duration, env))
+    scope.has_durations = True
+    arm = s.Arm(None, x.TRUE, (), _check_duration(scope, written.duration, env))
     return s.Receive((arm.at(written.span),), is_sleep=True)
 
 
-def check_duration(scope: Scope, written: ast.Expr, env: Env) -> x.Expr:
+def check_timeout(scope: Scope, written: ast.Expr, guard: x.Expr, env: Env) -> x.Expr:
+    """Return the duration of an arm. It gives the spec no timer if the constants switch the arm off."""
+    scope.has_durations |= x.FALSE not in map(simplify, x.conjuncts(guard))
+    return _check_duration(scope, written, env)
+
+
+def _check_duration(scope: Scope, written: ast.Expr, env: Env) -> x.Expr:
     """Return a number of ticks. One that is negative only in some states is a range error there."""
-    scope.has_durations = True
     duration = expressions.infer(scope, written, env)
     match duration.type:
         case t.Int(_, high) if high >= _UNBOUNDED:

@@ -343,8 +343,8 @@ def receive(scope: Scope, written: ast.Receive, frame: Frame) -> tuple[s.Stateme
     for arm in written.arms:
         match arm:
             case ast.TimeoutArm(body, when, after):
-                ticks = durations.check_duration(scope, after, frame.env) if after else None
                 guard = roles.guard(scope, when, frame.env)
+                ticks = durations.check_timeout(scope, after, guard, frame.env) if after else None
                 made = s.Arm(None, guard, statements.block(scope, body, frame), ticks)
                 arms.append(made.at(arm.span))
             case ast.MessageArm():

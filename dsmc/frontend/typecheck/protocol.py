@@ -129,7 +129,9 @@ def _message(
             scope.unknown(option.text, option.span, "message option", [*networks, *flags], few=True)
     sender, receiver = scope.senders[kind.name], scope.receivers[kind.name]
     synchronous = network is NetworkKind.SYNCHRONOUS
-    if node.delay or synchronous:
+    if node.delay and is_prelude(node.span.source):  # 0 leaves the bound of the network
+        delay = constants.count(scope, node.delay.limit, "delay at most", 0) or delay
+    elif node.delay or synchronous:
         delay = assumptions.check_delay(scope, node.delay, synchronous=synchronous)
     return MessageDecl(
         kind,

@@ -29,7 +29,7 @@ from dsmc.frontend.typecheck import (
     types,
 )
 from dsmc.frontend.typecheck.elsewhere import a_function
-from dsmc.frontend.typecheck.expansion.renaming import TransactionCall
+from dsmc.frontend.typecheck.expansion.renaming import RenumberCall, TransactionCall
 from dsmc.frontend.typecheck.scope import Env, Scope
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
@@ -388,6 +388,8 @@ def _call(scope: Scope, call: ast.Expr, frame: Frame) -> tuple[s.Statement, ...]
     """A procedure; or a function that changes what it is called on: `clock.tick()`."""
     if isinstance(call, TransactionCall):
         return transactions.check_call(scope, call, frame)
+    if isinstance(call, RenumberCall):
+        return _renumber(scope, call, frame.env)
     if events.is_history(scope, call):
         return events.done(scope, call, frame.env, frame.thread)
     match call:
@@ -407,6 +409,14 @@ def _call(scope: Scope, call: ast.Expr, frame: Frame) -> tuple[s.Statement, ...]
                 help="assign its value: `x := …`" if isinstance(call, ast.Call) else "",
             )
     return ()
+
+
+def _renumber(scope: Scope, call: RenumberCall, env: Env) -> tuple[s.Statement, ...]:
+    match call.arguments:
+        case (ast.Name(request), ast.Name(reply), ast.Name() as number) if env.me is not None:
+            value = expressions.infer(scope, number, env)
+            return (s.Renumber(request.text, reply.text, env.me, value).at(call.span),)
+    raise AssertionError(call.span.text)
 
 
 def _sync(scope: Scope, name: ast.Ident | None, span: Span, env: Env) -> tuple[s.Statement, ...]:

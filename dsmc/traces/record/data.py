@@ -69,6 +69,8 @@ class Message(Frozen):
     forger: int | None = None
     #: The forger repeats a message that the sender has signed.
     replayed: bool = False
+    #: Its text since a later remote call took its number; empty if none did.
+    renumbered: str = ""
 
     @property
     def forgery(self) -> str:

@@ -56,6 +56,9 @@ class MessageLog:
                 case "send":
                     found["sent"].append((self._joining if joins else self._sent)(step, event))
                     joins = False
+                case "renumber":
+                    self._renumber(event, joins=joins)
+                    joins = False
                 case "duplicate" if not (arrives and len(self._alike(event)) > 1):
                     found["sent"].append(self._sent(step, event, self.find_oldest(event)))
                 case "receive" if forged and not found["received"]:
@@ -73,10 +76,21 @@ class MessageLog:
 
     def _alike(self, event: Event) -> list[int]:
         """The messages in flight with these ends and this content, the oldest first."""
-        sender, receiver, content = event.values
+        sender, receiver, content = event.values[:3]
         wanted = (sender, receiver, show(event.types[2], content))
         found = ((number, self.messages[number]) for number in self._in_flight)
-        return [number for number, m in found if (m.sender, m.receiver, m.text) == wanted]
+        return [n for n, m in found if (m.sender, m.receiver, m.renumbered or m.text) == wanted]
+
+    def _renumber(self, event: Event, *, joins: bool) -> None:
+        """Give the new content to the messages with the old one, including those that were merged."""
+        sender, receiver, _, content = event.values
+        older = self.find_oldest(replace(event, values=(sender, receiver, content)))
+        text = Phrase(Shown(event.types[3], content))
+        for number in self._alike(event):
+            self.messages[number] = replace(self.messages[number], renumbered=text)
+            if joins and older is not None:
+                self._in_flight.remove(number)
+                self._joined.setdefault(older, []).extend((number, *self._joined.pop(number, ())))
 
     def _joining(self, step: int, event: Event) -> int:
         """A message like one in flight that it is not told apart from."""
@@ -128,7 +142,7 @@ def takes_message(step: TracedStep, message: Message) -> bool:
     """Is it a step that takes a message with the same ends and content?"""
     received = (event for event in step.events if event.kind == "receive")
     return any(
-        (*event.values[:2], show(event.types[2], event.values[2]))
-        == (message.sender, message.receiver, message.text)
+        event.values[:2] == (message.sender, message.receiver)
+        and show(event.types[2], event.values[2]) in (message.text, message.renumbered)
         for event in received
     )

@@ -34,6 +34,12 @@ def arrive_as_one(story: Iterable[tuple[Event, ...]], mark: str = "merge") -> bo
             case "duplicate":
                 there[message] += 1
                 owed[message] = max(owed[message], there[message])
+            case "renumber":
+                old, new = _split_renumbering(event)
+                owed[new] += owed.pop(old, 0)
+                there[old] -= 1
+                there[new] += 1 - joins
+                joins = 0
             case "drop":
                 there[message] -= 1
                 owed[message] -= 1
@@ -97,7 +103,16 @@ def goes_on_by_copies(round_: Iterable[tuple[Event, ...]]) -> bool:
     for event in chain.from_iterable(round_):
         if event.kind in ("send", "receive", "lose", "drop"):
             left[event.types, event.values] += 1 if event.kind == "send" else -1
+        elif event.kind == "renumber":
+            old, new = _split_renumbering(event)
+            left.update({old: -1, new: 1})
     return any(count < 0 for count in left.values())
+
+
+def _split_renumbering(event: Event) -> tuple[_Message, _Message]:
+    """Return the message before and after it gets another number."""
+    sender, receiver, old, new = event.values
+    return (event.types[:3], (sender, receiver, old)), (event.types[:3], (sender, receiver, new))
 
 
 def _forget(event: Event, *counts: Counter[_Message]) -> None:

@@ -30,7 +30,7 @@ from dsmc.frontend.typecheck.models import ExpectAll, ExpectProperty, ExpectTole
 from dsmc.frontend.variants import JobVariant
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
-from dsmc.ir.access import find_observed_channels
+from dsmc.ir.access import find_observed_channels, find_renumbered_channels
 from dsmc.ir.expr import TRUE
 from dsmc.ir.faults import FAULTS, Trait, list_faults
 from dsmc.ir.system import System
@@ -96,6 +96,8 @@ def _unfit(system: System) -> str:
         return "`explore while`"
     if find_observed_channels(system):
         return "properties that read `network`"
+    if find_renumbered_channels(system):
+        return "remote calls with `ENDLESS`"
     if any(observer.refines for observer in system.observers):
         return "refinement"
     return "histories" if system.observers else ""

@@ -1,7 +1,7 @@
 """Messages in flight become variables; sending and receiving, changes of them.
 
-Needs: steps, conditions on delivery. Leaves: actions; no `Send`, `Broadcast` or `Forget`. How a
-message travels is decided for each kind; each semantics is a file here.
+Needs: steps, conditions on delivery. Leaves: actions; no `Send`, `Broadcast`, `Forget` or `Renumber`.
+How a message travels is decided for each kind; each semantics is a file here.
 """
 
 from __future__ import annotations
@@ -12,6 +12,7 @@ from dsmc.base.frozen import replace
 from dsmc.frontend.lower.build import as_node, between, evaluate_for_errors, node_type
 from dsmc.frontend.lower.faults.byzantine import made_up
 from dsmc.frontend.lower.network import fifo, synchronous, unordered
+from dsmc.frontend.lower.network.renumbering import renumber
 from dsmc.frontend.lower.network.wire import Wire, can_be, list_sends, mark
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
@@ -97,6 +98,9 @@ class _Lowering:
                 wires = self._wires.values()
                 dropped = tuple(st for wire in wires for st in wire.forget(node, sent))
                 return (*dropped, s.Mark("disown" if sent else "forget", (node,)))
+            case s.Renumber():
+                bags = self._wires[NetworkKind.UNORDERED].variables
+                return renumber(self._program, statement, bags, self._fresh)
             case s.Atomic(body):
                 return self._sending(body)
             case _:

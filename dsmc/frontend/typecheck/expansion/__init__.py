@@ -25,6 +25,7 @@ from dsmc.frontend.typecheck.expansion.namespaces import PER_NODE, Namespace, Pr
 from dsmc.frontend.typecheck.expansion.networks import (
     UNORDERED,
     assign_network,
+    drop_unset_delays,
     find_network,
     has_code,
 )
@@ -70,7 +71,7 @@ def expand(
         explore=root.rewrite(instance.explore),
     )
     expanded = Expanded(
-        ast.File(tuple(make_threads(items, instance))),
+        ast.File(tuple(make_threads(drop_unset_delays(items, instance), instance))),
         files[-1].source,
         {},
         tuple(problem for parsed in files for problem in parsed.problems),

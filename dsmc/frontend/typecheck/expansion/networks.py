@@ -5,10 +5,12 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Any
 
-from dsmc.base.frozen import Node
+from dsmc.base.frozen import Node, replace
+from dsmc.frontend.prelude.library import is_prelude
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck.expansion.namespaces import Namespace, Project
 from dsmc.frontend.typecheck.expansion.renaming import Renamer
+from dsmc.frontend.typecheck.instance import Instance
 from dsmc.ir.protocol import NetworkKind
 
 _KINDS = {kind.value for kind in NetworkKind}
@@ -45,6 +47,20 @@ def assign_network(items: list[Any], network: ast.Network | None) -> list[Any]:
         else item
         for item in items
     ]
+
+
+def drop_unset_delays(items: list[Any], instance: Instance) -> list[Any]:
+    """Remove the delay bound of a standard component's message if its constant is 0."""
+    values = {item.name.text: item.value for item in items if isinstance(item, ast.Const)}
+    values |= {name.text: value for name, value in instance.constants}
+
+    def is_unset(item: Node) -> bool:
+        match item:
+            case ast.Message(delay=ast.Delay(limit=ast.Name(name))) if is_prelude(item.span.source):
+                return values.get(name.text) == ast.Number(0)
+        return False
+
+    return [replace(item, delay=None) if is_unset(item) else item for item in items]
 
 
 def get_imported_network(message: ast.Message, chosen: ast.Network | None) -> ast.Network | None:

@@ -61,6 +61,10 @@ class TransactionCall(ast.Call):
     instance: str
 
 
+class RenumberCall(ast.Call):
+    """`renumber(Request, Reply, number)` in a standard component."""
+
+
 def _is_called(node: Node) -> bool:
     if isinstance(node, ast.Procedure | ast.Callback):
         return node.result is not None
@@ -163,6 +167,10 @@ class Renamer:
                     callee, arguments, kind.text, self.space.group[0].prefix[:-1]
                 )
                 return {"call": made.at(span)}
+            case ast.CallStatement(ast.Call(ast.Name(ast.Ident("renumber")) as callee, given)) if (
+                is_prelude(span.source)
+            ):
+                return {"call": RenumberCall(callee, self.rewrite(given)).at(span)}
             case ast.CallStatement(ast.Call(callee) as call) if self.scope.find(
                 _read_path(callee), _PROCEDURES
             ):
