@@ -260,6 +260,8 @@ FAIL, LOSE_REPLY = "fail", "lose reply of"
 CORRUPT = "corrupt"
 SLOW = "slow"
 DRIFT = "drift"
+#: The title of the step of `drift` that takes real time.
+MISSED_TICK = "time passes, but local timers miss the tick"
 PAUSE = "pause"
 DELAY = "delay"
 MISCONFIGURE = "misconfigure"

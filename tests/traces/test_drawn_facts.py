@@ -5,7 +5,7 @@
 
 import re
 from collections import Counter
-from functools import cache
+from functools import cache, partial
 
 import pytest
 
@@ -15,7 +15,11 @@ from tests.support import generator
 from tests.support.meaning import tiny
 from tests.support.pictures.facts import Comparison, find_falsehoods
 
-SOURCES = {"protocol": generator.generate, "tiny": tiny.generate}
+SOURCES = {
+    "protocol": generator.generate,
+    "timed": partial(generator.generate, shapes=["heartbeats", "leases"]),
+    "tiny": tiny.generate,
+}
 
 
 @cache
@@ -30,6 +34,7 @@ def list_traces(text):
     [
         pytest.param("tiny", range(1004, 1009), marks=pytest.mark.smoke),
         pytest.param("protocol", range(20), marks=pytest.mark.slow),
+        pytest.param("timed", range(10), marks=pytest.mark.slow),
         pytest.param("tiny", range(1009, 1100), marks=pytest.mark.slow),
     ],
     ids=str,

@@ -324,7 +324,7 @@ def test_the_decisive_step_of_a_lasso_puts_the_goal_out_of_reach(explain, guard,
     assert trace.witness.context.endswith("status is rolling_back")
 
 
-def test_consecutive_ticks_share_a_row(explain):
+def test_ticks_have_no_row(explain):
     trace = explain(
         """
         role Standby {
@@ -336,8 +336,8 @@ def test_consecutive_ticks_share_a_row(explain):
         """
     )
     rows = list_texts(trace, "step")
-    assert [t for t in rows if "time passes" in t] == ["time passes (15 ticks, steps 1 to 15)"]
-    assert "Standby.wait: 15 → 0" in rows
+    assert not [t for t in rows if "time passes" in t]
+    assert list_texts(trace, "time") == ["t=0", "t=15"]
     assert trace.render().count("time passes") == 15
 
 

@@ -294,10 +294,10 @@ invariant p { price in Cache.present or stock not in Cache.present }
 """
 
 
-def test_folded_ticks_end_with_the_values_of_the_run(explain):
-    assert re.findall(r"ttl\[(\w+)\]: (\d) → (\d)", " ".join(list_lines(explain(WAIT)))) == [
-        ("price", "6", "0"),
-        ("stock", "6", "0"),
+def test_each_entry_of_a_timer_expires_when_it_does_in_the_run(explain):
+    assert [timer.text for timer in build_story(explain(WAIT)).timers] == [
+        "ttl[price] = 6, until t=6",
+        "ttl[stock] = 6, until t=6",
     ]
 
 

@@ -18,7 +18,7 @@ from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.build import apply, conj, disj, exists, me, read, up_of
-from dsmc.ir.faults import DRIFT
+from dsmc.ir.faults import DRIFT, MISSED_TICK
 from dsmc.ir.names import DUE, SELF, numbered, own
 from dsmc.ir.ops import Op
 from dsmc.ir.protocol import Fault, Program
@@ -103,7 +103,7 @@ class _Time:
             alone = tuple(self._advance_at(v, node) for v in local)
             for title, allowed, body in (
                 ("timers gain a tick", self._waits_of(role.name, deadlines), alone),
-                ("time passes, but local timers miss the tick", waits, self._advance(node)),
+                (MISSED_TICK, waits, self._advance(node)),
             ):
                 name = unique(f"{role.name}.{own(DRIFT)}", taken)
                 origin = Origin(Kind.FAULT, DRIFT, SELF, role.name, DRIFT).at(fault.span)

@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from itertools import count
 
 from dsmc.traces.record.data import CITED, CULPRIT
 from dsmc.traces.render.layout import Layout
 from dsmc.traces.render.routing import Router
 from dsmc.traces.render.shapes import Box, Group, Shape, centre
-from dsmc.traces.render.tags import PITCH
+from dsmc.traces.render.tags import PITCH, TAG_LOOKS
 from dsmc.traces.story.styles import BLUE, RED, Style
 
 TINTS = ("#dcfce7", "#e0f2fe", "#fae8ff", "#f5f5dc")
@@ -45,6 +46,29 @@ def draw_outages(layout: Layout) -> Iterator[Group]:
             top, bottom = layout.follow_calls(one.begun, one.lane), layout.find_end(one.ended)
             bar = Box(layout.xs[one.lane] - 3, top, 6, bottom - top, "#fecaca", RED)
             yield Group("byzantine" if one.is_byzantine else "down", (bar,))
+
+
+def draw_timers(layout: Layout, *routers: Router) -> list[Group]:
+    """A bar for each timer, on its lane or else beside it. One that expires ends in a cap, above the
+    first line after that tick.
+    """
+    groups = []
+    bottoms: dict[float, float] = {}
+    for one in layout.story.timers:
+        top, bottom = layout.ys[one.begun], layout.final.top
+        if one.ended is not None:
+            below = (y - 12 for n, y in layout.ys.items() if n > one.ended)
+            bottom = layout.ys.get(one.ended, min(below, default=bottom))
+        places = (layout.xs[one.lane] + (n + 1) // 2 * 11 * (-1) ** n for n in count())
+        x = next(x for x in places if bottoms.get(x, 0) <= top)
+        bottoms[x] = bottom
+        colour, fill, stroke = TAG_LOOKS[one.look]
+        shapes = [Box(x - 4, top, 8, bottom - top, fill, stroke)]
+        shapes += [Box(x - 6, bottom - 3, 12, 3, colour)] * one.expires
+        for router in routers:
+            router.reserve(x - 4, top, 8, bottom - top)
+        groups.append(Group("timer", tuple(shapes), tooltip=one.text))
+    return groups
 
 
 def draw_operations(layout: Layout) -> Iterator[Group]:

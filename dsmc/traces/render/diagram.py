@@ -49,6 +49,7 @@ _LEGEND = {
     "down": "red bar: down",
     "byzantine": "red bar: Byzantine",
     "partition": "tinted lanes: partition",
+    "timer": "narrow bar: a timer, with a cap where it expires",
     "operation": "wide bar: from beginning to outcome",
     "dependency": "ww, wr, rw brackets: conflicting writes (w) and reads (r)",
     RACE: "race bracket: the other order avoids the violation",
@@ -84,6 +85,7 @@ def draw_body(layout: Layout) -> Drawing:
             one.reserve(x - half, TOP, 2 * half, end - TOP)
         for y in (TOP - 12, end):
             one.reserve(0, y, layout.right, 8)
+    timers = bars.draw_timers(layout, sketch, router)
     stacks = _stack_tags(layout)
     if stacks:
         arrows.sketch(sketch)
@@ -99,7 +101,9 @@ def draw_body(layout: Layout) -> Drawing:
             for n in sorted(story.order, key=lambda lane: story.lanes[lane].node)
         ),
         *bars.draw_operations(layout),
+        *timers,
         *bars.draw_outages(layout),
+        *_draw_times(layout),
         *(_draw_row(layout, row) for row in story.rows),
         *_draw_edges(layout),
         *arrows.draw(router),
@@ -133,7 +137,7 @@ def _draw_edges(layout: Layout) -> Iterator[Group]:
     for place, edge in enumerate(edges):
         start, end = (layout.ys[n] + 3 * place - 3 for n in (edge.source, edge.target))
         colour = colour_edge(edge)
-        x, right = layout.numbers_x - GUTTER * (place + 1) + 2, layout.numbers_x - 6
+        x, right = layout.times_x - GUTTER * (place + 1) + 2, layout.times_x - 6
         label_y = min(start, end) + min(abs(end - start) / 2, 14)
         shapes = (
             Box(x, start - 1, right - x, 2, colour),
@@ -157,6 +161,18 @@ def _draw_bands(layout: Layout) -> Iterator[Group]:
             if kind := layout.story.steps[n].mark:
                 fill = "#fef9c3" if kind == "decisive" else "#ffedd5"
                 yield Group(kind, (Box(MARGIN, top, width, bottom - top, fill),))
+
+
+def _draw_times(layout: Layout) -> Iterator[Group]:
+    """The time of each line of steps, in bold where it has changed."""
+    texts: list[Text] = []
+    for n in (line.steps[0] for row in layout.story.rows for line in row.captions if line.steps):
+        if time := layout.story.steps[n].time:
+            is_same = texts and texts[-1].text == time
+            style = Style(GREY) if is_same else Style(bold=True)
+            texts.append(Text(layout.times_x, layout.ys[n], time, style))
+    if texts:
+        yield Group("time", tuple(texts))
 
 
 def _draw_row(layout: Layout, row: Row) -> Group:
@@ -200,7 +216,8 @@ def _draw_end(layout: Layout) -> Iterator[Group]:
 def write_legend(story: Story, groups: Sequence[Group]) -> list[str]:
     """Return the key to the marks in some groups."""
     kinds = {kind for group in groups for kind in group.kind.split()}
-    entries = ["time runs down", *(text for kind, text in _LEGEND.items() if kind in kinds)]
+    entries = ["time runs down", *filter(None, [story.clock])]
+    entries += (text for kind, text in _LEGEND.items() if kind in kinds)
     if "decisive" in kinds:
         shows = "decisive step" if story.has_turning_point else f"where {story.outcome}"
         entries.append(f"yellow: {shows}")

@@ -135,11 +135,14 @@ class _Graph:
                 )
 
     def _style_lane(self, lane: int, y: float) -> Attributes:
-        """Return the look of a lane below a line: down, in an operation, or on a side of a partition."""
+        """Return the look of a lane below a line: down, with a timer, in an operation, or partitioned."""
         ys, x = self._layout.ys, self._layout.xs[lane]
         bars = self._select(Box, "down", "byzantine")
         if any(b.x < x < b.x + b.width and b.y <= y < b.y + b.height for b in bars):
             return {"color": RED, "penwidth": 5}
+        for b in self._select(Box, "timer"):
+            if abs(b.x + b.width / 2 - x) < 24 and b.stroke and b.y <= y < b.y + b.height:
+                return {"color": b.stroke, "penwidth": 7}
         for one in self._story.operations:
             end = self._end if one.ended is None else ys[one.ended]
             if (one.lane or 0) == lane and ys[one.begun] <= y < end:
@@ -154,10 +157,12 @@ class _Graph:
     def _add_captions(self) -> None:
         """Add the text beside each line, with the colour of a marked step, and the legend below."""
         texts = [
-            text for text in self._select(Text, "step", "final") if text.x > self._layout.right - 1
+            text
+            for text in self._select(Text, "time", "step", "final")
+            if text.x > self._layout.right - 1
         ]
         marks = self._select(Box, "decisive", "cause")
-        width = max(400, round(max(text.x + text.width for text in texts) - self._layout.numbers_x))
+        width = max(400, round(max(text.x + text.width for text in texts) - self._layout.times_x))
         for top, bottom in pairwise([*self._ys, self._layout.bottom]):
             fill = next((box.fill for box in marks if box.y <= top < box.y + box.height), WHITE)
             row = _write_row([text for text in texts if top <= text.y < bottom], width, fill)

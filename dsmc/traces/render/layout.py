@@ -54,6 +54,10 @@ class Layout:
         self.xs, self.right = self.lanes.xs, self.lanes.right
         #: Where the column of step numbers begins.
         self.numbers_x = self.right + GUTTER * len(story.edges)
+        #: Where the column of times begins, if there is one.
+        self.times_x = self.numbers_x
+        if story.clock:
+            self.numbers_x += (max(len(step.time) for step in story.steps) + 2) * CHAR
         longest = max(len(story.name_lane(row.lane)) for row in story.rows)
         self._text_x = self.numbers_x + (len(str(story.steps[-1].number)) + longest + 3) * CHAR
         self.bottom = TOP

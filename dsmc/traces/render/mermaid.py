@@ -31,15 +31,16 @@ def render(trace: TraceData) -> str:
     ]
     if trace.witness is not None:
         head.append(_note(trace, None, [trace.witness.sentence, trace.witness.context]))
-    late = captions.describe_late(trace, Texts(trace), ThreadLanes(trace, ()))
+    texts = Texts(trace)
+    late = captions.describe_late(trace, texts, ThreadLanes(trace, ()))
     final = (caption.text for caption in chain(late, captions.describe_end(trace)))
-    folded = set(captions.find_folded(trace))
-    drawn = set(range(len(trace.steps))) - folded
+    folded = set(captions.find_folded(trace, texts))
+    drawn = set(range(len(trace.steps))) - folded | texts.axis.ticks
     notes = captions.describe_omitted(trace, drawn, captions.find_hidden(trace))
-    end = _note(trace, None, [*final, *words.why(trace), *notes])
+    end = _note(trace, None, [*final, *words.why(trace), texts.axis.key, *notes])
     if _measure([end]) > LIMIT // 2:
         end = _note(trace, None, [words.ending(trace), "the text trace has the explanation"])
-    blocks = [[] if s.number in folded else _render_block(trace, s) for s in trace.steps]
+    blocks = [[] if s.number in folded else _render_block(trace, texts, s) for s in trace.steps]
     cycle = None if trace.stays else trace.loop
     first, size = 0, _measure([*head, end, *chain(*blocks), "loop forever", "end"])
     while first < len(blocks) and size + _measure(_note_omission(trace, first)) > LIMIT:
@@ -60,20 +61,20 @@ def _note_omission(trace: TraceData, count: int) -> list[str]:
     return [_note(trace, None, [text])] if count else []
 
 
-def _render_block(trace: TraceData, step: Step) -> list[str]:
+def _render_block(trace: TraceData, texts: Texts, step: Step) -> list[str]:
     """A fault and the decisive step have a coloured background."""
-    lines = list(_render_step(trace, step))
+    lines = list(_render_step(trace, texts, step))
     colour = _FAULT if words.is_faulty(trace, step) else _DECISIVE * (step.number == trace.decisive)
     return [f"rect {colour}", *lines, "end"] if colour else lines
 
 
-def _render_step(trace: TraceData, step: Step) -> Iterator[str]:
-    title, *details = captions.describe_step(trace, Texts(trace), step)
-    details += captions.describe_traffic(trace, Texts(trace), step, captions.find_hidden(trace))
+def _render_step(trace: TraceData, texts: Texts, step: Step) -> Iterator[str]:
+    title, *details = captions.describe_step(trace, texts, step)
+    details += captions.describe_traffic(trace, texts, step, captions.find_hidden(trace))
     yield from (_arrow(trace.message(n)) for n in title.messages)
     heading = f"{step.number}. {'FAULT: ' * words.is_faulty(trace, step)}{title.text}"
-    texts = [heading, *(one.text for one in details if not one.messages)]
-    yield _note(trace, step.lane, texts)
+    plain = (one.text for one in details if not one.messages)
+    yield _note(trace, step.lane, [heading, texts.axis.labels[step.number], *plain])
     yield from (_arrow(trace.message(n)) for one in details for n in one.messages)
 
 

@@ -8,6 +8,7 @@ from collections.abc import Sequence
 from dsmc.traces.record.data import CITED, CULPRIT, STATE, WITNESS, Tag
 from dsmc.traces.render.routing import Area, Router
 from dsmc.traces.render.shapes import Box, Group, Point, centre
+from dsmc.traces.story.model import TIMER_LOOKS
 from dsmc.traces.story.state_tags import LONGEST
 from dsmc.traces.story.styles import BLUE, BROWN, PURPLE, RED, WHITE, Style
 
@@ -21,6 +22,10 @@ TAG_LOOKS = {
     CULPRIT: (WHITE, RED, ""),
     STATE: (BROWN, "#fffbeb", "#d6b27c"),
     WITNESS: (WHITE, BROWN, ""),
+    TIMER_LOOKS[0]: ("#155e75", "#a5f3fc", "#0891b2"),
+    TIMER_LOOKS[1]: ("#3f6212", "#d9f99d", "#65a30d"),
+    TIMER_LOOKS[2]: ("#86198f", "#f5d0fe", "#c026d3"),
+    TIMER_LOOKS[3]: ("#334155", "#e2e8f0", "#64748b"),
 }
 _STYLE = Style(size=10)
 

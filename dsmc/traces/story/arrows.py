@@ -31,7 +31,8 @@ def list_arrows(
             messages[joined[0].number] = _join_calls(joined)
             hidden.update(m.number for m in joined[1:])
     drawn = [m for m in messages if m.number not in hidden]
-    forms = list_labels(m for m in drawn if m.ended is not None or m.number in trace.missed)
+    waiting = {*trace.missed, *texts.held}
+    forms = list_labels(m for m in drawn if m.ended is not None or m.number in waiting)
     return tuple(
         Arrow(
             number=m.number,

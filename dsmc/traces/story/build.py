@@ -8,14 +8,28 @@ from typing import NamedTuple
 
 from dsmc.base.frozen import replace
 from dsmc.ir.faults import BYZANTINE
+from dsmc.ir.system import Purpose
 from dsmc.traces.record.code import list_mentions
-from dsmc.traces.record.data import Step, TraceData
+from dsmc.traces.record.data import Step, Tag, TraceData
 from dsmc.traces.record.phrases import StepRef, select
+from dsmc.traces.record.timers import Ending
 from dsmc.traces.story import captions
 from dsmc.traces.story.arrows import list_arrows
 from dsmc.traces.story.excerpts import describe_constants
 from dsmc.traces.story.folding import describe_row, fold_steps
-from dsmc.traces.story.model import RACE, Caption, Edge, Marker, Outage, Partition, Row, Story
+from dsmc.traces.story.model import (
+    RACE,
+    TIMER_LOOKS,
+    Caption,
+    Edge,
+    Marker,
+    Outage,
+    Partition,
+    Row,
+    Story,
+    Timer,
+)
+from dsmc.traces.story.rounds import Series, describe_series, find_series
 from dsmc.traces.story.state_tags import list_state_tags
 from dsmc.traces.story.texts import DiagramTexts, Texts
 from dsmc.traces.story.thread_lanes import ThreadLanes, add_index_lanes, order_lanes
@@ -29,18 +43,23 @@ class _Rows(NamedTuple):
     steps: list[list[Step]]
     lines: list[tuple[Caption, ...]]
     shorten: Callable[[str], str] = str
+    series: Sequence[Series] = ()
 
 
 def build_story(trace: TraceData) -> Story:
     """Return the story of a picture: folded rows, without what has no bearing on the property."""
     needs = tuple(need for need in trace.needs if need.verdict != "unknown")
     trace = add_index_lanes(replace(trace, needs=needs))
-    texts, hidden = DiagramTexts(trace, captions.find_marked(trace)), captions.find_hidden(trace)
+    texts = DiagramTexts(trace, captions.find_marked(trace))
+    hidden = captions.find_hidden(trace) - texts.held.keys()
     rows = _write_rows(trace, texts, hidden)
     drawn = [step for row in rows.steps for step in row]
-    story = _assemble(trace, texts, ThreadLanes(trace, drawn), rows, hidden)
+    idle_steps = [step for one in rows.series for step in one.steps]
+    idle_messages = {n for step in idle_steps for n in step.sent}
+    story = _assemble(trace, texts, ThreadLanes(trace, drawn), rows, hidden | idle_messages)
     lines = (words.title(trace), *trace.reasons, *(c.text for row in rows.lines for c in row))
-    notes = captions.describe_omitted(trace, {step.number for step in drawn}, hidden)
+    shown = {step.number for step in (*drawn, *idle_steps)} | texts.axis.ticks
+    notes = captions.describe_omitted(trace, shown, hidden)
     notes += describe_constants(trace, lines)
     if idle := _find_idle(story, (*lines, *story.reasons)):
         notes = (f"not drawn (idle): {', '.join(map(story.name_lane, idle))}", *notes)
@@ -57,12 +76,18 @@ def build_full_story(trace: TraceData) -> Story:
 def _assemble(
     trace: TraceData, texts: Texts, lanes: ThreadLanes, rows: _Rows, hidden: Collection[int]
 ) -> Story:
-    markers = tuple(_list_markers(trace, lanes))
+    markers = tuple(_list_markers(trace, texts, lanes))
     drawn = [step for row in rows.steps for step in row]
     arrows = list_arrows(trace, texts, lanes, (line for row in rows.lines for line in row), hidden)
     partitions = tuple(_list_partitions(trace, lanes))
     late = captions.describe_late(trace, texts, lanes)
-    tags = (*trace.tags, *list_state_tags(trace, drawn))
+    timers = tuple(_list_timers(texts, rows))
+    folded = {one.steps[-1].number for one in rows.series}
+    tags = (
+        *trace.tags,
+        *list_state_tags(trace, texts, [step for step in drawn if step.number not in folded]),
+        *(Tag(one.begun, one.lane, one.text, one.look) for one in timers),
+    )
     used = {markers[step.number].lane for step in drawn}
     used |= {one.receiver if one.fate == "received" else one.source for one in arrows}
     return Story(
@@ -80,6 +105,8 @@ def _assemble(
         operations=tuple(replace(o, lane=lanes.locate(o.lane, o.begun)) for o in trace.operations),
         outages=tuple(_list_outages(trace, lanes)),
         partitions=partitions,
+        timers=tuple(replace(one, lane=lanes.locate(one.lane, one.begun)) for one in timers),
+        clock=texts.axis.key,
         edges=tuple(_list_edges(trace)),
         anomaly=trace.anomaly,
         loop=None if trace.stays else trace.loop,
@@ -100,14 +127,20 @@ def _write_rows(trace: TraceData, texts: Texts, hidden: Collection[int]) -> _Row
         *(c.text for c in captions.describe_end(trace)),
     ]
     others += [trace.witness.context] if trace.witness else []
+    kept = captions.find_marked(trace) | {tag.step or 0 for tag in trace.tags}
     named: set[int] = set()
     while True:
-        groups, shorten = fold_steps(trace, named), Shortener(trace).shorten
-        rows = [describe_row(trace, texts, group, hidden, named, shorten) for group in groups]
+        series = find_series(trace, texts.countdowns, kept | named)
+        idle = {one.steps[-1].number: describe_series(trace, texts, one) for one in series}
+        groups, shorten = fold_steps(trace, texts, named, series), Shortener(trace).shorten
+        rows = [
+            idle.get(group[0].number) or describe_row(trace, texts, group, hidden, named, shorten)
+            for group in groups
+        ]
         lines = (*others, *(caption.text for row in rows for caption in row))
         found = {one.number for line in lines for one in select(line, StepRef)}
         if found <= named:
-            return _Rows(groups, rows, shorten)
+            return _Rows(groups, rows, shorten, series)
         named |= found
 
 
@@ -123,12 +156,28 @@ def _find_idle(story: Story, texts: Sequence[str]) -> list[int]:
     return idle if len(idle) < len(story.order) and story.has_nodes else []
 
 
-def _list_markers(trace: TraceData, lanes: ThreadLanes) -> Iterator[Marker]:
+def _list_markers(trace: TraceData, texts: Texts, lanes: ThreadLanes) -> Iterator[Marker]:
     marked = captions.find_marked(trace)
     for step in trace.steps:
         n = step.number
         mark = "decisive" if n == trace.decisive else "cause" if n in marked else ""
-        yield Marker(n, lanes.locate(step.lane, n), step.sent, words.is_faulty(trace, step), mark)
+        lane, is_faulty = lanes.locate(step.lane, n), words.is_faulty(trace, step)
+        yield Marker(n, lane, step.sent, is_faulty, mark, texts.axis.labels[n])
+
+
+def _list_timers(texts: Texts, rows: _Rows) -> Iterator[Timer]:
+    """Yield the bars that start at a drawn step. The entries of a map of timers look alike."""
+    looks: dict[str, str] = {}
+    drawn = {step.number for row in rows.steps for step in row}
+    moved = {one: series.steps[-1].number for series in rows.series for one in series.countdowns}
+    for one in (one for one in texts.countdowns if one.begun in drawn or one in moved):
+        is_unnamed = one.variable.purpose is Purpose.TIMER
+        name = texts.axis.name_timer(one) if is_unnamed else one.variable.name
+        look = looks.setdefault(name, TIMER_LOOKS[len(looks) % len(TIMER_LOOKS)])
+        text, expires = texts.axis.describe(one), one.ending is Ending.EXPIRED
+        yield Timer(
+            one.change.owner or 0, text, moved.get(one, one.begun), one.ended, expires, look
+        )
 
 
 def _list_outages(trace: TraceData, lanes: ThreadLanes) -> Iterator[Outage]:

@@ -32,6 +32,7 @@ from dsmc.traces.story.texts import Texts
 from dsmc.traces.story.thread_lanes import ThreadLanes
 from dsmc.traces.wording import words
 from dsmc.traces.wording.values import abbreviate
+from dsmc.traces.wording.words import is_relevant
 
 DETAIL, CODE = Style("#4b5563"), Style("#0f766e")
 COLUMNS = 76  # longer text is wrapped
@@ -47,17 +48,18 @@ def find_marked(trace: TraceData) -> set[int]:
     return {n for n in (trace.decisive, *causes, *faults) if n is not None}
 
 
-def find_folded(trace: TraceData) -> list[int]:
-    """The steps that diagrams leave out. Those with a mark and those of a cycle stay, except merged ticks,
-    and so does the last one of a run that violates nothing.
+def find_folded(trace: TraceData, texts: Texts) -> list[int]:
+    """The steps that diagrams leave out. Those with a mark or a timer's bar stay, and so do those of a
+    cycle, except ticks. The last one stays if it is a tick, or if the run violates nothing.
     """
     end = trace.length + (trace.verdict == "violated") if trace.loop is None else trace.loop + 1
-    marked = find_marked(trace)
-    return [
-        step.number
-        for step in trace.steps
-        if (step.is_merged or (step.silent and step.number < end)) and step.number not in marked
-    ]
+    kept = {*find_marked(trace), *(one.begun for one in texts.countdowns), *texts.held.values()}
+    folded = []
+    for step in (step for step in trace.steps if step.number not in kept):
+        is_tick = step.number in texts.axis.ticks
+        if step.number < (trace.length if is_tick else end) and (is_tick or step.silent):
+            folded.append(step.number)
+    return folded
 
 
 def find_hidden(trace: TraceData) -> set[int]:
@@ -69,34 +71,21 @@ def describe_omitted(
     trace: TraceData, drawn: Collection[int], hidden: Collection[int]
 ) -> tuple[str, ...]:
     """Return notes that list the steps that are not `drawn`, and count the hidden messages."""
-    omitted = [s.number for s in trace.steps if s.number not in drawn and not s.is_merged]
+    omitted = [step.number for step in trace.steps if step.number not in drawn]
     steps = f"step{'s' * (len(omitted) > 1)} {', '.join(map(str, omitted))}"
     notes = [f"not drawn (bookkeeping, or no bearing on the property): {steps}"] * bool(omitted)
     messages = f"{len(hidden)} message{'s' * (len(hidden) > 1)}"
     return (*notes, *[f"not drawn (undelivered): {messages}"] * bool(hidden))
 
 
-def _list_merged(trace: TraceData, step: Step) -> list[Step]:
-    """The ticks that share the row of a step, and the step itself."""
-    earlier = (trace.steps[number] for number in reversed(range(step.number)))
-    return [*reversed(list(takewhile(lambda one: one.is_merged, earlier))), step]
-
-
-def merge_changes(trace: TraceData, step: Step) -> list[Change]:
-    """Return the changes that matter in the row of a step. Those that its title names are always shown,
-    and so is the only change of a handler.
+def list_changes(texts: Texts, step: Step) -> list[Change]:
+    """Return the changes of a step that matter, unless a timer's bar states them. Those that its title
+    names are always shown, and so is the only change of a handler.
     """
-    if step.is_summary or (step.received and len(step.changes) == 1):
-        return list(step.changes)
-    found: dict[object, Change] = {}
-    relevant: dict[object, None] = {}
-    for one in _list_merged(trace, step):
-        for change in one.changes:  # those without bearing still give the first and the last value
-            key = (change.owner, change.name) if change.was else change
-            found[key] = replace(change, was=found.get(key, change).was)
-            if change not in one.incidental:
-                relevant[key] = None
-    return [found[key] for key in relevant]
+    shows_all = step.is_summary or (step.received and len(step.changes) == 1)
+    barred = [one.change for one in texts.countdowns if one.begun == step.number]
+    changes = (one for one in step.changes if shows_all or one not in step.incidental)
+    return [one for one in dict.fromkeys(changes) if one not in barred]
 
 
 def _list_operations(trace: TraceData, step: Step) -> list[int]:
@@ -112,8 +101,6 @@ def describe_step(
     forged = [n for n in step.received if trace.message(n).forger is not None]
     lost = [n for n in step.lost if trace.message(n).sent != step.number]
     title, tagged = _state_updates(trace, texts, step, tagged)
-    if len(merged := _list_merged(trace, step)) > 1:
-        title = words.title_ticks(title, merged)
     if suspended := _find_suspended(trace, step):
         title = fill("{} (continuing {})", title, StepRef(suspended.number))
     is_faulty = words.is_faulty(trace, step)
@@ -143,11 +130,12 @@ def describe_step(
         if step.thread or read.owner is not None or not any(read in one.reads for one in own):
             source = _find_source(trace, step, read)
             since = fill(" (since {})", StepRef(source)) if 0 < source < step.number - 1 else ""
+            since = "" if source in texts.axis.ticks else since
             yield Caption(Phrase("reads ", words.change(trace, read, step.lane), since), DETAIL)
     for change in sorted(
         (
             c
-            for c in merge_changes(trace, step)
+            for c in list_changes(texts, step)
             if c not in tagged and _is_shown(trace, texts, step, c)
         ),
         key=lambda c: -1 if c.owner is None or c.owner == step.lane else c.owner,
@@ -311,12 +299,6 @@ def _is_shown(trace: TraceData, texts: Texts, step: Step, change: Change) -> boo
     )
 
 
-def is_relevant(trace: TraceData, change: Change) -> bool:
-    """Does the property read the variable of a change?"""
-    place = change.place
-    return place is not None and any(one.place == place._replace(keys=()) for one in trace.relevant)
-
-
 def describe_state(trace: TraceData, *, final: bool) -> Iterator[Caption]:
     """The variables that the property reads, node by node; `Role.*` if all nodes of a role agree."""
     values: dict[int, list[str]] = {}
@@ -344,7 +326,7 @@ def describe_traffic(
     def identify(m: Message) -> tuple[int, str, tuple[int, ...]]:
         return m.sender, m.label, (m.number,) if m.ended == step.number else ()
 
-    omitted = {*hidden, *_list_operations(trace, step)}
+    omitted = {*hidden, *texts.held, *_list_operations(trace, step)}
     sent = [texts.messages[n] for n in step.sent if n not in omitted]
     shown = [m for m in sent if m.forger is None and (m.copy_of is None or m.ended == step.number)]
     is_plain = all(m.fate == "received" and 0 < (m.ended or 0) - m.sent <= _SOON for m in shown)
@@ -364,6 +346,10 @@ def describe_traffic(
         if m.number in hidden and m.ended is None:
             to = words.who(trace, m.receiver)
             yield Caption(fill("its {} to {} stays in flight", m.kind, to), Style(GREY))
+    for m in (texts.messages[n] for n, since in texts.held.items() if since == step.number):
+        origin = "" if m.source == step.lane else fill(" from {}", words.who(trace, m.source))
+        route = fill("{}{} to {}", m.label, origin, words.who(trace, m.receiver))
+        yield Caption(Phrase("the partition holds back ", route), Style(RED), (m.number,))
     for m in (texts.messages[n] for n in step.dropped):
         if m.sent != step.number and m.number not in hidden:
             yield Caption(words.drop(trace, m), Style(GREY), (m.number,))

@@ -12,6 +12,7 @@ from dsmc.traces.record.phrases import Instance, Phrase, join, list_parts
 from dsmc.traces.story import captions
 from dsmc.traces.story.captions import COLUMNS
 from dsmc.traces.story.model import Caption
+from dsmc.traces.story.rounds import Series
 from dsmc.traces.story.state_tags import find_tagged
 from dsmc.traces.story.texts import Texts
 from dsmc.traces.wording import words
@@ -22,19 +23,23 @@ ROWS = 20
 _FINAL = 4
 
 
-def fold_steps(trace: TraceData, named: Collection[int] = ()) -> list[list[Step]]:
+def fold_steps(
+    trace: TraceData, texts: Texts, named: Collection[int], series: Sequence[Series]
+) -> list[list[Step]]:
     """Return the steps to draw, row by row. They include those that a text has `named`. Branches on local
-    names are in the last and marked rows.
+    names are in the last and marked rows. The last step of a `series` stands alone, for all its steps.
     """
-    omitted = {n for n in captions.find_folded(trace) if n not in named or trace.steps[n].is_merged}
+    alone = {one.steps[-1].number for one in series}
+    inner = {step.number for one in series for step in one.steps[:-1]}
+    omitted = {n for n in captions.find_folded(trace, texts) if n not in named} - alone
     kept = {*captions.find_marked(trace), trace.length}
     # The branches and loop tests after this step tell how the run came to its end.
     before_end = max((n for n in range(trace.length) if n not in omitted), default=0)
     before_end = max(before_end, trace.length - _FINAL)
     rows, last = [[trace.steps[0]]], trace.steps[-1]
-    for step in trace.steps[1:]:
+    for step in (step for step in trace.steps[1:] if step.number not in inner):
         row = rows[-1]
-        continues = _may_join(trace, row[-1], step) and _continues(trace, row, step)
+        continues = _may_join(trace, texts, row[-1], step, alone) and _continues(trace, row, step)
         is_final = step.number > before_end and _is_control(trace, step)
         resumes = words.is_faulty(trace, row[-1]) and last.number not in omitted
         is_wanted = (continues and (is_final or _tests_result(row, step))) or (
@@ -52,13 +57,18 @@ def fold_steps(trace: TraceData, named: Collection[int] = ()) -> list[list[Step]
         for n in reversed(range(2, len(rows) if len(rows) > ROWS + 1 else 0)):
             end, step = rows[n - 1][-1], rows[n][0]
             has_fault = words.is_faulty(trace, end) or words.is_faulty(trace, step)
-            if _may_join(trace, end, step) and has_fault == joins_faults:
+            if _may_join(trace, texts, end, step, alone) and has_fault == joins_faults:
                 rows[n - 1] += rows.pop(n)
     return rows
 
 
-def _may_join(trace: TraceData, last: Step, step: Step) -> bool:
-    """Are two steps on the same lane, and on the same side of the start of a cycle?"""
+def _may_join(
+    trace: TraceData, texts: Texts, last: Step, step: Step, alone: Collection[int]
+) -> bool:
+    """Are two steps on the same lane, at the same time, and on the same side of the start of a cycle?"""
+    is_later = texts.axis.labels[last.number] != texts.axis.labels[step.number]
+    if is_later or last.number in alone or step.number in alone:
+        return False
     is_apart = trace.loop is not None and last.number <= trace.loop < step.number
     is_race = bool(last.thread and step.thread and last.thread != step.thread)
     is_node = step.lane is not None and step.lane == last.lane
@@ -113,7 +123,7 @@ def describe_row(
 
     lines: list[Caption] = []
     for step in row:
-        tagged = [one for one in find_tagged(trace, step) if one.owner is not None]
+        tagged = [one for one in find_tagged(trace, texts, step) if one.owner is not None]
         title, *details = adapt(captions.describe_step(trace, texts, step, tagged))
         joined = _join_titles(trace, lines[-1], title) if lines and lines[-1].steps else ""
         if joined and step.number not in named:

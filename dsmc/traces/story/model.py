@@ -10,6 +10,8 @@ from dsmc.traces.record.data import Anomaly, Bar, Cut, Tag
 from dsmc.traces.story.styles import Style
 
 RACE = "race"
+#: The looks that tell timers apart.
+TIMER_LOOKS = ("countdown1", "countdown2", "countdown3", "countdown4")
 
 
 class Caption(Frozen):
@@ -38,6 +40,8 @@ class Marker(Frozen):
     is_faulty: bool
     #: `decisive`, `cause` or empty.
     mark: str
+    #: Such as `t=3`; empty if no time passes in the run.
+    time: str
 
 
 class Row(Frozen):
@@ -100,6 +104,19 @@ class Outage(Frozen):
     is_byzantine: bool
 
 
+class Timer(Frozen):
+    """The steps between which a timer runs. `ended` is None if it outlasts the run. Timers of one name
+    have the same `look`, which is the emphasis of their labels.
+    """
+
+    lane: int
+    text: str
+    begun: int
+    ended: int | None
+    expires: bool
+    look: str
+
+
 class Partition(Frozen):
     """The steps between which a cut lasts. `ended` is None if it lasts to the end."""
 
@@ -123,6 +140,9 @@ class Story(Frozen):
     operations: tuple[Bar, ...]
     outages: tuple[Outage, ...]
     partitions: tuple[Partition, ...]
+    timers: tuple[Timer, ...]
+    #: Says which clock the times of the steps are from.
+    clock: str
     edges: tuple[Edge, ...]
     anomaly: Anomaly | None
     #: The step after which a cycle of at least one step begins.

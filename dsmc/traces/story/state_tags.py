@@ -7,37 +7,39 @@ from collections.abc import Iterator, Sequence
 from dsmc.traces.record.data import STATE, WITNESS, Change, Step, Tag, TraceData
 from dsmc.traces.record.phrases import equate
 from dsmc.traces.story import captions
+from dsmc.traces.story.texts import Texts
+from dsmc.traces.wording import words
 from dsmc.traces.wording.values import abbreviate
 
 LONGEST = 32  # a longer tag loses its field names, then the contents of its brackets
 
 
-def find_tagged(trace: TraceData, step: Step) -> list[Change]:
+def find_tagged(trace: TraceData, texts: Texts, step: Step) -> list[Change]:
     """Return the changes of a step that fit into a label on a lane."""
-    changes = captions.merge_changes(trace, step) if step.number and trace.lanes[0].name else ()
+    changes = captions.list_changes(texts, step) if step.number and trace.lanes[0].name else ()
     return [
         change
         for change in changes
-        if captions.is_relevant(trace, change) and _find_lane(step, change) is not None
+        if words.is_relevant(trace, change) and _find_lane(step, change) is not None
         if len(_describe(change)) <= LONGEST and change.was != change.now
     ]
 
 
-def list_state_tags(trace: TraceData, steps: Sequence[Step]) -> Iterator[Tag]:
+def list_state_tags(trace: TraceData, texts: Texts, steps: Sequence[Step]) -> Iterator[Tag]:
     """Yield the labels of some steps. The changes of a lane share a label while they fit."""
     for step in steps:
-        texts: dict[tuple[int | None, str], list[str]] = {}
-        for change in find_tagged(trace, step):
+        labels: dict[tuple[int | None, str], list[str]] = {}
+        for change in find_tagged(trace, texts, step):
             emphasis = WITNESS if change in step.cited else STATE
             lines, text = (
-                texts.setdefault((_find_lane(step, change), emphasis), []),
+                labels.setdefault((_find_lane(step, change), emphasis), []),
                 _describe(change),
             )
             if lines and len(f"{lines[-1]}, {text}") <= LONGEST:
                 lines[-1] += f", {text}"
             else:
                 lines.append(text)
-        for (lane, emphasis), lines in texts.items():
+        for (lane, emphasis), lines in labels.items():
             yield from (Tag(step.number, lane, line, emphasis) for line in lines)
 
 

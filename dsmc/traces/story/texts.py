@@ -6,7 +6,9 @@ from collections.abc import Collection
 
 from dsmc.traces.record.data import Message, Step, TraceData
 from dsmc.traces.record.phrases import Part, Phrase, find_value, list_parts
+from dsmc.traces.record.timers import Countdown
 from dsmc.traces.story.excerpts import choose_excerpts
+from dsmc.traces.story.time_axis import TimeAxis
 from dsmc.traces.wording.branches import describe_test
 from dsmc.traces.wording.components import simplify_messages
 
@@ -18,6 +20,10 @@ class Texts:
         self.messages: tuple[Message, ...] = trace.messages
         #: The code to quote, by the number of the step.
         self.excerpts: dict[int, str] = {}
+        self.axis = TimeAxis(trace)
+        #: The timers that have a bar, and the step at which a partition holds back each message.
+        self.countdowns: list[Countdown] = []
+        self.held: dict[int, int] = {}
         self._tests: dict[int, str] = {}
         self._labels: dict[Part | None, Part] = {}
 
@@ -43,6 +49,8 @@ class DiagramTexts(Texts):
         super().__init__(trace)
         self.messages = simplify_messages(trace)
         self.excerpts = choose_excerpts(trace, marked)
+        self.countdowns = self.axis.choose_countdowns()
+        self.held = dict(self.axis.list_held(trace.missed))
         self._tests = {step.number: describe_test(trace, step) for step in trace.steps}
         for message, simple in zip(trace.messages, self.messages, strict=True):
             if simple is not message:

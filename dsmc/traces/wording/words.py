@@ -49,6 +49,12 @@ def is_faulty(trace: TraceData, step: Step) -> bool:
     return bool(step.fault) and all(trace.message(n).forger is None for n in step.received)
 
 
+def is_relevant(trace: TraceData, change: Change) -> bool:
+    """Does the property read the variable of a change?"""
+    place = change.place
+    return place is not None and any(one.place == place._replace(keys=()) for one in trace.relevant)
+
+
 def sends(trace: TraceData, step: Step) -> list[str]:
     """What is sent in a step: each text once for each sender, with all its receivers."""
     found: dict[tuple[int, str], list[str]] = {}

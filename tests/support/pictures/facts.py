@@ -2,7 +2,6 @@
 
 import re
 from collections import Counter
-from itertools import pairwise
 
 from tests.support.pictures.reading import Picture
 from tests.support.pictures.run import Run
@@ -15,6 +14,7 @@ _NODE = r"[A-Za-z_][\w.]*"
 _ARROW = (
     r"(.*) from (.*) to (.*): sent (?:in step (\d+)|at the start), ([a-z ]+?)(?: in step (\d+))?"
 )
+_ROUNDS = re.compile(r"(\d+) rounds?(?: of (\S+))?(?: since (.*))?, changing nothing but timers")
 _VERBS = (": ", " gains ", " loses ")
 _ENDS = {"received": "receive", "lost": "lose", "dropped": "drop"}
 
@@ -33,8 +33,14 @@ class Comparison:
         self._steps = self._assign_steps()
         for line in self.picture.lines:
             self._check_actor(line)
+            for number in self._steps[line.number]:
+                self._check_time(line.time, number)
+            if folded := self._list_folded(line):
+                self._check_rounds(line, folded)
             for text in line.texts:
                 self._check_text(line, text)
+        for bar in self.picture.bars:
+            self._check_bar(bar)
         for label in self.picture.labels:
             self._check_label(label)
         self._check_arrows()
@@ -48,17 +54,88 @@ class Comparison:
     def _assign_steps(self):
         """Return the steps of each line by its number: those up to the next line that are not omitted."""
         lines, run = self.picture.lines, self.run
-        firsts = []
-        for line in lines:
-            ticks = re.search(r"\((\d+) ticks, steps (\d+) to (\d+)\)", line.texts[0].text)
-            firsts.append(int(ticks[2]) if ticks else line.number)
+        folded = {n for line in lines for n in self._list_folded(line)}
+        skipped = {*self.picture.omitted, *folded, *filter(run.is_tick, range(run.length + 1))}
         found = {}
-        for line, (first, end) in zip(lines, pairwise([*firsts, run.length + 1]), strict=True):
-            steps = [n for n in range(first, end) if n not in self.picture.omitted]
-            is_drawn = line.number in steps and line.number <= run.length
+        for line, end in zip(
+            lines, [*(one.number for one in lines[1:]), run.length + 1], strict=True
+        ):
+            is_drawn = (
+                line.number < end <= run.length + 1 and line.number not in self.picture.omitted
+            )
             self._expect("number", is_drawn and line.circled in (None, line.number), line.number)
-            found[line.number] = [n for n in steps if n <= run.length] or [run.length]
+            later = [
+                n for n in range(line.number + 1, min(end, run.length + 1)) if n not in skipped
+            ]
+            found[line.number] = [min(line.number, run.length), *later]
         return found
+
+    def _list_folded(self, line):
+        """Return the steps of a row of rounds, without the ticks between them."""
+        if not _ROUNDS.fullmatch(line.texts[0].text):
+            return []
+        ranges = [
+            one.split(" to ") for one in line.texts[1].text.partition("steps ")[2].split(", ")
+        ]
+        steps = (n for one in ranges for n in range(int(one[0]), int(one[-1]) + 1))
+        return [n for n in steps if not self.run.is_tick(n)]
+
+    def _check_rounds(self, line, steps):
+        run, found = self.run, _ROUNDS.fullmatch(line.texts[0].text)
+        sent = [one for n in steps for one in run.list_transfers(n, "send")]
+        received = [one for n in steps for one in run.list_transfers(n, "receive")]
+        starts = [n for n in steps if not run.list_transfers(n, "receive")]
+        is_true = (
+            steps[-1] == line.number and len(sent) <= len(received) and int(found[1]) <= len(starts)
+        )
+        is_true &= run.find_actor(steps[0]) == (found[2] or _get_node(line.actor))
+        self._expect("rounds", is_true and not run.list_lasting_changes(steps), line.number)
+        self._check_time(found[3] or line.time, steps[0])
+
+    def _check_time(self, text, number):
+        """The time is real, or else that of each clock of the acting node."""
+        run = self.run
+        if "t: real time" in self.picture.legend:
+            self._expect(
+                "time", text == f"t={run.find_time(number)}", f"step {number} is at {text}"
+            )
+        elif any(map(run.is_tick, range(run.length + 1))):
+            self._expect("time", "own clock" in self.picture.legend, "no clock is named")
+            for name, value in (one.split("=") for one in text.split()):
+                history = run.find_history(name, run.find_actor(number))
+                self._expect("time", history[number].head == value, f"step {number} is at {text}")
+
+    def _check_bar(self, bar):
+        name, ticks, until = re.fullmatch(
+            r"(.*?)(?: =)? (\d+)(?:, until t=(\d+))?", bar.text
+        ).groups()
+        node, steps = _get_node(bar.lane), self._steps[self.picture.find_line(bar.top).number]
+        timers = (
+            [self.run.find_history(name, node)]
+            if " = " in bar.text
+            else self.run.list_thread_timers(node)
+        )
+        is_true = False
+        for timer in filter(None, timers):
+            left = [_count_ticks(timer[n]) for n in range(self.run.length + 1)]
+            starts = [n for n in steps if left[n] == int(ticks)]
+            is_true |= any(self._is_countdown(bar, left, start, until) for start in starts)
+        has_label = any(label.endswith(bar.text.rpartition("]")[2]) for label in bar.labels)
+        self._expect("bar", is_true and has_label, f"{bar.lane}: {bar.text}")
+
+    def _is_countdown(self, bar, left, start, until):
+        """Does a bar end where its timer runs out or is set again, or else with the run?"""
+        run = self.run
+        later = range(start + 1, run.length + 1)
+        ends = [
+            n for n in later if not left[n] or (left[n] != left[n - 1] and not run.counts_down(n))
+        ]
+        if not ends:
+            return not (until or bar.has_cap) and abs(bar.bottom - self.picture.bottom) < 1
+        expiry = str(run.find_time(ends[0])) if run.counts_down(ends[0]) else None
+        above = [line.number for line in self.picture.lines if line.y < bar.bottom + 1]
+        is_level = above == [line.number for line in self.picture.lines if line.number <= ends[0]]
+        return is_level and until == expiry and bar.has_cap == bool(expiry)
 
     def _check_actor(self, line):
         for n in self._steps[line.number] if self.run.nodes else ():
@@ -76,6 +153,13 @@ class Comparison:
         elif text.colour != PURPLE and not (text.colour == RED and text is not line.texts[0]):
             for statement in split(text.text, "; "):
                 self._check_statement(line, statement)
+        if found := re.fullmatch(
+            rf"the partition holds back (.*?)(?: from ({_NODE}))? to ({_NODE})", text.text
+        ):
+            sender, last = found[2] or _get_node(line.actor), self._steps[line.number][-1]
+            sent = [one for n in range(last + 1) for one in self.run.list_transfers(n, "send")]
+            is_true = _count(sent, sender, found[3], parse(found[1]))
+            self._expect("message", is_true and self.run.is_cut(sender, found[3], last), text.text)
         for names, status in re.findall(r"^([\w., ]+) (?:is|are) (down|up again)", text.text):
             for name in names.split(", "):
                 up, steps = self.run.find_history("up", name), self._steps[line.number]
@@ -283,6 +367,12 @@ class Comparison:
 def _get_node(lane):
     """The lane of a thread has the name of its node first."""
     return lane.partition(" (")[0]
+
+
+def _count_ticks(value):
+    """A timer that is `none` or absent has no ticks left."""
+    inner = value.items[0][1] if value.items else value
+    return int(inner.head) if inner.head.isdigit() else 0
 
 
 def _split_change(text):

@@ -27,6 +27,7 @@ class Line:
     lane: str | None
     circled: int | None
     texts: list[Text] = field(default_factory=list)
+    time: str = ""
 
 
 @dataclass
@@ -46,6 +47,18 @@ class Label:
     text: str
 
 
+@dataclass
+class Bar:
+    """A timer. `labels` are the texts of the boxes of its colour beside its top."""
+
+    lane: str
+    top: float
+    bottom: float
+    text: str
+    has_cap: bool
+    labels: list[str]
+
+
 class Picture:
     """`lanes` has the x of each lane by name. `omitted` are the steps that the legend lists."""
 
@@ -58,6 +71,9 @@ class Picture:
         self.lines = [line for group in self._select("step") for line in self._read_row(group)]
         self.arrows = [_read_arrow(group) for group in self._select("message")]
         self.labels = [self._read_label(group) for group in self._select("state", "witness")]
+        self.bars = [self._read_bar(group) for group in self._select("timer")]
+        for text in (text for group in self._select("time") for text in _read_texts(group)):
+            next(line for line in self.lines if abs(line.y - text.y) < 1).time = text.text
         (final,) = self._select("final")
         self.bottom = parse_points(final.find(f"{SVG}path").get("d"))[0].imag
         self.ending = _unwrap(_read_texts(final))
@@ -99,6 +115,22 @@ class Picture:
         for text in _unwrap(texts):
             [line for line in lines if line.y <= text.y][-1].texts.append(text)
         return lines
+
+    def _read_bar(self, group):
+        bar, *cap = group.iter(f"{SVG}rect")
+        x, top, width, height = _measure(bar)
+        lane = self.find_lane(x + width / 2)
+        boxes = [
+            one
+            for one in self._select("tag")
+            if one.find(f"{SVG}rect").get("fill") == bar.get("fill")
+        ]
+        labels = [
+            one.text
+            for one in map(self._read_label, boxes)
+            if one.lane == lane and one.y > top - 13
+        ]
+        return Bar(lane, top, top + height, group.find(f"{SVG}title").text, bool(cap), labels)
 
     def _read_label(self, group):
         x, y, width, height = _measure(group.find(f"{SVG}rect"))

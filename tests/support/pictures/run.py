@@ -7,6 +7,7 @@ from dsmc.backends.python.machine import PythonMachine
 from dsmc.ir.names import written
 from dsmc.ir.show import node_name, show, show_message
 from dsmc.ir.stmt import assigned
+from dsmc.ir.system import Purpose, Storage
 from tests.support.pictures.values import Tree, follow, parse
 
 
@@ -46,6 +47,52 @@ class Run:
             for n in range(variable.owner.size if variable.owner else 0):
                 name = f"{node_name(variable.owner, n)}.{written(variable.short_name)}"
                 self._variables[name] = variable, n
+
+    def counts_down(self, number):
+        """Is it a tick, or a step in which timers drift?"""
+        return self.is_tick(number) or (
+            number and self.steps[number].action.origin.fault == "drift"
+        )
+
+    def is_tick(self, number):
+        return number > 0 and self.steps[number].action.origin.text == "time passes"
+
+    def find_time(self, number):
+        """Return the number of steps so far in which time passes for all nodes."""
+        steps = range(1, number + 1)
+        missed = [n for n in steps if any(e.text.startswith("time passes") for e in self.events[n])]
+        return len(missed) + sum(self.is_tick(n) and not self.find_actor(n) for n in steps)
+
+    def list_thread_timers(self, node):
+        """Return the history of each timer that `sleep` and `timeout after` use on a node."""
+        found = []
+        for variable in Purpose.TIMER.select(self.system.variables).values():
+            if (index := self.nodes.index(node) - variable.owner.first) in range(
+                variable.owner.size
+            ):
+                threads = _History(self.states, variable, index, "")[0].items
+                paths = [f"[{thread}]" for thread, _ in threads] or [""]
+                found += [_History(self.states, variable, index, path) for path in paths]
+        return found
+
+    def list_lasting_changes(self, steps):
+        """Return the declared variables, other than timers, that some steps leave with another value."""
+        ticks = [a for a in self.system.actions if a.origin.text == "time passes"]
+        timers, found = {name for action in ticks for name in assigned(action.body)}, []
+        for name, (variable, node) in self._variables.items():
+            is_local = variable.storage in (Storage.LOCAL, Storage.INTERNAL, Storage.CONTROL)
+            if not (is_local or variable.is_hidden or variable.name in timers):
+                history = _History(self.states, variable, node, "")
+                changes = [n for n in steps if history[n - 1] != history[n]]
+                found += [name] * bool(changes and history[changes[0] - 1] != history[changes[-1]])
+        return found
+
+    def is_cut(self, sender, receiver, number):
+        events = [
+            e for one in self.events[: number + 1] for e in one if e.kind in ("partition", "heal")
+        ]
+        pairs = events[-1].values[0] if events and events[-1].kind == "partition" else ()
+        return any((self.nodes[a], self.nodes[b]) == (sender, receiver) for _, a, b in pairs)
 
     def find_actor(self, number):
         """Return the name of the node that takes a step, or nothing."""

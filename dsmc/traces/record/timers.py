@@ -1,0 +1,121 @@
+"""The time of each step of a run, and the countdowns of its timers."""
+
+from __future__ import annotations
+
+import enum
+from collections.abc import Iterator
+from itertools import accumulate, product
+from typing import NamedTuple
+
+from dsmc.backends.python.machine import TracedStep
+from dsmc.ir import types as t
+from dsmc.ir.evaluate import rank
+from dsmc.ir.faults import DRIFT, MISSED_TICK
+from dsmc.ir.stmt import assigned
+from dsmc.ir.system import Construct, System, Variable
+from dsmc.ir.types import Value
+from dsmc.traces.record.data import Change, Execution, TraceData
+from dsmc.traces.record.locations import describe_location
+
+
+class Ending(enum.Enum):
+    """How a countdown ends."""
+
+    EXPIRED = enum.auto()
+    RESTARTED = enum.auto()
+    CANCELLED = enum.auto()
+    RUNNING = enum.auto()  # the run ends first
+
+
+class Countdown(NamedTuple):
+    """A timer between the step that sets it to `ticks`, by a `change`, and the one that ends it."""
+
+    variable: Variable
+    change: Change
+    ticks: int
+    begun: int
+    ended: int | None = None
+    ending: Ending = Ending.RUNNING
+
+
+def is_tick(step: TracedStep) -> bool:
+    """Is it a tick of all clocks and timers, or of one node's drifting clock?"""
+    return step.action.origin.construct is Construct.TICK
+
+
+def counts_down(step: TracedStep) -> bool:
+    """Is it a tick, or a step in which the timers of a node gain or miss one?"""
+    return is_tick(step) or step.action.origin.fault == DRIFT
+
+
+def list_times(run: Execution) -> list[int]:
+    """Return the real time at the start and after each step. A drifting timer does not alter it."""
+    return list(accumulate(map(_takes_time, run.steps), initial=0))
+
+
+def _takes_time(step: TracedStep) -> int:
+    is_missed = any((event.kind, event.text) == ("caption", MISSED_TICK) for event in step.events)
+    return int(is_missed or (is_tick(step) and not step.action.origin.node))
+
+
+def has_drifting_clocks(system: System) -> bool:
+    """If so, there is no common time, and there are no timers."""
+    origins = (action.origin for action in system.actions)
+    return any(origin.construct is Construct.TICK and origin.node for origin in origins)
+
+
+def list_ticking(system: System) -> list[Variable]:
+    """Return the clocks and timers."""
+    ticks = [action for action in system.actions if action.origin.construct is Construct.TICK]
+    names = {name for action in ticks for name in assigned(action.body)}
+    return [v for v in system.variables if v.name in names and v.owner is not None]
+
+
+def list_countdowns(trace: TraceData, run: Execution) -> list[Countdown]:
+    """Return the countdowns of all timers, in the order in which they begin."""
+    found: list[Countdown] = []
+    for variable in list_ticking(run.system):
+        for keys in product(*map(t.values, _list_key_types(variable.type))):
+            left = [_read(variable.type, state[variable.name], keys) for state in trace.states]
+            moves = zip(run.steps, left, left[1:], strict=False)
+            if not any(is_tick(step) and old < new for step, old, new in moves):  # not a clock
+                found += _follow(trace, run, variable, keys, left)
+    return sorted(found, key=lambda one: one.begun)
+
+
+def _list_key_types(of: t.Type) -> list[t.Type]:
+    return [of.key, *_list_key_types(of.value)] if isinstance(of, t.Map) else []
+
+
+def _read(of: t.Type, value: Value, keys: tuple[Value, ...]) -> int:
+    """Return the ticks that an entry has left. One that is `none` has 0."""
+    for key in keys:
+        assert isinstance(of, t.Map)
+        value = value[rank(of.key, key)]
+        of = of.value
+    return int(value if isinstance(of, t.Int) else value[0] and value[1])
+
+
+def _follow(
+    trace: TraceData, run: Execution, variable: Variable, keys: tuple[Value, ...], left: list[int]
+) -> Iterator[Countdown]:
+    """Yield the countdowns of one entry. A timer that a crash resets stands still until the restart."""
+    running: Countdown | None = None
+    for n, ticks in enumerate(left):
+        if n and counts_down(run.steps[n - 1]):
+            if running and not ticks:
+                yield running._replace(ended=n, ending=Ending.EXPIRED)
+                running = None
+            continue
+        step, is_set = trace.steps[n], not n or ticks != left[n - 1]
+        if not (is_set or step.restarted):
+            continue
+        change = describe_location(variable, keys, trace.states[max(n - 1, 0)], trace.states[n])
+        runs = ticks > 0 and change.owner not in step.crashed
+        if running and is_set:
+            yield running._replace(ended=n, ending=Ending.RESTARTED if runs else Ending.CANCELLED)
+            running = None
+        if runs and not running and (is_set or change.owner in step.restarted):
+            running = Countdown(variable, change, ticks, n)
+    if running:
+        yield running

@@ -1,0 +1,108 @@
+"""What a picture says about time: when each step happens, and which timers and messages wait."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator
+from itertools import pairwise
+
+from dsmc.ir.system import Construct, Purpose
+from dsmc.traces.record.data import TraceData
+from dsmc.traces.record.locations import describe_location
+from dsmc.traces.record.timers import (
+    Countdown,
+    Ending,
+    counts_down,
+    has_drifting_clocks,
+    is_tick,
+    list_countdowns,
+    list_ticking,
+    list_times,
+)
+from dsmc.traces.wording.words import is_relevant
+
+
+class TimeAxis:
+    """`labels` has the time of each step, and `key` says which clock that is. All are empty if no time
+    passes. The `ticks` need no row.
+    """
+
+    def __init__(self, trace: TraceData) -> None:
+        self._trace, run = trace, trace.execution
+        self.labels, self.key = [""] * len(trace.steps), ""
+        self.ticks: set[int] = set()
+        if run is None or not any(map(counts_down, run.steps)):
+            return
+        for step, taken in zip(trace.steps[1:], run.steps, strict=True):
+            if is_tick(taken) and not (step.dropped or step.lost or step.emits or step.error):
+                self.ticks.add(step.number)
+        if has_drifting_clocks(run.system):
+            self.labels = [self._read_clocks(step.number) for step in trace.steps]
+            self.key = "left of a step's number: its node's own clock, which drifts"
+        else:
+            times = list_times(run)
+            self.labels = [f"t={time}" for time in times]
+            self.key = "t: real time, in ticks since step 0"
+            if trace.loop is not None and not trace.stays:
+                self.key += f"; each further cycle adds {times[-1] - times[trace.loop]}"
+
+    def _read_clocks(self, number: int) -> str:
+        trace, lane = self._trace, self._trace.steps[number].lane
+        assert trace.execution is not None
+        state, found = trace.states[min(number, len(trace.states) - 1)], []
+        for clock in list_ticking(trace.execution.system):
+            assert clock.owner is not None
+            if lane is not None and 0 <= lane - clock.owner.first < clock.owner.size:
+                shown = describe_location(clock, [lane - clock.owner.first], state, state)
+                found.append(f"{shown.name}={shown.now}")
+        return " ".join(found)
+
+    def choose_countdowns(self) -> list[Countdown]:
+        """Return the countdowns that matter. A timer that is restarted in time matters only if the
+        property reads it.
+        """
+        trace, run = self._trace, self._trace.execution
+        if run is None or not self.key or has_drifting_clocks(run.system):
+            return []
+        changes = ((step, change) for step in trace.steps for change in step.changes)
+        needed = {change.place for step, change in changes if change not in step.incidental}
+        chosen = []
+        for one in list_countdowns(trace, run):
+            is_own = one.variable.purpose is not Purpose.TIMER
+            if one.ended is None or one.ending is Ending.EXPIRED or trace.steps[one.ended].fault:
+                lasts = True
+            else:
+                has_run = self.labels[one.begun] != self.labels[one.ended]
+                is_cancelled = is_own and one.ending is Ending.CANCELLED
+                lasts = has_run and (is_cancelled or is_relevant(trace, one.change))
+            is_with_state = any(is_relevant(trace, c) for c in trace.steps[one.begun].changes)
+            if lasts and (not is_own or is_with_state or one.change.place in needed):
+                chosen.append(one)
+        return chosen
+
+    def name_timer(self, one: Countdown) -> str:
+        """The timer of a thread is named after the statement that starts it."""
+        if one.variable.purpose is not Purpose.TIMER:
+            return one.change.name
+        assert self._trace.execution is not None
+        origin = self._trace.execution.steps[one.begun - 1].action.origin
+        return "sleep" if one.begun and origin.construct is Construct.SLEEP else "timeout"
+
+    def describe(self, one: Countdown) -> str:
+        """Return the label of a countdown's bar."""
+        verb = " " if one.variable.purpose is Purpose.TIMER else " = "
+        text = f"{self.name_timer(one)}{verb}{one.ticks}"
+        if one.ended is not None and one.ending is Ending.EXPIRED:
+            return f"{text}, until {self.labels[one.ended]}"
+        return text
+
+    def list_held(self, missed: Collection[int]) -> Iterator[tuple[int, int]]:
+        """Yield each undelivered message that a partition holds back, and the step at which that begins."""
+        trace = self._trace
+        cuts = [step for step in trace.steps if step.cut and self.key]
+        for m in (m for m in trace.messages if m.ended is None and m.number not in missed):
+            for step, following in pairwise([*cuts, None]):
+                assert step is not None
+                is_cut = step.cut is not None and (m.source, m.receiver) in step.cut.pairs
+                if is_cut and (following is None or following.number > m.sent):
+                    yield m.number, max(m.sent, step.number)
+                    break
