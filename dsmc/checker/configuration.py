@@ -8,7 +8,7 @@ from itertools import pairwise
 
 from dsmc.base.frozen import Frozen, Node, replace
 from dsmc.base.source import COMMAND_LINE, Span
-from dsmc.frontend.lower import list_punctual_threads
+from dsmc.frontend.lower.flow.punctual import list_punctual_threads
 from dsmc.frontend.lower.requests import is_majority
 from dsmc.frontend.lower.topology import NodeNames, find_topology
 from dsmc.frontend.project import Job, Overrides

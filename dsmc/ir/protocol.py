@@ -364,8 +364,6 @@ class Program(Frozen):
     label_tests: frozenset[LabelTest] = frozenset()
     majorities: tuple[Majority, ...] = ()
     unselected: Unselected = Unselected()
-    #: The steps of punctual threads. Time waits for each while it can run.
-    punctual: tuple[str, ...] = ()
     handled_messages: tuple[HandledMessage, ...] = ()
 
     @property

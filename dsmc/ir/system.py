@@ -204,6 +204,15 @@ class Origin(Node):
     starts: str = ""
     #: Of a step that is a fault because it runs an `emit fault`: its kind otherwise.
     faultless_kind: Kind | None = None
+    #: It is a step of a punctual thread that needs no message, fault, request or plain timeout.
+    is_punctual: bool = False
+    #: That thread has a loop that may take no time.
+    may_spin: bool = False
+
+    @property
+    def holds_time(self) -> bool:
+        """Is it a punctual step that time waits for? Its copies for faults and slow nodes are not."""
+        return self.is_punctual and self.kind.is_work
 
     @property
     def written_kind(self) -> Kind:

@@ -9,7 +9,7 @@ is well typed.
 | Types, expressions | `values`, `datatypes`, `scopes`, `expressions` |
 | Imports, components, models | `declarations` |
 | Actions, roles, processes | `state`, `statements`, `processes`, `roles`, `messages`, `calls` |
-| Faults and time | `faults`, `timing` |
+| Faults and time | `faults`, `timing`, `waits` |
 | Properties | `graph`, `properties`, `liveness`, `scenarios`, `refinement` |
 | Guarantees | `histories`, `guarantees` |
 

@@ -6,7 +6,7 @@ from pathlib import PurePath
 
 from dsmc.frontend.syntax import ast
 from dsmc.ir.ops import RangeError
-from tests.reference import expressions, faults, histories, processes, roles, scopes
+from tests.reference import expressions, faults, histories, processes, roles, scopes, waits
 from tests.reference.dispatch import STATEMENTS, Unsupported, walk
 from tests.reference.expressions import evaluate
 from tests.reference.processes import SENDER, Run
@@ -364,16 +364,25 @@ def run_receive(run, node, context, collected):
     """`collected` is empty, or holds the messages that the quorum arms have collected."""
     held, scope, runs = collected[0] if collected else frozenset(), context.scope, []
 
+    code = scope.locate(node)
+    left = waits.get_countdown(run, code)
+    if left is None and (durations := waits.list_durations(run, code)):
+        return waits.start_countdown(run, code, durations, context)
+
     def choose(run, arm, bound):
+        if left is not None:
+            run.pop()
         runs.append(run.act().push("arm", scope.locate(arm)).enter(arm.body, scope, bound))
 
     for number, arm in enumerate(node.arms):
         if isinstance(arm, ast.TimeoutArm):
-            if not run.offer and passes(arm.when, context, {}):
-                choose(run.fork(), arm, {})
+            has_expired = not arm.after or (left or {}).get(number) == 0
+            if not run.offer and has_expired and passes(arm.when, context, {}):
+                choose(run.fork(is_punctual=run.is_punctual and bool(arm.after)), arm, {})
             continue
         for after, letter in list_arrivals(run, {find_form(arm, scope)}):
             note_receipt(after, letter)
+            after.is_punctual &= bool(run.offer)  # a message has a delay of its own
             if after.can_be_cut:  # a crash loses the message
                 after.add_cut(after)
             if isinstance(arm, ast.MessageArm):

@@ -74,6 +74,8 @@ class Run:
         self.is_initial = self.throws = self.emits_fault = self.has_left_atomic = False
         #: Whether time waits for this step, and whether it involves a slow receiver.
         self.is_urgent = self.is_unfair = False
+        #: Whether it is a step of a punctual thread, and not a plain timeout or an interrupt.
+        self.is_punctual = False
 
     def fork(self, **changes):
         copy = object.__new__(Run)
@@ -199,7 +201,8 @@ def advance(start):
                 statement = frame.code.node if frame.kind == "statement" else None
                 if is_over:
                     complete.append(run)
-                elif isinstance(statement, ast.Either | ast.Receive):  # these act by themselves
+                elif isinstance(statement, ast.Either | ast.Receive) or begins_sleep(run, frame):
+                    # These act by themselves.
                     pending += FRAMES[frame.kind](run, run.pop())
                 elif not run.offer and begins_with_release(run):
                     pending += unwind(run.act().fork(has_acted=False, stack=run.stack[:-1]), frame)
@@ -210,6 +213,12 @@ def advance(start):
         except RangeError:
             complete.append(run.fork(has_failed=True, offer=None))
     return [suspend(run) for run in complete if not run.offer]
+
+
+def begins_sleep(run, frame):
+    """Is the frame a `sleep` whose duration needs no further call?"""
+    is_sleep = frame.kind == "statement" and isinstance(frame.code.node, ast.Sleep)
+    return is_sleep and len(frame.data) == len(list_calls(frame.code, run.node))
 
 
 def suspend(run):
@@ -486,7 +495,7 @@ FRAMES = Table(call=end_call)
 
 #: The statements that an interrupt can replace, apart from assignments and calls.
 _INTERRUPTED = (ast.Send | ast.Broadcast | ast.Reply | ast.Sync | ast.Atomic) | (
-    ast.AwaitStatement | ast.Require | ast.Lock | ast.Receive | ast.OnCommit
+    ast.AwaitStatement | ast.Require | ast.Lock | ast.Receive | ast.OnCommit | ast.Sleep
 )
 
 
@@ -512,7 +521,12 @@ def list_interrupts(run, frame):
         if outer.kind == "call":
             locals = outer.data
         elif outer.kind == "interruptible" and can_interrupt(run, frame.code, frame.data):
-            replaced = run.fork().act().push("interrupted", None, run.locals).push("atomic")
+            replaced = (
+                run.fork(is_punctual=False)
+                .act()
+                .push("interrupted", None, run.locals)
+                .push("atomic")
+            )
             replaced.locals = locals[: outer.data]
             yield replaced.enter(outer.code.node, outer.code.scope)
 
@@ -539,6 +553,8 @@ def run_statement(run, frame):
     if isinstance(code.node, ast.Receive):
         return STATEMENTS[ast.Receive](run, code.node, run.make_context(code.scope), results)
     context = make_statement_context(run, code, results)
+    if isinstance(code.node, ast.Sleep):
+        return STATEMENTS[ast.Sleep](run, code, context, results)
     if transactions.defer(run, code, context):
         return [run]
     runs = STATEMENTS[type(code.node)](run, code.node, context)

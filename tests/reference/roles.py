@@ -15,6 +15,8 @@ from tests.reference.processes import Frame, Mark, Run, Running, advance, resume
 from tests.reference.state import REQUEST, WORK, Event, Fairness, NodeState, State
 from tests.reference.values import list_elements
 
+_BLOCKING = ast.AwaitStatement | ast.Lock | ast.Receive | ast.Sleep
+
 # ---------------------------------------------------------------- what the text says
 
 
@@ -68,7 +70,7 @@ def count_threads(routine, procedures):
     for procedure in procedures:
         if procedure.threads:
             return procedure.threads.scope.compute(procedure.threads.node)
-    blocks = any(isinstance(p, ast.AwaitStatement | ast.Lock | ast.Receive) for p in routine.parts)
+    blocks = any(isinstance(part, _BLOCKING) for part in routine.parts)
     waits = blocks or any(procedure.takes_steps for procedure in procedures)
     written = getattr(node, "threads", None)
     if written is None:
@@ -232,6 +234,8 @@ def list_node_runs(spec, state, node):
         return
     if not own.has_started:
         run.state = state.change(node, has_started=True)
+        routines = (role.threads[thread][0].node for thread in spec.punctual[role])
+        run.is_punctual = any(isinstance(one, ast.Process | ast.Hook) for one in routines)
         run.note(Event("start", node)).oblige(Fairness(node, "start"))
         yield from run_hooks(run, role.list_hooks("start"))
         return
@@ -251,7 +255,8 @@ def list_node_runs(spec, state, node):
             yield run.fork(has_failed=True)
     for thread, continuation in enumerate(own.threads):
         if continuation:
-            yield from resume(run.fork().oblige(Fairness(node, thread)), thread)
+            one = run.fork(is_punctual=thread in spec.punctual[role])
+            yield from resume(one.oblige(Fairness(node, thread)), thread)
 
 
 def list_outcomes(runs):

@@ -4,7 +4,7 @@ from math import inf
 
 from dsmc.frontend.syntax import ast
 from dsmc.ir.ops import RangeError
-from tests.reference import expressions, faults, messages, processes, roles, scopes
+from tests.reference import expressions, faults, messages, processes, roles, scopes, waits
 from tests.reference.dispatch import Unsupported, walk
 from tests.reference.expressions import evaluate
 from tests.reference.state import WORK, Event, Fairness, make_fair_step, make_fault_step
@@ -20,12 +20,16 @@ def prepare(spec):
     drifts = [v.scope.compute(v.node.drift) for v, _ in spec.clocks if v.node.drift]
     drifts += [inf if c.limit is None else c.limit for c in faults.list_clauses(spec, "drift")]
     spec.drift = max(drifts, default=0) if spec.clocks else 0
+    spec.punctual = {role: waits.list_punctual(role) for role in spec.roles}
+    parts = (part for role in spec.roles for routine in role.routines for part in routine.parts)
+    can_wait = any(isinstance(part, ast.Sleep) or getattr(part, "after", None) for part in parts)
     spec.has_time = bool(
-        spec.timers or spec.clocks or any(m.bound is not None for m in spec.messages)
+        spec.timers or spec.clocks or can_wait or any(m.bound is not None for m in spec.messages)
     )
     quorums = [one for role in spec.roles for one in role.list_routines(ast.QuorumHandler)]
     spec.time_waits = (
         any(role.list_routines(ast.Deadline) for role in spec.roles)
+        or any(spec.punctual.values())
         or any(form.bound is not None for form in spec.messages)
         or any(messages.find_form(q.node, q.scope).network == "synchronous" for q in quorums)
     )
@@ -82,11 +86,18 @@ def is_overdue(spec, state, node):
     return False
 
 
+def is_prompt(run):
+    """Is it a step of a punctual thread that needs no fault and no slow receiver?"""
+    return run.is_punctual and not (run.emits_fault or run.is_unfair)
+
+
 def holds_time(spec, state, node, runs):
     """Must the node take a step before the next tick?"""
     own = state.of(node)
     if not own.is_running or own.is_slow:
         return False
+    if any(run.node is node and is_prompt(run) for run in runs):
+        return True
     if not own.has_started:
         parts = [part for hook in node.group.list_hooks("start") for part in hook.parts]
         if any(can_block(hook) for hook in node.group.list_hooks("start")):
@@ -135,6 +146,8 @@ def run_timers(spec, state, nodes, has_real_time):
         is_frozen = faults.is_volatile(timer) and state.of(node).status != "up"
         if has_real_time if timer.storage == "ghost" else node in nodes and not is_frozen:
             state = state.store(timer.slots[node], count_down(state.values[timer.slots[node]]))
+    for node in nodes:
+        state = waits.count_down(state, node)
     return state
 
 
@@ -145,11 +158,12 @@ def advance_clock(state, clock, node):
 def list_ticks(spec, state, waiting):
     """Yield the tick of all timers and clocks, and the faults in which timers gain or miss a tick."""
     owners = {node for timer, node in spec.timers if timer.storage != "ghost"}
+    owners |= {node for node in spec.nodes if waits.count_down(state, node) != state}
     drifts = faults.list_clauses(spec, "drift")
     for clause in drifts:
         for node in owners - waiting if clause.spend(state) else ():
             gained = run_timers(spec, clause.spend(state), {node}, False)
-            if gained.values != state.values:
+            if (gained.values, gained.nodes) != (state.values, state.nodes):
                 yield faults.make_node_fault(gained, "drift", node)
     if waiting:
         return

@@ -20,12 +20,13 @@ from dsmc.checker.review.hazards.endless import examine_rest
 from dsmc.engine.stop import Cause, stop_of
 from dsmc.frontend.compile import unchosen
 from dsmc.frontend.hints import warn_of_comments
+from dsmc.frontend.lower.flow.punctual import list_punctual_threads
 from dsmc.frontend.project import Job
 from dsmc.frontend.typecheck.expansion.interference import warn_of_interference
 from dsmc.frontend.typecheck.models import ExpectProperty
 from dsmc.frontend.typecheck.warnings import warnings_of
 from dsmc.ir.protocol import Program
-from dsmc.ir.system import NoDeadlock, NoError, Purpose, System, Temporal
+from dsmc.ir.system import NoDeadlock, NoError, System, Temporal
 
 
 def find_warnings(
@@ -99,7 +100,7 @@ def _has_assumptions(report: Report) -> bool:
     """Does the result depend on which nodes are servers, or on punctual threads?"""
     properties = report.system.properties
     has_availability = any(isinstance(p, Temporal) and p.form == "available" for p in properties)
-    return has_availability or bool(Purpose.TIMER.select(report.system.variables))
+    return has_availability or bool(list_punctual_threads(unchosen(report.job)))
 
 
 @phase("looking for warnings")

@@ -5,7 +5,6 @@ from __future__ import annotations
 import functools
 from collections.abc import Callable, Iterator
 
-from dsmc.base.diagnostics import Mistakes
 from dsmc.base.frozen import Node, replace
 from dsmc.base.interpreter import refusing_deep_nesting
 from dsmc.base.source import Source, Span
@@ -29,7 +28,6 @@ from dsmc.frontend.lower.faults.partition import partition
 from dsmc.frontend.lower.faults.pause import pause
 from dsmc.frontend.lower.faults.slow import slow, slow_receivers
 from dsmc.frontend.lower.faults.unforced import unforce_faults
-from dsmc.frontend.lower.flow.waits import list_timers
 from dsmc.frontend.lower.histories import histories
 from dsmc.frontend.lower.in_flight import in_flight
 from dsmc.frontend.lower.merged_sends import count_merges
@@ -50,10 +48,10 @@ from dsmc.frontend.lower.transactions import transactions
 from dsmc.frontend.prelude.assertions import name_assertion
 from dsmc.frontend.sizes import LOWERING_FACTOR, limit_size
 from dsmc.ir import stmt as s
-from dsmc.ir.names import prime_until_unused, written
+from dsmc.ir.names import prime_until_unused
 from dsmc.ir.protocol import Program
 from dsmc.ir.scopes import check_names
-from dsmc.ir.system import Assertion, NoError, Property, Purpose, System, order_actions
+from dsmc.ir.system import Assertion, NoError, Property, System, order_actions
 
 Pass = Callable[[Program], Program]
 
@@ -79,21 +77,6 @@ def lower(program: Program, passes: tuple[Pass, ...] | None = None) -> System:
     with limit_size("lowering it", _list_sources(program), LOWERING_FACTOR):
         run_passes = functools.partial(functools.reduce, run_pass, passes or PASSES)
         return _system(lower_selection(program, run_passes))
-
-
-def list_punctual_threads(program: Program) -> tuple[tuple[str, str], ...]:
-    """Return the role and the name of each process that can reach a `sleep` or a `timeout after`."""
-    bodies = [process.body for code in program.codes for process in code.processes]
-    bodies += (proc.body for proc in program.procs)
-    statements = (statement for body in bodies for statement in s.walk(body))
-    if not any(isinstance(st, s.Receive) and list_timers(st) for st in statements):
-        return ()
-    try:
-        lowered = functools.reduce(run_pass, PASSES[: PASSES.index(processes) + 1], program)
-    except Mistakes:  # whoever lowers the program reports them
-        return ()
-    found = Purpose.TIMER.select(lowered.variables).values()
-    return tuple(dict.fromkeys((v.owner.name, written(v.subject)) for v in found if v.owner))
 
 
 def run_pass(program: Program, one: Pass) -> Program:

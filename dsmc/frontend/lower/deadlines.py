@@ -85,12 +85,10 @@ def find_urgent(program: Program) -> Iterator[Urgent]:
         m.kind.name: c for c in program.channels for m in c.kinds if any(k.delay for k in c.kinds)
     }
     quorums = dict(program.timely_quorums)
-    punctual, numbers = set(program.punctual), count(1)
+    numbers = count(1)
     for action in program.actions:
-        if action.name in punctual:
-            yield Urgent(
-                replace(action, guard=conj(action.guard, _can_run(action, numbers))), x.TRUE
-            )
+        if action.origin.holds_time:
+            yield Urgent(complete_guard(action, numbers), x.TRUE)
             continue
         kind = next(filter(None, (told_kind(st, "receive") for st in action.body)), "")
         if action.name in program.deadlines:
@@ -111,15 +109,16 @@ def find_urgent(program: Program) -> Iterator[Urgent]:
             raise Mistakes((Diagnostic("D521", message, action.origin.span, "", help),))
 
 
-def _can_run(action: Action, numbers: Iterator[int]) -> x.Expr:
-    """Can the body of a punctual step run without a fault? If not, its thread waits."""
+def complete_guard(action: Action, numbers: Iterator[int]) -> Action:
+    """Return a punctual step whose guard also says that its body can run without a fault."""
     try:
-        return Precondition(action.origin.span, numbers).of_body(_block_faults(action.body))
+        passes = Precondition(action.origin.span, numbers).of_body(_block_faults(action.body))
     except Mistakes as error:
         reason = error.diagnostics[0].message.partition(": ")[2]
         message = f"time waits for this step, but dsmc cannot compute when it can run: {reason}"
         help = "wait with one `await` at the start of the step"
         raise Mistakes((Diagnostic("D521", message, action.origin.span, "", help),)) from None
+    return replace(action, guard=conj(action.guard, passes))
 
 
 def _block_faults(block: s.Block) -> s.Block:

@@ -9,10 +9,13 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from dsmc.base.diagnostics import Diagnostic, Mistakes
 from dsmc.base.frozen import Frozen, replace
 from dsmc.frontend.lower.build import all_nodes, unique
 from dsmc.frontend.lower.flow import flow
 from dsmc.frontend.lower.flow.graph import DONE, Edge, Graph, Point
+from dsmc.frontend.lower.flow.punctual import is_punctual
+from dsmc.frontend.lower.flow.spins import Spins
 from dsmc.frontend.lower.procs import map_all, redirect_returns
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
@@ -154,6 +157,8 @@ class _Lowered:
             body = (s.Loop((s.Try((once,), ()),)).at(process.span),)
         self._graph: Graph = flow(body, holder, process.thread, program, is_task=process.is_task)
         self._idle = self._graph.entry if process.is_task else DONE
+        self._is_punctual = is_punctual(process, program)
+        self._may_spin = self._is_punctual and self._check_spins(program)
         names = tuple(self._graph.names())
         self._locations = t.Enum(f"{self._prefix}point", names)
         entry = x.Lit(self._graph.entry, self._locations)
@@ -189,11 +194,14 @@ class _Lowered:
         up = up_of(self._role)
         if self._may_stop and all(v.name != up.name for v in program.variables):
             added = (*added, up)
-        edges = [(n, edge) for n in range(len(self._graph.points)) for edge in self._graph.edges(n)]
-        steps = tuple(self._step(number, edge) for number, edge in edges)
-        if self._graph.is_punctual:
-            urgent = (st for st, edge in zip(steps, edges, strict=True) if self._is_urgent(*edge))
-            program = self._with_time(program, [step.name for step in urgent])
+        steps = tuple(
+            self._step(number, edge)
+            for number in range(len(self._graph.points))
+            for edge in self._graph.edges(number)
+        )
+        program = replace(program, timers=(*program.timers, *Purpose.TIMER.select(added)))
+        if self._is_punctual and self._starts_itself:
+            program = _make_start_punctual(program, self._role)
         steps += tuple(self._list_mutated())
         program = self._with_opening(program) if self._graph.opening else program
         handled = (*program.handled_messages, *self._list_handled())
@@ -212,15 +220,18 @@ class _Lowered:
         is_trigger = number == self._idle and not self._starts_itself
         return not (is_trigger or edge.receive or edge.fault or edge.may_be_late)
 
-    def _with_time(self, program: Program, urgent: list[str]) -> Program:
-        """Add the timers, and the steps that time waits for. `on start` precedes all of these."""
-        timers = Purpose.TIMER.select(store.variable for store in self._stores.values())
-        if self._starts_itself:
-            urgent += (
-                st.name for st in program.steps if st.name == f"{self._role.name}.{ON_START}"
-            )
-        punctual = tuple(dict.fromkeys((*program.punctual, *urgent)))
-        return replace(program, timers=(*program.timers, *timers), punctual=punctual)
+    def _check_spins(self, program: Program) -> bool:
+        """Reject a loop that never waits. Return whether another one may take no time."""
+        points = range(len(self._graph.points))
+        urgent = {n: [e for e in self._graph.edges(n) if self._is_urgent(n, e)] for n in points}
+        spins = Spins(self._graph, urgent, program)
+        if edge := spins.find_certain():
+            message = "a loop of this punctual thread can repeat forever without waiting"
+            label = "while it repeats this step, time stands still"
+            help = "put a `sleep` of at least one tick on every path through the loop, or wait with `await`"
+            span = edge.span if edge.span.source.name else self._process.span
+            raise Mistakes((Diagnostic("D525", message, span, label, help),))
+        return spins.is_possible()
 
     def _list_handled(self) -> Iterator[HandledMessage]:
         """Yield where a handler keeps the sender and the first field of its message, if it keeps both."""
@@ -315,6 +326,8 @@ class _Lowered:
         receive = edge.receive and _reading(edge.receive, reads)
         name = unique(f"{self._prefix}{self._locations.members[number]}", self._taken)
         origin = self._origin(point, edge)
+        if self._is_punctual and self._is_urgent(number, edge):
+            origin = replace(origin, is_punctual=True, may_spin=self._may_spin)
         fairness = Fairness.WEAK if origin.kind.is_work else Fairness.NONE
         params = self._params()
         step = Step(
@@ -393,6 +406,17 @@ class _Lowered:
         if self._process.count > 1:
             params = (*params, Param(self._process.thread, self._threads, x.whole(self._threads)))
         return params
+
+
+def _make_start_punctual(program: Program, role: t.Role) -> Program:
+    """A thread that runs from the start runs after `on start`, so time waits for that too."""
+    steps = (
+        replace(step, origin=replace(step.origin, is_punctual=True))
+        if step.name == f"{role.name}.{ON_START}"
+        else step
+        for step in program.steps
+    )
+    return replace(program, steps=tuple(steps))
 
 
 def _start_action(step: Step, action: RoleAction) -> Step:

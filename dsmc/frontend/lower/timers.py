@@ -28,10 +28,12 @@ from dsmc.ir.system import Action, Construct, Fairness, Kind, Origin, Storage, V
 def timers(program: Program) -> Program:
     """Let timers and delays run down, and keep every tick from passing a deadline."""
     timed = [c.variable for c in program.channels if any(m.delay for m in c.kinds)]
-    _check_drift(program)
-    if not (program.timers or timed or program.deadlines or program.timely_quorums):
+    has_punctual = any(action.origin.is_punctual for action in program.actions)
+    if not (program.timers or has_punctual):
+        _check_drift(program)
+    if not (program.timers or timed or program.deadlines or program.timely_quorums or has_punctual):
         return program
-    if program.punctual:  # whether such a step can run may depend on its mutable locals
+    if has_punctual:  # whether such a step can run may depend on its mutable locals
         program = scratch(program)
     time = _Time(program, [v for v in program.variables if v.name in (*program.timers, *timed)])
     actions = [
@@ -48,7 +50,7 @@ def _check_drift(program: Program) -> None:
     """The type checker accepts `drift` with any `sleep` or `timeout after`, even if none can run."""
     has_clocks = any(action.origin.construct is Construct.TICK for action in program.actions)
     for fault in program.faults:
-        if fault.name == DRIFT and not (program.timers or has_clocks):
+        if fault.name == DRIFT and not has_clocks:
             message = "`drift` requires a role with a clock or a timer"
             help = "the constants turn off every `sleep` and `timeout after`"
             raise Mistakes((Diagnostic("D405", message, fault.span, "", help),))
@@ -93,8 +95,11 @@ class _Time:
         """Add steps in which the timers of one node tick alone, or miss a tick."""
         budget, taken = Budget(fault, names_of(program.variables)), names_of(program.actions)
         waits = [x.negation(urgent.enabled()) for urgent in self._urgent]
-        own_steps = {*program.deadlines, *program.punctual}
-        deadlines = [u for u in self._urgent if u.action.name in own_steps]
+        deadlines = [
+            u
+            for u in self._urgent
+            if u.action.name in program.deadlines or u.action.origin.holds_time
+        ]
         actions = list(program.actions)
         for role in program.roles:
             node = me(role)

@@ -103,7 +103,11 @@ _HABITS = (
     (rf"{_START}(def|void|function|fn|func) +\w+ *\(", _FUNCTION),
     (r"\bfun +\w+ *\([^()]*\) *(?::[^={]*)?(->|\{)", _FUNCTION),
     (r'\b(print|println|printf|log) *\("', "remove it: traces already show every state change"),
-    (rf"{_START}(wait|sleep) +\d", "remove it: any step can already be delayed arbitrarily"),
+    (
+        r"\b\d+( *(?:[mun]?s|secs?|seconds?|mins?|minutes?|ticks?)|[mh])\b(?! +(?:in|of)\b)",
+        "a duration is a plain number of ticks, without a unit; say in a comment how long a tick is",
+    ),
+    (rf"{_START}(wait) +\d", "write `sleep 10` to wait for 10 ticks"),
     (r"\bfor +\(?\w+ *(,) *\w+\)? +in\b.*\{", "bind one name: `for k in K { let v = m[k] … }`"),
     (r"(?:=|\breturn) *(if)\b(?:(?!\bthen\b).)*\{", "write `if c then a else b`"),
     (r"\b(lambda)\b.*:", "there are no anonymous functions; declare a `fun`"),

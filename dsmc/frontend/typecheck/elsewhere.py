@@ -32,7 +32,11 @@ _FUNCTIONS = {
     **dict.fromkeys(
         ("print", "println", "printf", "log"), "remove it: traces already show every state change"
     ),
-    **dict.fromkeys(("sleep", "delay"), "remove it: any step can already be delayed arbitrarily"),
+    **dict.fromkeys(
+        ("sleep", "delay"),
+        "write `sleep 10`, without parentheses, to wait for a timer of 10 ticks;"
+        " in a spec without time, any step can already be delayed arbitrarily",
+    ),
     "wait": "write `await c` to wait for a condition; any step can already be delayed arbitrarily",
     "subset": "write `subsets(S)`",
     "enabled": "write `enabled(action)`",

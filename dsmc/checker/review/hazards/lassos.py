@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Iterator
+from itertools import count
 
 from dsmc.backends.python.machine import PythonMachine, TracedStep
 from dsmc.base.diagnostics import Diagnostic
@@ -13,6 +14,7 @@ from dsmc.checker.review.hazards.sample import build_machine, is_true
 from dsmc.checker.review.hazards.timelock import list_ticks
 from dsmc.engine.machine import State
 from dsmc.engine.outcome import Verdict
+from dsmc.frontend.lower.deadlines import complete_guard
 from dsmc.frontend.lower.network.wire import told_kind
 from dsmc.ir import expr as x
 from dsmc.ir import system as y
@@ -45,7 +47,10 @@ def find_standstill(cycle: Cycle, deadlines: Collection[str]) -> Iterator[Diagno
     if not ticks or any(step.action in ticks for step in cycle.steps):
         return
     machine = _restrict(cycle.system, [replace(tick, guard=x.TRUE) for tick in ticks])
-    guards = [build_enabled(a) for a in cycle.system.actions if a.name in deadlines]
+    numbers = count(1)
+    punctual = [complete_guard(a, numbers) for a in cycle.system.actions if a.origin.holds_time]
+    declared = [a for a in cycle.system.actions if a.name in deadlines]
+    guards = [build_enabled(a) for a in (*declared, *punctual)]
     facts = machine.facts(guards)
     if all(
         any(is_true(facts(state), number) for number in range(len(guards)))

@@ -1,14 +1,17 @@
 """Reachable states from which time can never advance again.
 
-Only deadlines can hold time back forever, because finitely many messages are due at once. A state is a
+Messages cannot hold time back forever, because finitely many are due at once. A state is a
 timelock if a deadline is enabled in every state that it reaches without a fault. That is decided on the
 slice of the deadlines' guards, which stays small however much else the system does.
+
+A punctual thread holds time back too. If it loops until a step that may take any time has run, that step
+would take none. So for such threads, only the steps that time waits for count as a way out.
 """
 
 from __future__ import annotations
 
 from collections.abc import Collection, Iterator
-from itertools import groupby
+from itertools import count, groupby
 
 from dsmc.backends.python.machine import Facts, PythonMachine
 from dsmc.base.caching import cached_property
@@ -19,6 +22,7 @@ from dsmc.checker.review.hazards.sample import SAMPLE_STEPS, Sample, build_machi
 from dsmc.engine.growing import LOOK
 from dsmc.engine.machine import State
 from dsmc.engine.sampling import sample_successors
+from dsmc.frontend.lower.deadlines import complete_guard
 from dsmc.ir import expr as x
 from dsmc.ir import system as y
 from dsmc.ir import types as t
@@ -40,6 +44,7 @@ def find_stopped_time(sample: Sample, names: Collection[str]) -> Iterator[Diagno
     """Yield a warning for a timelock, and one for each other deadline that leaves its guard true."""
     system = sample.machine.system
     deadlines = [action for action in system.actions if action.name in names]
+    yield from _find_spin(sample, deadlines)
     if not deadlines:
         return
     groups = list(_group(sample, deadlines))
@@ -58,6 +63,26 @@ def find_stopped_time(sample: Sample, names: Collection[str]) -> Iterator[Diagno
                 "time stands still until another step makes the guard false",
                 "make the guard false in the body, for example by setting the timer again",
             )
+
+
+def _find_spin(sample: Sample, deadlines: list[y.Action]) -> Iterator[Diagnostic]:
+    """Yield a warning if a punctual thread runs forever without waiting."""
+    system, numbers = sample.machine.system, count(1)
+    if not any(action.origin.may_spin for action in system.actions):
+        return
+    punctual = [complete_guard(a, numbers) for a in system.actions if a.origin.holds_time]
+    group = _Group(sample, [*punctual, *deadlines], [], is_closed=True)
+    for state in sample:
+        if spinning := [a for a in group.find_lock(state) if a.origin.may_spin]:
+            yield Diagnostic(
+                "D813",
+                "time stops: a punctual thread runs forever without waiting",
+                spinning[0].origin.span,
+                f"{_describe_way(sample.list_steps_to(state))}, its loop does not end by itself",
+                "properties may hold only because later events never occur; put a `sleep` of at least"
+                " one tick on every path through the loop",
+            )
+            return
 
 
 def _group(sample: Sample, deadlines: list[y.Action]) -> Iterator[_Group]:
@@ -79,11 +104,21 @@ def _group(sample: Sample, deadlines: list[y.Action]) -> Iterator[_Group]:
 
 
 class _Group:
-    """Deadlines that hold the same clock back. `ticks` cannot occur while one of them is enabled."""
+    """Deadlines that hold the same clock back. `ticks` cannot occur while one of them is enabled.
+
+    If the group `is_closed`, only its own steps can free time.
+    """
 
     def __init__(
-        self, sample: Sample, deadlines: list[y.Action], ticks: list[y.Action], at: x.Expr = x.TRUE
+        self,
+        sample: Sample,
+        deadlines: list[y.Action],
+        ticks: list[y.Action],
+        at: x.Expr = x.TRUE,
+        *,
+        is_closed: bool = False,
     ) -> None:
+        self._is_closed = is_closed
         self._sample, self._deadlines, self._ticks = sample, deadlines, ticks
         self._guards = [quantify(a.params, conj(at, inline_guard(a))) for a in deadlines]
         self._facts = sample.machine.facts(self._guards)
@@ -92,7 +127,7 @@ class _Group:
 
     def find_lock(self, state: State) -> list[y.Action]:
         """Return the deadlines that stop time from a sampled state on; none unless that is certain."""
-        nearby = (state, *self._sample.list_faultless(state))
+        nearby = (state,) if self._is_closed else (state, *self._sample.list_faultless(state))
         if self._steps_left <= 0 or not all(self._list_enabled(self._facts(s)) for s in nearby):
             return []
         machine, facts = self._slice
@@ -123,7 +158,8 @@ class _Group:
     def _slice(self) -> tuple[PythonMachine, Facts]:
         """Deadlines come first, so that a depth-first search soon finds a state without one."""
         system = self._sample.machine.system
-        steps = (a for a in system.actions if a.origin.kind.is_own and a not in self._ticks)
+        steps = [a for a in system.actions if a.origin.kind.is_own and a not in self._ticks]
+        steps = self._deadlines if self._is_closed else steps
         system = replace(
             system,
             init=(),
@@ -135,13 +171,17 @@ class _Group:
         return machine, machine.facts(self._guards)
 
 
-def _describe_lock(deadlines: list[y.Action], steps: list[str]) -> Diagnostic:
-    first, *others = deadlines
+def _describe_way(steps: list[str]) -> str:
     runs = [(title, len(list(same))) for title, same in groupby(steps)]
-    shown = [f"`{title}`" + f" ({count} times)" * (count > 1) for title, count in runs]
+    shown = [f"`{title}`" + f" ({times} times)" * (times > 1) for title, times in runs]
     if len(shown) > _STEPS_SHOWN:
         shown[:-_STEPS_SHOWN] = ["…"]
-    when = f"after {', '.join(shown)}" if shown else "in an initial state"
+    return f"after {', '.join(shown)}" if shown else "in an initial state"
+
+
+def _describe_lock(deadlines: list[y.Action], steps: list[str]) -> Diagnostic:
+    first, *others = deadlines
+    when = _describe_way(steps)
     subject = "some deadline is" if others else f"the deadline `{first.origin.title}` is"
     return Diagnostic(
         "D813",

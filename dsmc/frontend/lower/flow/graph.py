@@ -88,11 +88,6 @@ class Graph:
         self.entry = DONE
         self.opening: s.Block = ()
 
-    @property
-    def is_punctual(self) -> bool:
-        """Can the process reach a `sleep` or a `timeout after`? Needs: a pruned graph."""
-        return any(self.hidden.get(name) is Purpose.TIMER for name in self.stored)
-
     def resolve(self, number: int) -> int:
         """The point that a number stands for."""
         while (other := self.points[number].same_as) is not None:

@@ -7,15 +7,35 @@ from dsmc.frontend.lower.flow.graph import Edge
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
+from dsmc.ir.access import reads_state
 from dsmc.ir.names import numbered, own
+from dsmc.ir.ops import Op
 from dsmc.ir.simplify import simplify
 from dsmc.ir.system import Construct
 
 
+def decide(condition: x.Expr) -> bool | None:
+    """Return the value of a condition if its constant parts decide it, as in `busy and LIMIT > 0`."""
+    match condition:
+        case x.Apply(Op.NOT, (inner,)):
+            return None if (value := decide(inner)) is None else not value
+        case x.Apply(Op.AND | Op.OR as op, parts):
+            values, decisive = set(map(decide, parts)), op is Op.OR
+            return decisive if decisive in values else None if None in values else not decisive
+    if reads_state(condition) or x.free_names(condition):
+        return None
+    known = simplify(condition)
+    return bool(known.value) if isinstance(known, x.Lit) else None
+
+
+def is_timed(arm: s.Arm | s.Collect) -> bool:
+    """Is it a `timeout after`, or the arm of a `sleep`?"""
+    return isinstance(arm, s.Arm) and arm.after is not None
+
+
 def is_switched_off(arm: s.Arm | s.Collect) -> bool:
-    """Is it a `timeout after` whose guard has a constant false conjunct? Such an arm does not count."""
-    is_timed = isinstance(arm, s.Arm) and arm.after is not None
-    return is_timed and any(simplify(part) == x.FALSE for part in x.conjuncts(arm.when))
+    """Is it a `timeout after` whose guard the constants make false? Such an arm does not count."""
+    return is_timed(arm) and decide(arm.when) is False
 
 
 def list_timers(statement: s.Receive) -> dict[int, tuple[x.Local, x.Expr]]:
