@@ -178,6 +178,15 @@ class Variant(enum.Enum):
     SLOW = ""
 
 
+class Pace(enum.Enum):
+    """Whether time waits for a step of a thread."""
+
+    FREE = enum.auto()  # it is no such step, or needs a message, fault, request or plain timeout
+    ORDINARY = enum.auto()  # time would wait if the thread were punctual
+    PUNCTUAL = enum.auto()
+    MAY_SPIN = enum.auto()  # punctual, and the thread has a loop that may take no time
+
+
 class Origin(Node):
     """Where an action comes from. `text` names or quotes its code.
 
@@ -204,15 +213,12 @@ class Origin(Node):
     starts: str = ""
     #: Of a step that is a fault because it runs an `emit fault`: its kind otherwise.
     faultless_kind: Kind | None = None
-    #: It is a step of a punctual thread that needs no message, fault, request or plain timeout.
-    is_punctual: bool = False
-    #: That thread has a loop that may take no time.
-    may_spin: bool = False
+    pace: Pace = Pace.FREE
 
     @property
     def holds_time(self) -> bool:
         """Is it a punctual step that time waits for? Its copies for faults and slow nodes are not."""
-        return self.is_punctual and self.kind.is_work
+        return self.pace in (Pace.PUNCTUAL, Pace.MAY_SPIN) and self.kind.is_work
 
     @property
     def written_kind(self) -> Kind:

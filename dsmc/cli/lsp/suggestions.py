@@ -117,10 +117,12 @@ def _suggest(document: Document, word: Span) -> Iterable[Suggestion]:
             visible = [*(Suggestion(name, "Class") for name in OBJECTS), *visible]
         case ["on"] if ast.Block in around:
             return [Suggestion("commit")]
+        case ["timeout"] if ast.Block in around:
+            return map(Suggestion, ("after", "when"))
         case ["on" | "send" | "broadcast" | "reply"]:
             visible = [*select("Event"), *visible]
-    words = ("bool", "enabled", "partial_map", "signed", "suspects", *BUILT_IN, *sorted(keywords()))
-    return [*visible, *_list_operators(names), *map(Suggestion, words)]
+    words = ("bool", "enabled", "partial_map", "signed", "sleep", "suspects", *BUILT_IN)
+    return [*visible, *_list_operators(names), *map(Suggestion, (*words, *sorted(keywords())))]
 
 
 def _suggest_abstract(names: Names, line: str) -> list[Suggestion]:

@@ -39,6 +39,7 @@ from dsmc.ir.system import (
     Kind,
     NoDeadlock,
     Origin,
+    Pace,
     Param,
     Property,
     Purpose,
@@ -157,8 +158,9 @@ class _Lowered:
             body = (s.Loop((s.Try((once,), ()),)).at(process.span),)
         self._graph: Graph = flow(body, holder, process.thread, program, is_task=process.is_task)
         self._idle = self._graph.entry if process.is_task else DONE
-        self._is_punctual = is_punctual(process, program)
-        self._may_spin = self._is_punctual and self._check_spins(program)
+        self._pace = Pace.ORDINARY
+        if is_punctual(process, program):
+            self._pace = Pace.MAY_SPIN if self._check_spins(program) else Pace.PUNCTUAL
         names = tuple(self._graph.names())
         self._locations = t.Enum(f"{self._prefix}point", names)
         entry = x.Lit(self._graph.entry, self._locations)
@@ -200,8 +202,8 @@ class _Lowered:
             for edge in self._graph.edges(number)
         )
         program = replace(program, timers=(*program.timers, *Purpose.TIMER.select(added)))
-        if self._is_punctual and self._starts_itself:
-            program = _make_start_punctual(program, self._role)
+        if self._starts_itself:
+            program = _pace_start(program, self._role, self._pace)
         steps += tuple(self._list_mutated())
         program = self._with_opening(program) if self._graph.opening else program
         handled = (*program.handled_messages, *self._list_handled())
@@ -216,7 +218,7 @@ class _Lowered:
         return not self._process.is_task or self._process.is_due != x.FALSE
 
     def _is_urgent(self, number: int, edge: Edge) -> bool:
-        """Does time wait for this step of a punctual thread? A message has a delay of its own."""
+        """Does time wait for this step if the thread is punctual? A message has a delay of its own."""
         is_trigger = number == self._idle and not self._starts_itself
         return not (is_trigger or edge.receive or edge.fault or edge.may_be_late)
 
@@ -326,8 +328,8 @@ class _Lowered:
         receive = edge.receive and _reading(edge.receive, reads)
         name = unique(f"{self._prefix}{self._locations.members[number]}", self._taken)
         origin = self._origin(point, edge)
-        if self._is_punctual and self._is_urgent(number, edge):
-            origin = replace(origin, is_punctual=True, may_spin=self._may_spin)
+        if self._is_urgent(number, edge):
+            origin = replace(origin, pace=self._pace)
         fairness = Fairness.WEAK if origin.kind.is_work else Fairness.NONE
         params = self._params()
         step = Step(
@@ -408,11 +410,12 @@ class _Lowered:
         return params
 
 
-def _make_start_punctual(program: Program, role: t.Role) -> Program:
-    """A thread that runs from the start runs after `on start`, so time waits for that too."""
+def _pace_start(program: Program, role: t.Role, pace: Pace) -> Program:
+    """A thread that runs from the start runs after `on start`. If time waits for one, it waits for both."""
+    pace = Pace.PUNCTUAL if pace is Pace.MAY_SPIN else pace
     steps = (
-        replace(step, origin=replace(step.origin, is_punctual=True))
-        if step.name == f"{role.name}.{ON_START}"
+        replace(step, origin=replace(step.origin, pace=pace))
+        if step.name == f"{role.name}.{ON_START}" and not step.origin.holds_time
         else step
         for step in program.steps
     )

@@ -28,7 +28,7 @@ from dsmc.ir.system import Action, Construct, Fairness, Kind, Origin, Storage, V
 def timers(program: Program) -> Program:
     """Let timers and delays run down, and keep every tick from passing a deadline."""
     timed = [c.variable for c in program.channels if any(m.delay for m in c.kinds)]
-    has_punctual = any(action.origin.is_punctual for action in program.actions)
+    has_punctual = any(action.origin.holds_time for action in program.actions)
     if not (program.timers or has_punctual):
         _check_drift(program)
     if not (program.timers or timed or program.deadlines or program.timely_quorums or has_punctual):
@@ -172,10 +172,11 @@ def _is_timer_of(variable: Variable, node: x.Expr) -> bool:
 
 
 def _remaining(value: x.Expr) -> Iterator[x.Field]:
-    """The fields of an option or a message that hold a remaining time. Each is the last of its case."""
+    """The fields of an option, a map entry or a message that hold a remaining time: the last of a case."""
     assert isinstance(value.type, t.Option | t.Record | t.Message)
     for case, (_, fields) in enumerate(t.cases(value.type)):
-        if fields and (isinstance(value.type, t.Option) or fields[-1][0] == DUE):
+        is_timer = isinstance(value.type, t.Option) or t.is_entry(value.type)
+        if fields and (is_timer or fields[-1][0] == DUE):
             yield x.Field(value, case, len(fields) - 1, fields[-1][1])
 
 

@@ -54,6 +54,8 @@ CONTEXTUAL = frozenset(
     " UNKNOWN UNTIL FAIR SYMBOLS EXPLORE INIT MODEL ROLE RECORD NETWORK LAW SCENARIO GUARANTEE ENUM"
     " CONST FUN PROC ASSUME PROCESS TIMEOUT".split()
 )
+#: For highlighting: matches `sleep` and `timeout after` before a duration.
+TIMED_WAIT = r"\b(?:sleep|timeout +after)(?= +(?!(?:and|in|of|or|then|else|when|where)\b)\w)"
 #: Keywords only at the beginning of a declaration, a role member or a line of a model.
 _DECLARING = frozenset(("DEADLINE", "DETECTOR", "TIMER"))
 #: Keywords only at the beginning of a declaration or a statement, with a name after them on the same line.

@@ -28,11 +28,12 @@ def check_timers(scope: Scope) -> tuple[str, ...]:
             of = scope.variables[found[-1]].type
             while isinstance(of, t.Map):
                 of = of.value
+            of = t.parts(of)[0] if t.is_entry(of) else of
             match of.of if isinstance(of, t.Option) else of:
                 case t.Int(0) | t.Unknown():
                     continue
             message = f"a timer counts down to 0, so it cannot hold `{t.show(of)}`"
-            help = "use a range such as `0..3`, an `option` of one, or a `map` to either"
+            help = "use a range such as `0..3`, an `option` of one, or a `map` or `partial_map` to either"
             scope.problems.add("D301", member.node.type.span, message, help=help)
     return tuple(found)
 

@@ -11,6 +11,7 @@ from dsmc.traces.explanation.counterfactual import confirm_chain, mark_missed
 from dsmc.traces.explanation.culprits import find_culprits, mark_interrupted
 from dsmc.traces.explanation.replays import Replays
 from dsmc.traces.explanation.reversals import find_decision
+from dsmc.traces.explanation.stalls import explain_stall
 from dsmc.traces.explanation.turning_point import mark_turning_point
 from dsmc.traces.record.data import AnyTrace
 
@@ -38,6 +39,9 @@ def add_causes(
                 culprits = find_culprits(trace, replays)
                 causes = (*trace.causes, *(one.sentence for one in culprits))
                 trace = replace(trace, culprits=culprits, causes=causes)
+                trace = replace(
+                    trace, causes=(*trace.causes, *explain_stall(trace, machine, replays))
+                )
             trace = mark_interrupted(trace, replays)
             if job and trace.length and (one := find_decision(trace, job, prop, replays.claim)):
                 causes = (*trace.causes, one.sentence)

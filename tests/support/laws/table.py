@@ -2,7 +2,16 @@
 
 from __future__ import annotations
 
-from tests.support.laws import asking, budgets, claims, components, ghosts, guarantees, rewriting
+from tests.support.laws import (
+    asking,
+    budgets,
+    claims,
+    components,
+    ghosts,
+    guarantees,
+    rewriting,
+    waits,
+)
 
-_MODULES = (asking, budgets, components, claims, ghosts, guarantees, rewriting)
+_MODULES = (asking, budgets, components, claims, ghosts, guarantees, rewriting, waits)
 LAWS = {law.name: law for module in _MODULES for law in module.LAWS}

@@ -68,12 +68,12 @@ def find_stopped_time(sample: Sample, names: Collection[str]) -> Iterator[Diagno
 def _find_spin(sample: Sample, deadlines: list[y.Action]) -> Iterator[Diagnostic]:
     """Yield a warning if a punctual thread runs forever without waiting."""
     system, numbers = sample.machine.system, count(1)
-    if not any(action.origin.may_spin for action in system.actions):
+    if not any(action.origin.pace is y.Pace.MAY_SPIN for action in system.actions):
         return
     punctual = [complete_guard(a, numbers) for a in system.actions if a.origin.holds_time]
     group = _Group(sample, [*punctual, *deadlines], [], is_closed=True)
     for state in sample:
-        if spinning := [a for a in group.find_lock(state) if a.origin.may_spin]:
+        if spinning := [a for a in group.find_lock(state) if a.origin.pace is y.Pace.MAY_SPIN]:
             yield Diagnostic(
                 "D813",
                 "time stops: a punctual thread runs forever without waiting",

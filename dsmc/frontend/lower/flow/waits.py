@@ -50,8 +50,11 @@ def list_timers(statement: s.Receive) -> dict[int, tuple[x.Local, x.Expr]]:
             assert isinstance(arm.after.type, t.Int)
             high = known.value if isinstance(known, x.Lit) else arm.after.type.high
             assert isinstance(high, int)
-            name = numbered(f"{own('timer')}{len(found)}", max(high, 0))
-            found[position] = x.Local(name, t.Int(0, max(high, 0))), arm.after
+            of = t.Int(0, max(high, 0))
+            ticks = (
+                x.Convert(arm.after, of).at(arm.after.span) if arm.after.type.low < 0 else arm.after
+            )
+            found[position] = x.Local(numbered(f"{own('timer')}{len(found)}", of.high), of), ticks
     return found
 
 

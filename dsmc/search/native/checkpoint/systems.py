@@ -23,7 +23,7 @@ _MODULES = (expr, history, ops, stmt, system, temporal, types, sets, permute)
 DESCRIPTIVE = frozenset(
     {"doc", "shown", "file", "text", "message", "component", "is_deadline", "is_hidden", "events"}
     | {"purpose", "subject", "construct", "receives", "labels", "starts_at", "starts", "variants"}
-    | {"interrupted_by", "whole"}
+    | {"interrupted_by", "whole", "pace"}
 )
 #: The fields whose words have a meaning. Any other string is a name, which could be another one.
 _KEYWORDS = frozenset({"kind", "form", "fault", "promise", "history", "occasions"})

@@ -139,6 +139,7 @@ SHAPES = {
     "witnesses": Shape(elections.write_witnesses, 7, mixes=_SAFETY, additions=0.5, variants=0.6),
     "leases": Shape(timing.write_leases, 2, mixes=(("control",),)),
     "heartbeats": Shape(timing.write_heartbeats, 2, ("delay", "drift", "pause")),
+    "sleepers": Shape(timing.write_sleepers, 3, ("pause", "drift", "slow", "restart"), solver=0.2),
     "retries": Shape(
         timing.write_retries, 3, mixes=(("safety", "rest", "temporal"),), is_unbounded=True
     ),

@@ -69,3 +69,39 @@ on Ping {rng.choice(("", "when open", "when open"))} {{ {serve} }}
 {rng.choice(("", "", "action open_up { open := true }", "timeout close when open { open := false }"))}
 }}
 """
+
+
+def write_sleepers(rng):
+    """A holder that renews a lease in sequential code, and sleeps or times out."""
+    rest = rng.choice(("sleep 1", "sleep 2", "sleep tries", "sleep 0; await open"))
+    late = rng.choice(("holds := false", "holds := false; tries := 0", "tries := 2"))
+    arms = [
+        "Grant { holds := true }",
+        f"timeout after {rng.choice(('1', '2', '3', 'tries'))} {rng.choice(('', 'when open'))} {{ {late} }}",
+        rng.choice(("", "", "timeout after 1 when holds { tries := 0 }", "timeout { tries := 1 }")),
+    ]
+    call = f"send Renew to Store.1; receive {{ {' '.join(arms)} }}"
+    code = rng.choice(
+        (
+            f"{call}; {rest}; holds := false",
+            f"{rest}; {call}; if holds {{ sleep 1; holds := false }}",
+            f"{call}; loop {{ sleep 1; holds := not holds }}",
+        )
+    )
+    return f"""spec sleepers
+network {rng.choice(("unordered", "fifo"))} {rng.choice(("", "delay at most 1", "delay at most 1"))}
+message Renew
+message Grant
+role Holder {{
+var holds: bool = false
+var open: bool = {rng.choice(("true", "false"))}
+stable tries: 0..2 = 1
+timeout unlock when not open {{ open := true }}
+process {{ {code} }}
+}}
+role Store {{
+timer lease: 0..3 = {rng.choice("03")}
+on Renew when lease < LIMIT + 2 {{ lease := 3; reply Grant }}
+}}
+const LIMIT: 0..2 = 2
+"""

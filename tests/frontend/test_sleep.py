@@ -1,0 +1,278 @@
+"""`sleep`, `timeout after` and punctual threads."""
+
+import pytest
+
+from dsmc.base.diagnostics import Mistakes
+from dsmc.frontend.syntax.format import format_source
+from dsmc.reports.basis import get_basis
+from tests.support.common import words
+from tests.support.meaning.compare import compare
+from tests.support.meaning.sample import open_text
+
+#: `done` records how many ticks have passed when it is set.
+WATCH = """message M
+var open: bool
+role A {
+  stable timer left: 0..5 = 5
+  stable done: option<0..5>
+  proc finish() { done := some(5 - left) }
+  %s
+}
+""" + "".join(f"reachable at{n} {{ A.1.done == some({n}) }}\n" for n in range(6))
+LATE = {2, 3, 4, 5}
+SENDER = "role B { on start { send M to A } }\n"
+
+
+@pytest.mark.parametrize(
+    ("members", "rest", "times"),
+    [
+        ("process { sleep 2; finish() }", "", {2}),
+        ("process { sleep 0; finish() }", "", {0}),
+        ("process { sleep 1; sleep left - 2; finish() }", "", {3}),
+        ("process { either { sleep 1 } or { sleep 3 }; finish() }", "", {1, 3}),
+        ("process w[2] { sleep w + 1; finish() }", "", {1, 2}),
+        ("proc nap(): 0..2 { sleep 1; return 2 }; process { sleep nap(); finish() }", "", {3}),
+        ("process { sleep 2; finish() }", "faults { pause A at most 1 }", LATE),
+        ("process { sleep 2; finish() }", "faults { slow A at most 1 }", LATE),
+        ("process { sleep 2; finish() }", "faults { restart A at most 1 }", LATE),
+        ("process { sleep 2; finish() }", "faults { crash A at most 1 }", {2}),
+        ("process { sleep 2; finish() }; on start { open := true }", "", {2}),
+        ("on start { sleep 2; finish() }", "", {2}),
+        ("action go when done == none { sleep 2; finish() }", "", LATE),
+        ("timeout go when done == none { sleep 2; finish() }", "", LATE),
+        ("on M { sleep 2; finish() }", SENDER, LATE),
+        (
+            "start { send M to A }; on M { sleep 2; finish() }",
+            "network fifo delay at most 1",
+            {2, 3},
+        ),
+        # A step that is blocked does not hold time back.
+        ("process { sleep 1; await left == 2; finish() }", "", {3}),
+        ("process { sleep 1; atomic { var n = left; n += 1; require n == 3 }; finish() }", "", {3}),
+        ("process { sleep 1; pick n in 2..2 where n == left; finish() }", "", {3}),
+        (
+            "process { sleep 1; send M to A; finish() }; on M when left == 2 {}",
+            "network synchronous",
+            {3},
+        ),
+        ("process { sleep 1; l: await left == 2; finish() }", "faults { fail l }", {3}),
+        # Nor does a message in flight, a plain timeout or an interrupt.
+        ("process { receive { M { finish() } timeout after 2 {} } }", SENDER, {0, 1, 2}),
+        ("process { receive { M {} timeout after 2 { finish() } } }", SENDER, {2}),
+        ("process { sleep 2; receive { timeout { finish() } } }", "", LATE),
+        ("process { try { try { sleep 2 } or { skip } } catch { finish() } }", "", {0, 1, 2}),
+        ("process { receive { timeout after 1 when left < 3 { finish() } } }", "", {3}),
+        (
+            "process { receive { timeout after 1 when open {} timeout after 2 { finish() } } }",
+            "",
+            {2},
+        ),
+        (
+            "process { receive { 2 of M {} timeout after 2 { finish() } } }",
+            SENDER.replace("B", "B[2]"),
+            {2},
+        ),
+        # Constants turn the forms off, but code that no run reaches still counts.
+        ("process { if N > 0 { sleep N }; finish() }", "const N = 0", {0, 1, *LATE}),
+        (
+            "proc nap(n: 0..1) { if n > 0 { sleep n } }; process { nap(0); finish() }",
+            "",
+            {0, 1, *LATE},
+        ),
+        ("process { try { skip } catch { sleep 1 }; finish() }", "", {0}),
+        (
+            "process { if N > 0 { sleep N }; finish() }",
+            "const N = 0; faults { misconfigure N in 0..1 at most 1 }",
+            {0, 1, *LATE},
+        ),
+    ],
+)
+def test_when_a_thread_goes_on(checked, members, rest, times):
+    text = WATCH % members + rest
+    found = words(checked(text))
+    assert {n for n in range(6) if found[f"at{n}"] == "reachable"} == times
+    with open_text(text) as sample:
+        outcome = compare(sample)
+    assert outcome.agrees, str(outcome)
+
+
+def test_drift_shortens_and_lengthens_a_sleep(checked):
+    text = """role A { var awake: bool; process { sleep 2; awake := true } }
+    role B { ghost timer real: 0..4 = 4 }
+    reachable early { A.1.awake and B.1.real == 3 }
+    reachable late { not A.1.awake and B.1.real == 1 }"""
+    assert words(checked(text))["early"] == words(checked(text))["late"] == "unreachable"
+    found = words(checked(text, "drift at most 1"))
+    assert found["early"] == found["late"] == "reachable"
+
+
+def test_a_thread_stays_at_its_label_while_it_waits(checked):
+    text = """role A { timer left: 0..2 = 2; process { resting: sleep 2 } }
+    invariant rests { A.1.left > 0 implies A.1.at(resting) }
+    eventually ends { A.1.finished }"""
+    assert set(words(checked(text)).values()) == {"holds"}
+
+
+def test_a_timer_that_is_not_needed_adds_no_states(checked):
+    """The thread starts to wait, and then 0 to 9 ticks pass, before or after the receipt."""
+    text = """message M
+    role A { start { send M to A }; process { receive { M {} timeout after 9 {} } } }"""
+    assert checked(text).statistics.states == 1 + 10 + 2
+
+
+def test_an_arm_that_is_turned_off_leaves_no_trace(checked):
+    text = """const T = 0; message M
+    role A { var x: bool; start { send M to A }; process { receive { M { x := true } %s } } }"""
+    plain, off = (checked(text % arm) for arm in ("", "timeout after T when T > 0 and x {}"))
+    assert (off.system.variables, off.system.actions) == (
+        plain.system.variables,
+        plain.system.actions,
+    )
+    assert off.configuration.punctual == ()
+
+
+def test_the_report_states_the_assumption(checked):
+    basis = get_basis(checked("role A { process beat { sleep 1 }; process other { skip } }"))
+    assert basis.as_data()["punctual_threads"] == ["A.beat"]
+    assert "allow `pause A`" in basis.configuration.describe()["punctual"]
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        "role A { var x: 0..1; proc sleep(n: 0..1) { x := n }; process { sleep(1); sleep (1) } }",
+        "role A { var x: 0..1; var sleep: 0..1; process { sleep := 1; sleep += 0; x := sleep } }",
+        "role A { var x: 0..1; process { sleep: x := 1 } }",
+        "role A { var x: 0..1; action sleep { x := 1 }; timeout after when x == 1 { x := 0 } }",
+        "enum E { sleep; after }; role A { var x: 0..1; process { let e = sleep\n x := 1 } }",
+        "const sleep = 2; record R { a: sleep - 1..2 }; role A { var x: 0..1 = 1 }",
+        "message sleep; role A { var x: 0..1; start { send sleep to A }\n"
+        " process { receive { sleep from p { x := 1 } } } }",
+        "const sleep = 2; message M; role A { var x: 0..1; start { send M to A }\n"
+        " process { receive { sleep - 1 of M { x := 1 } } } }",
+        "role A { var x: 0..1; var after: bool = true\n"
+        " process { receive { timeout when after { x := 1 } } } }",
+    ],
+)
+def test_the_words_are_still_names(checked, text):
+    report = checked(text + "\nreachable set_once { A.1.x == 1 }")
+    assert words(report)["set_once"] == "reachable"
+    assert report.configuration.punctual == ()
+
+
+@pytest.mark.parametrize(
+    ("members", "code"),
+    [
+        ("process { atomic { sleep 1 } }", "D505"),
+        ("atomic proc p() { sleep 1 }; process { p() }", "D505"),
+        ("deadline d when x { x := false; sleep 1 }", "D505"),
+        ("on crash { sleep 1 }", "D505"),
+        ("start { sleep 1 }", "D505"),
+        ("process { sleep 1 - 2 }", "D524"),
+        ("process { receive { timeout after -1 {} } }", "D524"),
+        ("var q: seq<bool>; process { sleep q.len }", "D524"),
+        ("process { sleep x }", "D301"),
+        ("process { sleep(1) }", "D201"),
+        ("clock now: 0..2 drift at most 1; process { sleep 1 }", "D523"),
+        ("process { loop { sleep 0 } }", "D525"),
+        ("process { sleep 1; loop {} }", "D525"),
+        ("process { sleep 1; loop { x := not x; for n in 0..1 { y := n } } }", "D525"),
+        ("process { loop { if x and y == 1 { sleep 1 } } }", "D525"),
+        ("process { sleep 1; loop { let v = x; await v; y := 1 } }", "D525"),
+        ("process { loop { receive { M { stop } timeout after 0 {} } } }", "D525"),
+        ("timer t: 0..2 = 2; process { sleep 1; while t > 0 {} }", "D525"),
+    ],
+)
+def test_misuse(checked, members, code):
+    with pytest.raises(Mistakes) as raised:
+        checked(f"message M\nrole A {{ var x: bool; var y: 0..1; {members} }}")
+    assert {one.code for one in raised.value.diagnostics} == {code}
+
+
+def test_drift_needs_a_form_that_counts(checked):
+    with pytest.raises(Mistakes, match="requires a role with a clock or a timer"):
+        checked("role A { process { if false { sleep 1 } } }", "drift at most 1")
+
+
+def test_a_duration_that_becomes_negative_is_a_range_error(checked):
+    found = words(checked("role A { var x: 0..1; process { sleep x - 1 } }"))
+    assert found["no_range_error"] == "violated"
+
+
+@pytest.mark.parametrize(
+    ("code", "stops"),
+    [
+        ("loop { sleep y }", True),
+        ("sleep 1; loop { lock m { if x { break } } }", True),
+        ("sleep 1; loop { await y == 0; y := 0 }", True),
+        ("sleep 1; while y < 3 { y += 1 }", False),
+        ("loop { either { sleep 1 } or { y := 1 } }", False),
+        ("sleep 1; loop { await x; x := false }", False),
+        ("loop { pick n in 0..1; sleep n }", False),
+        ("loop { sleep 1; for n in 0..1 { y := n } }", False),
+    ],
+)
+def test_a_loop_that_stops_time_in_some_states_gets_a_warning(checked, code, stops):
+    text = f"""role A {{ var x: bool; var y: 0..3; var m: mutex
+    timeout t {{ x := true }}; process {{ {code} }} }}"""
+    assert ("D813" in {warning.code for warning in checked(text).warnings}) == stops
+
+
+def test_threads_that_wake_each_other_forever_get_a_warning(checked):
+    text = """var turn: 0..1
+    role A[2] { process { sleep 1; loop { await turn == self.index; turn := 1 - turn } } }"""
+    assert "D813" in {warning.code for warning in checked(text).warnings}
+
+
+def render(report):
+    return report.results[0].trace.render("text")
+
+
+def test_traces_use_the_words_of_the_spec(checked):
+    text = """const NAP = 2; const PATIENCE = 3
+    role A { var x: bool; process { sleep NAP; receive { timeout after PATIENCE { x := true } } } }
+    invariant never { not A.1.x }"""
+    shown = render(checked(text))
+    assert "sleeps 2" in shown
+    assert "timeout after PATIENCE" in shown
+    assert "timer" not in shown
+
+
+RENEWAL = """message Renew
+network fifo delay at most 1
+role Holder { timer nap: 0..9; process { loop { send Renew to Store; %s } } }
+role Idle { var x: bool; process { x := true } }
+role Store { timer ttl: 0..4 = 4; on Renew { ttl := 4 } }
+invariant kept { Store.ttl > 0 }"""
+
+
+def test_a_trace_names_the_thread_that_time_did_not_wait_for(checked):
+    shown = render(checked(RENEWAL % "nap := 2; await nap == 0"))
+    assert "although Holder could run `send Renew to Store`" in shown
+    assert "`sleep n`" in shown
+    assert words(checked(RENEWAL % "sleep 2"))["kept"] == "holds"
+
+
+def test_a_trace_blames_no_thread_that_does_not_matter(checked):
+    assert "could run" not in render(checked(RENEWAL % "sleep 9"))
+
+
+def test_a_partial_map_of_timers(checked):
+    text = """role P { timer t: partial_map<bool, 0..2> = [true: 2]; timer all: 0..2 = 2 }
+    invariant alike { P.1.t[true] == P.1.all and false not in P.1.t }"""
+    assert words(checked(text))["alike"] == "holds"
+    with open_text(text) as sample:
+        assert compare(sample).agrees
+
+
+@pytest.mark.parametrize("text", ["const TTL = 30s", "role A { process { sleep 10 ms } }"])
+def test_a_duration_has_no_unit(checked, text):
+    with pytest.raises(Mistakes) as raised:
+        checked(text)
+    assert "plain number of ticks" in raised.value.diagnostics[0].help
+
+
+def test_formatting():
+    text = "role A {\n  process {\n    sleep -N + 1\n"
+    text += "    receive { timeout after (N + 1) * 2 when x {} }\n  }\n}\n"
+    assert format_source("a", text.replace("sleep ", "sleep   ").replace("after ", "after")) == text
