@@ -1,13 +1,11 @@
-"""Advice on idle servers, growing counters and long durations: each test follows it."""
+"""Advice on idle servers, growing counters and long durations."""
 
 import re
 
 import pytest
 
-from dsmc.checker.api import check, load
-from dsmc.checker.options import Limits, Options
+from dsmc.checker.api import load
 from dsmc.checker.review.advice.durations import advise_on_durations
-from dsmc.frontend.project import Overrides
 from tests.support.common import words
 
 
@@ -110,48 +108,9 @@ def test_a_value_that_also_falls_gets_no_advice(checked, actions):
     assert (words(report)["no_range_error"], find_help(report, "D826")) == ("violated", None)
 
 
-LEASE = """spec lease
-const LEASE = 150
-const RENEW = 100
-const RETRY = 20
-role Holder[2] {
-  timer expiry: 0..LEASE
-  timer renew_by: 0..RENEW
-  timer retry: 0..RETRY
-  timeout attempt when retry == 0 {
-    retry := RETRY
-    either { expiry := LEASE; renew_by := RENEW } or { skip }
-  }
-  invariant covered { renew_by > 0 implies expiry > 0 }
-}
-"""
-
-
-@pytest.mark.slow
-def test_the_proposed_durations_let_the_search_finish(spec):
-    options = Options(limits=Limits(states=12_000))
-    advice = check(*load(spec(LEASE)), options).explosion.advice
-    flags = [tuple(re.findall(r"-D (\w+=\d+)", line)) for line in advice if "shorten" in line]
-    assert flags == [("LEASE=5", "RENEW=3", "RETRY=1"), ("LEASE=3", "RENEW=2", "RETRY=1")]
-    assert any("a different system" in line for line in advice)
-    for constants in flags:
-        report = check(*load(spec(LEASE), Overrides(constants)), options)
-        assert words(report)["covered"] == "holds"
-
-
-@pytest.mark.parametrize(
-    ("text", "expected"),
-    [
-        (LEASE + "assume RETRY >= 2", ["-D LEASE=12 -D RENEW=8 -D RETRY=2"]),
-        (
-            "spec s\nrole A { timer t: 0..30; action a when t < 10 { t := 30 } }",
-            ["write 3 for 30 and 1 for 10", "write 2 for 30 and 1 for 10"],
-        ),
-        ("spec s\nconst N = 9\nrole A { timer t: map<1..N, 0..2>; action a { t[N] := 1 } }", []),
-        ("spec s\nconst N = 9\nvar n: 0..N", []),
-    ],
-    ids=["assumption", "literals", "short already", "no timers"],
-)
-def test_which_durations_are_proposed(spec, text, expected):
-    advice = advise_on_durations(*load(spec(text)))
-    assert [line.partition(": ")[2] for line in advice if line.startswith("shorten")] == expected
+def test_advice_on_durations_proposes_no_values(spec):
+    text = "spec s\nrole A { timer t: 0..30; var d: 0..30 = 6; action a when t < 10 { t := d } }"
+    (advice,) = advise_on_durations(*load(spec(text)))
+    assert "shorter durations" in advice
+    assert not re.search(r"\d", advice)
+    assert not list(advise_on_durations(*load(spec("spec s\nvar n: 0..9"))))
