@@ -326,12 +326,14 @@ class Evidence:
             note = entry.note or beginning(self._machine, prop)
             return Result(prop, verdict, 0, note=note, shortest=shortest)
         from dsmc.traces.explanation.causes import add_causes, drop_untested
+        from dsmc.traces.wording.causes import state_causes
 
         is_tested = self._options.minimise
         trace = (
             add_causes(trace, self._machine, prop, self._job) if is_tested else drop_untested(trace)
         )
-        trace = replace(add_lanes(trace), constants=read_configuration(self._job).constants)
+        trace = add_lanes(state_causes(trace))
+        trace = replace(trace, constants=read_configuration(self._job).constants)
         if number in self.findings.needs:
             trace = replace(trace, needs=self.findings.needs[number])
         steps = trace.length if run.start is None else run.length  # a trace may unroll its cycle

@@ -30,22 +30,20 @@ def add_causes(
     try:
         with no_overtime():
             replays = Replays(trace, machine, number)
+            trace = replace(trace, is_about_end=replays.is_about_end)
             if replays.is_about_end:
                 trace = mark_turning_point(trace, machine, number, replays)
             if replays.can_test():
                 suspected = replace(trace, chain=suspected.chain, missed=suspected.missed)
                 chain = confirm_chain(suspected, replays)
                 trace = replace(mark_missed(suspected, replays), chain=chain)
-                culprits = find_culprits(trace, replays)
-                causes = (*trace.causes, *(one.sentence for one in culprits))
-                trace = replace(trace, culprits=culprits, causes=causes)
+                trace = replace(trace, findings=(*trace.findings, *find_culprits(trace, replays)))
                 trace = replace(
                     trace, causes=(*trace.causes, *explain_stall(trace, machine, replays))
                 )
             trace = mark_interrupted(trace, replays)
-            if job and trace.length and (one := find_decision(trace, job, prop, replays.claim)):
-                causes = (*trace.causes, one.sentence)
-                trace = replace(trace, culprits=(*trace.culprits, one), causes=causes)
+            if job and trace.length and (one := find_decision(trace, job, prop)):
+                trace = replace(trace, findings=(*trace.findings, one))
     except LimitReached:
         return trace
     return trace

@@ -10,7 +10,7 @@ from dsmc.base.frozen import replace
 from dsmc.traces.explanation.replays import Replays
 from dsmc.traces.minimal.budget import Spent
 from dsmc.traces.record.data import AnyTrace, Message, TraceData
-from dsmc.traces.record.phrases import StepRef, fill
+from dsmc.traces.record.findings import Missed
 
 
 class _Effect(Enum):
@@ -54,17 +54,12 @@ def mark_missed(trace: AnyTrace, replays: Replays) -> AnyTrace:
             if suspects and not cures and _try_unblocked(trace, replays, m):
                 blocked.append(m)
     missed = [m for m in deadlines if suspects or len(broadcasts) == 1 or m.fate == "lost"]
-    causes = []
-    for m in missed:
-        route = trace.lanes[m.source].name, trace.lanes[m.receiver].name
-        template = "if {} from {} had reached {} before {}, {}"
-        causes.append(fill(template, m.label, *route, StepRef(deadlines[m]), replays.claim))
     drawn = {m.number for m in (*suspects, *deadlines)}
     return replace(
         trace,
         missed=tuple(m.number for m in (*missed, *blocked)),
         unrelated=tuple(n for n in trace.unrelated if n not in drawn),
-        causes=tuple(causes),
+        findings=tuple(Missed(m.number, deadlines[m]) for m in missed),
     )
 
 

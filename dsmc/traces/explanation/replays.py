@@ -17,7 +17,7 @@ from dsmc.ir.types import Value
 from dsmc.traces.explanation.lasso import Goal, find_goal
 from dsmc.traces.minimal.budget import Budget, Spent, weigh_state
 from dsmc.traces.record.changes import changes
-from dsmc.traces.record.data import Message, TraceData
+from dsmc.traces.record.data import Change, Message, TraceData
 from dsmc.traces.record.messages import takes_message
 
 #: After a changed run, a safety property must hold for so many further steps of work, and the goal of
@@ -164,6 +164,10 @@ class Replays(Stepper):
         """Could a step be taken, or a message be delivered, before a step of the original run?"""
         return bool(self._follow(self._states[before - 1], item))
 
+    def find_enabling(self, item: Item, last: int) -> int:
+        """Return the latest step, up to the `last`, before which another one is not enabled; or 0."""
+        return next((n for n in range(last, 0, -1) if not self.is_enabled(item, n)), 0)
+
     def list_pending(self, number: int) -> Iterator[TracedStep]:
         """Yield the timeouts and the statements of threads that are enabled beside a step of the run."""
         last = self._steps[number - 1]
@@ -175,9 +179,15 @@ class Replays(Stepper):
     def erases_witness(self, item: Item, before: int) -> bool:
         """Would an enabled step overwrite a value that an earlier step of the run has given the witness?"""
         cited = {(c.owner, c.name) for step in self._trace.steps[1:before] for c in step.cited}
-        after = self._machine.decode(self._follow(self._states[before - 1], item)[0].target)
-        written = changes(self._machine.system, self._trace.states[before - 1], after)
-        return any((c.owner, c.name) in cited for c in written)
+        return any((c.owner, c.name) in cited for c in self.list_changes(before, [item]))
+
+    def list_changes(self, start: int, plan: Iterable[Item]) -> Iterable[Change]:
+        """Return what the last step of a plan changes, from the state before step `start`."""
+        before = after = self._states[start - 1]
+        for item in plan:
+            before = after
+            after = next((step.target for step in self._follow(before, item)), before)
+        return changes(self._machine.system, *map(self._machine.decode, (before, after)))
 
     def ends_well(self, outcome: Outcome) -> bool:
         """Does one way to finish the remaining work avoid the violation, from each last state?"""

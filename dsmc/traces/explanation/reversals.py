@@ -26,9 +26,10 @@ from dsmc.traces.explanation.replays import Stepper, list_failed, list_routes
 from dsmc.traces.explanation.slicing import list_conditions, list_node_keys
 from dsmc.traces.minimal.budget import Spent
 from dsmc.traces.record.code import list_tokens
-from dsmc.traces.record.data import Culprit, Step, TraceData
+from dsmc.traces.record.data import Step, TraceData
+from dsmc.traces.record.findings import Reversal
 from dsmc.traces.record.locations import describe_location
-from dsmc.traces.record.phrases import Code, Phrase, StepRef, equate, fill, join, select
+from dsmc.traces.record.phrases import Code, Phrase, equate, fill, join, select
 from dsmc.traces.record.terms import Shown
 from dsmc.traces.record.threads import find_thread
 
@@ -209,7 +210,7 @@ def _find_actor(system: y.System, step: TracedStep) -> tuple[object, object]:
     return node, find_thread(system, step)
 
 
-def find_decision(trace: TraceData, job: Job, prop: y.Property, claim: str) -> Culprit | None:
+def find_decision(trace: TraceData, job: Job, prop: y.Property) -> Reversal | None:
     """Return the step in which constants decide wrongly or, if no cause is known, a stale write."""
     assert trace.execution is not None
     values = {n: show(e.type, e.value) for n, e in check_spec(job.files, job.instance).constants}
@@ -220,7 +221,7 @@ def find_decision(trace: TraceData, job: Job, prop: y.Property, claim: str) -> C
     chosen = {name.text for name, _ in job.instance.constants}
     likely = [k for k in switches if chosen & dict(decisions[k].constants).keys()]
     others = [k for k in switches if k not in likely]
-    seeks_write = not trace.causes and trace.length > _STALE
+    seeks_write = not (trace.findings or trace.causes) and trace.length > _STALE
     if not switches and not seeks_write:
         return None
     with suppress(Spent, Mistakes, RangeError):
@@ -232,19 +233,11 @@ def find_decision(trace: TraceData, job: Job, prop: y.Property, claim: str) -> C
         found = _find_switch(replays, decisions, likely)
         if found := found or _find_switch(replays, decisions, others, is_local=bool(likely)):
             step = trace.steps[min(found[1], trace.length)]
-            text = _describe_switch(trace, step, found[0])
-            template = "{} {}; with that decision reversed from there on, {}"
-            sentence = fill(template, StepRef(step.number), text, claim)
-            return Culprit(step.number, sentence, decision=text)
+            return Reversal(step.number, _describe_switch(trace, step, found[0]))
         writes = _list_stale(trace, prop, replays, decisions) if seeks_write else ()
         for _, k, n, reader in sorted(writes):
             if (skipped := replays.reverse(k, n)) is not None and len(skipped) <= _DERAILED:
-                text = fill(
-                    "{}, whose value is not read until {}", decisions[k].effect, StepRef(reader)
-                )
-                return Culprit(
-                    n, fill("{} {}; without it, {}", StepRef(n), text, claim), decision=text
-                )
+                return Reversal(n, decisions[k].effect, reader)
     return None
 
 

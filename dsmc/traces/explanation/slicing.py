@@ -18,7 +18,7 @@ from dsmc.traces.record.accesses import Access, Location, Tracer, list_reads
 from dsmc.traces.record.changes import HIDDEN
 from dsmc.traces.record.components import is_bookkeeping
 from dsmc.traces.record.data import Change, Step, TraceData
-from dsmc.traces.record.locations import describe_location
+from dsmc.traces.record.locations import describe_location, locate
 
 
 class Slice:
@@ -158,9 +158,7 @@ class Slice:
         variable, place = self._find_variable(change), change.place
         if variable is None or place is None:
             return False
-        keys = [key.value for key in place.keys]
-        own = Location(variable.name, tuple(keys if place.node is None else [place.node, *keys]))
-        return any(map(own.overlaps, locations))
+        return any(map(locate(place).overlaps, locations))
 
     def _find_variable(self, change: Change) -> y.Variable | None:
         """None for a local name."""

@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from dsmc.base.frozen import Frozen
+from dsmc.traces.record.findings import Finding
 from dsmc.traces.record.phrases import Arguments, Phrase, Place, list_parts, select
 
 if TYPE_CHECKING:
@@ -376,6 +377,10 @@ class TraceData(Frozen):
     constants: tuple[tuple[str, str], ...] = ()
     #: Whether the run is of a smaller instance than the requested one. The headline says so too.
     is_in_smaller_instance: bool = False
+    #: The facts behind the `causes` and `culprits`.
+    findings: tuple[Finding, ...] = ()
+    #: Whether the property is about how runs end, so that a replay had to finish their work.
+    is_about_end: bool = False
 
     @property
     def stays(self) -> bool:

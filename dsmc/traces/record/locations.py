@@ -10,7 +10,7 @@ from dsmc.ir.evaluate import rank
 from dsmc.ir.stmt import assigned
 from dsmc.ir.system import Storage, System, Variable
 from dsmc.ir.types import Value
-from dsmc.traces.record.accesses import Tracer
+from dsmc.traces.record.accesses import Location, Tracer
 from dsmc.traces.record.changes import Values, make_change
 from dsmc.traces.record.data import Change
 from dsmc.traces.record.phrases import Place
@@ -32,6 +32,12 @@ def list_rewrites(system: System, step: TracedStep, before: Values, after: Value
         describe_location(shared[v], keys, before, after) for v, keys in targets if v in shared
     )
     return [write for write in writes if write.was == write.now]
+
+
+def locate(place: Place) -> Location:
+    """Return the location that a place names."""
+    keys = [key.value for key in place.keys]
+    return Location(place.variable, tuple(keys if place.node is None else [place.node, *keys]))
 
 
 def describe_location(

@@ -5,9 +5,8 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator
 from itertools import dropwhile, groupby, islice, takewhile
 
-from dsmc.base.frozen import replace
 from dsmc.traces.record.code import list_mentions
-from dsmc.traces.record.data import Change, Culprit, Message, Need, Step, TraceData
+from dsmc.traces.record.data import Change, Message, Need, Step, TraceData
 from dsmc.traces.record.names import is_false_edge
 from dsmc.traces.record.phrases import (
     Arguments,
@@ -18,20 +17,17 @@ from dsmc.traces.record.phrases import (
     Updates,
     equate,
     fill,
-    find_value,
     join,
     list_parts,
-    list_terms,
     quote,
     select,
 )
-from dsmc.traces.record.terms import expand, is_zero
 from dsmc.traces.story.model import Caption
 from dsmc.traces.story.styles import BROWN, GREEN, GREY, INK, ORANGE, PURPLE, RED, Style
 from dsmc.traces.story.texts import Texts
 from dsmc.traces.story.thread_lanes import ThreadLanes
 from dsmc.traces.wording import words
-from dsmc.traces.wording.values import abbreviate
+from dsmc.traces.wording.causes import write_caption
 from dsmc.traces.wording.words import is_relevant
 
 DETAIL, CODE = Style("#4b5563"), Style("#0f766e")
@@ -147,7 +143,6 @@ def describe_step(
             change.place and change.place.keys
         ):  # the initial state has whole variables
             yield Caption(text, Style(BROWN, step.number == trace.decisive, change.ghost))
-    yield from (Caption(text, Style(INK, bold=True)) for text in _describe_leftovers(trace, step))
     yield from (
         Caption(Phrase("recovers ", equate(one.name, one.now)), DETAIL) for one in step.recovered
     )
@@ -155,9 +150,7 @@ def describe_step(
         yield Caption(
             Phrase("decisive step: from here on, ", trace.turning_point), Style(RED, bold=True)
         )
-    yield from (
-        Caption(text, Style(ORANGE, bold=True)) for text in _describe_causes(trace, texts, step)
-    )
+    yield from (Caption(text, Style(ORANGE, bold=True)) for text in _describe_causes(trace, step))
     if step.error:
         yield Caption(Phrase("error: ", Code(step.error)), Style(RED, bold=True))
     if (abstract := step.abstract) is not None:
@@ -176,41 +169,9 @@ def _find_source(trace: TraceData, step: Step, read: Change) -> int:
     return 0
 
 
-def _describe_leftovers(trace: TraceData, step: Step) -> Iterator[str]:
-    """Yield the values that the loser of a race has left behind, where a later step replaces them."""
-    losers = {cause.step for cause in trace.culprits if cause.overtaken_by is not None}
-    for one in (c for c in step.changes if losers and c not in step.incidental and not c.ghost):
-        old = find_value(one.was)
-        is_empty = not one.was or (old is not None and is_zero(expand(old)))
-        if not is_empty and (source := _find_source(trace, step, one)) in losers:
-            yield fill("{} was still {} from {}", one.name, abbreviate(one.was), StepRef(source))
-
-
-def _describe_causes(trace: TraceData, texts: Texts, step: Step) -> Iterator[str]:
+def _describe_causes(trace: TraceData, step: Step) -> Iterator[str]:
     """Yield the part that a step has in causing the violation."""
-    for cause in trace.culprits:
-        if cause.step == step.number and cause.decision:
-            yield Phrase("cause: ", cause.decision)
-        elif cause.step == step.number and cause.pending:
-            yield Phrase("race: comes before ", cause.pending)
-        elif cause.step == step.number and cause.overtaken_by is None:
-            yield "cause: a replay without this failure avoids the violation"
-        elif cause.step == step.number:
-            yield fill(
-                "too late: before {}, it would have averted the violation",
-                StepRef(cause.overtaken_by or 0),
-            )
-        elif cause.overtaken_by == step.number:
-            before = (
-                words.change(trace, replace(one, was="", now=abbreviate(one.was)), step.lane)
-                for one in trace.steps[cause.step].changes
-                if one.was
-                and one.was != one.now
-                and not one.ghost
-                and _is_visible(trace, texts, one, cause)
-            )
-            race = Phrase("race: comes before ", StepRef(cause.step))
-            yield join(", while ", [race, join(", ", islice(before, 2))])
+    yield from filter(None, (write_caption(trace, one, step.number) for one in trace.findings))
     for need in _list_required(trace):
         if step.number in need.steps[:1]:
             yield (
@@ -248,18 +209,6 @@ def _find_repeated(trace: TraceData, texts: Texts, step: Step) -> Iterator[Step]
 def _list_required(trace: TraceData) -> list[Need]:
     """The faults without which a search has shown the property to hold."""
     return [need for need in trace.needs if need.verdict == "holds"]
-
-
-def _is_visible(trace: TraceData, texts: Texts, change: Change, race: Culprit) -> bool:
-    """Could the early step of a race see the old value of a variable that the late step changes?"""
-    early, *_, late = steps = trace.steps[race.overtaken_by : race.step + 1]
-    others = ((one.owner, one.name) for step in steps[:-1] for one in step.changes)
-    is_private = change.owner == late.lane != early.lane
-    names = (texts.write_title(early), *(one.name for one in (*early.reads, *early.changes)))
-    seen = {str(term) for text in names for term in list_terms(text)}
-    keys = change.place.keys if change.place and early.operations else ()
-    is_other_entry = any(str(key) not in seen for key in keys)
-    return not (is_private or is_other_entry) and (change.owner, change.name) not in others
 
 
 def _state_updates(

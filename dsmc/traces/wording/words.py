@@ -95,7 +95,7 @@ def change(trace: TraceData, one: Change, lane: int | None) -> str:
     for quorum in select(one.name, Quorum):
         progress = "has a quorum" if quorum.is_reached else f"has {one.now} towards a quorum"
         return join(" ", ["" if one.owner == lane else who(trace, one.owner), progress])
-    name = _name_change(trace, one, lane)
+    name = name_change(trace, one, lane)
     return fill("{}: {} → {}", name, one.was, one.now) if one.was else equate(name, one.now)
 
 
@@ -103,10 +103,11 @@ def brief(trace: TraceData, one: Change, lane: int | None) -> str:
     """A change as short as it can be: of a long value only the parts that differ."""
     if not one.was or one.was == one.now:
         return change(trace, one, lane)
-    return describe_difference(_name_change(trace, one, lane), one.was, one.now)
+    return describe_difference(name_change(trace, one, lane), one.was, one.now)
 
 
-def _name_change(trace: TraceData, one: Change, lane: int | None) -> str:
+def name_change(trace: TraceData, one: Change, lane: int | None) -> str:
+    """The name of what changes, with that of its node unless that is the `lane`."""
     return one.name if one.owner in (None, lane) else fill("{}.{}", who(trace, one.owner), one.name)
 
 

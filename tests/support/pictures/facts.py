@@ -15,6 +15,7 @@ _ARROW = (
     r"(.*) from (.*) to (.*): sent (?:in step (\d+)|at the start), ([a-z ]+?)(?: in step (\d+))?"
 )
 _ROUNDS = re.compile(r"(\d+) rounds?(?: of (\S+))?(?: since (.*))?, changing nothing but timers")
+_RACE = rf"race: (reads|writes) ({_NAME})(?: = (.*))? before step (\d+) (reads|writes) it"
 _VERBS = (": ", " gains ", " loses ")
 _ENDS = {"received": "receive", "lost": "lose", "dropped": "drop"}
 
@@ -148,8 +149,7 @@ class Comparison:
             return
         self._check_references(line, text.text)
         if text.colour == ORANGE:
-            for state in re.findall(r"^race: comes before step \d+, while (.*)", text.text):
-                self._check_state(state, _get_node(line.actor), line.number - 1)
+            self._check_race(line, text.text)
         elif text.colour != PURPLE and not (text.colour == RED and text is not line.texts[0]):
             for statement in split(text.text, "; "):
                 self._check_statement(line, statement)
@@ -169,6 +169,23 @@ class Comparison:
                 )
                 self._expect("status", is_true, f"step {line.number}: {text.text}")
 
+    def _check_race(self, line, text):
+        """The code of both steps must access the place as stated, and one of them must write it."""
+        if not text.startswith(("race: reads", "race: writes")):
+            return
+        verb, name, value, late, late_verb = re.fullmatch(_RACE, text).groups()
+        run, early = self.run, self._steps[line.number][0]
+        history = run.find_history(name, _get_node(line.actor))
+        is_true = history and "writes" in (verb, late_verb) and int(late) <= run.length
+        for how, n in ((verb, early), (late_verb, int(late))):
+            access = self._writes if how == "writes" else self._reads
+            is_true = is_true and access(n, history)
+        is_true = is_true and (not value or is_short_for(parse(value), history[early - 1]))
+        self._expect("race", is_true, f"step {early}: {text}")
+
+    def _reads(self, number, history):
+        return history.may_read(self.run.steps[number], self.run.system)
+
     def _check_statement(self, line, text):
         steps, actor = self._steps[line.number], _get_node(line.actor)
         first, last, where = steps[0], steps[-1], f"step {line.number}: {text}"
@@ -182,10 +199,6 @@ class Comparison:
             self._expect("read", is_true, where)
             if found[3]:
                 self._expect("reference", self._writes(since.start, history), where)
-        elif found := re.fullmatch(rf"({_NAME}) was still (.*) from step (\d+)", text):
-            history, since = self.run.find_history(found[1], actor), range(int(found[3]), last)
-            is_true = history and all(is_short_for(parse(found[2]), history[n]) for n in since)
-            self._expect("read", is_true and self._writes(since.start, history), where)
         elif found := re.fullmatch(rf"(?:\w+: )*(?:on|receive) (.*?) from ({_NODE})(.*)", text):
             self._check_receipt(steps, actor, parse(found[1]), found[2], where)
         elif found := re.fullmatch(rf"(?:\w+: )*(?:({_NODE}) )?sends (.*) to (.*)", text):
@@ -294,7 +307,7 @@ class Comparison:
                     n < steps[-1]
                     and run.steps[n].action.origin.span == run.steps[steps[-1]].action.origin.span
                 )
-            elif text.startswith("race: comes before step"):
+            elif text.startswith(("race: reads", "race: writes")):
                 is_true &= n > steps[-1]
             elif text.startswith("too late: before step"):
                 is_true &= n < steps[0]

@@ -4,9 +4,10 @@ import re
 from typing import NamedTuple
 
 from dsmc.backends.python.machine import PythonMachine
+from dsmc.ir.access import head_of, looked_at
 from dsmc.ir.names import written
 from dsmc.ir.show import node_name, show, show_message
-from dsmc.ir.stmt import assigned
+from dsmc.ir.stmt import all_exprs, assigned
 from dsmc.ir.system import Purpose, Storage
 from tests.support.pictures.values import Tree, follow, parse
 
@@ -145,6 +146,11 @@ class _History:
         if self._node is not None:
             of, value = of.value, value[self._node]
         return follow(parse(show(of, value)), self._path)
+
+    def may_read(self, step, system):
+        """Does the code of a step mention the variable in an expression?"""
+        code = [*head_of(step.action), *all_exprs(step.action.body)]
+        return self._variable.name in looked_at(code, {f.name: f for f in system.functions})
 
     def may_change(self, step):
         """Does the code of a step assign the variable?"""

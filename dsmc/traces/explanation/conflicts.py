@@ -1,0 +1,81 @@
+"""The places that the steps of a run read and write, as far as a reader can see them."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from itertools import product
+from typing import NamedTuple
+
+from dsmc.base.frozen import replace
+from dsmc.ir.system import Purpose, Storage
+from dsmc.traces.record.accesses import Location
+from dsmc.traces.record.changes import HIDDEN, Values
+from dsmc.traces.record.data import Change, Step, TraceData
+from dsmc.traces.record.locations import describe_location, locate
+
+
+class Conflict(NamedTuple):
+    """A location that two steps use, and whether each of them only reads it."""
+
+    location: Location
+    early_reads: bool
+    late_reads: bool
+
+
+class Footprints:
+    """`reads` and `writes` have the locations of each step. They leave out ghosts, local names and the
+    hidden state of components. A read counts only if it sees the value from before the step.
+    """
+
+    def __init__(self, trace: TraceData) -> None:
+        assert trace.execution is not None
+        self._trace, self._accesses = trace, trace.execution.accesses
+        self._variables = {}
+        for v in trace.execution.system.variables:
+            is_internal = v.is_hidden or v.storage in (*HIDDEN, Storage.GHOST)
+            if v.purpose is Purpose.DECLARED and not is_internal:
+                self._variables[v.name] = v
+        self.reads = [self._list_reads(n) for n in range(len(self._accesses))]
+        self.writes = [self._list_writes(step) for step in trace.steps[: len(self._accesses)]]
+
+    def list_conflicts(self, early: int, late: int) -> Iterator[Conflict]:
+        """Yield the conflicts of two steps: stale reads, then overwritten values, then late reads."""
+        for first, second, early_reads, late_reads in (
+            (self.reads, self.writes, True, False),
+            (self.writes, self.writes, False, False),
+            (self.writes, self.reads, False, True),
+        ):
+            for other, one in product(second[late], first[early]):
+                if one.overlaps(other):
+                    yield Conflict(other if one.contains(other) else one, early_reads, late_reads)
+
+    def describe(self, location: Location, state: Values) -> Change:
+        """Return the name of a location, and its value in a state."""
+        variable = self._variables[location.variable]
+        return replace(describe_location(variable, location.keys, state, state), was="")
+
+    def _is_visible(self, location: Location) -> bool:
+        """A node's variable has no key where the accesses of a step are only estimated."""
+        variable = self._variables.get(location.variable)
+        return variable is not None and (variable.owner is None or bool(location.keys))
+
+    def _list_reads(self, number: int) -> list[Location]:
+        """An update such as `x += 1` is only a write."""
+        found: set[Location] = set()
+        replaced: list[Location] = []
+        for sources, target, replaces, _ in self._accesses[number]:
+            for one in filter(self._is_visible, sources):
+                if one != target and not any(other.contains(one) for other in replaced):
+                    found.add(one)
+            if target and replaces:
+                replaced.append(target)
+        return sorted(found, key=repr)
+
+    def _list_writes(self, step: Step) -> list[Location]:
+        """The changes that bear on the property come first, and writes of an equal value last."""
+        changes = sorted(step.changes, key=step.incidental.__contains__)
+        found = [locate(one.place) for one in changes if one.place]
+        for _, target, replaces, _ in self._accesses[step.number]:
+            if target and replaces and not any(map(target.overlaps, found)):
+                found.append(target)
+        return list(filter(self._is_visible, found))

@@ -1,0 +1,177 @@
+"""Finds two conflicting steps whose other order averts a violation."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from contextlib import suppress
+from itertools import takewhile
+from typing import NamedTuple
+
+from dsmc.traces.explanation.conflicts import Conflict, Footprints
+from dsmc.traces.explanation.replays import Outcome, Replays
+from dsmc.traces.minimal.budget import Spent
+from dsmc.traces.record.components import list_failures
+from dsmc.traces.record.data import Step, TraceData
+from dsmc.traces.record.findings import Race
+from dsmc.traces.record.locations import locate
+from dsmc.traces.record.phrases import list_terms
+
+#: The steps of a race are at most so far apart.
+_REACH = 60
+
+
+class _Pair(NamedTuple):
+    """Two conflicting steps, and the step `since` which the late one has been enabled."""
+
+    early: Step
+    late: Step
+    since: int
+
+    @property
+    def is_overdue(self) -> bool:
+        return self.since < self.early.number
+
+
+class _Swap(NamedTuple):
+    race: Race
+    outcome: Outcome
+
+
+def find_race(trace: TraceData, replays: Replays) -> Race | None:
+    """Return the race of a run, or the earliest stale read that leads to it."""
+    search = _Search(trace, replays)
+    race = search.find_first()
+    with suppress(Spent):
+        race = race and search.find_stale_read(race)
+    return race
+
+
+def has_faults(trace: TraceData) -> bool:
+    """A declared fault is the likelier cause, and a search tests whether it is needed."""
+    return any(step.fault for step in trace.steps)
+
+
+def is_same_thread(one: Step, other: Step) -> bool:
+    """Do both steps belong to one thread of one node?"""
+    return one.thread is not None and (one.lane, one.thread) == (other.lane, other.thread)
+
+
+def _rank(pair: _Pair) -> tuple[int, int]:
+    return pair.since - pair.late.number, pair.late.number - pair.early.number
+
+
+class _Search:
+    def __init__(self, trace: TraceData, replays: Replays) -> None:
+        self._trace, self._replays, self._prints = trace, replays, Footprints(trace)
+        self._pairs = list(self._list_pairs())
+        if trace.turning_point and (n := trace.decisive):  # a race is settled at that step
+            self._pairs = [p for p in self._pairs if p.early.number <= n <= p.late.number]
+
+    def find_first(self) -> Race | None:
+        """Most exchanges merely derail a run. One counts if all other steps still follow, or else if
+        the late step was enabled all along since before the early one. The longest wait is preferred.
+        """
+        overdue = []
+        for pair in sorted(self._pairs, key=_rank):
+            if swap := self._swap(pair):
+                if not swap.outcome.skipped and self._replays.ends_well(swap.outcome):
+                    return swap.race
+                if swap.outcome.skipped and pair.is_overdue and not has_faults(self._trace):
+                    overdue.append(swap)
+        return next((one.race for one in overdue if self._replays.ends_well(one.outcome)), None)
+
+    def find_stale_read(self, effect: Race) -> Race:
+        """Return the earliest stale read if both its steps lead to those of a race; or else that race."""
+        leading = {*self._list_leading(effect.step, 1), *self._list_leading(effect.late, 1)}
+        for pair in sorted(self._pairs, key=lambda p: p.early.number):
+            early, late = pair.early.number, pair.late.number
+            if not ({early, late} <= leading and late < effect.step and pair.is_overdue):
+                continue
+            only_reads = all(one.early_reads for one in self._prints.list_conflicts(early, late))
+            if only_reads and (swap := self._swap(pair)) and self._replays.ends_well(swap.outcome):
+                return swap.race
+        return effect
+
+    def _list_pairs(self) -> Iterator[_Pair]:
+        """The steps are not of one thread, and no fault lies between them. A step that a node takes of
+        its own accord is late only if the node had prepared it in time. A client's new call is never late.
+        """
+        trace, failures = self._trace, list_failures(self._trace)
+        for late in trace.steps[1 : len(self._prints.reads)]:
+            if late.lane is None or late.silent or late.fault or late.number in failures:
+                continue
+            window, rivals = trace.steps[max(1, late.number - _REACH) : late.number], []
+            for early in takewhile(lambda step: not step.fault, reversed(window)):
+                is_other = early.lane is not None and not is_same_thread(early, late)
+                conflicts = self._prints.list_conflicts(early.number, late.number)
+                if is_other and not early.silent and any(conflicts):
+                    rivals.append(early)
+            since = self._replays.find_enabling(late.number, late.number - 1) if rivals else 0
+            is_receipt = any(trace.message(n).sent < late.number for n in late.received)
+            is_voluntary = not is_receipt and (late.thread is None or late.starts_thread)
+            is_request = any(bar.begun == late.number for bar in trace.operations)
+            is_prepared = trace.steps[since].lane == late.lane and not is_request
+            for early in rivals:
+                if not is_voluntary or (since < early.number and is_prepared):
+                    yield _Pair(early, late, since)
+
+    def _list_leading(self, number: int, start: int) -> list[int]:
+        """Return a step, after those from `start` on that lead to it through threads and messages."""
+        trace = self._trace
+        found = [trace.steps[number]]
+        for step in reversed(trace.steps[start:number]):
+            received = (trace.message(n) for one in found for n in one.received)
+            sends = any(m.sent == step.number for m in received)
+            if sends or any(is_same_thread(step, one) for one in found):
+                found.insert(0, step)
+        return [step.number for step in found]
+
+    def _swap(self, pair: _Pair) -> _Swap | None:
+        """Replay the run with the late step, and those that lead to it, before the early one."""
+        trace, replays, start = self._trace, self._replays, pair.early.number
+        moved = self._list_leading(pair.late.number, start)
+        if start in moved or not replays.is_enabled(moved[0], start):
+            return None
+        rest = [n for n in range(start, trace.length + 1) if n not in moved]
+        outcome = replays.run(start, (*moved, *rest))
+        if outcome is None or not outcome.is_harmless or {*moved} & {*outcome.skipped}:
+            return None
+        conflict = self._choose_conflict(pair, self._list_telling(pair, moved))
+        if conflict is None:
+            return None
+        place = self._prints.describe(conflict.location, trace.states[start - 1])
+        race = Race(start, pair.late.number, place, conflict.early_reads, conflict.late_reads)
+        return _Swap(race, outcome)
+
+    def _list_telling(self, pair: _Pair, moved: list[int]) -> list[Conflict]:
+        """Return the conflicts that can explain why the other order helps.
+
+        Either the late step then changes the place, or it finds there a reason to do nothing. The latter
+        is no race with a node's own action, such as an expiry, that a fault has brought about. If the
+        steps that move along have conflicts too, the cause may lie there.
+        """
+        early, start = pair.early, pair.early.number
+        conflicts = list(self._prints.list_conflicts(start, pair.late.number))
+        changed = [locate(c.place) for c in self._replays.list_changes(start, moved) if c.place]
+        found = [c for c in conflicts if any(map(c.location.overlaps, changed))]
+        is_forced = has_faults(self._trace) and not (early.received or early.thread)
+        if not (found or is_forced or all(c.late_reads for c in conflicts)):
+            found = [c for c in conflicts if c.late_reads] or conflicts
+        others = set()
+        for n in moved[:-1]:
+            for passed in set(range(start, n)).difference(moved):
+                others |= {c.location.variable for c in self._prints.list_conflicts(passed, n)}
+        return [c for c in found if not others or c.location.variable in others]
+
+    def _choose_conflict(self, pair: _Pair, conflicts: list[Conflict]) -> Conflict | None:
+        """Prefer a row that the early step's operation names, then a variable of the property."""
+        trace, named = self._trace, {str(term) for term in list_terms(pair.early.title)}
+        watched = {one.place.variable for one in trace.relevant if one.place}
+
+        def rank(conflict: Conflict) -> tuple[bool, bool, bool]:
+            place = self._prints.describe(conflict.location, trace.states[0]).place
+            keys = place.keys if place and pair.early.operations else ()
+            is_other_row = any(str(key) not in named for key in keys)
+            return is_other_row, not conflict.early_reads, conflict.location.variable not in watched
+
+        return min(conflicts, key=rank, default=None)

@@ -1,0 +1,123 @@
+"""The two steps of a race conflict on the place that it names."""
+
+import re
+
+import pytest
+
+from dsmc.backends.python.machine import PythonMachine
+from dsmc.checker.api import Options, check
+from dsmc.ir import types as t
+from dsmc.ir.evaluate import rank
+from dsmc.traces.record.findings import Race
+from tests.support.generator import load_text
+from tests.support.pictures.facts import find_falsehoods
+
+LOST_UPDATE = """
+var other: bool
+var cell: map<0..1, 0..2>
+role Host { process w[2] { other := true; let seen = cell[1]; cell[1] := seen + 1 } }
+quiescent p { cell[1] == 2 }
+"""
+TWO_HANDLERS = """
+message Book
+message Cancel
+role Client { on start { send Book to Hotel.1; send Cancel to Hotel.1 } }
+role Hotel {
+  var booked: bool
+  on Book { booked := true }
+  on Cancel { booked := false }
+}
+quiescent p { not Hotel.booked }
+"""
+#: The sweeper reads no record just before it is saved. The two commands then race at the worker.
+STALE_READ = """
+message Commit
+message Abort
+enum State { prepared, committed, aborted }
+var saved: bool
+role Coordinator {
+  process live { saved := true; send Commit to Worker.1 }
+  process sweeper { let found = saved; await saved; if not found { send Abort to Worker.1 } }
+}
+role Worker {
+  var state: State = prepared
+  var asked: bool
+  on Commit { asked := true; if state == prepared { state := committed } }
+  on Abort { if state == prepared { state := aborted } }
+}
+invariant p { not (Worker.asked and Worker.state == aborted) }
+"""
+FORGOTTEN = """
+message Put
+role Client { on start { send Put to Store.1; send Put to Store.1 } }
+role Store {
+  var recent: bool
+  var forgot: bool
+  var applied: 0..2
+  on Put { if not recent { recent := true; applied += 1 } }
+  action forget when recent and not forgot { recent := false; forgot := true }
+}
+invariant p { Store.applied <= 1 }
+"""
+#: A spec, and what its picture says at the early step.
+RACES = {
+    "a row": (LOST_UPDATE, r"race: reads cell\[1\] = 0 before step \d+ writes it"),
+    "two handlers": (TWO_HANDLERS, r"race: writes booked before step \d+ writes it"),
+    "a stale read": (STALE_READ, r"race: reads saved = false before step \d+ writes it"),
+    "a late read": (FORGOTTEN, r"race: writes recent before step \d+ reads it"),
+}
+
+
+def explain(text):
+    return check(load_text(f"spec s\n{text}"), Options(("p",), engine="python")).result("p").trace
+
+
+def put(of, whole, keys, value):
+    """Return a value with another one at some keys."""
+    if not keys:
+        return value
+    n = rank(of.key, keys[0])
+    return (*whole[:n], put(of.value, whole[n], keys[1:], value), *whole[n + 1 :])
+
+
+def probe(trace, number, place):
+    """Take a step with each value at a place. It reads the place if its other effects vary, and writes
+    it if a value changes.
+    """
+    machine, taken = PythonMachine(trace.execution.system), trace.execution.steps[number - 1]
+    name, before = place.variable, trace.states[number - 1]
+    keys = [place.node] * (place.node is not None) + [key.value for key in place.keys]
+    inner = of = machine.system.variable(name).type
+    for _ in keys:
+        inner = inner.value
+    values, effects, verbs = list(t.values(inner)), set(), set()
+    for value in values:
+        start = {**before, name: put(of, before[name], keys, value)}
+        steps = machine.steps_from(machine.encode(start), [taken.action])
+        ends = [machine.decode(s.target) for s in steps if s.labels == taken.labels and s.target]
+        effects.add(repr([{**e, name: put(of, e[name], keys, values[0])} for e in ends]))
+        if any(end[name] != put(of, end[name], keys, value) for end in ends):
+            verbs.add("writes")
+    return verbs | ({"reads"} if len(effects) > 1 else set())
+
+
+@pytest.mark.parametrize("name", RACES)
+def test_the_steps_of_a_race_conflict_on_its_place(name):
+    text, caption = RACES[name]
+    trace = explain(text)
+    (race,) = [one for one in trace.findings if isinstance(one, Race)]
+    verbs = ["reads" if reads else "writes" for reads in (race.reads, race.late_reads)]
+    assert "writes" in verbs
+    for number, verb in zip((race.step, race.late), verbs, strict=True):
+        assert verb in probe(trace, number, race.place.place)
+    assert re.search(caption, trace.render("svg"))
+    assert f"{race.place.name}: if step {race.late} had come before step {race.step}" in str(trace)
+    assert not find_falsehoods(trace)
+
+
+def test_the_oracle_rejects_a_race_on_another_place_or_value():
+    trace = explain(LOST_UPDATE)
+    svg = trace.render("svg")
+    for wrong in ("race: reads other = true", "race: reads cell[1] = 1", "race: writes cell[1]"):
+        found = find_falsehoods(trace, svg.replace("race: reads cell[1] = 0", wrong))
+        assert [one.partition(":")[0] for one in found] == ["race"]
