@@ -77,6 +77,13 @@ def skip_search(stopped: str = "", doubts: Iterable[Doubt] = ()) -> Outcome:
     return Outcome(Ledger(), statistics, doubts=tuple(doubts))
 
 
+class FaultlessRun(Frozen):
+    """A counterexample without faults, beside a reported one that has some, and what is said of it."""
+
+    run: Run
+    needs: tuple[Need, ...]
+
+
 class Findings(Frozen):
     """Everything that a check has found about one system, by property number. The cache stores it."""
 
@@ -87,6 +94,8 @@ class Findings(Frozen):
     needs: dict[int, tuple[Need, ...]] = {}  # noqa: RUF012 - immutable
     #: The violations whose minimisation used up its budget.
     unminimised: frozenset[int] = frozenset()
+    #: The runs to show for the violations that need none of their faults.
+    faultless: dict[int, FaultlessRun] = {}  # noqa: RUF012 - immutable
 
     @property
     def is_final(self) -> bool:

@@ -36,6 +36,13 @@ class Result(Frozen):
     verified: tuple[str, ...] = ()
     #: How the trace may depend on the merging of identical messages.
     artefacts: frozenset[Artefact] = frozenset()
+    #: A counterexample without faults, if `trace` has faults that the violation does not need.
+    faultless: Trace | None = None
+
+    @property
+    def shown(self) -> Trace | None:
+        """The trace to print and draw: `faultless` if there is one, and otherwise `trace`."""
+        return self.faultless or self.trace
 
     @property
     def name(self) -> str:

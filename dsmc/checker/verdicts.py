@@ -38,7 +38,7 @@ from dsmc.engine.stop import CUT_OFF, FIRST_FOUND, Cause, cause_of
 from dsmc.frontend.project import Job
 from dsmc.ir import system as y
 from dsmc.ir.system import Property
-from dsmc.traces.model import Trace
+from dsmc.traces.model import Need, Trace
 from dsmc.traces.record.code import said
 from dsmc.traces.replay import replay, retell
 from dsmc.traces.runs.validate import Artefact, starts_badly, validate
@@ -134,7 +134,8 @@ def _rename(result: Result, name: str) -> Result:
     if name == result.name:
         return result
     trace = result.trace and replace(result.trace, name=name)
-    return replace(result, prop=replace(result.prop, name=name), trace=trace)
+    faultless = result.faultless and replace(result.faultless, name=name)
+    return replace(result, prop=replace(result.prop, name=name), trace=trace, faultless=faultless)
 
 
 def judge_run(
@@ -217,9 +218,9 @@ class Evidence:
         self._searched = findings.outcome.ledger.with_runs({n: runs[n] for n in doubted})
         self._replays = {n: one for n, one in self._replays.items() if n not in changed}
         outcome = replace(findings.outcome, ledger=self._searched)
-        self.findings = replace(
-            findings, outcome=outcome, needs=findings.needs | dict.fromkeys(doubted, ())
-        )
+        needs = findings.needs | dict.fromkeys(doubted, ())
+        faultless = {n: one for n, one in findings.faultless.items() if n not in doubted}
+        self.findings = replace(findings, outcome=outcome, needs=needs, faultless=faultless)
 
     def is_implicit(self, number: int) -> bool:
         """Return whether a property is `no_range_error` and was not chosen by name."""
@@ -325,6 +326,19 @@ class Evidence:
         if trace is None:
             note = entry.note or beginning(self._machine, prop)
             return Result(prop, verdict, 0, note=note, shortest=shortest)
+        steps = trace.length if run.start is None else run.length  # a trace may unroll its cycle
+        trace = self._explain(trace, prop, self.findings.needs.get(number, trace.needs))
+        result = Result(
+            prop, verdict, steps, trace, entry.note, shortest=shortest, artefacts=artefacts
+        )
+        if found := self.findings.faultless.get(number):
+            validate(self._machine, number, found.run, fair=self._options.fair)
+            other = replay(self._machine, prop, found.run, spec=trace.spec, model=trace.model)
+            result = replace(result, faultless=self._explain(other, prop, found.needs))
+        return result
+
+    def _explain(self, trace: Trace, prop: Property, needs: tuple[Need, ...]) -> Trace:
+        """Add the causes, the lanes of components, the constants and the needed faults to a trace."""
         from dsmc.traces.explanation.causes import add_causes, drop_untested
         from dsmc.traces.wording.causes import state_causes
 
@@ -332,14 +346,8 @@ class Evidence:
         trace = (
             add_causes(trace, self._machine, prop, self._job) if is_tested else drop_untested(trace)
         )
-        trace = add_lanes(state_causes(trace))
-        trace = replace(trace, constants=read_configuration(self._job).constants)
-        if number in self.findings.needs:
-            trace = replace(trace, needs=self.findings.needs[number])
-        steps = trace.length if run.start is None else run.length  # a trace may unroll its cycle
-        return Result(
-            prop, verdict, steps, trace, entry.note, shortest=shortest, artefacts=artefacts
-        )
+        constants = read_configuration(self._job).constants
+        return replace(add_lanes(state_causes(trace)), constants=constants, needs=needs)
 
     def _replay_scenario(self, number: int, scenario: y.Scenario) -> Trace | None:
         """Return the steps that follow a scenario. One that is impossible as required has none."""

@@ -180,7 +180,7 @@ def write_traces(
     from dsmc.traces.render import OPTIONAL, RENDERERS, render_pinned
 
     written = set() if written is None else written
-    traces = [r.trace for r in report.results if r.trace is not None]
+    traces = [r.shown for r in report.results if r.shown is not None]
     if not traces:
         return ""
 

@@ -130,9 +130,8 @@ def _render(render: Callable[[R], T], report: R, shrink: Callable[[R], R]) -> T:
 
 def _drop_traces(found: A) -> A:
     results = vars(found).get("results")
-    return (
-        replace(found, results=tuple(replace(r, trace=None) for r in results)) if results else found
-    )
+    bare = tuple(replace(r, trace=None, faultless=None) for r in results or ())
+    return replace(found, results=bare) if results else found
 
 
 class _Asked(Generic[A]):

@@ -140,7 +140,7 @@ def save_scenarios(report: Report, folder: Path) -> None:
     from dsmc.traces.scenarios.export import export_scenario, reproduces
 
     spec = Path(os.path.relpath(report.system.file, folder)).as_posix()
-    for trace in (r.trace for r in report.results if r.trace and r.trace.verdict == "violated"):
+    for trace in (r.shown for r in report.results if r.shown and r.shown.verdict == "violated"):
         if trace.loop is not None and not report.configuration.fair:
             message = "a model cannot ignore fairness, so its test could pass"
             click.echo(f"warning: {trace.name} was not saved: {message}", err=True)

@@ -227,6 +227,7 @@ def result_as_data(r: Result, *, with_trace: bool = True) -> dict[str, Any]:
         "note": r.note,
         "vacuity": _vacuity(r.vacuity),
         "trace": trace_data(r.trace) if r.trace is not None and with_trace else None,
+        **({"faultless": trace_data(r.faultless)} if r.faultless and with_trace else {}),
     }
 
 

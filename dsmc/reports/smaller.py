@@ -54,13 +54,13 @@ def add_smaller_instances(document: Document, report: Report) -> Document:
     def export(trace: Trace) -> str:
         from dsmc.traces.scenarios.export import export_scenario
 
-        job = next((one.job for r, one in violations if r.trace is trace), report.job)
+        job = next((one.job for r, one in violations if r.shown is trace), report.job)
         return export_scenario(job, trace, PurePath(report.system.file).name)
 
     return replace(
         document,
         notes=[*document.notes, "", _HEAD, *(f"  {line}" for line in lines)],
-        traces=[*document.traces, *(r.trace for r, _ in violations if r.trace)],
+        traces=[*document.traces, *(r.shown for r, _ in violations if r.shown)],
         page_table=replace(document.table, rows=[*document.table.rows, *rows]),
         export=export,
     )

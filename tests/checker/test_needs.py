@@ -122,6 +122,50 @@ def test_a_fault_that_only_makes_it_shorter(spec: Write) -> None:
     ]
 
 
+LONGER = TWO_WAYS.replace("{AFTER_C}", "3")
+#: A crash ends the work at once; without one, the worker gives up after two steps.
+NEVER_DONE = """spec never_done
+role Worker {
+  var s: 0..3 = 0
+  fair action work when s < 2 { s += 1 }
+}
+faults { crash Worker at most 1 }
+ltl done { eventually Worker.s == 3 }
+"""
+
+
+def test_the_run_without_faults_is_shown(spec):
+    result = report_of(spec(LONGER)).result("low")
+    assert result.steps == result.trace.length == 2
+    assert [step.title for step in result.shown.steps[1:]] == ["b", "c", "d"]
+    assert texts(result.shown) == ["needs no fault; low is also violated in 2 steps with a crash"]
+
+
+def test_a_lasso_without_faults_is_shown(spec):
+    result = report_of(spec(NEVER_DONE)).result("done")
+    assert any(step.fault for step in result.trace.steps)
+    assert [step.title for step in result.shown.steps[1:]] == ["work", "work"]
+
+
+@pytest.mark.parametrize(("text", "name"), [(SOONER, "low"), (TWO_ROLES, "sound")])
+def test_a_run_that_needs_a_fault_has_no_faultless_one(spec, text, name):
+    assert report_of(spec(text)).result(name).faultless is None
+
+
+def test_every_output_shows_the_run_without_faults(spec, tmp_path, monkeypatch):
+    monkeypatch.setenv("DSMC_CACHE", str(tmp_path / "cache"))
+    path = str(spec(LONGER))
+    for folder in (tmp_path / "fresh", tmp_path / "cached"):
+        printed = CliRunner().invoke(main, ["check", path, "--out", str(folder)]).stdout
+        assert "low is violated after 3 steps" in printed
+        assert "violated in 2 steps" in printed
+        for ending in ("txt", "svg", "dot", "json"):
+            assert "needs no fault" in (folder / "two_ways" / f"low.{ending}").read_text("utf-8")
+    (report,) = json.loads(CliRunner().invoke(main, ["check", path, "--json"]).stdout)
+    entry = report["properties"][0]
+    assert len(entry["faultless"]["steps"]) == len(entry["trace"]["steps"]) + 1
+
+
 def test_one_fewer_is_not_enough(spec: Write) -> None:
     trace = trace_of(spec(MAJORITY), "most_are_up")
     both = "crash of Worker.1 before its first step and crash of Worker.2 before its first step"

@@ -20,10 +20,10 @@ def test_counterexamples(job: Job, request: pytest.FixtureRequest) -> None:
     report = check(job)
     assert not report.surprises  # so the model itself is no test of its own: see `conftest.py`
     for result in report.results:
-        if result.trace is not None:
-            picture = svg.render(result.trace)
+        if result.shown is not None:
+            picture = svg.render(result.shown)
             assert not find_collisions(picture), result.name
-            assert not find_falsehoods(result.trace, picture), result.name
+            assert not find_falsehoods(result.shown, picture), result.name
     made = golden.counterexamples(report, f"{spec}/{name}")
     kept = {
         path: path.read_text(encoding="utf-8") for path in golden.list_files(f"{spec}/{name}/*")

@@ -84,10 +84,10 @@ def counterexamples(report: Report, model: str) -> dict[Path, str]:
     """Render the files of a model (`SPEC/MODEL`)."""
     found: dict[Path, str] = {}
     for result in report.results:
-        if result.trace is not None and result.verdict is Verdict.VIOLATED:
+        if result.shown is not None and result.verdict is Verdict.VIOLATED:
             entry = f"{model}/{result.name}"
             folder, formats = (FOLDER, FORMATS) if entry in GALLERY else (SNAPSHOTS, ("txt",))
-            found |= {folder / f"{entry}.{f}": RENDERERS[f](result.trace) for f in formats}
+            found |= {folder / f"{entry}.{f}": RENDERERS[f](result.shown) for f in formats}
     return found
 
 

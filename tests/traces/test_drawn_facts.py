@@ -26,7 +26,7 @@ SOURCES = {
 def list_traces(text):
     options = Options(engine="python", limits=Limits(states=3000), hunt=False)
     results = check(generator.load_text(text), options).results
-    return [result.trace for result in results if result.trace and result.trace.execution]
+    return [result.shown for result in results if result.shown and result.shown.execution]
 
 
 @pytest.mark.parametrize(

@@ -6,7 +6,7 @@ from collections.abc import Callable
 from typing import Any, TypeAlias
 
 from dsmc.backends.python.machine import TracedStep
-from dsmc.checker.findings import Findings, Outcome
+from dsmc.checker.findings import FaultlessRun, Findings, Outcome
 from dsmc.checker.ledger import Bounded, CaseFound, Entry, Ledger, Open, Proved, RunFound
 from dsmc.engine.machine import State
 from dsmc.engine.outcome import NOT_TOLD, Engine, Pump, ReductionList, Run, Statistics
@@ -31,6 +31,10 @@ def as_data(found: Findings, steps_from: Steps) -> dict[str, Any]:
         "enacted": [[n, *_enacted_data(e, steps_from)] for n, e in found.enacted.items()],
         "needs": [[n, *map(_need_data, needs)] for n, needs in found.needs.items()],
         "unminimised": sorted(found.unminimised),
+        "faultless": [
+            [n, _run_data(one.run), *map(_need_data, one.needs)]
+            for n, one in found.faultless.items()
+        ],
     }
 
 
@@ -52,7 +56,11 @@ def _findings(data: Any, steps_from: Steps) -> Findings:
     )
     enacted = {n: _enacted(steps_from, *rest) for n, *rest in data["enacted"]}
     needs = {n: tuple(_need(*need) for need in needs) for n, *needs in data["needs"]}
-    return Findings(outcome, enacted, needs, frozenset(data["unminimised"]))
+    faultless = {
+        n: FaultlessRun(_run(*run), tuple(_need(*need) for need in said))
+        for n, run, *said in data.get("faultless", ())
+    }
+    return Findings(outcome, enacted, needs, frozenset(data["unminimised"]), faultless)
 
 
 def _dump_entry(entry: Entry) -> list[Any]:

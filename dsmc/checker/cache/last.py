@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import hashlib
 from collections.abc import Iterator, Mapping
+from contextlib import suppress
 from typing import Any
 
 from dsmc.backends.python.machine import PythonMachine, TracedStep
@@ -15,6 +16,8 @@ from dsmc.engine.outcome import Run
 from dsmc.frontend.project import Job
 from dsmc.ir.show import show
 from dsmc.traces.model import Trace
+from dsmc.traces.runs.steps import ReplayError
+from dsmc.traces.runs.validate import validate
 
 #: So many runs with the same actions are followed: more would be a search.
 _MOST = 64
@@ -40,7 +43,17 @@ def taken(machine: PythonMachine, number: int, trace: Trace) -> Run | None:
     return _taken(machine, number, _acts(trace))
 
 
-def list_lassos(machine: PythonMachine, trace: Trace) -> Iterator[Run]:
+def retrace(machine: PythonMachine, number: int, trace: Trace, *, fair: bool = True) -> Run | None:
+    """Return a valid run or lasso by the steps of a trace, which may be of another system."""
+    runs = [taken(machine, number, trace)] if trace.loop is None else _list_lassos(machine, trace)
+    for run in filter(None, runs):
+        with suppress(ReplayError):
+            if not validate(machine, number, run, fair=fair):
+                return run
+    return None
+
+
+def _list_lassos(machine: PythonMachine, trace: Trace) -> Iterator[Run]:
     """Yield the candidates for a lasso by the actions of another. They must still be validated."""
     assert trace.execution is not None
     owed = tuple(step.owed for step in trace.execution.steps)

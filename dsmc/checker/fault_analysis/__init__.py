@@ -6,9 +6,10 @@ from collections.abc import Iterable
 
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
-from dsmc.checker.cache.last import taken
+from dsmc.checker.cache.last import retrace, taken
 from dsmc.checker.fault_analysis.needs import Ask, fault_count, needs
-from dsmc.checker.findings import Findings
+from dsmc.checker.fault_analysis.words import describe_faultless
+from dsmc.checker.findings import FaultlessRun, Findings
 from dsmc.checker.ledger import is_witness
 from dsmc.engine.outcome import Run
 from dsmc.frontend.project import Job
@@ -16,6 +17,7 @@ from dsmc.ir import system as y
 from dsmc.traces.minimal import minimal
 from dsmc.traces.model import Need, Trace
 from dsmc.traces.replay import replay
+from dsmc.traces.runs.validate import validate
 
 
 def minimise(found: Findings, machine: PythonMachine) -> Findings:
@@ -23,11 +25,14 @@ def minimise(found: Findings, machine: PythonMachine) -> Findings:
     return _Settling(found, machine, effort=1).minimise()
 
 
-def explain(found: Findings, machine: PythonMachine, effort: int, job: Job, ask: Ask) -> Findings:
+def explain(
+    found: Findings, machine: PythonMachine, effort: int, job: Job, ask: Ask, fair: bool = True
+) -> Findings:
     """Finish minimising with `effort` times the budget, and add the faults that the counterexamples
-    need. A counterexample with fewer faults replaces one that is not shorter.
+    need. A counterexample with fewer faults replaces one that is not shorter. A longer one without
+    faults is kept beside it.
     """
-    return _Settling(found, machine, effort).explain(job, ask)
+    return _Settling(found, machine, effort).explain(job, ask, fair=fair)
 
 
 def violations(found: Findings, system: y.System) -> dict[int, Run]:
@@ -43,19 +48,36 @@ class _Settling:
         self._runs = violations(found, machine.system)
         self._needs: dict[int, tuple[Need, ...]] = {}
         self._spent = set(found.unminimised)
+        self._without_faults: dict[int, Trace] = {}
 
     def minimise(self) -> Findings:
         for number in self._runs:
             self._make_smaller(number)
         return self._result()
 
-    def explain(self, job: Job, ask: Ask) -> Findings:
+    def explain(self, job: Job, ask: Ask, *, fair: bool) -> Findings:
         for number in self._found.unminimised if self._effort > 1 else ():
             self._make_smaller(number)
         left = set(self._runs)
         while left:
             left = self._asked(job, left, ask)
-        return self._result()
+        faultless = {}
+        for number, trace in self._without_faults.items():
+            if found := self._adopt_faultless(number, trace, fair=fair):
+                faultless[number] = found
+        return replace(self._result(), faultless=faultless)
+
+    def _adopt_faultless(self, number: int, trace: Trace, *, fair: bool) -> FaultlessRun | None:
+        """Return a trace of the system without faults as a run of this one, if the reported run has any."""
+        reported = self._trace(number)
+        run = retrace(self._machine, number, trace, fair=fair) if fault_count(reported) else None
+        if run is None:
+            return None
+        run = minimal(self._machine, number, run, self._effort).run
+        own = self._told(number, run)
+        if fault_count(own) or validate(self._machine, number, run, fair=fair):
+            return None
+        return FaultlessRun(run, describe_faultless(own, reported, self._runs[number].length))
 
     def _make_smaller(self, number: int) -> None:
         found = minimal(self._machine, number, self._runs[number], self._effort)
@@ -67,6 +89,7 @@ class _Settling:
         names = {self._machine.system.properties[n].name: n for n in numbers}
         found = needs(job, {name: self._trace(n) for name, n in names.items()}, ask)
         self._needs |= {names[name]: told for name, told in found.needs.items()}
+        self._without_faults |= {names[n]: t for n, t in found.faultless.items() if n in names}
         return {names[name] for name, one in found.fewer.items() if self._takes(names[name], one)}
 
     def _trace(self, number: int) -> Trace:

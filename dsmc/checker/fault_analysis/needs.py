@@ -27,6 +27,7 @@ from dsmc.engine.outcome import Verdict
 from dsmc.frontend.project import Job
 from dsmc.frontend.variants import JobVariant, derive, make_reliable
 from dsmc.ir import stmt as s
+from dsmc.ir.faults import DRIFT
 from dsmc.ir.protocol import Program
 from dsmc.traces.model import Need, Trace
 from dsmc.traces.record.components import list_component_faults
@@ -48,6 +49,8 @@ class Found(Frozen):
 
     needs: dict[str, tuple[Need, ...]]
     fewer: dict[str, Trace]
+    #: The counterexamples without any fault, of whatever length.
+    faultless: dict[str, Trace]
 
 
 def fault_count(trace: Trace) -> int:
@@ -62,7 +65,7 @@ def needs(job: Job, traces: Traces, ask: Ask) -> Found:
         name: (*_needs(trace, searches), *describe_failures(trace))
         for name, trace in traces.items()
     }
-    return Found(told, searches.not_longer(traces))
+    return Found(told, searches.not_longer(traces), searches.list_faultless())
 
 
 class _Searches:
@@ -94,6 +97,21 @@ class _Searches:
         runs = [(name, one.trace) for results in answers for name, one in results if one.trace]
         runs.sort(key=lambda found: fault_count(found[1]), reverse=True)
         return {n: run for n, run in runs if n in traces and run.length <= traces[n].length}
+
+    def list_faultless(self) -> dict[str, Trace]:
+        """Return the shortest counterexample without faults that was found for each property."""
+        may_drift = any(fault.name == DRIFT for fault in self.faults)
+        found: dict[str, Trace] = {}
+        for (clauses, _), answer in self._answers.items():
+            if may_drift and clauses:  # no step shows whether a run relies on drift
+                continue
+            for name, result in answer.items():
+                trace = result.trace
+                if trace is None or fault_count(trace):
+                    continue
+                if name not in found or trace.length < found[name].length:
+                    found[name] = trace
+        return found
 
 
 def _needs(trace: Trace, searches: _Searches) -> Iterable[Need]:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Sequence
 
+from dsmc.base.frozen import replace
 from dsmc.checker.fault_analysis.fewer import Group, copies, first_of
 from dsmc.checker.results import Result
 from dsmc.engine.outcome import Verdict
@@ -78,25 +79,35 @@ def describe_failures(trace: Trace) -> list[Need]:
     return [Need("", tuple(failures), 0, Verdict.UNKNOWN.value, text)] if failures else []
 
 
+def describe_faultless(trace: Trace, reported: Trace, steps: int) -> tuple[Need, ...]:
+    """Say that a trace needs no fault, and how the `reported` one of so many `steps` differs."""
+    failures = describe_failures(trace)
+    claim = "needs no declared fault" if failures else NO_FAULT.text
+    text = f"{claim}; {trace.name} is also violated {_how(reported, steps)}"
+    return (replace(NO_FAULT, text=text), *failures)
+
+
 def _text(what: str, less: str, name: str, result: Result) -> str:
     match result.verdict:
         case Verdict.HOLDS:
             return f"needs: {what}; {name} holds {less}"
         case Verdict.VIOLATED:
-            return f"does not need: {what}; {name} is also violated {less}, {_how(result)}"
+            assert result.trace is not None
+            assert result.steps is not None
+            how = _how(result.trace, result.steps)
+            return f"does not need: {what}; {name} is also violated {less}, {how}"
         case _:
             return f"may need: {what}; it is unknown whether {name} holds {less} ({result.note})"
 
 
-def _how(result: Result) -> str:
+def _how(trace: Trace, count: int) -> str:
     """`in 4 steps with a crash`"""
-    assert result.trace is not None
-    start, *steps = result.trace.steps
+    start, *steps = trace.steps
     kinds = Counter(start.fault for _ in start.crashed)
     kinds.update(step.fault for step in first_of(steps) if step.fault)
-    failures = ["a failure of a component"] if list_failures(result.trace) else []
+    failures = ["a failure of a component"] if list_failures(trace) else []
     faults = " and ".join([*(_many(kind, count) for kind, count in kinds.items()), *failures])
-    length = f"in {result.steps} step{'s' * (result.steps != 1)}"
+    length = f"in {count} step{'s' * (count != 1)}"
     return f"{length} with {faults}" if faults else length
 
 

@@ -7,11 +7,10 @@ from __future__ import annotations
 
 import functools
 from collections.abc import Collection
-from contextlib import suppress
 
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.caching import cached_property
-from dsmc.checker.cache.last import list_lassos, taken
+from dsmc.checker.cache.last import retrace
 from dsmc.checker.findings import Findings, skip_search
 from dsmc.checker.known import KnownResults
 from dsmc.checker.ledger import Entry, Ledger, Relation, is_witness, record_runs
@@ -23,8 +22,6 @@ from dsmc.frontend.project import Job
 from dsmc.ir import system as y
 from dsmc.traces.minimal import minimal
 from dsmc.traces.model import Trace
-from dsmc.traces.runs.steps import ReplayError
-from dsmc.traces.runs.validate import validate
 
 
 class ConfirmedRuns:
@@ -85,9 +82,4 @@ def _replay(machine: PythonMachine, number: int, trace: Trace | None) -> Run | N
     """
     if trace is None or isinstance(machine.system.properties[number], y.NoError | y.Scenario):
         return None
-    runs = [taken(machine, number, trace)] if trace.loop is None else list_lassos(machine, trace)
-    for run in filter(None, runs):
-        with suppress(ReplayError):
-            if not validate(machine, number, run):
-                return run
-    return None
+    return retrace(machine, number, trace)

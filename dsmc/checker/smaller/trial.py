@@ -26,6 +26,7 @@ from dsmc.engine.stop import INTERRUPTED, Cause, Stop, cause_of
 from dsmc.frontend.project import Job, Overrides
 from dsmc.frontend.variants import derive
 from dsmc.smt.workspace import new_workspace
+from dsmc.traces.model import Trace
 
 #: After these stops, an instance may still be decided when it is tried again.
 _TEMPORARY = {Cause.ABANDONED, Cause.MEMORY_LIMIT, Cause.OUT_OF_MEMORY}
@@ -95,12 +96,13 @@ class Trial:
         """Name the instance in a trace, and call a result that ran out of work abandoned."""
         if cause_of(result.note) is Cause.INTERRUPTED:
             return replace(result, note=Stop(Cause.ABANDONED))
-        if (trace := result.trace) is None:
-            return result
+        trace, faultless = (one and self._name(one) for one in (result.trace, result.faultless))
+        return replace(result, trace=trace, faultless=faultless)
+
+    def _name(self, trace: Trace) -> Trace:
         label = f"in the smaller instance with {self._flags}"
         model, headline = f"{trace.model} {label}".lstrip(), f"{trace.headline}, {label}"
-        trace = replace(trace, model=model, headline=headline, is_in_smaller_instance=True)
-        return replace(result, trace=trace)
+        return replace(trace, model=model, headline=headline, is_in_smaller_instance=True)
 
     def _show(self, now: Progress) -> None:
         if self._watch:

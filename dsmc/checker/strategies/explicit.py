@@ -194,7 +194,7 @@ def _explain(check: Check, cited: Sequence[_Done]) -> list[str]:
         if variant.analyses_faults and check.options.minimise and unexplained:
             ask = functools.partial(decide_with_fewer_faults, check, target.system, last=last)
             found, cut_short = _try_to_explain(
-                check, found, explain, target.machine, effort, check.job, ask
+                check, found, explain, target.machine, effort, check.job, ask, check.options.fair
             )
             _finish_replay(check, functools.partial(evidence.revise, found))
             notes += filter(None, [cut_short])

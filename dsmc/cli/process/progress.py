@@ -173,7 +173,7 @@ class _Announcements:
             return
         self._known.add(key)
         is_shown = not self._is_json and is_counterexample(self._job, result)
-        trace = result.trace if is_shown else None
+        trace = result.shown if is_shown else None
         text = render_for_terminal(trace) if trace else ""
         self._keep(result, text)
         if any(not one.unknown for one in unexpected(self._job, (result,))):

@@ -155,7 +155,7 @@ def _describe_uncovered(job: Job, result: Result) -> Finding:
 
 
 def _add_counterexample(job: Job, finding: Finding, result: Result) -> Finding:
-    trace = result.trace
+    trace = result.shown
     if trace is None or trace.execution is None:
         return finding
     spans = {taken.action.origin.span for taken in trace.execution.steps}

@@ -143,11 +143,13 @@ def _traces(
 ) -> Iterator[Trace | str]:
     """Yield the counterexamples. Of those already `printed`, only the required faults are new."""
     for result in report.results:
-        if (trace := result.trace) is None or not is_counterexample(report.job, result):
+        if (trace := result.shown) is None or not is_counterexample(report.job, result):
             continue
         early = (printed or {}).get(trace.name)
         if early is None:
             yield trace
+        elif result.faultless and not early.needs:
+            yield from (f"A counterexample to {trace.name} without faults was found.", trace)
         elif _measure(trace) < _measure(early):
             yield from (f"A smaller counterexample to {trace.name} was found.", trace)
         elif _needs_other_steps(trace, early):
@@ -295,7 +297,7 @@ def _build_verdicts(
     notes += [Alert(f"expected: {s.expected}; found: {s.found}", "red") for s in unmet]
     notes += _explain_accepted_violations(report)
     failing = {surprise.property for surprise in report.surprises}
-    traces = (r.trace for r in report.results if r.trace and r.name in failing)
+    traces = (r.shown for r in report.results if r.shown and r.name in failing)
     notes += [_FAIRNESS] * any(UNFAIR in reason for trace in traces for reason in trace.reasons)
 
     def export(trace: Trace) -> str:

@@ -41,7 +41,7 @@ def explain_stall(trace: TraceData, machine: PythonMachine, replays: Replays) ->
                         code,
                     ),
                     f"if time had waited for {others}, {replays.claim}",
-                    "time waits only for a thread that uses `sleep n` or `timeout after n`",
+                    "time passes while a thread is enabled, unless it uses `sleep n` or `timeout after n`",
                 )
     return ()
 

@@ -18,7 +18,8 @@ _TARGET = re.compile(r"; .* (?:without|with at most \d+) [\w ]+ of `?([\w.]+)`?(
 def confirm_needs(subject, report):
     """Yield an outcome for each claim about fewer faults in a report on the subject."""
     for result in report.results:
-        for need in result.trace.needs if result.trace else ():
+        traces = filter(None, (result.trace, result.faultless))
+        for need in (need for trace in traces for need in trace.needs):
             if need.verdict != "unknown":
                 yield _confirm_need(subject, result, need)
 
