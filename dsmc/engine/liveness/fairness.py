@@ -12,8 +12,8 @@ from collections.abc import Callable, Collection, Iterator, Sequence
 from typing import TypeAlias, assert_never
 
 from dsmc.base.frozen import Frozen
+from dsmc.base.scc import find_components
 from dsmc.engine.liveness.paths import Path, find_shortest_path
-from dsmc.engine.liveness.scc import find_components
 from dsmc.engine.liveness.state_graph import UNFAIR, Edge, Graph, Successors
 
 #: Tests whether a node belongs to a set that a cycle must visit (generalised Büchi acceptance).

@@ -13,13 +13,13 @@ from typing import NamedTuple
 
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.diagnostics import Diagnostic, Mistakes
+from dsmc.base.scc import find_components
 from dsmc.checker.cache.store import Cache
 from dsmc.checker.results import Result
 from dsmc.checker.review.hazards.sample import Sample
 from dsmc.engine.liveness.fairness import Fairness, find_fair_components
 from dsmc.engine.liveness.lasso import close_cycle
 from dsmc.engine.liveness.paths import Path
-from dsmc.engine.liveness.scc import find_components
 from dsmc.engine.liveness.state_graph import UNFAIR, Edge
 from dsmc.engine.machine import State
 from dsmc.engine.outcome import Limits, Verdict

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from itertools import permutations
 from typing import TypeAlias
 
-from dsmc.engine.liveness.scc import find_components
+from dsmc.base.scc import find_components
 from dsmc.frontend.lower.flow.graph import Edge, Graph
 from dsmc.frontend.lower.routines import Sending, list_kinds
 from dsmc.ir import expr as x

@@ -5,9 +5,11 @@ Tarjan: Depth-first search and linear graph algorithms, SIAM J. Comput. 1972.
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator
+from collections.abc import Callable, Collection, Iterable, Iterator
+from typing import TypeAlias
 
-from dsmc.engine.liveness.state_graph import Successors
+#: The edges from a node, each as its target and a label.
+Successors: TypeAlias = Callable[[int], Iterable[tuple[int, int]]]
 
 
 def find_components(nodes: Collection[int], successors: Successors) -> Iterator[list[int]]:
