@@ -42,6 +42,22 @@ def prime_until_unused(name: str, taken: Container[str]) -> str:
     return name
 
 
+def split_qualified(name: str) -> tuple[str, str]:
+    """Return the instance, import, role or history that qualifies a name, if any, and the rest."""
+    qualifier, _, rest = name.rpartition(".")
+    return qualifier, rest
+
+
+def is_within(name: str, instance: str) -> bool:
+    """Does a name belong to a component instance?"""
+    return name.startswith(f"{instance}.")
+
+
+def drop_instance(name: str, instance: str) -> str:
+    """Return a name as the component declares it."""
+    return name.removeprefix(f"{instance}.")
+
+
 def shown(name: str) -> str:
     """The name for people; numbers still tell what is called alike."""
     return _OWN.sub("", name)
@@ -50,6 +66,11 @@ def shown(name: str) -> str:
 def written(name: str) -> str:
     """The name as it was written, or as people would write it."""
     return _MADE.sub("", name)
+
+
+def make_identifier(name: str) -> str:
+    """Return a name with `_` for each character that an identifier cannot have."""
+    return re.sub(r"\W", "_", name)
 
 
 def legible(names: Iterable[str]) -> dict[str, str]:

@@ -133,6 +133,8 @@ class Process(Node):
     #: An idle thread has not finished while this is true, because its hook has run.
     is_due: Expr = FALSE
     on_receipt: Block = ()
+    #: What traces call it, if that is not its name.
+    title: str = ""
 
     @property
     def is_handler(self) -> bool:

@@ -15,6 +15,7 @@ from dsmc.base.budget import spend
 from dsmc.base.frozen import Node, cache_on_node, replace
 from dsmc.ir import expr
 from dsmc.ir import types as t
+from dsmc.ir.descriptions import Description
 from dsmc.ir.expr import TRUE, Apply, Expr, Field, Global
 from dsmc.ir.ops import Op
 from dsmc.ir.types import Type
@@ -152,11 +153,13 @@ class Mark(Node):
     kind: str
     args: tuple[Expr, ...]
     text: str = ""
+    description: Description | None = None
 
 
 #: The kind of the mark of `emit`. Its text is the event's name; its arguments are the node, then the fields.
 EMIT = "emit"
 #: The kind of the mark of `emit "…"`. Its first argument names the instance; the others fill its text.
+#: Only this mark has a `description`.
 DESCRIBE = "describe"
 #: The name of the type of that first argument in `emit failure "…"` and in `emit fault "…"`.
 FAILURE_TYPES = {"failure": "component failure", "fault": "component fault"}

@@ -95,6 +95,9 @@ class Variable(Node):
     subject: str = ""
     #: Traces omit it: its component hides it, or it is the counter of a task, while that is idle.
     is_hidden: bool = False
+    #: Of a program counter: what traces call the process, and each of its points.
+    process_title: str = ""
+    point_titles: tuple[str, ...] = ()
 
     @property
     def is_in_component(self) -> bool:
@@ -214,6 +217,8 @@ class Origin(Node):
     #: Of a step that is a fault because it runs an `emit fault`: its kind otherwise.
     faultless_kind: Kind | None = None
     pace: Pace = Pace.FREE
+    #: Is it the step that an `if` or `while` of a thread takes if its condition is false?
+    is_false_edge: bool = False
 
     @property
     def holds_time(self) -> bool:

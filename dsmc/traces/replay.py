@@ -43,7 +43,7 @@ from dsmc.traces.record.cuts import cut
 from dsmc.traces.record.faulty import fault_in
 from dsmc.traces.record.forgery import find_forger
 from dsmc.traces.record.messages import MessageLog, Traffic
-from dsmc.traces.record.phrases import Code, Phrase, StepRef, fill, join, quote
+from dsmc.traces.record.phrases import Code, Phrase, Start, StepRef, fill, join, quote
 from dsmc.traces.record.terms import Shown
 from dsmc.traces.record.threads import find_thread
 from dsmc.traces.runs.alike import arrive_as_one, goes_on_by_copies
@@ -210,7 +210,7 @@ class _Teller:
         return Step(
             0,
             None,
-            "start",
+            Phrase(Start()),
             "start",
             fault,
             "",

@@ -10,6 +10,7 @@ from dsmc.checker.api import Options, check, compile_job, load
 from dsmc.traces.record.code import join_lines
 from dsmc.traces.record.terms import Shown, expand
 from dsmc.traces.story.build import build_story
+from dsmc.traces.wording.branches import describe_test
 from tests.support.common import ROOT
 
 TRACES = ROOT / "dsmc/traces"
@@ -17,18 +18,21 @@ TRACES = ROOT / "dsmc/traces"
 SEARCHES = {
     *"startswith endswith partition rpartition split rsplit splitlines removeprefix".split(),
     *"removesuffix strip lstrip rstrip find rfind rindex replace translate".split(),
+    *"isalnum isalpha isdigit isspace isidentifier".split(),
 }
 #: The code that may use them, and what it reads.
 EXEMPT = {
     "render/": "wraps and serialises text",
-    "page/": "the same",
-    "scenarios/export.py": "the lines of the spec that it is writing",
-    "record/names.py": "names that lowering composes",
-    "record/code.py:join_spaces": "source code",
-    "record/components.py:split_description": "the text of an `emit` in a component",
+    "page/document.py": "highlights source code",
+    "page/names.py": "spells the name of a generated variable with spaces",
+    "record/code.py": "source code, and its tokens",
+    "wording/witness.py:_describe_count": "tokens of source code",
+    "wording/branches.py:_state": "the same",
     "wording/words.py:summarise": "a doc comment",
     "wording/words.py:_quote_claim": "a doc comment",
 }
+#: The fields of a trace that hold printed text.
+PRINTED = ("title", "plain_title", "sentence", "headline", "label", "was", "now")
 
 
 def is_search(node):
@@ -41,13 +45,16 @@ def is_search(node):
             return name in SEARCHES
         case ast.Compare(left=left, ops=[ast.In() | ast.NotIn()], comparators=[right]):
             return is_text(right) or (isinstance(left, ast.JoinedStr) and not is_name(left))
+        case ast.Compare(left=ast.Attribute(attr=name), comparators=[ast.Constant(str(text))]):
+            return name in PRINTED and bool(text)
+        case ast.Subscript(value=value) | ast.For(iter=value) | ast.comprehension(iter=value):
+            return is_text(value)
     return False
 
 
 def is_text(node):
     """Is it certainly a string: an f-string, or a field of a trace that holds text?"""
-    fields = ("title", "plain_title", "text", "label", "sentence", "headline", "name", "was", "now")
-    is_field = isinstance(node, ast.Attribute) and node.attr in fields
+    is_field = isinstance(node, ast.Attribute) and node.attr in (*PRINTED, "text", "name")
     return is_field or isinstance(node, ast.JoinedStr)
 
 
@@ -74,6 +81,10 @@ def list_searchers(source):
         '"old" not in leaf.text',
         "ARROW in one.text",
         'f", {name}, " in names',
+        'step.title == "start"',
+        "step.title[:3]",
+        "[char for char in message.label]",
+        "takewhile(str.isalnum, text)",
     ],
 )
 def test_the_guard_finds_a_planted_search(breach):
@@ -81,11 +92,10 @@ def test_the_guard_finds_a_planted_search(breach):
 
 
 def test_no_module_below_rendering_searches_text():
-    found = {
-        f"{path.relative_to(TRACES).as_posix()}:{name}"
-        for path in TRACES.rglob("*.py")
-        for name in list_searchers(path.read_text("utf-8"))
-    }
+    found = set()
+    for path in [*TRACES.rglob("*.py"), ROOT / "dsmc/analyses/explorer/guards.py"]:
+        place = path.relative_to(TRACES if TRACES in path.parents else ROOT).as_posix()
+        found.update(f"{place}:{name}" for name in list_searchers(path.read_text("utf-8")))
     assert {one for one in found if not one.startswith(tuple(EXEMPT))} == set()
     assert all(any(one.startswith(exempt) for one in found) for exempt in EXEMPT)
 
@@ -190,3 +200,67 @@ role R {{
 invariant p {{ {code} < 2 }}
 """)
     assert trace.reasons == (f"`{code} < 2` is false: `{code}` is 3",)
+
+
+def test_a_condition_that_ends_in_no_can_hold(explain):
+    trace = explain("""
+role A {
+  var no: bool = true
+  var n: 0..2 = 0
+  process { n := 1; if forall a in A: no { n := 2 } }
+}
+invariant p { A.n < 2 }
+""")
+    sentence = describe_test(trace, trace.steps[2])
+    assert "`forall a in A: no` is true" in sentence
+    assert "skips" not in sentence
+
+
+def test_a_label_that_looks_like_a_line_is_a_label(explain):
+    trace = explain("""
+role A { var n: 0..1 = 0; process { n := 1; line_9: either { require false } or { require false } } }
+""")
+    assert "line_9" in trace.render()
+    assert "line 9" not in trace.render()
+
+
+def test_the_lanes_of_two_handlers_of_a_message_name_it_alike(explain):
+    trace = explain("""
+message Go(n: 0..1)
+role A {
+  var begun: 0..2 = 0
+  var ended: 0..2 = 0
+  on start { send Go(0) to self; send Go(1) to self }
+  on Go(0) { begun += 1; await begun == 2; ended += 1 }
+  on Go(1) { await begun == 1; begun += 1 }
+}
+invariant p { A.ended == 0 }
+""")
+    assert {step.thread.title for step in trace.steps if step.thread} == {"on Go", "on Go.2"}
+
+
+SPEAKER = """
+component Speaker {
+  shared var said: 0..1 = 0
+  atomic proc say(word: 0..1) { emit "%s"; said := word }
+}
+use speaker: Speaker
+role A { var n: 0..1 = 0; process { speaker.say(0); n := 1 } }
+invariant p { A.n == 0 }
+"""
+
+
+@pytest.mark.parametrize(
+    ("text", "label"),
+    [
+        ("rollback", "rollback"),
+        ("defer {word}", "defer 0"),
+        ("look up a rather long key → {word}", "look up → 0"),
+        ("set {word} := a rather long value", "set 0"),
+        ("{word} returns a rather long value", "returns"),
+    ],
+)
+def test_the_words_of_a_component_are_only_shortened(explain, text, label):
+    trace = explain(SPEAKER % text)
+    assert trace.steps[1].title == f"speaker: {text.format(word=0)}"
+    assert [arrow.label for arrow in build_story(trace).arrows] == [label]

@@ -16,15 +16,15 @@ from dsmc.ir.faults import CASCADE, DRIFT, MISCONFIGURE
 from dsmc.ir.ops import Op, RangeError
 from dsmc.ir.show import show, show_message
 from dsmc.ir.system import Action, Construct, Kind, Origin, Purpose, System
+from dsmc.traces.explanation.why import Condition, Why
 from dsmc.traces.page.document import Data
 from dsmc.traces.page.trace_view import locate
 from dsmc.traces.record.changes import find_lock, shown
 from dsmc.traces.record.code import said
+from dsmc.traces.record.phrases import join
 from dsmc.traces.replay import lanes
 from dsmc.traces.wording.blocked import Names, choices
-from dsmc.traces.wording.conditions import (
-    explain,
-)
+from dsmc.traces.wording.conditions import describe_facts, list_operands
 from dsmc.traces.wording.impossible import impossible
 
 #: Conditions added by lowering, by the purpose of the variable that they read.
@@ -94,7 +94,7 @@ def _explain_action(
             text = _IMPLICIT[Purpose.CHANNEL]
         common |= {"conjuncts": [_conjunct(text, False)]}
         if not position:
-            yield common | {"lane": None, "title": f"{origin.role} {origin.title}".strip()}
+            yield common | {"lane": None, "title": join(" ", [origin.role, origin.title])}
         for node in _find_waiting(system, world, action, position) if position else ():
             yield common | {"lane": first + node, "title": origin.title}
     for names in instances:
@@ -129,7 +129,7 @@ def _list_finished(system: System, world: World) -> Iterator[Data]:
     """A row for each node whose process has stopped in all its threads."""
     for variable in Purpose.COUNTER.select(system.variables).values():
         assert variable.owner is not None
-        title = f"process {variable.subject}".rstrip()
+        title = join(" ", ["process", variable.subject])
         for lane, points in enumerate(world.state[variable.name], variable.owner.first):
             if not any(points if isinstance(points, tuple) else (points,)):
                 row = {"fault": False, "source": None, "lane": lane, "title": title}
@@ -142,15 +142,24 @@ def explain_conjunct(
     """A condition that the spec does not contain is mentioned only if it is false."""
     value = _test(part, world, names)
     if not _is_tick(origin) and (text := said(part.span)):
-        lines = [] if value else explain(world, part, names)
-        why = [line.removeprefix(f"`{text}` is false").removeprefix(": ") for line in lines]
-        return _conjunct(text, value, filter(None, why))
+        return _conjunct(text, value, [] if value else _explain_false(part, world, names))
     if value is not False:
         return None
     if lock := find_lock(part):
         holders = shown(lock.type, evaluate(lock, world, names))
         return _conjunct("needs the lock", False, [f"it is {holders}"])
     return _conjunct(_describe_implicit(system, origin, part), False)
+
+
+def _explain_false(part: x.Expr, world: World, names: Names) -> list[str]:
+    """Return why a conjunct is false, without repeating that it is."""
+    lines: list[str] = []
+    for fact in Why(world).explain(part, names, False):
+        first, *details = describe_facts([fact])
+        if isinstance(fact, Condition) and fact.value is False and fact.text == said(part.span):
+            first = ", ".join(list_operands(fact))
+        lines += [first, *details] if first else details
+    return lines
 
 
 def _is_tick(origin: Origin) -> bool:

@@ -182,11 +182,14 @@ class _Lowered:
             keys = (*keys, self.thread)
         variable = of_role(full, self._role, held, storage, start)
         is_hidden = purpose is Purpose.COUNTER and self._process.is_task
-        return _Store(
-            replace(variable, purpose=purpose, subject=self._process.name, is_hidden=is_hidden),
-            keys,
-            of,
+        variable = replace(
+            variable, purpose=purpose, subject=self._process.name, is_hidden=is_hidden
         )
+        if purpose is Purpose.COUNTER:
+            title = self._process.title or self._process.name or "main"
+            points = tuple(self._graph.list_titles())
+            variable = replace(variable, process_title=title, point_titles=points)
+        return _Store(variable, keys, of)
 
     # ------------------------------------------------------------ what it adds
 
@@ -401,7 +404,7 @@ class _Lowered:
             edge.labels,
         )
         labels = tuple(dict.fromkeys((*point.labels, *edge.starts_at)))
-        return replace(origin, starts_at=labels).at(edge.span)
+        return replace(origin, starts_at=labels, is_false_edge=edge.is_false_edge).at(edge.span)
 
     def _params(self) -> tuple[Param, ...]:
         params: tuple[Param, ...] = (all_nodes(self._role),)

@@ -2,16 +2,25 @@
 
 from __future__ import annotations
 
+import re
+from itertools import count, takewhile
+from string import Formatter
+
 from dsmc.base.diagnostics import Note
 from dsmc.base.frozen import replace
+from dsmc.frontend.prelude.library import is_prelude
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck import calls, expressions, types
 from dsmc.frontend.typecheck.scope import Env, Scope
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
+from dsmc.ir.descriptions import Description, Sense, Template
 from dsmc.ir.system import EventDecl
 from dsmc.ir.types import Type
+
+#: In the text of an `emit`, the words before a result and before a new value.
+_RESULT, _BECOMES = ("→",), (":=",)
 
 
 def declare_event(scope: Scope, node: ast.EventDeclaration) -> None:
@@ -62,7 +71,46 @@ def check_description(scope: Scope, written: ast.Describe, env: Env) -> s.Block:
     name = s.FAILURE_TYPES.get(word.text if word else "", written.instance)
     instance = x.Lit(0, t.Enum(name, (written.instance,)))
     values = (expressions.infer(scope, name, replace(env, ghost=True)) for name in written.values)
-    return (s.Mark(s.DESCRIBE, (instance, *values), written.text),)
+    return (s.Mark(s.DESCRIBE, (instance, *values), written.text, _read_description(written)),)
+
+
+def _read_description(written: ast.Describe) -> Description:
+    """Return the structure of a text. Its short forms omit the middle, then a result or new value."""
+    words = _split_words(written.text)
+    forms = [words]
+    if _RESULT in words[3:] and _BECOMES not in words:
+        forms.append(words[:2] + words[words.index(_RESULT) :])
+    forms.append(list(takewhile(lambda word: word not in (_RESULT, _BECOMES), words)))
+    verb = re.search(r"\w+", written.text)
+    is_rollback = written.text == "rollback" and is_prelude(written.span.source)
+    return Description(
+        verb=verb[0] if verb else "",
+        forms=tuple(map(_join_words, forms)),
+        has_result=_RESULT in words,
+        sense=Sense.ROLLBACK if is_rollback else Sense.OTHER,
+    )
+
+
+def _split_words(text: str) -> list[Template]:
+    """Return the words of a text that has `{}` for each value."""
+    words: list[list[str | int]] = [[]]
+    numbers = count()
+    for literal, field, _, _ in Formatter().parse(text):
+        for n, piece in enumerate(literal.split(" ")):
+            if n:
+                words.append([])
+            if piece:
+                words[-1].append(piece)
+        if field is not None:
+            words[-1].append(next(numbers))
+    return [tuple(word) for word in words if word]
+
+
+def _join_words(words: list[Template]) -> Template:
+    parts: list[str | int] = []
+    for word in words:
+        parts += [" ", *word] if parts else word
+    return tuple(parts)
 
 
 def _fields_key(event: str) -> str:

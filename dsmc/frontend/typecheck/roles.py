@@ -226,7 +226,9 @@ def _process(scope: Scope, member: ast.Process, env: Env, before: int, doc: str)
         action = _action(scope, trigger, frame, doc)
         body = _run_action(scope, action, trigger, member.body, frame)
     due = guard(scope, member.is_due, env) if member.is_due else x.FALSE
-    return Process(name, count, thread, body, True, action, is_due=due).at(member.span)
+    return Process(name, count, thread, body, True, action, is_due=due, title=member.title).at(
+        member.span
+    )
 
 
 def _run_action(

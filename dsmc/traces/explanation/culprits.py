@@ -8,6 +8,7 @@ from itertools import takewhile
 from dsmc.backends.python.machine import TracedStep
 from dsmc.base.frozen import replace
 from dsmc.ir import system as y
+from dsmc.ir.names import split_qualified
 from dsmc.ir.show import show
 from dsmc.traces.explanation.races import find_race, has_faults, is_same_thread
 from dsmc.traces.explanation.replays import Replays
@@ -16,7 +17,6 @@ from dsmc.traces.record.code import begins_with, list_words
 from dsmc.traces.record.components import list_failures
 from dsmc.traces.record.data import AnyTrace, Step, TraceData
 from dsmc.traces.record.findings import Failure, Finding, Unfinished
-from dsmc.traces.record.names import split_qualified
 from dsmc.traces.record.phrases import Code, select
 from dsmc.traces.record.threads import find_thread
 

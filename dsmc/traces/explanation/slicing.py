@@ -16,7 +16,6 @@ from dsmc.ir.evaluate import World
 from dsmc.ir.faults import BYZANTINE
 from dsmc.traces.record.accesses import Access, Location, Tracer, list_reads
 from dsmc.traces.record.changes import HIDDEN
-from dsmc.traces.record.components import is_bookkeeping
 from dsmc.traces.record.data import Change, Step, TraceData
 from dsmc.traces.record.locations import describe_location, locate
 
@@ -309,7 +308,7 @@ def has_effects(step: Step) -> bool:
     """Does the step do something that a diagram draws on its lanes?"""
     messages = (step.sent, step.received, step.lost, step.dropped)
     status = (step.crashed, step.restarted, step.cut)
-    calls = not all(map(is_bookkeeping, step.operations))
+    calls = not all(one.is_bookkeeping for one in step.operations)
     return any((*messages, *status, calls, step.said, step.emits, step.fault, step.error))
 
 

@@ -2,12 +2,10 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterator, Sequence
 
 from dsmc.base.frozen import replace
 from dsmc.base.source import NOWHERE, Span
-from dsmc.ir import names
 from dsmc.ir import types as t
 from dsmc.ir.show import show
 from dsmc.ir.system import Purpose, System, Variable
@@ -141,9 +139,8 @@ def _list_entries(variables: dict[Variable, str], state: Values) -> Iterator[tup
         entry: Data = {"lane": None, "group": "Shared", "storage": variable.storage.value}
         if variable.owner is not None:
             assert isinstance(of, t.Map)
-            describe = _DESCRIPTIONS.get(variable.purpose, shown)
             for lane, own in enumerate(value, variable.owner.first):
-                yield entry | {"lane": lane, "name": name}, describe(of.value, own)
+                yield entry | {"lane": lane, "name": name}, _show_own(variable, of.value, own)
         elif variable.purpose is Purpose.BUDGET:
             yield entry | {"group": "Faults left", "name": name}, show(of, value)
         elif isinstance(of, t.Map) and len(value) <= _EXPANDED_KEYS:
@@ -154,12 +151,14 @@ def _list_entries(variables: dict[Variable, str], state: Values) -> Iterator[tup
             yield entry | {"name": name}, shown(of, value)
 
 
-def _show_counter(of: Type, value: Value) -> str:
-    return re.sub(r"\bline_(?=\d)", "line ", names.written(show(of, value)))
-
-
-def _show_collected(of: Type, value: Value) -> str:
-    return ", ".join(_list_collected(of, value)) or "nothing"
+def _show_own(variable: Variable, of: Type, value: Value) -> str:
+    """Return one node's value of a variable of its role."""
+    if variable.purpose in (Purpose.QUORUM, Purpose.RECEIVED):
+        return ", ".join(_list_collected(of, value)) or "nothing"
+    if variable.purpose is Purpose.COUNTER:
+        points = t.Enum("point", variable.point_titles)
+        return show(t.Map(of.key, points) if isinstance(of, t.Map) else points, value)
+    return shown(of, value)
 
 
 def _list_collected(of: Type, value: Value) -> Iterator[str]:
@@ -171,12 +170,5 @@ def _list_collected(of: Type, value: Value) -> Iterator[str]:
             if inner := list(_list_collected(of.value, item)):
                 yield f"for {name}: {{{', '.join(inner)}}}"
         elif item != t.default(of.value):
-            content = show(of.value, item).removeprefix("some(").removesuffix(")")
+            content = show(of.value.of, item[1])
             yield name if content == name else f"{content} from {name}"
-
-
-_DESCRIPTIONS = {
-    Purpose.COUNTER: _show_counter,
-    Purpose.QUORUM: _show_collected,
-    Purpose.RECEIVED: _show_collected,
-}

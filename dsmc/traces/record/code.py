@@ -41,6 +41,12 @@ def begins_with(code: str, *words: str) -> bool:
     return tuple(list_words(code)[: len(words)]) == words
 
 
+def is_path(code: str) -> bool:
+    """Is some code only a name, which may be qualified?"""
+    tokens = list_tokens(code)
+    return bool(tokens) and all(token == "." or token.isidentifier() for token in tokens)
+
+
 def list_mentions(text: str) -> set[str]:
     """Return the names in the code of a text, and its nodes and other simple values."""
     found = {term.head for term in list_terms(text) if not term.items}

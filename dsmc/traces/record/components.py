@@ -8,34 +8,45 @@ from dsmc.backends.python.machine import TracedStep
 from dsmc.base.aliases import forward
 from dsmc.base.source import Span
 from dsmc.ir.access import variables_in
+from dsmc.ir.descriptions import Description, Sense
 from dsmc.ir.expr import Expr
 from dsmc.ir.stmt import DESCRIBE, is_failure, is_fault_type
 from dsmc.ir.system import System
 from dsmc.traces.record.changes import Values
 from dsmc.traces.record.data import Operation, TraceData
-from dsmc.traces.record.phrases import Instance, Phrase, fill, join, list_parts
+from dsmc.traces.record.marks import find_mark
+from dsmc.traces.record.phrases import Instance, Phrase, fill, join
 from dsmc.traces.record.terms import Shown
 
 __getattr__ = forward(
     __name__, "dsmc.traces.wording.components", "add_lanes", hide_internals="dsmc.released.traces"
 )
 
-_ROLLBACK, _NO_ROLLBACK = "rollback", "nothing to roll back"
-
 
 def list_operations(
     system: System, step: TracedStep, before: Values, after: Values | None
 ) -> Iterator[Operation]:
     """Yield what component instances say that they did in a step."""
-    for event in (event for event in step.events if event.kind == DESCRIBE):
+    for event in step.events:
+        if event.kind != DESCRIBE:
+            continue
+        description = find_mark(step.action, event).description or Description()
         instance, *values = map(Shown, event.types, event.values)
-        text: str = fill(event.text, *values)
-        if text == _ROLLBACK and after is not None:
-            shared = (v.name for v in system.variables if v.is_in_component)
-            text = _NO_ROLLBACK if all(before[n] == after[n] for n in shared) else text
+        is_empty = description.sense is Sense.ROLLBACK and _keeps_shared(system, before, after)
         yield Operation(
-            str(instance), text, is_failure(event.types[0]), is_fault_type(event.types[0])
+            str(instance),
+            "nothing to roll back" if is_empty else fill(event.text, *values),
+            is_failure(event.types[0]),
+            is_fault_type(event.types[0]),
+            description,
+            is_bookkeeping=is_empty or description.sense is Sense.DEFERRAL,
         )
+
+
+def _keeps_shared(system: System, before: Values, after: Values | None) -> bool:
+    """Does a step leave the shared variables of all components as they were?"""
+    names = [v.name for v in system.variables if v.is_in_component]
+    return after is not None and all(before[name] == after[name] for name in names)
 
 
 def describe_operations(operations: Iterable[Operation]) -> str:
@@ -64,24 +75,9 @@ def list_component_faults(trace: TraceData) -> dict[str, list[tuple[int, str]]]:
     return found
 
 
-def is_bookkeeping(operation: Operation) -> bool:
-    """Does an operation have no effect that a reader could see?"""
-    return operation.text == _NO_ROLLBACK or is_deferral(operation)
-
-
 def is_deferral(operation: Operation) -> bool:
     """Does an operation put off some code until its transaction commits?"""
-    return split_description(operation)[:1] == ["defer"]
-
-
-def split_description(operation: Operation) -> list[str]:
-    """Return the words of the text that a component emits. A value is never split."""
-    words = [Phrase()]
-    for part in list_parts(operation.text):
-        first, *rest = part.split(" ") if isinstance(part, str) else [part]
-        words[-1] = Phrase(words[-1], first)
-        words += map(Phrase, rest)
-    return [word for word in words if word]
+    return operation.description.sense is Sense.DEFERRAL
 
 
 def is_internal(system: System, conditions: Iterable[Expr], place: Span) -> bool:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from dsmc.base.frozen import Frozen
+from dsmc.ir.descriptions import Description
 from dsmc.traces.record.findings import Finding
 from dsmc.traces.record.phrases import Arguments, Phrase, Place, list_parts, select
 
@@ -158,6 +159,8 @@ class Thread(Frozen):
     process: str
     parameter: str
     number: int
+    #: What pictures call the process.
+    title: str = ""
 
 
 class Operation(Frozen):
@@ -168,6 +171,9 @@ class Operation(Frozen):
     is_failure: bool = False
     #: Whether the failure makes its step a fault.
     is_fault: bool = False
+    description: Description = Description()
+    #: Whether it has no effect that a reader could see.
+    is_bookkeeping: bool = False
 
 
 class Culprit(Frozen):

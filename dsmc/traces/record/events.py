@@ -11,8 +11,8 @@ from dsmc.base.frozen import Frozen
 from dsmc.histories import words
 from dsmc.histories.model import Value
 from dsmc.ir import types as t
+from dsmc.ir.names import split_qualified
 from dsmc.traces.record.data import TraceData
-from dsmc.traces.record.names import split_event
 from dsmc.traces.record.phrases import Phrase, fill, join
 from dsmc.traces.record.terms import Shown
 
@@ -125,7 +125,7 @@ def list_entries(story: Story) -> Iterator[Entry]:
     """The history events of a run, in order."""
     for step, events in enumerate(story):
         for event in events:
-            history, method = split_event(event)
+            history, method = split_qualified(event.text)
             if history and event.kind in (*OPERATION_KINDS, DOES):
                 node, _, *args = map(plain, event.types, event.values)
                 lane = event.values[0] if isinstance(event.types[0], t.NodeId) else None

@@ -15,9 +15,9 @@ from dsmc.histories.naming import Breach
 from dsmc.histories.observing.transacting import Tx
 from dsmc.ir import types as t
 from dsmc.ir.history import History
+from dsmc.ir.names import split_qualified
 from dsmc.traces.record.data import CITED, CULPRIT, Bar, Tag
 from dsmc.traces.record.events import DOES, OPERATION_KINDS, Entry, Story
-from dsmc.traces.record.names import split_event
 
 #: A node, and its thread that asks.
 Client: TypeAlias = tuple[int, int]
@@ -41,7 +41,7 @@ class Recording:
                 self._event(number, event)
 
     def _event(self, number: int, event: Event) -> None:
-        of, method = split_event(event)
+        of, method = split_qualified(event.text)
         if event.kind == "crash" and event.values and event.values[0] in self._lives:
             self._lives[event.values[0]] += 1
         if of != self._history.name or event.kind not in OPERATION_KINDS:

@@ -103,6 +103,13 @@ class Contrast:
         return ", but "
 
 
+class Start:
+    """The title of a step that is only the initial state."""
+
+    def __str__(self) -> str:
+        return "start"
+
+
 Part: TypeAlias = (
     str
     | Shown
@@ -116,6 +123,7 @@ Part: TypeAlias = (
     | Updates
     | Instance
     | Contrast
+    | Start
 )
 P = TypeVar("P")
 

@@ -19,7 +19,7 @@ def find_thread(system: System, step: TracedStep) -> Thread | None:
     for name, index in _list_advanced(step.action):
         if (variable := system.variable(name)).purpose is Purpose.COUNTER:
             number = next((value for label, value, _ in step.labels if label == index), 0)
-            return Thread(variable.subject, written(index), number)
+            return Thread(variable.subject, written(index), number, variable.process_title)
     return None
 
 

@@ -13,7 +13,7 @@ from typing import Any
 from dsmc.base.files import format_json
 from dsmc.ir import types as t
 from dsmc.ir.evaluate import sort_key
-from dsmc.ir.names import legible, shown
+from dsmc.ir.names import legible, make_identifier, shown
 from dsmc.ir.show import show
 from dsmc.ir.types import Type, Value
 from dsmc.traces.record.data import TraceData
@@ -90,7 +90,7 @@ def _describe_step(trace: TraceData, number: int) -> dict[str, Any]:
 
 def _assign_identifiers(names: dict[str, str]) -> dict[str, str]:
     """Give each variable a distinct identifier. A name that is already one is unchanged."""
-    preferred = {name: re.sub(r"\W", "_", text) for name, text in names.items()}
+    preferred = {name: make_identifier(text) for name, text in names.items()}
     assigned: dict[str, str] = {}
     for name in sorted(names, key=lambda name: preferred[name] != name):
         identifier = preferred[name]

@@ -6,9 +6,9 @@ matches the step, because not every value has a literal. `expect` lines resolve 
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterable, Iterator
 from itertools import takewhile
+from typing import NamedTuple
 
 from dsmc.backends.python.machine import PythonMachine, TracedStep
 from dsmc.base.diagnostics import Mistakes
@@ -22,13 +22,15 @@ from dsmc.frontend.syntax.parser import parse
 from dsmc.frontend.typecheck.expansion import list_items
 from dsmc.ir import system as y
 from dsmc.ir.faults import REACTIONS, STOPPING, Trait, list_faults
-from dsmc.ir.names import is_own
-from dsmc.ir.show import show
+from dsmc.ir.names import is_own, make_identifier, split_qualified
+from dsmc.ir.types import NodeId, Role, node_role
 from dsmc.traces.record.changes import apart, chosen
+from dsmc.traces.record.code import is_path
 from dsmc.traces.record.data import Change, Step, TraceData
+from dsmc.traces.record.phrases import Part, Phrase, fill, map_values
+from dsmc.traces.record.terms import Shown, Term, expand
 from dsmc.traces.scenarios.enact import enact, match_steps
 
-_NAME = re.compile(r"\w+(\.\w+)*")
 #: `reproduces` gives up after this many states.
 _STATE_LIMIT = 100_000
 _REVIEW = (
@@ -40,11 +42,22 @@ _REVIEW = (
 _STEP_WORDS = {*list_faults(Trait.SCRIPTED), *REACTIONS} - {*STOPPING}
 
 
+class _Line(NamedTuple):
+    """A line of a scenario. A vague one matches many steps, so a comment says which it stands for."""
+
+    text: str
+    is_vague: bool = False
+    is_expectation: bool = False
+
+
+_ANY_STEPS = _Line("...", is_vague=True)
+
+
 def export_scenario(job: Job, trace: TraceData, spec_path: str) -> str:
     """Return a file that imports the spec from `spec_path`. A counterexample must be `impossible`."""
     assert trace.execution is not None
     is_violation = trace.verdict == "violated"
-    name = re.sub(r"\W", "_", f"{trace.name}_{'regression' if is_violation else 'path'}")
+    name = make_identifier(f"{trace.name}_{'regression' if is_violation else 'path'}")
     while any(prop.name == name for prop in trace.execution.system.properties):
         name += "_2"
     instance = job.instance
@@ -119,14 +132,17 @@ def _write_script(job: Job, trace: TraceData) -> list[str]:
     candidates = [list(_propose(trace, taken, step)) for taken, step in steps]
     compiled = _compile(job, [line for lines in candidates for line in lines])
     script = _expect(trace, trace.steps[0].changes)
-    script += [f"expect not {trace.lanes[lane].name}.up" for lane in trace.steps[0].crashed]
+    script += [
+        _Line(f"expect not {trace.lanes[lane].name}.up", is_expectation=True)
+        for lane in trace.steps[0].crashed
+    ]
     for (taken, step), lines in zip(steps, candidates, strict=True):
         if taken.target is None:
-            script.append(f"# The next step fails: {step.title}")
+            script.append(_Line(f"# The next step fails: {step.title}"))
             break
         if step.number - 1 == trace.loop:
-            script.append("# The cycle starts here.")
-        line, others = "...", {state}
+            script.append(_Line("# The cycle starts here."))
+        line, others = _ANY_STEPS, {state}
         for candidate in filter(compiled.__contains__, lines):
             take = compiled[candidate]
             assert isinstance(take, y.Take)
@@ -135,77 +151,93 @@ def _write_script(job: Job, trace: TraceData) -> list[str]:
             if taken.target in targets:
                 line, others = candidate, targets
                 break
-        is_vague = line.startswith(("...", "fault ")) or line.endswith(" step")
-        script.append(f"{line}  # {step.title}" if is_vague else line)
+        script.append(_Line(f"{line.text}  # {step.title}") if line.is_vague else line)
         state = taken.target
         alternatives = map(machine.decode, apart(state, others))
         script += _expect(trace, chosen(system, trace.states[step.number], alternatives))
     invariant = _negate_invariant(job, trace)
     if not invariant:
-        stated = set(takewhile(lambda line: line.startswith("expect "), reversed(script)))
+        stated = set(takewhile(lambda line: line.is_expectation, reversed(script)))
         final = _expect(trace, chosen(system, trace.states[-1], trace.states))
         script += [line for line in final if line not in stated]
-    valid = _compile(job, [line for line in script if line.startswith("expect ")])
-    return [line for line in script if line in valid or not line.startswith("expect ")] + invariant
+    valid = _compile(job, [line for line in script if line.is_expectation])
+    return [line.text for line in script if line in valid or not line.is_expectation] + invariant
 
 
-def _propose(trace: TraceData, taken: TracedStep, step: Step) -> Iterator[str]:
+def _propose(trace: TraceData, taken: TracedStep, step: Step) -> Iterator[_Line]:
     """Yield lines that may match a step, the most precise first."""
     origin = taken.action.origin
     node = "" if step.lane is None else trace.lanes[step.lane].name
     title = "start" if origin.construct is y.Construct.START else origin.title
-    if origin.written_kind in (y.Kind.ACTION, y.Kind.REQUEST, y.Kind.TIMEOUT) and _NAME.fullmatch(
-        title
-    ):
-        call = f"{node}.{title}".removeprefix(".")
+    if origin.written_kind in (y.Kind.ACTION, y.Kind.REQUEST, y.Kind.TIMEOUT) and is_path(title):
+        call = f"{node}.{title}" if node else title
         params = {p.name for p in taken.action.params if not is_own(p.name)} - {origin.node}
-        arguments = [_write_value(show(of, v), trace) for n, v, of in taken.labels if n in params]
-        yield from [f"{call}({', '.join(arguments)})", call] if arguments else [call]
+        arguments = [_write_values(Shown(of, v)) for n, v, of in taken.labels if n in params]
+        if arguments:
+            yield _Line(f"{call}({', '.join(arguments)})")
+        yield _Line(call)
     if origin.component_fault:
-        yield title
+        yield _Line(title)
     for event in taken.events:
         if event.kind in ("receive", "lose", "duplicate", "reorder", "delay"):
             sender, receiver = (trace.lanes[n].name for n in event.values[:2])
-            message = _write_value(show(event.types[2], event.values[2]), trace)
-            for text in (message, message.partition("(")[0]):
+            message = expand(Shown(event.types[2], event.values[2]))
+            for text in (_write_values(message), message.head):
                 if event.kind == "receive":
-                    yield f"{receiver} on {text} from {sender}"
+                    yield _Line(f"{receiver} on {text} from {sender}")
                 else:
                     word = origin.fault if origin.fault in list_faults(Trait.ALTERS) else event.kind
-                    yield f"{word} {text} from {sender} to {receiver}"
+                    yield _Line(f"{word} {text} from {sender} to {receiver}")
     if step.cut is not None and (step.cut.groups or not step.cut.pairs):
-        yield f"partition {step.cut.text}" if step.cut.pairs else "heal"
+        yield _Line(f"partition {step.cut.text}" if step.cut.pairs else "heal")
     is_environment = step.fault or origin.written_kind in (y.Kind.RECOVERY, y.Kind.FAULT)
     if node and not is_environment:
         if origin.labels:
-            yield f"{node} step {origin.labels[0]}"
-        yield f"{node} step"
+            yield _Line(f"{node} step {origin.labels[0]}")
+        yield _Line(f"{node} step", is_vague=True)
     elif is_environment:
         words = ("crash", "byzantine", "fault") if step.fault else ("restart", "tick")
         nodes = [node] if node else [lane.name for lane in trace.lanes]
-        titled = [title] if title in _STEP_WORDS else []
-        yield from (f"{word} {name}" for word in titled or words for name in nodes)
+        for word in [title] if title in _STEP_WORDS else words:
+            for name in nodes:
+                yield _Line(f"{word} {name}", is_vague=word == "fault")
 
 
-def _write_value(text: str, trace: TraceData) -> str:
+def _write_values(text: Part) -> str:
+    """Return a text with its values as expressions."""
+    return map_values(Phrase(text), lambda term, _: _number_nodes(term))
+
+
+def _number_nodes(term: Term) -> Term:
     """Number the only node of a role: in an expression, the role's name is the set of its nodes."""
-    for lane in trace.lanes:
-        if lane.name and lane.name == lane.role:
-            text = re.sub(rf"\b{lane.name}\b", f"{lane.name}.1", text)
-    return text
+    match term.source:
+        case Shown(Role() as role):
+            pass
+        case Shown(NodeId() as of, value):
+            role, _ = node_role(of, value)
+        case _:
+            items = []
+            for item in term.items:
+                key = None if item.key is None else _number_nodes(item.key)
+                items.append(item._replace(term=_number_nodes(item.term), key=key))
+            return term._replace(items=tuple(items))
+    return term._replace(head=f"{role.name}.1") if role.size == 1 else term
 
 
-def _expect(trace: TraceData, values: Iterable[Change]) -> list[str]:
+def _expect(trace: TraceData, values: Iterable[Change]) -> list[_Line]:
     lines = []
     for one in values:
-        owner = "" if one.owner is None else f"{trace.lanes[one.owner].name}."
-        lines.append("expect " + _write_value(f"{owner}{one.name} == {one.now}", trace))
+        owner = "" if one.owner is None else Phrase(trace.lanes[one.owner].name, ".")
+        text = fill("expect {}{} == {}", owner, one.name, one.now)
+        lines.append(_Line(_write_values(text), is_expectation=True))
     return lines
 
 
 def _negate_invariant(job: Job, trace: TraceData) -> list[str]:
     """Return the line that expects the violation, if the trace violates an `invariant`."""
-    for item in list_items(job.files) if "." not in trace.name else ():  # its text is unqualified
+    if split_qualified(trace.name)[0]:  # the names in its text lack the qualifier
+        return []
+    for item in list_items(job.files):
         match item:
             case ast.Formula("invariant", ast.Ident(trace.name), value):
                 parts = [value.span.text]
@@ -216,11 +248,11 @@ def _negate_invariant(job: Job, trace: TraceData) -> list[str]:
     return []
 
 
-def _compile(job: Job, lines: list[str]) -> dict[str, y.ScriptStep]:
+def _compile(job: Job, lines: list[_Line]) -> dict[_Line, y.ScriptStep]:
     """Type-check scenario lines against the spec, leaving out those with errors."""
     lines = list(dict.fromkeys(lines))
     while lines:
-        text = "\n".join(f"scenario _line_{n} {{ {line} }}" for n, line in enumerate(lines))
+        text = "\n".join(f"scenario _line_{n} {{ {line.text} }}" for n, line in enumerate(lines))
         source = Source("scenario", text)
         try:
             program = unchosen(replace(job, files=(parse(source), *job.files)))

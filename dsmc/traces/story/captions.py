@@ -7,12 +7,12 @@ from itertools import dropwhile, groupby, islice, takewhile
 
 from dsmc.traces.record.code import list_mentions
 from dsmc.traces.record.data import Change, Message, Need, Step, TraceData
-from dsmc.traces.record.names import is_false_edge
 from dsmc.traces.record.phrases import (
     Arguments,
     Code,
     Phrase,
     Quorum,
+    Start,
     StepRef,
     Updates,
     equate,
@@ -225,12 +225,12 @@ def _state_updates(
 
 def _write_title(trace: TraceData, texts: Texts, step: Step) -> str:
     """Return the title of a step, with the outcome of an `if` that it quotes."""
-    if not step.number and step.title == "start":
+    if select(step.title, Start):
         return "initial state"
     title = texts.write_plain_title(step)
     if step.is_branch and trace.execution is not None:
         origin = trace.execution.steps[step.number - 1].action.origin
-        if list_parts(title)[0] == Code(origin.text) and not is_false_edge(origin):
+        if list_parts(title)[0] == Code(origin.text) and not origin.is_false_edge:
             return Phrase(title, ": yes")
     return title
 

@@ -6,10 +6,10 @@ from collections.abc import Collection, Iterable
 from itertools import islice
 
 from dsmc.frontend.prelude.library import is_prelude
+from dsmc.ir.names import split_qualified
 from dsmc.ir.system import Kind
 from dsmc.traces.record.code import find_syntax, join_lines, list_mentions
 from dsmc.traces.record.data import Step, TraceData
-from dsmc.traces.record.names import split_qualified
 
 #: A picture quotes at most so many pieces of code, each of at most so many characters.
 _MOST, _LONGEST = 3, 330

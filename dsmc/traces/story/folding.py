@@ -6,7 +6,6 @@ from collections.abc import Callable, Collection, Iterable, Sequence
 
 from dsmc.base.frozen import replace
 from dsmc.ir.system import Construct
-from dsmc.traces.record.components import split_description
 from dsmc.traces.record.data import Step, TraceData
 from dsmc.traces.record.phrases import Instance, Phrase, join, list_parts
 from dsmc.traces.story import captions
@@ -93,9 +92,7 @@ def _continues(trace: TraceData, row: Sequence[Step], step: Step) -> bool:
 
 def _tests_result(row: Sequence[Step], step: Step) -> bool:
     """Does a step branch after an operation of its row has returned a value?"""
-    returns = any(
-        words.ARROW in split_description(one) for other in row for one in other.operations
-    )
+    returns = any(one.description.has_result for other in row for one in other.operations)
     return returns and step.is_branch
 
 

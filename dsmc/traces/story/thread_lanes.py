@@ -9,7 +9,6 @@ from dsmc.base.frozen import replace
 from dsmc.ir.show import show
 from dsmc.ir.types import Symbols
 from dsmc.traces.record.data import AnyTrace, Cut, Lane, Message, Step, Thread, TraceData
-from dsmc.traces.record.names import name_process
 from dsmc.traces.record.phrases import Arguments, Phrase, list_parts
 from dsmc.traces.story.model import Arrow, Partition, Track
 
@@ -121,9 +120,8 @@ def _list_racing(threads: Iterable[Thread | None]) -> list[Thread]:
 
 
 def _name_thread(thread: Thread, threads: Sequence[Thread]) -> str:
-    """The process is named if there are several. A component's handler has the name of its instance."""
+    """The process is named if there are several."""
     if len({one.process for one in threads}) == 1:
         return f"thread {thread.number}"
-    name = name_process(thread.process)
     is_only = sum(one.process == thread.process for one in threads) == 1
-    return name if is_only else f"{name} {thread.number}"
+    return thread.title if is_only else f"{thread.title} {thread.number}"

@@ -25,7 +25,6 @@ from dsmc.traces.record.code import (
     said,
 )
 from dsmc.traces.record.data import AnyTrace, Step, TraceData
-from dsmc.traces.record.names import is_false_edge
 from dsmc.traces.record.phrases import Code, Phrase, equate, fill, join, quote
 from dsmc.traces.record.terms import Shown
 from dsmc.traces.wording.conditions import list_operands, name_truth
@@ -104,7 +103,7 @@ def describe_test(trace: TraceData, step: Step) -> str:
 
 
 def _passes(origin: Origin) -> bool:
-    return origin.construct is not Construct.LOOP_END and not is_false_edge(origin)
+    return origin.construct is not Construct.LOOP_END and not origin.is_false_edge
 
 
 def _has_run(trace: TraceData, step: Step) -> bool:

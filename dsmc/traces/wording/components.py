@@ -3,15 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
-from itertools import takewhile
 
 from dsmc.base.frozen import replace
+from dsmc.ir.names import drop_instance, is_within, split_qualified
 from dsmc.ir.system import Variable
-from dsmc.traces.record.components import is_bookkeeping, split_description
 from dsmc.traces.record.data import AnyTrace, Change, Lane, Message, Operation, TraceData
-from dsmc.traces.record.names import drop_instance, is_within, split_qualified
-from dsmc.traces.record.phrases import Phrase, fill, find_value, join, map_values
-from dsmc.traces.record.terms import Term, expand
+from dsmc.traces.record.phrases import Phrase, fill, find_value, map_values, select
+from dsmc.traces.record.terms import Shown, Term, expand
 from dsmc.traces.wording.values import omit_some
 
 #: An operation with a longer description labels its arrow with the first word.
@@ -35,7 +33,7 @@ def add_lanes(trace: AnyTrace) -> AnyTrace:
         step = replace(step, **{one: _move(getattr(step, one), shared, lanes) for one in fields})
         for name in dict.fromkeys(one.instance for one in step.operations):
             shown = [
-                one for one in step.operations if one.instance == name and not is_bookkeeping(one)
+                one for one in step.operations if one.instance == name and not one.is_bookkeeping
             ]
             if name not in lanes or not shown or step.lane is None:
                 continue
@@ -71,14 +69,10 @@ def _move(
 
 def _label_operation(operation: Operation) -> tuple[str, str]:
     """Return the verb of an operation, and the longest form of its description that fits."""
-    words = [map_values(word, _omit_simple_some) for word in split_description(operation)]
-    verb = "".join(takewhile(lambda char: char.isalnum() or char == "_", operation.text))
-    forms = [words]
-    if "→" in words[3:] and ":=" not in words:
-        forms.append(words[:2] + words[words.index(Phrase("→")) :])
-    forms.append(list(takewhile(lambda word: word not in ("→", ":="), words)))
-    for form in forms:
-        if len(label := join(" ", form)) <= _LONGEST_LABEL:
+    verb, values = operation.description.verb, select(operation.text, Shown)
+    for form in operation.description.forms:
+        parts = [values[part] if isinstance(part, int) else part for part in form]
+        if len(label := map_values(Phrase(*parts), _omit_simple_some)) <= _LONGEST_LABEL:
             return verb, label
     return verb, verb
 

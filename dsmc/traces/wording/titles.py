@@ -10,14 +10,14 @@ from dsmc.base.source import COMMAND_LINE, Span
 from dsmc.ir import stmt as s
 from dsmc.ir.evaluate import World, evaluate
 from dsmc.ir.faults import BYZANTINE, CORRUPT, DELAY, OMIT_RECEIVE, OMIT_SEND, STOPPING
-from dsmc.ir.names import is_own, written
+from dsmc.ir.names import is_own, is_within, written
 from dsmc.ir.ops import RangeError
 from dsmc.ir.system import Construct, Kind, Origin, Variant
 from dsmc.traces.record.code import begins_with
 from dsmc.traces.record.components import describe_operations
 from dsmc.traces.record.data import Cut, Lane, Message, Step
+from dsmc.traces.record.marks import find_mark
 from dsmc.traces.record.messages import Traffic
-from dsmc.traces.record.names import is_within
 from dsmc.traces.record.phrases import Argument, Arguments, Code, Phrase, Updates, fill, join, quote
 from dsmc.traces.record.terms import Shown
 
@@ -161,23 +161,9 @@ def where(step: TracedStep) -> Span:
     """Where a step was written; if a node stops in code that it has set off, where that was."""
     if not step.action.origin.fault:
         for event in step.events:
-            for mark in s.walk(step.action.body) if event.kind in STOPPING else ():
-                if _is_of(mark, event):
-                    return mark.span
+            if event.kind in STOPPING:
+                return find_mark(step.action, event).span
     return step.action.origin.span
-
-
-def _is_of(statement: s.Statement, event: Event) -> bool:
-    """Is it the statement that tells of the event?"""
-    match statement:
-        case s.Mark(kind, args, text):
-            return (kind, text, tuple(a.type for a in args)) == (
-                event.kind,
-                event.text,
-                event.types,
-            )
-        case _:
-            return False
 
 
 def place(span: Span, own: str) -> str:

@@ -6,7 +6,6 @@ from collections.abc import Container, Iterator
 
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
-from dsmc.ir import types as t
 from dsmc.ir.access import variables_in
 from dsmc.ir.evaluate import World, evaluate
 from dsmc.ir.names import UP
@@ -20,7 +19,6 @@ from dsmc.traces.explanation.why import Fact, Names, Why
 from dsmc.traces.record.changes import find_lock
 from dsmc.traces.record.code import said
 from dsmc.traces.record.components import is_internal
-from dsmc.traces.record.names import name_point
 from dsmc.traces.record.phrases import Phrase, fill, join, join_with_and, quote
 from dsmc.traces.record.terms import Shown
 from dsmc.traces.wording.awaited import awaited, count_collected
@@ -95,11 +93,8 @@ def _list_blocked_queues(system: System, world: World) -> Iterator[str]:
 
 def _describe_wait(system: System, world: World, wait: Wait) -> str:
     if not wait.attempts:
-        of = wait.counter.type
-        while isinstance(of, t.Map):
-            of = of.value
-        assert isinstance(of, t.Enum)
-        return fill("{} is blocked forever ({})", wait.who.name, name_point(of.members[wait.point]))
+        point = wait.counter.point_titles[wait.point]
+        return fill("{} is blocked forever ({})", wait.who.name, point)
     origins = [attempt.action.origin for attempt in wait.attempts]
     statements = join(" or ", dict.fromkeys(quote(origin.title) for origin in origins))
     places = join(", ", dict.fromkeys(place(origin.span, system.file) for origin in origins))

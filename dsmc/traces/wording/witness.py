@@ -9,7 +9,7 @@ from dsmc.ir import expr as x
 from dsmc.ir import system as y
 from dsmc.ir.access import looked_at
 from dsmc.ir.evaluate import World
-from dsmc.ir.names import written
+from dsmc.ir.names import split_qualified, written
 from dsmc.ir.ops import Op
 from dsmc.ir.types import BOOL, Map, Option
 from dsmc.traces.explanation.lasso import Claim, Truth, find_goal
@@ -18,7 +18,6 @@ from dsmc.traces.explanation.why import Condition, Operand, Why
 from dsmc.traces.record.code import list_tokens, list_words, quote_if_long, said, substitute_names
 from dsmc.traces.record.components import is_internal
 from dsmc.traces.record.data import TraceData, Witness
-from dsmc.traces.record.names import split_qualified
 from dsmc.traces.record.phrases import (
     Argument,
     Code,

@@ -266,10 +266,10 @@ class Builder:
 
     def _forked(self, at: int, statement: s.Statement, condition: x.Expr, yes: int, no: int) -> int:
         self._edge(at, statement, Edge(yes, condition))
-        negative = title(statement)
-        self._edge(
-            at, statement, Edge(no, x.negation(condition), title=negative and f"{negative}: no")
-        )
+        otherwise = Edge(no, x.negation(condition))
+        if test := title(statement):
+            otherwise = replace(otherwise, title=f"{test}: no", is_false_edge=True)
+        self._edge(at, statement, otherwise)
         return at
 
     def _loop(self, statement: s.Loop | s.While, after: int, context: _Context) -> int:

@@ -8,6 +8,7 @@ from dsmc.base.frozen import Frozen, Node, replace
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir.build import conj
+from dsmc.ir.names import written
 from dsmc.ir.system import Construct, Purpose
 from dsmc.ir.types import Type
 
@@ -42,6 +43,7 @@ class Edge(Node):
     starts_at: tuple[str, ...] = ()
     #: Time does not wait for it: it is a timeout without `after`, or the `or` block of a `try`.
     may_be_late: bool = False
+    is_false_edge: bool = False
 
     def moved(self, place: Callable[[int], int]) -> Edge:
         """The step between other points."""
@@ -191,6 +193,12 @@ class Graph:
         counts = (names[:number].count(name) for number, name in enumerate(names))
         return [f"{name}~{n + 1}" if n else name for name, n in zip(names, counts, strict=True)]
 
+    def list_titles(self) -> list[str]:
+        """Return what traces call each point."""
+        titles = [written(p.labels[0]) if p.labels else f"line {p.line}" for p in self.points]
+        titles[DONE] = "stopped"
+        return titles
+
 
 def _composed(first: Edge, end: Edge) -> Edge:
     """A step that goes on without a stop. After other code than `let`s, a guard is tested in place."""
@@ -215,4 +223,5 @@ def _composed(first: Edge, end: Edge) -> Edge:
         first, target=end.target, guard=conj(first.guard, x.substitute(end.guard, known)),
         body=first.body + end.body, sets=(*first.sets, *end.sets), title=named.title,
         construct=named.construct, receives=named.receives, labels=named.labels,
+        is_false_edge=named.is_false_edge,
     )  # fmt: skip

@@ -20,6 +20,7 @@ from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.build import apply, assign, default, internal, me, of_role, read
+from dsmc.ir.descriptions import Description, Sense
 from dsmc.ir.fresh import Fresh, code_of
 from dsmc.ir.names import own
 from dsmc.ir.ops import Op
@@ -184,7 +185,8 @@ class _Lowering:
         for one in reversed(threads):
             instance, current = one.found.instance, one.current.value
             log = self._logs[instance]
-            shown = s.Mark(s.DESCRIBE, (x.Lit(0, t.Enum(instance, (instance,))),), text)
+            named = x.Lit(0, t.Enum(instance, (instance,)))
+            shown = s.Mark(s.DESCRIBE, (named,), text, Description(sense=Sense.DEFERRAL))
             appended = log.append(x.Field(current, 1, 0, log.key), id(effect))
             made = (s.If(x.IsCase(current, 1), (appended, shown), made),)
         return s.Atomic(made).at(effect.span)

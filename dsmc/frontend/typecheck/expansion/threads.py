@@ -25,6 +25,8 @@ class Task(ast.Process):
     trigger: ast.Handler | ast.Action | ast.Timeout
     #: Of a hook: true from the hook's step until the thread begins.
     is_due: ast.Expr | None = None
+    #: Of a handler or hook: what traces call it.
+    title: str = ""
 
 
 def make_threads(items: Sequence[Any], instance: Instance) -> list[Any]:
@@ -33,13 +35,16 @@ def make_threads(items: Sequence[Any], instance: Instance) -> list[Any]:
     values = {item.name.text: item.value for item in items if isinstance(item, ast.Const)}
     values |= {name.text: value for name, value in instance.constants}
     defaults = {name for name, value in values.items() if value and is_prelude(value.span.source)}
+    owners = {item.name.text: item.instance for item in items if isinstance(item, ast.Message)}
     return [
-        _convert_role(item, outer, defaults) if isinstance(item, ast.Role) else item
+        _convert_role(item, outer, defaults, owners) if isinstance(item, ast.Role) else item
         for item in items
     ]
 
 
-def _convert_role(role: ast.Role, outer: dict[str, ast.Procedure], defaults: set[str]) -> ast.Role:
+def _convert_role(
+    role: ast.Role, outer: dict[str, ast.Procedure], defaults: set[str], owners: dict[str, str]
+) -> ast.Role:
     """A count among the `defaults` of standard components applies only to code that waits."""
     procedures = outer | {m.name.text: m for m in role.members if isinstance(m, ast.Procedure)}
     blocking = {name for name, p in procedures.items() if p.needs_thread or _blocks(p)}
@@ -56,7 +61,7 @@ def _convert_role(role: ast.Role, outer: dict[str, ast.Procedure], defaults: set
             given or getattr(member, "threads", None)
         )
         if is_counted or _blocks(member) or (waiting and calls(member, waiting)):
-            yield from _convert(member, given or count, names)
+            yield from _convert(member, given or count, names, owners)
         else:
             yield member
 
@@ -87,31 +92,40 @@ def _list_callees(code: Node) -> set[str]:
     return {one.ident.text for one in callees if isinstance(one, ast.Name)}
 
 
-def _convert(member: Node, count: ast.Expr | None, names: Counter[str]) -> Iterator[Node]:
+def _convert(
+    member: Node, count: ast.Expr | None, names: Counter[str], owners: dict[str, str]
+) -> Iterator[Node]:
+    """`owners` has the instance that declares each message, after which its first handler is titled."""
     span, nothing = member.span, ast.Block(())
 
-    def make_name(text: str) -> ast.Ident:
-        """Return a name that is unique in the role."""
-        names[text] += 1
-        return ast.Ident(text if names[text] == 1 else f"{text}.{names[text]}").at(span)
+    def make_unique(trigger: str) -> str:
+        """Number a trigger that the role already has."""
+        names[trigger] += 1
+        return trigger if names[trigger] == 1 else f"{trigger}.{names[trigger]}"
+
+    def make_name(trigger: str) -> ast.Ident:
+        return ast.Ident(f"on.{trigger}").at(span)
 
     match member:
         case ast.Handler():
-            name = make_name(f"on.{member.pattern.message}")
-            yield Task(name, count, member.body, replace(member, body=nothing)).at(span)
+            unique = make_unique(member.pattern.message)
+            title, trigger = owners.get(unique) or f"on {unique}", replace(member, body=nothing)
+            yield Task(make_name(unique), count, member.body, trigger, title=title).at(span)
         case ast.Action() | ast.Timeout() if not isinstance(member, ast.Deadline):
             yield Task(member.name, count, member.body, replace(member, body=nothing)).at(span)
         case ast.Hook("start" | "restart" as event):
             # The hook only sets a flag, which a crash clears.
             span = Span(span.source, span.start, max(span.start, member.body.span.start))
-            flag = make_name(f"on.{event}.is_due")
-            name, is_due = make_name(f"on.{event}"), ast.Name(flag)
+            flag, unique = make_name(make_unique(f"{event}.is_due")), make_unique(event)
+            name, is_due = make_name(unique), ast.Name(flag)
             sets, clears = (ast.Assign(is_due, ":=", ast.Truth(v)).at(span) for v in (True, False))
             of = ast.TypeName(ast.Ident("bool"))
             yield ast.Variable("volatile", flag, of, None, is_hidden=True).at(span)
             yield replace(member, body=ast.Block((sets,)))
             begins = ast.Atomic(ast.Block((ast.AwaitStatement(is_due).at(span), clears))).at(span)
             body = ast.Block((begins, *member.body.items))
-            yield Task(name, None, body, ast.Timeout(name, None, nothing), is_due).at(span)
+            yield Task(
+                name, None, body, ast.Timeout(name, None, nothing), is_due, f"on {unique}"
+            ).at(span)
         case _:
             yield member

@@ -8,9 +8,9 @@ from dsmc.backends.observing import build_event, plain
 from dsmc.backends.python.machine import numbered
 from dsmc.histories.observing.observers import VIOLATED, HistoryEvent, ObserverState
 from dsmc.ir.history import FAULT, RECOVERED
+from dsmc.ir.names import split_qualified
 from dsmc.ir.system import Observer
 from dsmc.traces.record.events import DOES, Entry, Story
-from dsmc.traces.record.names import split_event
 from dsmc.traces.record.phrases import Code, fill
 
 
@@ -22,7 +22,7 @@ def observe(observer: Observer, story: Story) -> tuple[ObserverState, HistoryEve
     of_nodes = ("crash", RECOVERED) if RECOVERED in observer.promise.words else ("crash",)
     memory, count = checker.initial, 0
     for event in (event for events in story for event in events):
-        of, method = split_event(event)
+        of, method = split_qualified(event.text)
         if event.kind in of_nodes and event.types and not history.delegated:
             what = HistoryEvent(event.kind, (plain(event.types[0], event.values[0]), 0))
         elif event.kind == FAULT and any(one.kind == FAULT for one in observer.occasions):

@@ -1,0 +1,28 @@
+"""The structure of the text of an `emit "…"`, in which a component says what it does."""
+
+from __future__ import annotations
+
+import enum
+from typing import TypeAlias
+
+from dsmc.base.frozen import Frozen
+
+#: Literal text, and the numbers of the values that stand in it.
+Template: TypeAlias = tuple[str | int, ...]
+
+
+class Sense(enum.Enum):
+    """The operations that traces treat specially. The words of a user's text never make it one of them."""
+
+    OTHER = enum.auto()
+    ROLLBACK = enum.auto()  # of the standard database
+    DEFERRAL = enum.auto()  # code is put off until a transaction commits
+
+
+class Description(Frozen):
+    """The first word of a text, and its `forms` from the longest to the shortest."""
+
+    verb: str = ""
+    forms: tuple[Template, ...] = ()
+    has_result: bool = False
+    sense: Sense = Sense.OTHER

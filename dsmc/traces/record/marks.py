@@ -1,0 +1,22 @@
+"""Finds the statement that makes an event."""
+
+from __future__ import annotations
+
+from dsmc.backends.python.machine import Event
+from dsmc.base.frozen import cache_on_node
+from dsmc.ir.stmt import Mark, walk
+from dsmc.ir.system import Action
+
+
+def find_mark(action: Action, event: Event) -> Mark:
+    """Return the first mark that can have made an event of the action."""
+    for mark in _list_marks(action):
+        is_alike = (mark.kind, mark.text) == (event.kind, event.text)
+        if is_alike and tuple(one.type for one in mark.args) == event.types:
+            return mark
+    raise AssertionError(f"{action.name} cannot make {event}")
+
+
+@cache_on_node
+def _list_marks(action: Action) -> list[Mark]:
+    return [statement for statement in walk(action.body) if isinstance(statement, Mark)]
