@@ -8,6 +8,7 @@ from dsmc.base.frozen import Frozen, replace
 from dsmc.checker.ledger import Ledger
 from dsmc.engine.doubts import Doubt, DoubtKind
 from dsmc.engine.outcome import Pump, Run, Statistics
+from dsmc.engine.stop import Cause
 from dsmc.search.result import SearchResult
 from dsmc.traces.model import Need
 from dsmc.traces.scenarios.enact import Enacted
@@ -101,5 +102,6 @@ class Findings(Frozen):
     def is_final(self) -> bool:
         """Whether more time and memory would lead to the same findings."""
         outcome = self.outcome
-        is_finished = not outcome.statistics.stopped or outcome.pump is not None
+        is_finished = outcome.statistics.cause is Cause.UNBOUNDED_CHANNEL
+        is_finished |= not outcome.statistics.stopped
         return is_finished and not outcome.ledger.open

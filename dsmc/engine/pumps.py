@@ -31,6 +31,8 @@ class Pumps:
         self._machine = machine
         self.limit = limit
         self.since = since
+        #: The growth that was found at that level, unless the search was resumed later.
+        self.first: Pump | None = None
 
     def among(
         self,
@@ -49,7 +51,7 @@ class Pumps:
         paths = paths_to(fullest) if in_vain or not self.since else ()
         pump = next(filter(None, (find_pump(self._machine, tuple(path)) for path in paths)), None)
         if pump is not None and not self.since:
-            self.since = level
+            self.since, self.first = level, pump
         self.limit = load(fullest[0]) if self.since else 2 * self.limit
         return pump if in_vain else None
 

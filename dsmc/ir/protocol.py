@@ -352,6 +352,10 @@ class Program(Frozen):
     timely_quorums: tuple[tuple[str, Expr], ...] = ()
     #: Whether a send that merges with an identical message in flight changes the state.
     counts_merges: bool = False
+    #: If not 0: how many copies of a message in flight stand for that many or more.
+    most_copies: int = 0
+    #: If not 0: a state with more messages in one bag or queue is not explored.
+    most_in_flight: int = 0
     #: The component instances in which no step runs an `emit fault`.
     reliable_instances: frozenset[str] = frozenset()
     events: tuple[EventDecl, ...] = ()

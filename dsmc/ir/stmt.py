@@ -167,6 +167,8 @@ FAILURE_TYPES = {"failure": "component failure", "fault": "component fault"}
 LIMIT = "limit"
 #: The kind of the mark of a message that gets another number: its ends, and its old and new content.
 RENUMBER = "renumber"
+#: The kind of the mark of a step that takes a message whose copies in flight are not counted exactly.
+TAKES_MERGED = "takes merged"
 #: The kind of the mark that makes an `Atomic` an `on commit` block. Its text names the instance, if any.
 ON_COMMIT = "on commit"
 

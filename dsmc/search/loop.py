@@ -22,6 +22,7 @@ from dsmc.engine.stop import (
     FIRST_FOUND,
     GROWS,
     NO_TRACE,
+    RESUMABLE,
     Cause,
     Stop,
     memory_limit,
@@ -210,7 +211,8 @@ class _Loop(Control):
             complete=isinstance(end, Exhausted),
             stopped=_get_reason(end),
         )
-        return SearchResult(end, hit, runs, statistics, self._pump, notes)
+        pump = space.get_growth() if statistics.cause in RESUMABLE else self._pump
+        return SearchResult(end, hit, runs, statistics, pump, notes)
 
     def _collect_runs(self) -> Recovered:
         """Find the run to each hit, as far as the limits allow."""

@@ -202,6 +202,10 @@ class PythonSpace(StateSpace):
         """Return the run that was recorded with a hit."""
         return self._runs[prop]
 
+    def get_growth(self) -> Pump | None:
+        """Return the first growth that was seen."""
+        return self._pumps.first
+
     def find_pump(self, seconds: float) -> Pump | None:
         """Look for an ever-growing channel on the paths to the frontier states with many messages."""
         paths_to = partial(map, self._trace_back)

@@ -121,6 +121,10 @@ class StateSpace(ABC):
         Return them only if the search should end, because the state space is then infinite.
         """
 
+    def get_growth(self) -> Pump | None:
+        """Return such steps if `find_pump` has seen any, even if it let the search continue."""
+        return None
+
     @abstractmethod
     def measure(self, *, is_exhausted: bool) -> Statistics:
         """Return the final counts and the engine. The loop adds the times and the end."""

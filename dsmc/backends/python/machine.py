@@ -8,6 +8,7 @@ action it is by, with which values, and what happened on the way.
 from __future__ import annotations
 
 import functools
+import itertools
 from collections import Counter
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import suppress
@@ -16,6 +17,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple, TypeAlias, get_args
 from dsmc.backends.acting import actor
 from dsmc.backends.acting import labels as labels_of
 from dsmc.backends.codec import Register, decode, encode
+from dsmc.backends.python import piles
 from dsmc.backends.python.access import Pool
 from dsmc.backends.python.emitter import Emitter
 from dsmc.backends.python.generate import (
@@ -36,6 +38,7 @@ from dsmc.engine.machine import State
 from dsmc.engine.simulate import Choice
 from dsmc.ir import expr as x
 from dsmc.ir import types as t
+from dsmc.ir.access import looked_at
 from dsmc.ir.ops import RangeError
 from dsmc.ir.system import Action, Fairness, NoError, Observer, System
 from dsmc.ir.types import Type, Value
@@ -331,10 +334,34 @@ class PythonMachine:
         first, last = run[0], run[-1]
         return (
             first != last
-            and all(first[i] == last[i] for i in range(len(first)) if i not in bags)
+            and all(
+                first[i] == last[i]
+                for i in range(len(first))
+                if i not in bags and i not in self._timed_channels
+            )
             and all(self._grew(first[i], last[i], is_bag) for i, is_bag in bags.items())
             and (all(bags.values()) or not any(map(self._takes, run, run[1:])))
+            and all(self._piles_up(run, i) for i in self._timed_channels if first[i] != last[i])
         )
+
+    @cached_property
+    def _timed_channels(self) -> dict[int, str]:
+        """The watched channels of a system with delay bounds, by place, unless `explore while` reads them."""
+        system = self.system
+        if not piles.has_delays(system):
+            return {}
+        bounded = looked_at((system.within,), {f.name: f for f in system.functions})
+        names = set(system.watched).intersection(system.channels).difference(bounded)
+        return {i: name for i, (name, _) in enumerate(self.layout.boxed, 1) if name in names}
+
+    def _piles_up(self, run: Sequence[Any], place: int) -> bool:
+        """Does a timed channel gain only messages that let the run repeat?"""
+        if _in_flight(run[-1][place]) <= _in_flight(run[0][place]):
+            return False
+        name = self._timed_channels[place]
+        steps = [self.list_steps_between(*pair)[0] for pair in itertools.pairwise(run)]
+        loop = piles.Loop(steps, self.system.variable(name).type, self.system.enough)
+        return loop.repeats([self.decode(state)[name] for state in run])
 
     def _grew(self, old: Any, new: Any, is_bag: bool) -> bool:
         """Does a channel have what it had, and perhaps more: a queue at its end? What joins others when there

@@ -12,6 +12,9 @@ Abstraction. A node that retransmits forever makes a channel unbounded. Allowing
 duplicated (see `lower.faults.copies`) merges them and over-approximates the program: what holds after
 refinement holds, and a run without duplication is a real run. The same goes for allowing more losses.
 
+Periodic traffic. Time waits for messages with a delay bound, so they cannot be duplicated freely. Their
+copies are capped instead (see `docs/design/periodic-traffic.md`).
+
 Side checks. The pauses of a long search are used to check further variants (`strategies.side_checks`).
 
 Order. If a search on FIFO links turns out large, the unordered network is tried first (see `unordered`).
@@ -22,8 +25,17 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Generator, Iterable, Iterator
 from typing import TypeAlias
 
+from dsmc.backends.python.piles import has_delays
 from dsmc.base.frozen import Frozen, replace
-from dsmc.checker.ledger import Ledger, Open, Relation, Source, Transferred, is_witness
+from dsmc.checker.ledger import (
+    Ledger,
+    Open,
+    Relation,
+    Source,
+    Transferred,
+    is_witness,
+    match_properties,
+)
 from dsmc.checker.plan import unordered
 from dsmc.checker.plan.requests import Hunt, Supervisor
 from dsmc.checker.results import Result
@@ -35,8 +47,10 @@ from dsmc.frontend.lower.merged_sends import may_miss_runs
 from dsmc.frontend.lower.network.wire import told_kind
 from dsmc.ir import stmt as s
 from dsmc.ir.access import find_observed_channels
+from dsmc.ir.faults import CASCADE
 from dsmc.ir.protocol import Fault, Program
-from dsmc.ir.system import Action, NoError, Property, System, Temporal
+from dsmc.ir.system import APART, Action, NoError, Property, System, Temporal
+from dsmc.ir.temporal import has_next
 from dsmc.reduce import late
 from dsmc.traces.model import Trace
 from dsmc.traces.runs.validate import Artefact
@@ -46,6 +60,10 @@ from dsmc.traces.runs.validate import Artefact
 STATES_IN_QUEUES, STATES_UNORDERED = 150_000, 500_000
 #: Each refinement distinguishes twice as many identical messages, up to this number.
 MOST_ALIKE = 16
+#: The caps on identical messages in periodic traffic, in the order in which they are tried.
+CAPS = (2, 4, 8, 16)
+#: The limits of a search for real runs in periodic traffic: on states, and on one bag or queue.
+STATES_UNMERGED, MOST_IN_FLIGHT = 500_000, 256
 _MERGED = "channels are unbounded; checked with an abstraction that merges identical messages"
 _UNORDERED = "checked on the unordered network, which has every run of the FIFO links"
 _DOUBTED_PROOF = Open(
@@ -69,6 +87,8 @@ class Variant(Frozen):
     loses_more: bool = False
     #: Any of its runs may be spurious, so the first one ends its search.
     only_proves: bool = False
+    #: If not empty: the names of the properties to decide. Selecting properties keeps all assertions.
+    wanted: frozenset[str] = frozenset()
     #: If it is an over-approximation: the original program, and an under-approximation of it.
     hunted: tuple[Variant, ...] = ()
     #: If it is a side check: what ends its searches, or the one hunt that replaces them.
@@ -97,6 +117,8 @@ class Variant(Frozen):
     def is_spurious(self, trace: Trace, artefacts: Collection[Artefact]) -> bool:
         """Return whether a trace uses a fault that the variant may have added."""
         loses = Artefact.IMPLICIT_LOSS in artefacts or any(s.fault == "lose" for s in trace.steps)
+        if Artefact.TAKES_MERGED in artefacts:
+            return True
         is_approximate = self.relation is not Relation.REFINEMENT
         return is_approximate and (trace.copies or (loses and self.loses_more))
 
@@ -213,9 +235,11 @@ def _check(variant: Variant) -> Plan:
 def _decide(variant: Variant, first: Decision | None = None) -> Plan:
     """Check a program unless that was done `first`, and refine and abstract it where necessary."""
     decision = yield from _refine(variant, first or (yield from _check(variant)))
-    if decision.evidence.statistics.cause is Cause.UNBOUNDED_CHANNEL:
-        return (yield from _abstract(variant, decision))
-    return decision
+    if decision.evidence.statistics.cause is not Cause.UNBOUNDED_CHANNEL:
+        return decision
+    if has_delays(decision.evidence.system):
+        return (yield from _decide_periodic(variant, decision))
+    return (yield from _abstract(variant, decision))
 
 
 # ---------------------------------------------------------------- refinement
@@ -298,6 +322,137 @@ def _list_open(decision: Decision) -> list[Property]:
     """Return the open properties except `no_range_error`, which every complete search decides."""
     properties = (decision.evidence.system.properties[number] for number in decision.ledger.open)
     return [prop for prop in properties if not isinstance(prop, NoError)]
+
+
+# ---------------------------------------------------------------- periodic traffic
+
+
+def _decide_periodic(original: Variant, decision: Decision) -> Plan:
+    """Decide a program in which messages pile up and some have a delay bound.
+
+    A capped program proves properties. If it has a run instead, the program itself is searched for one.
+    """
+    plan = _Periodic(original, decision)
+    if _may_cap(original.program, decision.evidence.system):
+        yield from plan.try_caps(is_liveness=False)
+        yield from plan.try_caps(is_liveness=True)
+    yield from plan.search_unmerged(plan.list_open() - plan.searched, STATES_UNMERGED)
+    return plan.conclude()
+
+
+def _may_cap(program: Program, system: System) -> bool:
+    """Return whether nothing counts the messages in flight, or merges them already."""
+    counts = find_observed_channels(system) or any(f.name == CASCADE for f in program.faults)
+    return not (counts or _list_duplicable(program))
+
+
+def _is_provable(prop: Property, is_liveness: bool) -> bool:
+    if is_liveness:
+        return isinstance(prop, Temporal) and not has_next(prop.formula)
+    return not isinstance(prop, APART)
+
+
+class _Periodic:
+    """The decision on one program with periodic traffic, while its variants are checked."""
+
+    def __init__(self, original: Variant, decision: Decision) -> None:
+        self._original, self._decision = original, decision
+        self._system, self._own = decision.evidence.system, decision.reported
+        #: The properties for which the program itself was searched again.
+        self.searched: frozenset[int] = frozenset()
+        #: The last capped program that decided a property, and one whose search could not finish.
+        self._deciding: Decision | None = None
+        self._stopped: Decision | None = None
+
+    def list_open(self) -> frozenset[int]:
+        """Return the properties that are still to be decided."""
+        decision = self._decision
+        if decision.is_interrupted or (self._own.stops_at_first and decision.has_counterexample):
+            return frozenset()
+        return frozenset(decision.ledger.open)
+
+    def try_caps(self, *, is_liveness: bool) -> Generator[Variant, Checked, None]:
+        """Raise the cap while it leaves runs that the program itself may lack."""
+        properties = enumerate(self._system.properties)
+        numbers = frozenset(n for n, prop in properties if _is_provable(prop, is_liveness))
+        for cap in CAPS:
+            untried, suspects = numbers & self.list_open(), frozenset[int]()
+            while untried and not self._stopped:
+                hit = yield from self._check_capped(untried, cap, is_liveness)
+                yield from self.search_unmerged(hit - self.searched, STATES_UNMERGED)
+                suspects |= hit
+                if not hit or any(isinstance(self._system.properties[n], NoError) for n in hit):
+                    break  # a range error cuts off runs, so nothing can be proved
+                untried = (untried - hit) & self.list_open()
+            if not suspects & self.list_open():
+                return
+        yield from self.search_unmerged(suspects, None)
+
+    def _check_capped(
+        self, numbers: frozenset[int], cap: int, is_liveness: bool
+    ) -> Generator[Variant, Checked, frozenset[int]]:
+        """Adopt the valid verdicts of a capped program. Return the properties with other runs."""
+        selected = self._select(numbers, Relation.OVER_APPROXIMATION)
+        variant = replace(
+            selected,
+            program=replace(selected.program, most_copies=cap, counts_merges=is_liveness),
+            label=f"more than {cap} identical messages merged",
+            only_proves=not is_liveness,
+        )
+        other = yield from _check(variant)
+        spurious = other.list_spurious(variant) if is_liveness else other.ledger.with_run
+        matches = match_properties(other.evidence.system.properties, self._system.properties)
+        asked = {n for n, same in matches.items() if same in numbers}
+        before = self._decision.ledger.decided
+        self._decision = self._decision.adopt(other.select(asked), variant.relation, spurious)
+        if self._decision.ledger.decided != before:
+            self._deciding = other
+        if other.evidence.statistics.cause in (*RESUMABLE, Cause.UNBOUNDED_CHANNEL):
+            self._stopped = other
+        return frozenset(matches[n] for n in spurious if n in matches)
+
+    def search_unmerged(
+        self, numbers: frozenset[int], states: int | None
+    ) -> Generator[Variant, Checked, None]:
+        """Search the program itself for runs, beyond the depth at which its growth was found."""
+        if not (numbers := numbers & self.list_open()):
+            return
+        self.searched |= numbers
+        selected = self._select(numbers, Relation.UNDER_APPROXIMATION)
+        variant = replace(
+            selected,
+            program=replace(selected.program, most_in_flight=MOST_IN_FLIGHT),
+            label=f"at most {MOST_IN_FLIGHT} messages in each channel",
+            states=min(filter(None, (states, selected.states)), default=None),
+            analyses_faults=self._original.analyses_faults,
+        )
+        other = yield from plan_side_check(variant)
+        self._decision = self._decision.adopt(other, variant.relation)
+
+    def _select(self, numbers: frozenset[int], relation: Relation) -> Variant:
+        names = frozenset(self._system.properties[number].name for number in numbers)
+        original = self._original
+        program = original.program.select_properties(names)
+        return Variant(
+            program, states=original.states, relation=relation, parent=original, wanted=names
+        )
+
+    def conclude(self) -> Decision:
+        """Return the decision, with the statistics and notes of the search that explains it."""
+        decision = self._decision
+        if self._deciding:
+            decision = decision.remark(_MERGED)
+        if not decision.ledger.open:
+            return decision.report_as(self._deciding) if self._deciding else decision
+        if self._own.stops_at_first and decision.has_counterexample:
+            return replace(decision, ledger=_blame_limit(decision.ledger, FIRST_FOUND))
+        if not self._stopped:
+            return decision
+        decision, statistics = decision.report_as(self._stopped), self._stopped.evidence.statistics
+        decision = replace(decision, ledger=_blame_limit(decision.ledger, statistics.stopped))
+        if not self._stopped.reported.growth:  # or else it names the growth that merging leaves
+            decision = replace(decision, notes=(self._own.growth, *decision.notes))
+        return decision.remark("the search with identical messages merged did not finish either")
 
 
 # ---------------------------------------------------------------- abstraction

@@ -59,6 +59,7 @@ from dsmc.frontend.typecheck.models import ExpectCount, ExpectProperty
 from dsmc.frontend.variants import JobVariant
 from dsmc.ir import system as y
 from dsmc.ir.protocol import Program
+from dsmc.reduce.plan import SWITCHES
 from dsmc.traces.minimal.budget import SPENT
 from dsmc.traces.runs.steps import ReplayError
 from dsmc.traces.wording import growth
@@ -320,6 +321,10 @@ def _check_variant(
         target, options, check.announce, runner.notice, variant.carries_over, variant.is_side_check
     )
     query = _make_query(target, options)
+    unwanted = _list_unwanted(target.system, variant)
+    query = replace(
+        query, wanted=query.wanted - unwanted, stop_at_any=query.stop_at_any - unwanted
+    )
     side = SideChecks(variant, target.system, query, decide_side)
     query = replace(query, guest=side if has_side_checks else None)
     searched = _search(check, target, variant, query, previous, announcer)
@@ -333,7 +338,7 @@ def _check_variant(
     cut_short = ""
     if options.minimise and violations(found, target.system):  # minimising can remove a doubt
         found, cut_short = _try_to_explain(check, found, minimise, target.machine)
-    may_keep = side.stop is None and _may_cache(runner, cut_short)
+    may_keep = side.stop is None and not unwanted and _may_cache(runner, cut_short)
     if memory and may_keep:
         memory.keep(found)
     checked = side.add_to(_validate(check, target, found, cut_short))
@@ -342,6 +347,15 @@ def _check_variant(
     if announcer:
         checked = replace(checked, announced=announcer.announced)
     return _Done(variant, checked, target, memory, may_keep)
+
+
+def _list_unwanted(system: y.System, variant: Variant) -> frozenset[int]:
+    """Return the assertions that a variant is not to decide."""
+    return frozenset(
+        number
+        for number, prop in enumerate(system.properties)
+        if variant.wanted and isinstance(prop, y.Assertion) and prop.name not in variant.wanted
+    )
 
 
 def _has_side_checks(check: Check, variant: Variant) -> bool:
@@ -364,6 +378,11 @@ def _adapt(check: Check, variant: Variant) -> Check:
     options = replace(options, hunt=has_real_runs and _has_side_checks(check, variant))
     if variant.only_proves:
         options = replace(options, first=True, minimise=False)
+    if variant.program.most_copies:  # the others assume that a receipt removes its message
+        others = [name for name in SWITCHES if name not in ("symmetry", "dead_values")]
+        options = replace(options, reductions=options.reductions.without(others))
+    if variant.program.most_in_flight:
+        options = replace(options, reductions=replace(options.reductions, keep_lengths=True))
     if variant.is_side_check and not check.optional:  # the paused search has shown it to be large
         options = replace(options, reductions=replace(options.reductions, after=0), cluster="")
     announce = None if variant.only_proves or check.optional else check.announce

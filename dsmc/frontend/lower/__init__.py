@@ -32,6 +32,7 @@ from dsmc.frontend.lower.histories import histories
 from dsmc.frontend.lower.in_flight import in_flight
 from dsmc.frontend.lower.merged_sends import count_merges
 from dsmc.frontend.lower.network import network
+from dsmc.frontend.lower.network.capping import cap_copies, limit_load
 from dsmc.frontend.lower.processes import processes
 from dsmc.frontend.lower.procs import jumps, procs
 from dsmc.frontend.lower.quorums import quorums
@@ -66,8 +67,8 @@ PASSES: tuple[Pass, ...] = (
     fail, procs, requests, transactions, jumps, roles, quorums, deviations, deadlines, processes, schedule,
     pause, detectors, crash, signatures, slow, clocks, partition, histories, network, slow_receivers,
     component_faults, lose, omit, corrupt, duplicate, reorder, delay, outages, cascade, timers, excuses,
-    in_flight, scratch, enabled, unforce_faults, share_fairness, simplified, emits, refinements,
-    count_merges,
+    in_flight, scratch, enabled, unforce_faults, share_fairness, cap_copies, limit_load, simplified, emits,
+    refinements, count_merges,
 )  # fmt: skip
 
 

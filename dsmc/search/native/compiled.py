@@ -123,6 +123,10 @@ class CompiledSpace(StateSpace):
         """The work, in transitions, that may still be spent on looking for unbounded channels."""
         return max(_LEAST_ALLOWANCE, self.counts().transitions) - self._growth_cost
 
+    def get_growth(self) -> Pump | None:
+        """Return the first growth that was seen."""
+        return self._pumps.first
+
     def find_pump(self, seconds: float) -> Pump | None:
         """Look for unbounded growth on the paths to the crowded states, within the allowance."""
         counts, keys = self.counts(), self._list_crowded()

@@ -16,6 +16,7 @@ from dsmc.engine.outcome import Run
 from dsmc.ir import system as y
 from dsmc.ir.evaluate import World, evaluate
 from dsmc.ir.ops import RangeError
+from dsmc.ir.stmt import TAKES_MERGED
 from dsmc.traces.runs.alike import arrive_as_one, overtakes_merged
 from dsmc.traces.runs.lasso import is_broken
 from dsmc.traces.runs.steps import ReplayError, steps_of
@@ -30,6 +31,8 @@ class Artefact(enum.Enum):
     IMPLICIT_LOSS = enum.auto()
     #: The run ignores a step that only sends merged messages.
     MISSING_STEP = enum.auto()
+    #: The run takes a message whose copies are not counted exactly (see `lower.network.capping`).
+    TAKES_MERGED = enum.auto()
 
 
 #: The events of a merged send, each with what it means if that message never arrives.
@@ -132,6 +135,8 @@ def _find_artefacts(
     is_about_end = isinstance(prop, (*y.AT_REST, y.Temporal))
     cycle = () if run.start is None else steps[run.start :]
     story = [machine.starts[run.states[0]], *(step.events for step in (*steps, *cycle))]
+    if any(event.kind == TAKES_MERGED for events in story for event in events):
+        yield Artefact.TAKES_MERGED
     for mark, artefact in _MARKS.items():
         is_skipped = is_about_end and arrive_as_one(story, mark)
         if is_skipped or overtakes_merged(machine.system, story, mark):

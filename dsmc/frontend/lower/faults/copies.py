@@ -97,17 +97,17 @@ def _joins(statement: s.Statement, enough: _Joins) -> tuple[str, x.Expr] | None:
         case s.Assign(place, x.Apply(Op.BAG_ADD, (bag, message))):
             for (variable, _), (many, how) in enough.items():
                 if variable == place.base.name:
-                    return how, x.negation(_fewer(message, bag, many))
+                    return how, x.negation(has_fewer_copies(message, bag, many))
         case s.Assign(place, x.Apply(Op.CONCAT, (queue, x.Make(_, (x.Make() as message,))))):
             if isinstance(message.type, t.Message):
                 kind = message.type.kinds[message.case].name
                 if (place.base.name, kind) in enough:
                     many, how = enough[place.base.name, kind]
-                    return how, _at_end(message, queue, many)
+                    return how, ends_with_copies(message, queue, many)
     return None
 
 
-def _at_end(message: x.Expr, queue: x.Expr, count: int) -> x.Expr:
+def ends_with_copies(message: x.Expr, queue: x.Expr, count: int) -> x.Expr:
     """Are the last messages of a queue, so many, all like this one?"""
     places = t.Int(-count, (1 << 31) - 1)
     length = x.Apply(Op.LEN, (queue,), t.Int(0, (1 << 31) - 1))
@@ -116,7 +116,7 @@ def _at_end(message: x.Expr, queue: x.Expr, count: int) -> x.Expr:
     return x.conjunction([apply(Op.GE, length, x.number(count)), *same])
 
 
-def _fewer(message: x.Expr, bag: x.Expr, count: int) -> x.Expr:
+def has_fewer_copies(message: x.Expr, bag: x.Expr, count: int) -> x.Expr:
     """Are there fewer of a message in a bag?"""
     if count == 1:
         return x.negation(apply(Op.BAG_HAS, message, bag))

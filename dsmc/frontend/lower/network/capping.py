@@ -1,0 +1,252 @@
+"""Caps the copies of a message in flight, in the variants that decide periodic traffic.
+
+With `most_copies` = K, the K copies of a *full* entry stand for K or more. Messages are identical if their
+remaining delays are equal too; in a queue, they must also be adjacent. Adding to a full entry changes
+nothing, and taking from one may leave it full. See `docs/design/periodic-traffic.md`.
+
+Needs: the final actions, before they are simplified. Leaves: no entry above the cap, and the mark
+`TAKES_MERGED` wherever a step takes from a full entry.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+
+from dsmc.base.frozen import Frozen, replace
+from dsmc.frontend.lower.build import names_of, unique
+from dsmc.frontend.lower.faults.copies import ends_with_copies, has_fewer_copies
+from dsmc.frontend.lower.network.wire import told_kind
+from dsmc.frontend.lower.stuttering import always_writes
+from dsmc.ir import expr as x
+from dsmc.ir import stmt as s
+from dsmc.ir import types as t
+from dsmc.ir.build import apply, assign, conj, default, disj, exists, internal, read
+from dsmc.ir.fresh import Fresh, code_of
+from dsmc.ir.names import FROM, PLACE, TO, own
+from dsmc.ir.ops import Op
+from dsmc.ir.protocol import Channel, NetworkKind, Program
+from dsmc.ir.system import Action, Construct, Fairness, Variable
+
+_POSITION = t.Int(-(1 << 20), (1 << 31) - 1)
+#: Flips in a step that merges a message, so that the step changes the state as it does without a cap.
+_PARITY = internal(own("capped"), t.BOOL)
+_BEFORE = x.Local(own("capped_before"), t.BOOL)
+
+
+def cap_copies(program: Program) -> Program:
+    """Apply `most_copies` to every channel."""
+    if not program.most_copies:
+        return program
+    capper = _Capper(program)
+    actions = tuple(made for action in program.actions for made in capper.cap_action(action))
+    return replace(
+        program,
+        variables=(*program.variables, *capper.variables),
+        actions=actions,
+        init=capper.cap_block(program.init, _Step()),
+        enough=program.most_copies,
+        watched=tuple(dict.fromkeys((*program.watched, *capper.channels))),
+    )
+
+
+def limit_load(program: Program) -> Program:
+    """Explore only the states in which no bag or queue has more than `most_in_flight` messages."""
+    if not program.most_in_flight:
+        return program
+    most, within = x.number(program.most_in_flight), program.within
+    variables = {variable.name: variable for variable in program.variables}
+    for channel in program.channels:
+        variable = variables[channel.variable]
+        if isinstance(variable.type, t.Map):
+            ends = [x.Local(own(f"load.{end}"), variable.type.key) for end in (FROM, TO)]
+            is_over = apply(Op.GT, _length(read(variable, *ends)), most)
+            for end in reversed(ends):
+                is_over = exists(end, x.whole(end.type), is_over)
+        else:
+            is_over = apply(Op.GT, _length(read(variable)), most)
+        within = conj(within, x.negation(is_over))
+    return replace(program, within=within)
+
+
+class _Step(Frozen):
+    """How the code of one action is capped."""
+
+    #: Whether a merge must flip the parity.
+    flips: bool = False
+    #: The credit that it costs to leave an entry full, if any.
+    credit: Variable | None = None
+
+
+class _Capper:
+    def __init__(self, program: Program) -> None:
+        self._most = program.most_copies
+        self._fresh = Fresh(code_of(program))
+        self._taken = names_of(program.actions)
+        self.channels: dict[str, Channel] = {one.variable: one for one in program.channels}
+        #: Only for liveness. A merge sets the credit of its kind, and a fair step spends it.
+        self._credits: dict[str, Variable] = {}
+        if program.counts_merges:
+            for kind in (decl.kind.name for one in program.channels for decl in one.kinds):
+                self._credits[kind] = internal(own(f"credit.{kind}"), t.BOOL)
+
+    @property
+    def variables(self) -> tuple[Variable, ...]:
+        """The variables that liveness needs."""
+        return (_PARITY, *self._credits.values()) if self._credits else ()
+
+    def cap_action(self, action: Action) -> Iterator[Action]:
+        """Yield the capped action. If its fairness costs a credit, also yield an unfair one."""
+        if any(param.name == PLACE for param in action.params):
+            yield replace(action, body=self._cap_queue_fault(action))
+            return
+        if not self._credits or action.fairness is Fairness.NONE:
+            yield replace(action, body=self.cap_block(action.body, _Step()))
+            return
+        kind = next(filter(None, (told_kind(st, "receive") for st in s.walk(action.body))), "")
+        flips = not (action.origin.construct is Construct.TICK or always_writes(action))
+        body = self.cap_block(action.body, _Step(flips, self._credits.get(kind)))
+        yield replace(action, body=(s.Let(_BEFORE.name, read(_PARITY)), *body))
+        if kind in self._credits:
+            name = unique(f"{action.name}_{own('again')}", self._taken)
+            body = self.cap_block(action.body, _Step())
+            yield replace(action, name=name, body=body, fairness=Fairness.NONE, owed="")
+
+    def cap_block(self, block: s.Block, step: _Step) -> s.Block:
+        """Return the block with every write to a channel capped."""
+        trials = self._find_trials(block)
+        capped: list[s.Statement] = []
+        for position, statement in enumerate(block):
+            if position in trials:
+                capped.append(statement)
+            elif isinstance(statement, s.Assign) and statement.place.base.name in self.channels:
+                capped += self._cap_write(statement, step)
+            else:
+                inner = s.map_parts(statement, lambda e: e, lambda b: self.cap_block(b, step))
+                capped.append(inner)
+        return tuple(capped)
+
+    def _find_trials(self, block: s.Block) -> set[int]:
+        """Return the positions of code that `build_trial` undoes: its scope, and the restoring writes."""
+        found, scope = set[int](), -1
+        for position, statement in enumerate(block):
+            match statement:
+                case s.Scoped():
+                    scope = position
+                case s.Assign(place, x.Local()) if place.base.name in self.channels:
+                    found |= {scope, position}
+        return found
+
+    def _cap_write(self, write: s.Assign, step: _Step) -> s.Block:
+        match write.value:
+            case x.Apply(Op.BAG_ADD, (_, message)) | x.Apply(Op.CONCAT, (_, x.Make(_, (message,)))):
+                return (self._add(write.place, message, step),)
+            case x.Apply(Op.BAG_REMOVE, (bag, message)):
+                return (_take(write, x.negation(has_fewer_copies(message, bag, self._most)), step),)
+            case x.Apply(Op.REMOVE, (queue, x.Lit(0))):
+                return (_take(write, self._is_full_from(queue, x.number(0)), step),)
+            case x.Lit() | x.Fold(x.Quantifier.BAG, _, x.Local()):  # drops whole entries
+                return (write,)
+            case x.Fold():  # a tick, after which messages of different ages may be identical
+                return self._refill(write.place, write.value, step)
+        raise AssertionError(f"cannot cap this write to {write.place.base.name}")
+
+    def _add(self, place: s.Place, message: x.Expr, step: _Step) -> s.Statement:
+        """Return code that adds a message, or merges it if its entry is full."""
+        channel, old = self.channels[place.base.name], place.value
+        if channel.network is NetworkKind.FIFO:
+            is_full = ends_with_copies(message, old, self._most)
+            more = x.Apply(Op.CONCAT, (old, x.Make(old.type, (message,))), old.type)
+        else:
+            is_full = x.negation(has_fewer_copies(message, old, self._most))
+            more = x.Apply(Op.BAG_ADD, (old, message), old.type)
+        merged = [assign(_PARITY, x.negation(_BEFORE))] if step.flips else []
+        for case, decl in enumerate(channel.kinds if self._credits else ()):
+            is_kind = x.IsCase(message, case) if channel.network is NetworkKind.FIFO else x.TRUE
+            merged.append(s.If(is_kind, (assign(self._credits[decl.kind.name], x.TRUE),)))
+        return s.If(is_full, tuple(merged), (s.Assign(place, more),))
+
+    def _refill(self, place: s.Place, messages: x.Expr, step: _Step) -> s.Block:
+        """Return code that empties a bag or queue, and adds the messages one by one."""
+        assert isinstance(messages.type, t.Bag | t.Seq)
+        kept, each = self._name("refilled", messages.type), self._name("each", messages.type.of)
+        return (
+            s.Let(kept.name, messages),
+            s.Assign(place, default(messages.type)),
+            s.For(each.name, each.type, kept, (self._add(place, each, step),)),
+        )
+
+    def _cap_queue_fault(self, action: Action) -> s.Block:
+        """A fault may strike in the middle of a full entry, and leave up to K copies on either side.
+
+        So the entry first gets up to K + 1 more copies, and the queue is capped afterwards.
+        """
+        place = next(
+            st.place
+            for st in s.walk(action.body)
+            if isinstance(st, s.Assign) and st.place.base.name in self.channels
+        )
+        queue, chosen = place.value, x.Local(PLACE, action.params[-1].type)
+        assert isinstance(queue.type, t.Seq)
+        message = x.Apply(Op.AT, (queue, chosen), queue.type.of)
+        lengthen = s.Assign(place, x.Apply(Op.INSERT, (queue, chosen, message), queue.type))
+        is_full = self._for_some_offset(
+            lambda back: self._is_full_from(queue, apply(Op.SUB, chosen, back, type=_POSITION))
+        )
+        extra, shift = (
+            self._name("extra", t.Int(0, self._most + 1)),
+            self._name("shift", t.Int(0, 1)),
+        )
+        copy = self._name("copy", extra.type)
+        struck = self._name("struck", chosen.type)
+        return (
+            s.If(is_full, (s.Mark(s.TAKES_MERGED, ()),)),
+            s.Pick(
+                extra.name,
+                extra.type,
+                x.whole(extra.type),
+                disj(x.equal(extra, x.number(0)), is_full),
+            ),
+            s.Pick(shift.name, shift.type, x.whole(shift.type), apply(Op.LE, shift, extra)),
+            s.For(
+                copy.name,
+                copy.type,
+                x.whole(copy.type),
+                (s.If(apply(Op.LT, copy, extra), (lengthen,)),),
+            ),
+            s.Let(struck.name, apply(Op.ADD, chosen, shift, type=chosen.type)),
+            *s.substitute_in(action.body, {PLACE: struck}),
+            *self._refill(place, queue, _Step()),
+        )
+
+    def _is_full_from(self, queue: x.Expr, start: x.Expr) -> x.Expr:
+        """Does a queue have K identical messages from this position on?"""
+        assert isinstance(queue.type, t.Seq)
+        first = x.Apply(Op.AT, (queue, start), queue.type.of)
+
+        def differs(offset: x.Expr) -> x.Expr:
+            position = apply(Op.ADD, start, offset, type=_POSITION)
+            return apply(Op.NE, x.Apply(Op.AT, (queue, position), first.type), first)
+
+        end = apply(Op.ADD, start, x.number(self._most), type=_POSITION)
+        fits = conj(apply(Op.GE, start, x.number(0)), apply(Op.LE, end, _length(queue)))
+        return conj(fits, x.negation(self._for_some_offset(differs)))
+
+    def _for_some_offset(self, condition: Callable[[x.Expr], x.Expr]) -> x.Expr:
+        offset = self._name("offset", t.Int(0, self._most - 1))
+        return exists(offset, x.whole(offset.type), condition(offset))
+
+    def _name(self, word: str, of: t.Type) -> x.Local:
+        return x.Local(own(f"{word}{self._fresh.suffix()}"), of)
+
+
+def _take(removal: s.Assign, is_full: x.Expr, step: _Step) -> s.Statement:
+    """Return code that removes a message, or may leave its entry full."""
+    stays: s.Block = ()
+    if step.credit:
+        stays = (s.Require(read(step.credit)), assign(step.credit, x.FALSE))
+    return s.If(is_full, (s.Mark(s.TAKES_MERGED, ()), s.Choose(((removal,), stays))), (removal,))
+
+
+def _length(messages: x.Expr) -> x.Expr:
+    op = Op.BAG_LEN if isinstance(messages.type, t.Bag) else Op.LEN
+    return x.Apply(op, (messages,), t.Int(0, (1 << 31) - 1))
