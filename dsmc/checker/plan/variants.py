@@ -333,20 +333,21 @@ def _decide_periodic(original: Variant, decision: Decision) -> Plan:
     A capped program proves properties. If it has a run instead, the program itself is searched for one.
     """
     plan = _Periodic(original, decision)
-    if _may_cap(original.program, decision.evidence.system):
+    if may_cap(original.program, decision.evidence.system):
         yield from plan.try_caps(is_liveness=False)
         yield from plan.try_caps(is_liveness=True)
     yield from plan.search_unmerged(plan.list_open() - plan.searched, STATES_UNMERGED)
     return plan.conclude()
 
 
-def _may_cap(program: Program, system: System) -> bool:
+def may_cap(program: Program, system: System) -> bool:
     """Return whether nothing counts the messages in flight, or merges them already."""
     counts = find_observed_channels(system) or any(f.name == CASCADE for f in program.faults)
     return not (counts or _list_duplicable(program))
 
 
-def _is_provable(prop: Property, is_liveness: bool) -> bool:
+def is_provable_with_cap(prop: Property, is_liveness: bool) -> bool:
+    """Return whether the capped program for safety, or that for liveness, can prove a property."""
     if is_liveness:
         return isinstance(prop, Temporal) and not has_next(prop.formula)
     return not isinstance(prop, APART)
@@ -374,7 +375,7 @@ class _Periodic:
     def try_caps(self, *, is_liveness: bool) -> Generator[Variant, Checked, None]:
         """Raise the cap while it leaves runs that the program itself may lack."""
         properties = enumerate(self._system.properties)
-        numbers = frozenset(n for n, prop in properties if _is_provable(prop, is_liveness))
+        numbers = frozenset(n for n, prop in properties if is_provable_with_cap(prop, is_liveness))
         for cap in CAPS:
             untried, suspects = numbers & self.list_open(), frozenset[int]()
             while untried and not self._stopped:

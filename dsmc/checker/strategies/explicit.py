@@ -322,9 +322,7 @@ def _check_variant(
     )
     query = _make_query(target, options)
     unwanted = _list_unwanted(target.system, variant)
-    query = replace(
-        query, wanted=query.wanted - unwanted, stop_at_any=query.stop_at_any - unwanted
-    )
+    query = replace(query, wanted=query.wanted - unwanted, stop_at_any=query.stop_at_any - unwanted)
     side = SideChecks(variant, target.system, query, decide_side)
     query = replace(query, guest=side if has_side_checks else None)
     searched = _search(check, target, variant, query, previous, announcer)

@@ -140,6 +140,7 @@ SHAPES = {
     "leases": Shape(timing.write_leases, 2, mixes=(("control",),)),
     "heartbeats": Shape(timing.write_heartbeats, 2, ("delay", "drift", "pause")),
     "sleepers": Shape(timing.write_sleepers, 3, ("pause", "drift", "slow", "restart"), solver=0.2),
+    "piles": Shape(timing.write_piles, 2, ("delay", "pause", "partition", "lose"), solver=0.2),
     "retries": Shape(
         timing.write_retries, 3, mixes=(("safety", "rest", "temporal"),), is_unbounded=True
     ),

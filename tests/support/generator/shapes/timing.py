@@ -105,3 +105,34 @@ on Renew when lease < LIMIT + 2 {{ lease := 3; reply Grant }}
 }}
 const LIMIT: 0..2 = 2
 """
+
+
+def write_piles(rng, rounds="3"):
+    """A sender of identical messages, which pile up while the receiver is closed or cut off.
+
+    With `rounds` empty, it never stops.
+    """
+    spend = rounds and "left -= 1;"
+    sends = rng.choice(("", "", "send Beat(true) to Monitor.1;", "send Beat(false) to Monitor.1;"))
+    answer = rng.choice(("skip", "reply Ack", "if big { reply Ack }"))
+    return f"""spec piles
+network {rng.choice(("unordered", "fifo"))} delay at most {rng.choice("112")}
+message Beat(big: bool)
+message Ack
+const ENOUGH: 2..4 = {rng.choice("334")}
+role Sender {{
+timer period: 0..1
+stable left: 0..{rounds or 1} = {rounds or 1}
+var acked: bool = false
+deadline beat when period == 0 and left > 0 {{
+  period := 1; {spend} {sends} asking: send Beat(true) to Monitor.1
+}}
+on Ack {{ acked := true }}
+}}
+role Monitor {{
+var open: bool = {rng.choice(("true", "false", "false"))}
+var heard: 0..4 = 0
+timeout unlock when not open {{ open := true }}
+on Beat(big) when open {{ heard := min(heard + 1, ENOUGH); {answer} }}
+}}
+"""

@@ -1,0 +1,77 @@
+"""Specs that send for ever, while messages with a delay bound pile up."""
+
+import pytest
+
+from dsmc.checker.api import check, load
+from dsmc.checker.options import Limits, Options
+from tests.support.common import words
+
+RENEWALS = """spec renewals
+message Renew
+message Beat
+network {network} delay at most 1
+role Holder {{
+  timer period: 0..2
+  deadline renew when period == 0 {{ period := 2; {sends} }}
+}}
+role Store {{
+  timer ttl: 0..{ttl} = {ttl}
+  var expired: bool = false
+  var heard: 0..9 = 0
+  on Renew {{ heard := min(heard + 1, 1); if not expired {{ ttl := {ttl} }} }}
+  on Beat {{ skip }}
+  deadline expire when not expired and ttl == 0 {{ expired := true }}
+}}
+faults {{ {faults} }}
+"""
+STAYS = "invariant stays { Store.expired implies Store.ttl == 0 }"
+ONE, TWO = "send Renew to Store", "send Renew to Store; send Beat to Store"
+
+
+@pytest.fixture
+def decide(spec):
+    def run(properties, faults="partition at most 1", states=None, **parts):
+        parts = {"network": "fifo", "sends": ONE, "ttl": 4, **parts}
+        text = RENEWALS.format(faults=faults, **parts) + properties
+        return check(*load(spec(text)), Options(limits=Limits(states=states), threads=1))
+
+    return run
+
+
+@pytest.mark.parametrize("network", ["fifo", "unordered"])
+@pytest.mark.parametrize(
+    "faults", ["partition at most 1 heals", "restart Store at most 1", "pause Store at most 1"]
+)
+def test_endless_renewals_are_decided(decide, network, faults):
+    report = decide(STAYS, faults, network=network)
+    assert set(words(report).values()) == {"holds"}
+    assert any("merges identical messages" in note for note in report.notes)
+
+
+def test_a_violation_far_beyond_the_growth_keeps_its_length(decide):
+    properties = STAYS + "\ninvariant alive { not Store.expired }"
+    report = decide(properties, ttl=60)
+    bounded = decide(properties + "\nexplore while network.len <= 40", ttl=60)
+    assert words(report)["stays"] == "holds"
+    assert report.result("alive").steps == bounded.result("alive").steps > 60
+
+
+def test_a_run_that_only_the_cap_allows_is_not_reported(spec):
+    text = RENEWALS.format(network="fifo", sends=ONE, ttl=4, faults="partition at most 1 heals")
+    text = text.replace("{ skip }", "{ beats := min(beats + 1, 9) }\nvar beats: 0..9 = 0")
+    text = text.replace("timer period", f"start {{ {'send Beat to Store; ' * 3} }}\ntimer period")
+    report = check(*load(spec(text + "invariant three { Store.beats <= 3 }")), Options(threads=1))
+    assert words(report)["three"] == "holds"
+
+
+@pytest.mark.parametrize(("heals", "verdict"), [("heals", "holds"), ("", "violated")])
+def test_liveness_is_decided_while_messages_pile_up(decide, heals, verdict):
+    report = decide("eventually reached { Store.heard > 0 }", f"partition at most 1 {heals}")
+    assert words(report)["reached"] == verdict
+
+
+@pytest.mark.parametrize("states", [60, 2_000])
+def test_growth_that_remains_names_its_sender(decide, states):
+    report = decide(STAYS, sends=TWO, states=states)
+    assert words(report)["stays"] == "unknown"
+    assert any("`Holder renew` sends Renew, Beat" in note for note in report.notes)
