@@ -210,6 +210,9 @@ CHOSEN_BLIND = {
             "list(map(self._known.add, found.results))",
         ),
     ),
+    "capped messages: a full entry may stay full": (
+        Edit("frontend.lower.network.capping", "((removal,), stays)", "((removal,),)"),
+    ),
     "safe states: no range error follows": (
         Edit("reduce.safe_states", "and errors.are_impossible()", ""),
     ),

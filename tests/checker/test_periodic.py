@@ -38,6 +38,7 @@ def decide(spec):
     return run
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("network", ["fifo", "unordered"])
 @pytest.mark.parametrize(
     "faults", ["partition at most 1 heals", "restart Store at most 1", "pause Store at most 1"]
@@ -48,6 +49,7 @@ def test_endless_renewals_are_decided(decide, network, faults):
     assert any("merges identical messages" in note for note in report.notes)
 
 
+@pytest.mark.slow
 def test_a_violation_far_beyond_the_growth_keeps_its_length(decide):
     properties = STAYS + "\ninvariant alive { not Store.expired }"
     report = decide(properties, ttl=60)
@@ -70,7 +72,8 @@ def test_liveness_is_decided_while_messages_pile_up(decide, heals, verdict):
     assert words(report)["reached"] == verdict
 
 
-@pytest.mark.parametrize("states", [60, 2_000])
+@pytest.mark.slow
+@pytest.mark.parametrize("states", [100, 2_000])
 def test_growth_that_remains_names_its_sender(decide, states):
     report = decide(STAYS, sends=TWO, states=states)
     assert words(report)["stays"] == "unknown"

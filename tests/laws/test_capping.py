@@ -33,6 +33,7 @@ eventually finished { Sender.1.left == 0 }
 def write_spec(fault, network, seed, rounds):
     text = write_piles(Random(f"{fault} {network} {seed}"), rounds)
     text = text.replace("unordered", network).replace("fifo", network)
+    text = text.replace("open: bool = true", "open: bool = false")  # so that a pile is also drained
     return f"{text}{PROPERTIES}faults {{ {fault} {TARGETS[fault]} at most 1 }}\n"
 
 
