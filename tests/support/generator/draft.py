@@ -106,7 +106,7 @@ class Draft:
                 self.sites.append(Site(owner, node, {}))
                 owner.guarded += [node.name.text] * bool(node.when)
         for part in inside(node):
-            if isinstance(part, ast.Pattern):
+            if isinstance(part, ast.Pattern) and part.message in self.messages:
                 owner.handles.append(part.message)
             elif isinstance(part, ast.Labelled):
                 owner.labels.append(part.label)

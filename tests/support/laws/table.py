@@ -5,6 +5,7 @@ from __future__ import annotations
 from tests.support.laws import (
     asking,
     budgets,
+    calls,
     capping,
     claims,
     components,
@@ -14,5 +15,16 @@ from tests.support.laws import (
     waits,
 )
 
-_MODULES = (asking, budgets, capping, components, claims, ghosts, guarantees, rewriting, waits)
+_MODULES = (
+    asking,
+    budgets,
+    calls,
+    capping,
+    components,
+    claims,
+    ghosts,
+    guarantees,
+    rewriting,
+    waits,
+)
 LAWS = {law.name: law for module in _MODULES for law in module.LAWS}

@@ -16,8 +16,8 @@ from tests.support.meaning.outcome import Outcome, compare_graphs
 from tests.support.meaning.rewrites import edit_text, parse_text, replace_node
 from tests.support.meaning.rules import map_valuations
 
-_PREFIX = "expanded_"
-_PLACE = f"{_PREFIX}place"
+PREFIX = "expanded_"
+PLACE = f"{PREFIX}place"
 _LONGEST = 100
 
 
@@ -25,20 +25,20 @@ class Inexpressible(Exception):
     """The expansion does not cover this code."""
 
 
-class _Machine:
-    """The members that replace one process. It ends at point 0."""
+class Machine:
+    """The members that replace one process, whose statements become a `word`. It ends at point 0."""
 
-    def __init__(self):
-        self.members, self.points = [], 0
+    def __init__(self, word="deadline"):
+        self.word, self.members, self.points = word, [], 0
 
     def add_point(self):
         self.points += 1
         return self.points
 
     def add_step(self, word, at, guard, code, target):
-        condition = " and ".join([f"{_PLACE} == {at}", *(f"({one})" for one in guard if one)])
-        head = word if word.startswith("on ") else f"{word} {_PREFIX}step{len(self.members)}"
-        body = "; ".join([f"{_PLACE} := {target}", *code])  # no crash falls after the effect
+        condition = " and ".join([f"{PLACE} == {at}", *(f"({one})" for one in guard if one)])
+        head = word if word.startswith("on ") else f"{word} {PREFIX}step{len(self.members)}"
+        body = "; ".join([f"{PLACE} := {target}", *code])  # no crash falls after the effect
         self.members.append(f"{head} when {condition} {{ {body} }}")
 
     def add_block(self, block, after, at=None):
@@ -52,14 +52,14 @@ class _Machine:
     def add_statement(self, statement, at, after):
         match statement:
             case ast.Assign() | ast.Send() | ast.Broadcast():
-                self.add_step("deadline", at, [], [statement.span.text], after)
+                self.add_step(self.word, at, [], [statement.span.text], after)
             case ast.AwaitStatement(condition):
-                self.add_step("deadline", at, [condition.span.text], [], after)
+                self.add_step(self.word, at, [condition.span.text], [], after)
             case ast.IfStatement(condition, then, None | ast.Block() as orelse):
                 test = condition.span.text
-                self.add_step("deadline", at, [test], [], self.add_block(then, after))
+                self.add_step(self.word, at, [test], [], self.add_block(then, after))
                 target = self.add_block(orelse, after) if orelse else after
-                self.add_step("deadline", at, [f"not ({test})"], [], target)
+                self.add_step(self.word, at, [f"not ({test})"], [], target)
             case ast.Loop(body) if len(body.items) > 1:
                 self.add_block(body, at, at)
             case ast.Sleep(duration):
@@ -70,11 +70,11 @@ class _Machine:
                 raise Inexpressible
 
     def add_wait(self, arms, at, after):
-        timers = {n: f"{_PREFIX}timer{at}_{n}" for n, arm in enumerate(arms) if _get_duration(arm)}
+        timers = {n: f"{PREFIX}timer{at}_{n}" for n, arm in enumerate(arms) if _get_duration(arm)}
         self.members += [f"timer {name}: 0..{_LONGEST}" for name in timers.values()]
         if timers:
             starts = [f"{name} := {arms[n].after.span.text}" for n, name in timers.items()]
-            self.add_step("deadline", at, [], starts, at := self.add_point())
+            self.add_step(self.word, at, [], starts, at := self.add_point())
         resets = [f"{name} := 0" for name in timers.values()]
         for number, arm in enumerate(arms):
             guard = [arm.when and arm.when.span.text]
@@ -105,12 +105,12 @@ def expand_waits(text):
         if timed and any(isinstance(one, ast.Hook) for one in role.members):
             return None  # time waits for `on start` only while a deadline is due
         for process in timed:
-            machine = _Machine()
+            machine = Machine()
             try:
                 first = machine.add_block(process.body, 0)
             except Inexpressible:
                 return None
-            place = f"var {_PLACE}: 0..{machine.points} = {first}"
+            place = f"var {PLACE}: 0..{machine.points} = {first}"
             edits.append(replace_node(process, "\n".join([place, *machine.members])))
     return edit_text(text, edits) if edits else None
 
@@ -119,7 +119,7 @@ def _hide_control(valuation):
     return frozenset(
         (name, value)
         for name, value in valuation
-        if _PREFIX not in name and not name.endswith((".at", ".finished"))
+        if PREFIX not in name and not name.endswith((".at", ".finished"))
     )
 
 

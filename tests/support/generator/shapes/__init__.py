@@ -23,6 +23,7 @@ from tests.support.generator.shapes import (
     notifications,
     quorums,
     records,
+    remote,
     replication,
     steps,
     tallies,
@@ -141,6 +142,12 @@ SHAPES = {
     "heartbeats": Shape(timing.write_heartbeats, 2, ("delay", "drift", "pause")),
     "sleepers": Shape(timing.write_sleepers, 3, ("pause", "drift", "slow", "restart"), solver=0.2),
     "piles": Shape(timing.write_piles, 2, ("delay", "pause", "partition", "lose"), solver=0.2),
+    "timed calls": Shape(
+        remote.write_timed_calls, 2, ("pause", "lose", "restart", "partition"), solver=0.2
+    ),
+    "endless calls": Shape(
+        remote.write_endless_calls, 2, ("lose", "duplicate", "restart"), solver=0.2, additions=0.6
+    ),
     "retries": Shape(
         timing.write_retries, 3, mixes=(("safety", "rest", "temporal"),), is_unbounded=True
     ),

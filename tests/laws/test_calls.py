@@ -1,0 +1,71 @@
+"""`TIMEOUT`, `DELAY` and `ENDLESS` of `RemoteCall` agree with their expansion and with the interpreter."""
+
+from random import Random
+
+import pytest
+
+from dsmc.ir.faults import FAULTS
+from tests.support.generator.shapes.remote import write_timed_calls
+from tests.support.laws.subject import Spec
+from tests.support.laws.table import LAWS
+from tests.support.laws.trial import run_trial
+from tests.support.meaning.compare import compare
+from tests.support.meaning.sample import open_text
+
+#: What follows the name of each fault.
+TARGETS = {
+    **dict.fromkeys(FAULTS, ""),
+    **dict.fromkeys(("crash", "restart", "outage", "slow", "pause", "omit send"), "Holder"),
+    "omit receive": "Store",
+    "byzantine": "Store",
+    **dict.fromkeys(("fail", "lose reply of"), "asking"),
+    "cascade": "Store over 1",
+    "corrupt": "rpc.Reply",
+    "misconfigure": "LIMIT in 0..2",
+    "mutate": "forget",
+}
+#: These faults write numbers into messages, so a reused number is not the same as a fresh one.
+FORGING = ("byzantine", "corrupt")
+PROPERTIES = """invariant covered { Holder.1.holds implies Store.1.lease > 0 }
+reachable served { Store.1.last == 2 }
+eventually answered { Holder.1.got != none }
+"""
+
+
+def write_spec(fault, seed):
+    text = write_timed_calls(Random(f"{fault} {seed}"))
+    if fault in ("reorder", "delay"):
+        text = text.replace("message Release", "network fifo delay at most 1\nmessage Release")
+    if fault == "fail":
+        text = text.replace("process { got", "process { asking: got")
+    if fault == "lose reply of":  # it needs a call of one step
+        text = text.replace("process { got", "process { asking: holds := true; got")
+    return f"{text}{PROPERTIES}faults {{ {fault} {TARGETS[fault]} at most 1 }}\n"
+
+
+def assert_law(name, fault):
+    trial = run_trial(Spec(fault, write_spec(fault, 0)), [LAWS[name]])
+    assert trial.list_failures() == []
+    assert sum(outcome.agrees for outcome in trial.outcomes[name]) > 3
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("fault", [name for name in FAULTS if name not in FORGING])
+def test_reused_numbers_mean_fresh_ones(fault):
+    assert_law("reused-numbers", fault)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "fault", [name for name in FAULTS if name not in FORGING and TARGETS[name] != "asking"]
+)
+def test_a_timed_call_means_its_expansion(fault):
+    assert_law("expanded-calls", fault)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("fault", FAULTS)
+def test_the_interpreter_agrees(fault):
+    with open_text(write_spec(fault, 0)) as sample:
+        outcome = compare(sample, 10_000)
+    assert outcome.agrees, str(outcome)
