@@ -153,6 +153,6 @@ def write_pictures(job: Job, report: LogReport, folder: Path, extensions: Sequen
         report.trace,
         *(one.trace for one in report.violations),
     ]
-    results = [SimpleNamespace(trace=trace) for trace in traces]
+    results = [SimpleNamespace(shown=trace) for trace in traces]
     found = SimpleNamespace(job=job, system=SimpleNamespace(title=report.spec), results=results)
     return write_traces(found, folder, None, extensions)
