@@ -9,15 +9,12 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Sequence
-from typing import TYPE_CHECKING, Any
+from typing import Any, Protocol
 
 from dsmc.ir import types as t
 from dsmc.ir.faults import DRIFT
 from dsmc.ir.names import DUE
-from dsmc.ir.system import Construct, System
-
-if TYPE_CHECKING:
-    from dsmc.backends.python.machine import TracedStep
+from dsmc.ir.system import Action, Construct, System
 
 #: The events that take one message from its place, and those that take all to or from a node.
 _TAKING, _CLEARING = ("receive", "lose", "reorder"), ("disown", "forget")
@@ -42,10 +39,20 @@ def _has_bound(message: t.Record | t.Message, case: int) -> bool:
     return bool(fields) and fields[-1][0] == DUE
 
 
+class _Step(Protocol):
+    """What a loop needs of a step of the machine."""
+
+    @property
+    def action(self) -> Action: ...
+
+    @property
+    def events(self) -> Sequence[Any]: ...
+
+
 class Loop:
     """Steps after which the state differs only in its channels. `enough` is that of the system."""
 
-    def __init__(self, steps: Sequence[TracedStep], channel: t.Type, enough: int) -> None:
+    def __init__(self, steps: Sequence[_Step], channel: t.Type, enough: int) -> None:
         self._events = [event for step in steps for event in step.events]
         origins = (step.action.origin for step in steps)
         self._passes_time = any(o.construct is Construct.TICK or o.fault == DRIFT for o in origins)
