@@ -210,7 +210,9 @@ def test_the_trace_names_who_replays_from_the_start(checked):
     trace = checked(PAYMENT, "byzantine Shop at most 1 from start replaying").results[0].trace
     assert trace.steps[0].crashed == (1,)
     assert "on Pay(nonce: 0) from Customer, replayed by Shop" in [s.title for s in trace.steps]
-    assert trace.needs[0].text.startswith("needs: Shop byzantine from the start; once holds")
+    assert trace.needs[0].text.startswith(
+        "needs: Shop byzantine from the start, or the like; once holds"
+    )
 
 
 def test_coverage_counts_the_initial_states(spec):

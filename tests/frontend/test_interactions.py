@@ -320,8 +320,8 @@ def test_a_deadline_that_stays_enabled_is_explained(checked):
 @pytest.mark.parametrize(
     ("faults", "needed"),
     [
-        ("crash Store at most 1", "needs: crash of Store in `on Write`;"),
-        ("fail seal at most 1", "needs: `seal` throws;"),
+        ("crash Store at most 1", "needs: crash of Store in `on Write`, or the like;"),
+        ("fail seal at most 1", "needs: `seal` throws, or the like;"),
     ],
 )
 def test_a_fault_in_a_synchronous_handler_is_not_the_senders(checked, faults, needed):

@@ -9,6 +9,7 @@ from dsmc.checker.api import Options, check
 from dsmc.ir import types as t
 from dsmc.ir.evaluate import rank
 from dsmc.traces.record.findings import Race
+from dsmc.traces.record.locations import describe_value
 from tests.support.generator import load_text
 from tests.support.pictures.facts import find_falsehoods
 
@@ -59,11 +60,54 @@ role Store {
 }
 invariant p { Store.applied <= 1 }
 """
+#: The check and the act are separate steps, and the borrower does some bookkeeping first.
+EVICTION = """
+enum Conn { idle, busy, closed }
+var conn: Conn = idle
+var failed: bool
+role App {
+  process {
+    var got = false
+    atomic { if conn == idle { conn := busy; got := true } }
+    if got and conn == closed { failed := true }
+  }
+}
+role Sweeper { process { if conn == idle { conn := closed } } }
+invariant p { not failed }
+"""
+#: The row is locked for the update, but a field comes from an earlier read.
+WRITTEN_BACK = """
+import "std/database.dsm"
+record User { active: bool, logins: 0..1 }
+use db: Database<0..0, User>
+init { db.rows[0] := User(true, 0) }
+role Login {
+  process {
+    let user = db.read(0)?
+    db.begin()
+    let locked = db.read_for_update(0)?
+    db.update(0, user with { logins: locked.logins + 1 })
+    db.commit()
+  }
+}
+role Moderator {
+  var done: bool
+  process {
+    db.begin()
+    let user = db.read_for_update(0)?
+    db.update(0, user with { active: false })
+    db.commit()
+    done := true
+  }
+}
+invariant p { Moderator.done implies not db.rows[0].active }
+"""
 #: A spec, and what its picture says at the early step.
 RACES = {
     "a row": (LOST_UPDATE, r"race: reads cell\[1\] = 0 before step \d+ writes it"),
     "two handlers": (TWO_HANDLERS, r"race: writes booked before step \d+ writes it"),
     "a stale read": (STALE_READ, r"race: reads saved = false before step \d+ writes it"),
+    "check, then act": (EVICTION, r"race: reads conn = idle before step \d+ writes it"),
     "a late read": (FORGOTTEN, r"race: writes recent before step \d+ reads it"),
 }
 
@@ -108,10 +152,11 @@ def test_the_steps_of_a_race_conflict_on_its_place(name):
     (race,) = [one for one in trace.findings if isinstance(one, Race)]
     verbs = ["reads" if reads else "writes" for reads in (race.reads, race.late_reads)]
     assert "writes" in verbs
+    place = describe_value(trace, race.location, 0).place
     for number, verb in zip((race.step, race.late), verbs, strict=True):
-        assert verb in probe(trace, number, race.place.place)
+        assert verb in probe(trace, number, place)
     assert re.search(caption, trace.render("svg"))
-    assert f"{race.place.name}: if step {race.late} had come before step {race.step}" in str(trace)
+    assert f"{place}: if step {race.late} had come before step {race.step}" in str(trace)
     assert not find_falsehoods(trace)
 
 
@@ -121,3 +166,15 @@ def test_the_oracle_rejects_a_race_on_another_place_or_value():
     for wrong in ("race: reads other = true", "race: reads cell[1] = 1", "race: writes cell[1]"):
         found = find_falsehoods(trace, svg.replace("race: reads cell[1] = 0", wrong))
         assert [one.partition(":")[0] for one in found] == ["race"]
+
+
+def test_a_value_that_is_written_back_is_marked_where_it_was_read():
+    trace = explain(WRITTEN_BACK)
+    (race,) = [one for one in trace.findings if isinstance(one, Race)]
+    assert trace.steps[race.step].title.startswith("db: read 0 →")
+    assert trace.steps[race.late].title == "db: commit"
+
+
+def test_a_picture_states_its_race_once():
+    svg = explain(LOST_UPDATE).render("svg")
+    assert len(re.findall(r">[^<]*race(?::| on)[^<]*</text>", svg)) == 1

@@ -378,3 +378,17 @@ def test_a_tail_cites_its_own_step_numbers(explain):
     reason = Phrase(StepRef(trace.length), " follows ", StepRef(1))
     tail = take_tail(replace(trace, reasons=(reason,)), 2)
     assert tail.reasons == ("step 2 follows an earlier step",)
+
+
+def test_the_threads_of_a_deadlock_have_lanes_of_their_own(explain):
+    trace = explain(
+        """role A {
+  var x: 0..2
+  process first { x := 1; await x == 0 }
+  process second { await x == 1; x := 2; await x == 0 }
+}
+no deadlock""",
+        "no_deadlock",
+    )
+    story = build_story(trace)
+    assert [story.name_lane(n) for n in story.order] == ["A (first)", "A (second)"]

@@ -182,3 +182,16 @@ def test_planted_faults_are_found():
     for fault, (pattern, replacement, kind) in FAULTS.items():
         found = find_falsehoods(trace, re.sub(pattern, replacement, svg))
         assert kind in [one.partition(":")[0] for one in found], fault
+
+
+def test_a_call_has_one_bar_for_its_timeout():
+    picture = draw("""import "std/rpc.dsm"
+use rpc: RemoteCall<Job, Store, bool, bool> { const RETRIES = 1; const TIMEOUT = 3; const DELAY = 1 }
+role Job { process { let _r = rpc.call(Store, true) } }
+role Store {
+  var runs: 0..2
+  on rpc.serve(_, _) { runs += 1; return true }
+}
+faults { lose at most 1 }
+invariant p { Store.runs <= 1 }""")
+    assert list_bars(picture).count(("Job", "timeout 3, until t=3")) == 1

@@ -35,7 +35,11 @@ NO_FAULT = Need("", (), 0, Verdict.VIOLATED.value, "needs no fault")
 def need_of(trace: Trace, group: Group, most: int, result: Result) -> Need:
     """What becomes of the violation if there are at `most` so many faults of the group."""
     several = len(first_of(group.steps)) > 1 and not most and result.verdict is Verdict.HOLDS
-    what = _many(group.kind, 1) if several or not group.steps else _described(trace, group.steps)
+    if several or not group.steps:
+        what = _many(group.kind, 1)
+    else:  # the search shows that the kind of fault is needed, not its place in this run
+        what = _described(trace, group.steps)
+        what += "" if result.verdict is Verdict.VIOLATED else ", or the like"
     numbers = tuple(step.number for step in group.steps)
     text = _text(what, _less(group, most), trace.name, result)
     return Need(group.kind, numbers, most, result.verdict.value, text, _less(group, most))
@@ -75,7 +79,7 @@ def describe_failures(trace: Trace) -> list[Need]:
     )
     failures = {step.number: describe_operations(found) for step, found in others if found}
     listed = "; ".join(f"{text} (step {number})" for number, text in failures.items())
-    text = f"uses a failure that a component allows by itself: {listed}"
+    text = f"uses a failure of a component, which is no declared fault: {listed}"
     return [Need("", tuple(failures), 0, Verdict.UNKNOWN.value, text)] if failures else []
 
 

@@ -6,12 +6,11 @@ from collections.abc import Iterator
 from itertools import product
 from typing import NamedTuple
 
-from dsmc.base.frozen import replace
 from dsmc.ir.system import Purpose, Storage
 from dsmc.traces.record.accesses import Location
-from dsmc.traces.record.changes import HIDDEN, Values
-from dsmc.traces.record.data import Change, Step, TraceData
-from dsmc.traces.record.locations import describe_location, locate
+from dsmc.traces.record.changes import HIDDEN
+from dsmc.traces.record.data import Step, TraceData
+from dsmc.traces.record.locations import locate
 
 
 class Conflict(NamedTuple):
@@ -48,11 +47,6 @@ class Footprints:
             for other, one in product(second[late], first[early]):
                 if one.overlaps(other):
                     yield Conflict(other if one.contains(other) else one, early_reads, late_reads)
-
-    def describe(self, location: Location, state: Values) -> Change:
-        """Return the name of a location, and its value in a state."""
-        variable = self._variables[location.variable]
-        return replace(describe_location(variable, location.keys, state, state), was="")
 
     def _is_visible(self, location: Location) -> bool:
         """A node's variable has no key where the accesses of a step are only estimated."""

@@ -13,7 +13,7 @@ from dsmc.traces.minimal.budget import Spent
 from dsmc.traces.record.components import list_failures
 from dsmc.traces.record.data import Step, TraceData
 from dsmc.traces.record.findings import Race
-from dsmc.traces.record.locations import locate
+from dsmc.traces.record.locations import describe_value, locate
 from dsmc.traces.record.phrases import list_terms
 
 #: The steps of a race are at most so far apart.
@@ -81,16 +81,28 @@ class _Search:
         return next((one.race for one in overdue if self._replays.ends_well(one.outcome)), None)
 
     def find_stale_read(self, effect: Race) -> Race:
-        """Return the earliest stale read if both its steps lead to those of a race; or else that race."""
+        """Return the earliest stale read that leads to a race, or that the race writes back; or else
+        that race.
+        """
         leading = {*self._list_leading(effect.step, 1), *self._list_leading(effect.late, 1)}
         for pair in sorted(self._pairs, key=lambda p: p.early.number):
             early, late = pair.early.number, pair.late.number
-            if not ({early, late} <= leading and late < effect.step and pair.is_overdue):
+            leads = {early, late} <= leading and late < effect.step and pair.is_overdue
+            if not (leads or self._is_written_back(pair, effect)):
                 continue
             only_reads = all(one.early_reads for one in self._prints.list_conflicts(early, late))
             if only_reads and (swap := self._swap(pair)) and self._replays.ends_well(swap.outcome):
                 return swap.race
         return effect
+
+    def _is_written_back(self, pair: _Pair, effect: Race) -> bool:
+        """Does the late step of a race overwrite what changed after its own thread had used it?"""
+        writer = self._trace.steps[effect.late]
+        if effect.late_reads or not is_same_thread(pair.early, writer):
+            return False
+        conflicts = self._prints.list_conflicts(pair.early.number, pair.late.number)
+        is_same_place = any(effect.location.overlaps(one.location) for one in conflicts)
+        return is_same_place and pair.early.number < effect.step and pair.late.number < effect.late
 
     def _list_pairs(self) -> Iterator[_Pair]:
         """The steps are not of one thread, and no fault lies between them. A step that a node takes of
@@ -106,7 +118,7 @@ class _Search:
                 conflicts = self._prints.list_conflicts(early.number, late.number)
                 if is_other and not early.silent and any(conflicts):
                     rivals.append(early)
-            since = self._replays.find_enabling(late.number, late.number - 1) if rivals else 0
+            since = self._find_readiness(late) if rivals else 0
             is_receipt = any(trace.message(n).sent < late.number for n in late.received)
             is_voluntary = not is_receipt and (late.thread is None or late.starts_thread)
             is_request = any(bar.begun == late.number for bar in trace.operations)
@@ -114,6 +126,14 @@ class _Search:
             for early in rivals:
                 if not is_voluntary or (since < early.number and is_prepared):
                     yield _Pair(early, late, since)
+
+    def _find_readiness(self, step: Step) -> int:
+        """Return the step since which another one has been enabled, but for its thread's bookkeeping."""
+        while True:
+            earlier = self._trace.steps[self._replays.find_enabling(step.number, step.number - 1)]
+            if not (earlier.silent and is_same_thread(earlier, step)):
+                return earlier.number
+            step = earlier
 
     def _list_leading(self, number: int, start: int) -> list[int]:
         """Return a step, after those from `start` on that lead to it through threads and messages."""
@@ -139,9 +159,7 @@ class _Search:
         conflict = self._choose_conflict(pair, self._list_telling(pair, moved))
         if conflict is None:
             return None
-        place = self._prints.describe(conflict.location, trace.states[start - 1])
-        race = Race(start, pair.late.number, place, conflict.early_reads, conflict.late_reads)
-        return _Swap(race, outcome)
+        return _Swap(Race(start, pair.late.number, *conflict), outcome)
 
     def _list_telling(self, pair: _Pair, moved: list[int]) -> list[Conflict]:
         """Return the conflicts that can explain why the other order helps.
@@ -169,7 +187,7 @@ class _Search:
         watched = {one.place.variable for one in trace.relevant if one.place}
 
         def rank(conflict: Conflict) -> tuple[bool, bool, bool]:
-            place = self._prints.describe(conflict.location, trace.states[0]).place
+            place = describe_value(trace, conflict.location, 0).place
             keys = place.keys if place and pair.early.operations else ()
             is_other_row = any(str(key) not in named for key in keys)
             return is_other_row, not conflict.early_reads, conflict.location.variable not in watched

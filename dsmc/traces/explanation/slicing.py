@@ -14,10 +14,11 @@ from dsmc.ir import types as t
 from dsmc.ir.access import head_of, looked_at, of_property
 from dsmc.ir.evaluate import World
 from dsmc.ir.faults import BYZANTINE
+from dsmc.traces.explanation.origins import Cause, find_origin
 from dsmc.traces.record.accesses import Access, Location, Tracer, list_reads
 from dsmc.traces.record.changes import HIDDEN
 from dsmc.traces.record.data import Change, Step, TraceData
-from dsmc.traces.record.locations import describe_location, locate
+from dsmc.traces.record.locations import describe_location, describe_value, locate
 
 
 class Slice:
@@ -34,6 +35,7 @@ class Slice:
         system, self._taken = trace.execution.system, trace.execution.steps
         self._trace = trace
         self._variables = {v.name: v for v in system.variables}
+        self._has_crashes = any(step.crashed for step in trace.steps)
         afters = (*trace.states[1:], None)
         moves = zip(self._taken, trace.states, afters, strict=False)
         self.accesses = [[], *starmap(Tracer(system).list_accesses, moves)]
@@ -215,16 +217,20 @@ class Slice:
         return any(map(location.overlaps, (*self._live, *own)))
 
     def _describe_reads(self, step: Step, read: set[Location]) -> Iterator[Change]:
-        """The shared state that a node reads, since that may be half of a race, and its stale state.
+        """The shared state that a node reads, since that may be half of a race, and its stale or
+        erased state.
 
         A handler that only answers shows the state behind its answer, unless that is constant.
         """
         if step.lane is None:
             return
         only_answers = step.received and step.sent and len(step.changes) == len(step.incidental)
-        before = self._trace.states[step.number - 1]
         for one in sorted(read, key=repr):
             if (variable := self._variables.get(one.variable)) is None or variable.is_hidden:
+                continue
+            is_part = any(other != one and other.contains(one) for other in read)
+            if not is_part and self._is_erased(variable, one, step):
+                yield describe_value(self._trace, one, step.number - 1)
                 continue
             is_shown = not self._values_only and (
                 variable.storage is y.Storage.SHARED
@@ -236,8 +242,15 @@ class Slice:
             is_stated = any(
                 self._is_among(c, [one]) for c in step.changes if c not in step.incidental
             )
-            if not (is_stated or any(other != one and other.contains(one) for other in read)):
-                yield replace(describe_location(variable, one.keys, before, before), was="")
+            if not (is_stated or is_part):
+                yield describe_value(self._trace, one, step.number - 1)
+
+    def _is_erased(self, variable: y.Variable, location: Location, step: Step) -> bool:
+        """Was the last change of a node's variable a crash?"""
+        if not (self._has_crashes and location.keys) or variable.storage in HIDDEN:
+            return False
+        origin = find_origin(self._trace, location, step.number)
+        return origin is not None and origin.cause is Cause.CRASH
 
     def _is_contended(self, location: Location, step: Step) -> bool:
         """Does a thread read a variable of its node that other code of the node writes in the run?"""

@@ -2,12 +2,10 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, TypeAlias
+from typing import TypeAlias
 
 from dsmc.base.frozen import Frozen
-
-if TYPE_CHECKING:
-    from dsmc.traces.record.data import Change
+from dsmc.traces.record.accesses import Location
 
 
 class Missed(Frozen):
@@ -24,13 +22,13 @@ class Failure(Frozen):
 
 
 class Race(Frozen):
-    """Two steps that conflict, and whose other order averts the violation. `place` has its value before
-    the early one. At most one of them only reads it.
+    """Two steps that conflict on a location, and whose other order averts the violation. At most one
+    of them only reads it.
     """
 
     step: int
     late: int
-    place: Change
+    location: Location
     reads: bool
     late_reads: bool
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from dsmc.backends.python.machine import TracedStep
+from dsmc.base.frozen import replace
 from dsmc.ir import types as t
 from dsmc.ir.evaluate import rank
 from dsmc.ir.stmt import assigned
@@ -12,7 +13,7 @@ from dsmc.ir.system import Storage, System, Variable
 from dsmc.ir.types import Value
 from dsmc.traces.record.accesses import Location, Tracer
 from dsmc.traces.record.changes import Values, make_change
-from dsmc.traces.record.data import Change
+from dsmc.traces.record.data import Change, TraceData
 from dsmc.traces.record.phrases import Place
 from dsmc.traces.record.terms import Shown
 
@@ -38,6 +39,14 @@ def locate(place: Place) -> Location:
     """Return the location that a place names."""
     keys = [key.value for key in place.keys]
     return Location(place.variable, tuple(keys if place.node is None else [place.node, *keys]))
+
+
+def describe_value(trace: TraceData, location: Location, number: int) -> Change:
+    """Return the name of a location, and its value after a step."""
+    assert trace.execution is not None
+    variable = next(v for v in trace.execution.system.variables if v.name == location.variable)
+    state = trace.states[number]
+    return replace(describe_location(variable, location.keys, state, state), was="")
 
 
 def describe_location(

@@ -63,7 +63,13 @@ def build_story(trace: TraceData) -> Story:
     notes += describe_constants(trace, lines)
     if idle := _find_idle(story, (*lines, *story.reasons)):
         notes = (f"not drawn (idle): {', '.join(map(story.name_lane, idle))}", *notes)
-    return replace(story, order=tuple(n for n in story.order if n not in idle), notes=notes)
+    captioned = words.list_captioned(trace)
+    return replace(
+        story,
+        order=tuple(n for n in story.order if n not in idle),
+        notes=notes,
+        reasons=tuple(one for one in story.reasons if one not in map(texts.relabel, captioned)),
+    )
 
 
 def build_full_story(trace: TraceData) -> Story:

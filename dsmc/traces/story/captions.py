@@ -5,8 +5,10 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator
 from itertools import dropwhile, groupby, islice, takewhile
 
+from dsmc.traces.explanation.origins import Cause, find_origin
 from dsmc.traces.record.code import list_mentions
 from dsmc.traces.record.data import Change, Message, Need, Step, TraceData
+from dsmc.traces.record.locations import locate
 from dsmc.traces.record.phrases import (
     Arguments,
     Code,
@@ -22,6 +24,7 @@ from dsmc.traces.record.phrases import (
     quote,
     select,
 )
+from dsmc.traces.record.timers import Ending
 from dsmc.traces.story.model import Caption
 from dsmc.traces.story.styles import BROWN, GREEN, GREY, INK, ORANGE, PURPLE, RED, Style
 from dsmc.traces.story.texts import Texts
@@ -115,7 +118,8 @@ def describe_step(
         yield Caption(Phrase("again, as in ", StepRef(original.number)), Style(PURPLE, bold=True))
     if events := [event for event in step.said if event not in step.stated]:
         yield Caption(join("; ", events), Style(PURPLE))
-    yield from (Caption(m, Style(RED if is_faulty else GREEN)) for m in words.marks(trace, step))
+    for mark in words.marks(trace, step, has_bars=texts.has_bars):
+        yield Caption(mark, Style(RED if is_faulty else GREEN))
     if step.prevents:
         statements = join(" or ", map(quote, step.prevents[:2]))
         yield Caption(Phrase("before it can run ", statements), Style(RED))
@@ -124,10 +128,8 @@ def describe_step(
     for read in step.reads:  # a handler does not repeat what its node knows of the shared state
         own = (one for one in trace.steps[: step.number] if one.lane == step.lane)
         if step.thread or read.owner is not None or not any(read in one.reads for one in own):
-            source = _find_source(trace, step, read)
-            since = fill(" (since {})", StepRef(source)) if 0 < source < step.number - 1 else ""
-            since = "" if source in texts.axis.ticks else since
-            yield Caption(Phrase("reads ", words.change(trace, read, step.lane), since), DETAIL)
+            value = words.change(trace, read, step.lane)
+            yield Caption(Phrase("reads ", value, _name_origin(trace, texts, step, read)), DETAIL)
     for change in sorted(
         (
             c
@@ -161,12 +163,20 @@ def describe_step(
         yield from (Caption(line, Style(colour)) for line in state if not stutters)
 
 
-def _find_source(trace: TraceData, step: Step, read: Change) -> int:
-    """Return the number of the last earlier step that wrote a variable, or 0."""
-    for one in reversed(trace.steps[1 : step.number]):
-        if any(c.was and (c.owner, c.name) == (read.owner, read.name) for c in one.changes):
-            return one.number
-    return 0
+def _name_origin(trace: TraceData, texts: Texts, step: Step, read: Change) -> str:
+    """Return where a value came from, unless the previous step wrote it. A tick has no row to refer to."""
+    origin = read.place and find_origin(trace, locate(read.place), step.number)
+    if not origin:
+        return ""
+    if origin.cause is Cause.CRASH:
+        return fill(" (erased in {})", StepRef(origin.step))
+    if origin.cause is Cause.WRITE:
+        is_recent = origin.step == step.number - 1
+        return "" if is_recent else fill(" (since {})", StepRef(origin.step))
+    for one in texts.countdowns:
+        if (one.change.place, one.ended, one.ending) == (read.place, origin.step, Ending.EXPIRED):
+            return f" (expired at {texts.axis.labels[origin.step]})"
+    return ""
 
 
 def _describe_causes(trace: TraceData, step: Step) -> Iterator[str]:

@@ -3,34 +3,28 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable
-from itertools import islice
 
 from dsmc.frontend.prelude.library import is_prelude
 from dsmc.ir.names import split_qualified
 from dsmc.ir.system import Kind
 from dsmc.traces.record.code import find_syntax, join_lines, list_mentions
 from dsmc.traces.record.data import Step, TraceData
+from dsmc.traces.record.findings import Missed
 
 #: A picture quotes at most so many pieces of code, each of at most so many characters.
 _MOST, _LONGEST = 3, 330
 
 
 def choose_excerpts(trace: TraceData, marked: Collection[int]) -> dict[int, str]:
-    """Return the code of the marked steps, then of those that act without a missed message, then of
-    the one that sends the last message received. Each piece occurs once. If a faulty decision is
-    known, quote only its step.
+    """Return the code of the marked steps, and of those that act without a missed message. Each piece
+    occurs once. If a faulty decision is known, quote only its step.
     """
-    missed = [trace.message(n) for n in trace.missed]
-    steps = trace.steps[:0:-1] if trace.verdict == "violated" else ()
-    senders = (trace.message(n).sent for step in steps for n in step.received)
-    candidates = (
-        *(s for s in steps if s.number in marked),
-        *(s for s in steps if any(s.lane == m.receiver and s.number > m.sent for m in missed)),
-        *(trace.steps[n] for n in islice(senders, 1) if n),
-    )
+    if trace.verdict != "violated":
+        return {}
+    decided = {one.step for one in trace.culprits if one.decision}
+    hasty = {one.before for one in trace.findings if isinstance(one, Missed)}
     found: dict[str, int] = {}
-    decided = [trace.steps[one.step] for one in trace.culprits if one.decision]
-    for step in decided or candidates:
+    for step in (trace.steps[n] for n in sorted(decided or {*marked, *hasty}, reverse=True) if n):
         if len(found) < _MOST and (code := _quote(trace, step)):
             found.setdefault(code, step.number)
     return {number: code for code, number in found.items()}

@@ -16,6 +16,9 @@ from dsmc.traces.wording.components import simplify_messages
 class Texts:
     """The trace's own wording, as the viewer and Mermaid have it."""
 
+    #: Whether the outages of nodes are drawn as bars.
+    has_bars = False
+
     def __init__(self, trace: TraceData) -> None:
         self.messages: tuple[Message, ...] = trace.messages
         #: The code to quote, by the number of the step.
@@ -44,6 +47,8 @@ class Texts:
 
 class DiagramTexts(Texts):
     """Quotes the code of `marked` steps, explains tests, and simplifies the messages of components."""
+
+    has_bars = True
 
     def __init__(self, trace: TraceData, marked: Collection[int]) -> None:
         super().__init__(trace)

@@ -7,6 +7,7 @@ from itertools import groupby, product
 
 from dsmc.base.frozen import replace
 from dsmc.ir.show import show
+from dsmc.ir.system import NoDeadlock
 from dsmc.ir.types import Symbols
 from dsmc.traces.record.data import AnyTrace, Cut, Lane, Message, Step, Thread, TraceData
 from dsmc.traces.record.phrases import Arguments, Phrase, list_parts
@@ -50,9 +51,10 @@ class ThreadLanes:
     def __init__(self, trace: TraceData, drawn: Sequence[Step]) -> None:
         self._steps = trace.steps
         self._numbers: dict[tuple[int, Thread | None], int] = {}
+        is_stuck = _is_deadlock(trace)
         tracks = [Track(lane.name, lane.role, node) for node, lane in enumerate(trace.lanes)]
         for node, lane in enumerate(trace.lanes):
-            threads = _list_racing(step.thread for step in drawn if step.lane == node)
+            threads = _list_racing([step.thread for step in drawn if step.lane == node], is_stuck)
             for thread in threads:
                 self._numbers[node, thread] = len(tracks)
                 name = f"{lane.name} ({_name_thread(thread, threads)})"
@@ -112,11 +114,19 @@ def order_lanes(
     return tuple(sorted(shown, key=lambda lane: (rank(nodes[lane]), nodes[lane])))
 
 
-def _list_racing(threads: Iterable[Thread | None]) -> list[Thread]:
-    """Return all threads if two run the same code or one interrupts another, and otherwise none."""
+def _is_deadlock(trace: TraceData) -> bool:
+    properties = trace.execution.system.properties if trace.execution else ()
+    return any(one.name == trace.name and isinstance(one, NoDeadlock) for one in properties)
+
+
+def _list_racing(threads: Iterable[Thread | None], is_stuck: bool) -> list[Thread]:
+    """Return all threads if two run the same code or one interrupts another, and otherwise none. In a
+    deadlock, none has finished its turn.
+    """
     turns = [thread for thread, _ in groupby(filter(None, threads))]
     found = sorted(set(turns), key=lambda thread: (thread.process, thread.number))
-    return found if len({thread.process for thread in found}) < len(turns) else []
+    most = 1 if is_stuck else len({thread.process for thread in found})
+    return found if len(turns) > most else []
 
 
 def _name_thread(thread: Thread, threads: Sequence[Thread]) -> str:

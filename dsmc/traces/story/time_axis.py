@@ -65,7 +65,7 @@ class TimeAxis:
             return []
         changes = ((step, change) for step in trace.steps for change in step.changes)
         needed = {change.place for step, change in changes if change not in step.incidental}
-        chosen = []
+        chosen: dict[object, Countdown] = {}
         for one in list_countdowns(trace, run):
             is_own = one.variable.purpose is not Purpose.TIMER
             if one.ended is None or one.ending is Ending.EXPIRED or trace.steps[one.ended].fault:
@@ -76,8 +76,10 @@ class TimeAxis:
                 lasts = has_run and (is_cancelled or is_relevant(trace, one.change))
             is_with_state = any(is_relevant(trace, c) for c in trace.steps[one.begun].changes)
             if lasts and (not is_own or is_with_state or one.change.place in needed):
-                chosen.append(one)
-        return chosen
+                # The timeouts of one `receive` that expire together share a bar.
+                timer = one.change.place if is_own else one.change.owner
+                chosen.setdefault((timer, one.begun, one.ended, one.ticks), one)
+        return list(chosen.values())
 
     def name_timer(self, one: Countdown) -> str:
         """The timer of a thread is named after the statement that starts it."""

@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 from dsmc.base.frozen import replace
-from dsmc.traces.record.data import AnyTrace, Change, Culprit, TraceData
+from dsmc.traces.record.data import AnyTrace, Culprit, TraceData
 from dsmc.traces.record.findings import Failure, Finding, Missed, Race, Reversal, Unfinished
+from dsmc.traces.record.locations import describe_value
 from dsmc.traces.record.phrases import Phrase, StepRef, equate, fill, quote
 from dsmc.traces.wording.values import abbreviate
 from dsmc.traces.wording.words import name_change, who
@@ -41,10 +42,8 @@ def write_sentence(trace: TraceData, one: Finding) -> str:
         case Failure():
             change = fill("without the failure in {}", StepRef(one.step))
         case Race():
-            place, steps = (
-                name_change(trace, one.place, None),
-                (StepRef(one.late), StepRef(one.step)),
-            )
+            place = name_change(trace, describe_value(trace, one.location, 0), None)
+            steps = StepRef(one.late), StepRef(one.step)
             change = fill("race on {}: if {} had come before {}", place, *steps)
         case Unfinished():
             change = fill("if {} had come before {}", _name_work(trace, one), StepRef(one.step))
@@ -62,16 +61,8 @@ def write_caption(trace: TraceData, one: Finding, number: int) -> str:
         case Failure(step) if step == number:
             return "cause: a replay without this failure avoids the violation"
         case Race(step) if step == number:
-            access = _describe_read if one.reads else _describe_write
-            verb = "reads" if one.late_reads else "writes"
-            return fill(
-                "race: {} before {} {} it",
-                access(trace, one.place, number),
-                StepRef(one.late),
-                verb,
-            )
-        case Race(step, late) if late == number:
-            return fill("too late: before {}, it would have averted the violation", StepRef(step))
+            access, verb = _describe_access(trace, one), "reads" if one.late_reads else "writes"
+            return fill("race: {} before {} {} it", access, StepRef(one.late), verb)
         case Unfinished(step) if step == number:
             return Phrase("race: comes before ", _name_work(trace, one))
         case Reversal(step) if step == number:
@@ -79,13 +70,13 @@ def write_caption(trace: TraceData, one: Finding, number: int) -> str:
     return ""
 
 
-def _describe_read(trace: TraceData, place: Change, number: int) -> str:
-    name = name_change(trace, place, trace.steps[number].lane)
-    return Phrase("reads ", equate(name, abbreviate(place.now)))
-
-
-def _describe_write(trace: TraceData, place: Change, number: int) -> str:
-    return Phrase("writes ", name_change(trace, place, trace.steps[number].lane))
+def _describe_access(trace: TraceData, race: Race) -> str:
+    """Return what the early step of a race does."""
+    before = describe_value(trace, race.location, race.step - 1)
+    name = name_change(trace, before, trace.steps[race.step].lane)
+    if race.reads:
+        return Phrase("reads ", equate(name, abbreviate(before.now)))
+    return Phrase("writes ", name)
 
 
 def _name_work(trace: TraceData, one: Unfinished) -> str:

@@ -38,6 +38,7 @@ def add_lanes(trace: AnyTrace) -> AnyTrace:
             if name not in lanes or not shown or step.lane is None:
                 continue
             number, (verb, label) = len(messages), _label_operation(shown[0])
+            label = Phrase(label, ", …") if shown[1:] else label
             route = step.lane, lanes[name], step.number, step.number
             messages.append(Message(number, verb, verb, *route, "received", label=label))
             stated = (*step.stated, fill("sends {} to {}", label, name))

@@ -115,11 +115,16 @@ def name_change(trace: TraceData, one: Change, lane: int | None) -> str:
 _DOWN = {"crash": "down permanently", BYZANTINE: "byzantine"}
 
 
-def marks(trace: TraceData, step: Step) -> list[str]:
-    """What else is to be said of a step: its events, nodes that went down or came up, who is not cut off."""
+def marks(trace: TraceData, step: Step, *, has_bars: bool = False) -> list[str]:
+    """What else is to be said of a step: its events, nodes that went down or came up, who is not cut off.
+
+    If a diagram `has_bars` for outages, they show that the acting node is down for a while.
+    """
     down = _DOWN.get(step.fault, "down")
     found: list[str] = [Phrase("emits ", event) for event in step.emits]
-    found += [*_are(trace, step.crashed, down), *_are(trace, step.restarted, "up again")]
+    is_evident = step.fault not in _DOWN and {*step.crashed, *step.restarted} == {step.lane}
+    if not (has_bars and is_evident):
+        found += [*_are(trace, step.crashed, down), *_are(trace, step.restarted, "up again")]
     if step.erases:
         found.append(f"the crash erases this step's write to volatile {', '.join(step.erases)}")
     if step.cut is not None and step.cut.groups:
@@ -179,12 +184,18 @@ def why(trace: TraceData) -> list[str]:
 
 def list_causes(trace: TraceData) -> list[str]:
     """Return the tested claims: the decisive step, the missed messages and the required faults."""
-    decisive = (
-        [fill("after {}, {}", StepRef(trace.decisive or 0), trace.turning_point)]
-        if trace.turning_point
-        else []
-    )
-    return [*decisive, *trace.causes, *(need.text for need in trace.needs)]
+    return [*_describe_decisive(trace), *trace.causes, *(need.text for need in trace.needs)]
+
+
+def list_captioned(trace: TraceData) -> list[str]:
+    """Return the claims that a diagram states beside their steps."""
+    return [*_describe_decisive(trace), *(one.sentence for one in trace.culprits)]
+
+
+def _describe_decisive(trace: TraceData) -> list[str]:
+    if not trace.turning_point:
+        return []
+    return [fill("after {}, {}", StepRef(trace.decisive or 0), trace.turning_point)]
 
 
 def title_ticks(title: str, ticks: Sequence[Step]) -> str:

@@ -14,6 +14,7 @@ _NODE = r"[A-Za-z_][\w.]*"
 _ARROW = (
     r"(.*) from (.*) to (.*): sent (?:in step (\d+)|at the start), ([a-z ]+?)(?: in step (\d+))?"
 )
+_ORIGIN = r"(?:(since|erased in) step (\d+)|expired at t=(\d+))"
 _ROUNDS = re.compile(r"(\d+) rounds?(?: of (\S+))?(?: since (.*))?, changing nothing but timers")
 _RACE = rf"race: (reads|writes) ({_NAME})(?: = (.*))? before step (\d+) (reads|writes) it"
 _VERBS = (": ", " gains ", " loses ")
@@ -192,13 +193,8 @@ class Comparison:
         text = re.sub(r" \(continuing step \d+\)$", "", text)
         if self._is_access(text, steps):
             self.counts["read"] += 1
-        elif found := re.fullmatch(rf"reads ({_NAME}) = (.*?)(?: \(since step (\d+)\))?", text):
-            history, value = self.run.find_history(found[1], actor), parse(found[2])
-            since = range(int(found[3] or last - 1), last)
-            is_true = history and since and all(is_short_for(value, history[n]) for n in since)
-            self._expect("read", is_true, where)
-            if found[3]:
-                self._expect("reference", self._writes(since.start, history), where)
+        elif found := re.fullmatch(rf"reads ({_NAME}) = (.*?)(?: \({_ORIGIN}\))?", text):
+            self._check_read(found, actor, last, where)
         elif found := re.fullmatch(rf"(?:\w+: )*(?:on|receive) (.*?) from ({_NODE})(.*)", text):
             self._check_receipt(steps, actor, parse(found[1]), found[2], where)
         elif found := re.fullmatch(rf"(?:\w+: )*(?:({_NODE}) )?sends (.*) to (.*)", text):
@@ -226,6 +222,23 @@ class Comparison:
         """The operations of a component have arrows too, but follow the name of an instance."""
         found = re.match(rf"({_NAME})(: .* → | gains | loses )", text)
         return found and found[1] not in self.run.instances
+
+    def _check_read(self, found, actor, number, where):
+        name, text, verb, step, time = found.groups()
+        history, value = self.run.find_history(name, actor), parse(text)
+        ticks = (n for n in range(number) if time and self.run.is_tick(n) and history)
+        start = max((n for n in ticks if history[n - 1] != history[n]), default=0)
+        since = range(int(step or start or number - 1), number)
+        is_true = history and since and all(is_short_for(value, history[n]) for n in since)
+        self._expect("read", is_true, where)
+        if step:
+            self._expect("reference", self._writes(since.start, history), where)
+        if verb == "erased in" and is_true:
+            is_changed = history[since.start - 1] != history[since.start]
+            self._expect("reference", is_changed and self.run.stops_a_node(since.start), where)
+        if time:
+            is_over = start and not _count_ticks(value)
+            self._expect("reference", is_over and self.run.find_time(start) == int(time), where)
 
     def _writes(self, number, history):
         return (
@@ -309,8 +322,6 @@ class Comparison:
                 )
             elif text.startswith(("race: reads", "race: writes")):
                 is_true &= n > steps[-1]
-            elif text.startswith("too late: before step"):
-                is_true &= n < steps[0]
             self._expect("reference", is_true, where)
 
     def _check_label(self, label):

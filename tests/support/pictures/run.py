@@ -5,7 +5,7 @@ from typing import NamedTuple
 
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.ir.access import head_of, looked_at
-from dsmc.ir.names import written
+from dsmc.ir.names import UP, written
 from dsmc.ir.show import node_name, show, show_message
 from dsmc.ir.stmt import all_exprs, assigned
 from dsmc.ir.system import Purpose, Storage
@@ -57,6 +57,11 @@ class Run:
 
     def is_tick(self, number):
         return number > 0 and self.steps[number].action.origin.text == "time passes"
+
+    def stops_a_node(self, number):
+        flags = [v.name for v in self.system.variables if v.name.endswith(f".{UP}")]
+        before, after = self.states[number - 1], self.states[number]
+        return any(sum(before[name]) > sum(after[name]) for name in flags)
 
     def find_time(self, number):
         """Return the number of steps so far in which time passes for all nodes."""
