@@ -188,7 +188,7 @@ class Evidence:
         self.statistics = findings.outcome.statistics
         self._job, self._machine = subject.job, subject.machine
         self.findings, self._searched = findings, findings.outcome.ledger
-        self._options = options
+        self._subject, self._options = subject, options
         self._replays: dict[int, _Replay] = {}
 
     @cached_property
@@ -200,6 +200,14 @@ class Evidence:
     def is_error_free(self) -> bool:
         """Whether the check has proved that the system has no range error."""
         return self._machine.error in self._searched.proved
+
+    @property
+    def may_skip_errors(self) -> bool:
+        """Whether the search for range errors may end once all other properties are decided."""
+        options, subject = self._options, self._subject
+        is_exhaustive = options.to_the_end or subject.is_counted
+        has_others = any(not isinstance(p, (y.NoError, *y.APART)) for p in self.system.properties)
+        return has_others and not (is_exhaustive or subject.seeks_errors(options.properties))
 
     def conclude(self, numbers: Iterable[int]) -> Ledger:
         """Return a ledger in which each of these properties is decided, `Skipped` or `Open`."""

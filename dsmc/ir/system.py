@@ -504,6 +504,8 @@ class System(Frozen):
     #: A search may leave the other states unexpanded, and still decides the same. Reductions set it.
     #: Unlike `within`, it is no part of the spec's meaning, so a search may also ignore it.
     expanded: Expr = TRUE
+    #: Whether a search goes on although messages with a delay bound pile up for ever.
+    ignores_piles: bool = False
 
     @property
     def title(self) -> str:

@@ -78,3 +78,72 @@ def test_growth_that_remains_names_its_sender(decide, states):
     report = decide(STAYS, sends=TWO, states=states)
     assert words(report)["stays"] == "unknown"
     assert any("`Holder renew` sends Renew, Beat" in note for note in report.notes)
+
+
+LATE = """spec late
+message Renew
+message Beat
+network fifo delay at most 1
+role Holder {{
+  timer period: 0..1
+  {kind} renew when period == 0 {{ period := 1; {sends} }}
+}}
+role Store {{
+  timer ttl: 0..{ttl}
+  var granted: bool = false
+  var count: 0..1 = 0
+  on Renew {{ {renew} }}
+  on Beat {{ skip }}
+  timeout grant when not granted {{ granted := true; ttl := {ttl} }}
+  timeout expire when granted and ttl == 0 and count == 0 {{ count += {added} }}
+}}
+faults {{ partition at most 1 }}
+"""
+#: The lease expires only after more messages have piled up than the brief search allows.
+FAR = {
+    "kind": "deadline",
+    "sends": "; ".join([TWO] * 9),
+    "ttl": 16,
+    "renew": "if granted { ttl := 16 }",
+}
+
+
+@pytest.fixture
+def check_late(spec):
+    def run(rest, properties=(), states=20_000, **parts):
+        parts = {"kind": "timeout", "ttl": 30, "renew": "skip", "added": "1", **parts}
+        options = Options(properties=properties, limits=Limits(states=states), threads=1)
+        return check(*load(spec(LATE.format(**parts) + rest)), options)
+
+    return run
+
+
+@pytest.mark.slow
+def test_only_the_users_limits_end_the_search_for_a_run(check_late):
+    rest = "invariant alive { Store.count == 0 }\n"
+    report = check_late(rest, ("alive",), states=5_000, **FAR)
+    bounded = check_late(rest + "explore while network.len <= 400", ("alive",), **FAR)
+    assert words(report)["alive"] == "violated"
+    assert report.result("alive").steps == bounded.result("alive").steps
+
+
+@pytest.mark.slow
+def test_coverage_is_sought_beyond_the_growth(check_late):
+    rest = "reachable low { Store.ttl == 15 }\nmodel m { expect covered }"
+    report = check_late(rest, states=10_000, **FAR)
+    unmet = {one.property for one in report.unmet_expectations}
+    assert unmet == {"deadline_renew", "no_range_error"}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("sends", [ONE, TWO])
+def test_a_late_witness_ends_the_search_for_range_errors(check_late, sends):
+    report = check_late("reachable over { Store.count == 1 }", sends=sends)
+    assert words(report) == {"over": "reachable"}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("sends", [ONE, TWO])
+def test_an_expected_range_error_is_sought_beyond_the_last_witness(check_late, sends):
+    rest = "reachable low { Store.ttl == 1 }\nmodel m { expect no_range_error violated }"
+    assert not check_late(rest, sends=sends, added="2 - count").unmet_expectations

@@ -348,7 +348,7 @@ class PythonMachine:
     def _timed_channels(self) -> dict[int, str]:
         """The watched channels of a system with delay bounds, by place, unless `explore while` reads them."""
         system = self.system
-        if not piles.has_delays(system):
+        if system.ignores_piles or not piles.has_delays(system):
             return {}
         bounded = looked_at((system.within,), {f.name: f for f in system.functions})
         names = set(system.watched).intersection(system.channels).difference(bounded)

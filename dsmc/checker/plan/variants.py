@@ -31,6 +31,7 @@ from dsmc.checker.ledger import (
     Ledger,
     Open,
     Relation,
+    Skipped,
     Source,
     Transferred,
     is_witness,
@@ -89,6 +90,10 @@ class Variant(Frozen):
     only_proves: bool = False
     #: If not empty: the names of the properties to decide. Selecting properties keeps all assertions.
     wanted: frozenset[str] = frozenset()
+    #: It is the original program, whose search continues although messages pile up.
+    ignores_piles: bool = False
+    #: What its progress shows, if not the label.
+    note: str = ""
     #: If it is an over-approximation: the original program, and an under-approximation of it.
     hunted: tuple[Variant, ...] = ()
     #: If it is a side check: what ends its searches, or the one hunt that replaces them.
@@ -331,12 +336,14 @@ def _decide_periodic(original: Variant, decision: Decision) -> Plan:
     """Decide a program in which messages pile up and some have a delay bound.
 
     A capped program proves properties. If it has a run instead, the program itself is searched for one.
+    What is then still open gets the ordinary search, which only the user's limits end.
     """
     plan = _Periodic(original, decision)
     if may_cap(original.program, decision.evidence.system):
         yield from plan.try_caps(is_liveness=False)
         yield from plan.try_caps(is_liveness=True)
-    yield from plan.search_unmerged(plan.list_open() - plan.searched, STATES_UNMERGED)
+    yield from plan.search_unmerged(plan.list_open() - plan.searched)
+    yield from plan.search_to_limits()
     return plan.conclude()
 
 
@@ -364,13 +371,21 @@ class _Periodic:
         #: The last capped program that decided a property, and one whose search could not finish.
         self._deciding: Decision | None = None
         self._stopped: Decision | None = None
+        #: The ordinary search that has continued, if any.
+        self._last: Decision | None = None
 
     def list_open(self) -> frozenset[int]:
         """Return the properties that are still to be decided."""
         decision = self._decision
         if decision.is_interrupted or (self._own.stops_at_first and decision.has_counterexample):
             return frozenset()
-        return frozenset(decision.ledger.open)
+        return frozenset(decision.ledger.open) - self._list_skipped()
+
+    def _list_skipped(self) -> frozenset[int]:
+        """Return `no_range_error` if only that is open, and the ordinary search would have ended."""
+        left = frozenset(self._decision.ledger.open)
+        is_last = all(isinstance(self._system.properties[number], NoError) for number in left)
+        return left if is_last and self._decision.evidence.may_skip_errors else frozenset()
 
     def try_caps(self, *, is_liveness: bool) -> Generator[Variant, Checked, None]:
         """Raise the cap while it leaves runs that the program itself may lack."""
@@ -380,55 +395,84 @@ class _Periodic:
             untried, suspects = numbers & self.list_open(), frozenset[int]()
             while untried and not self._stopped:
                 hit = yield from self._check_capped(untried, cap, is_liveness)
-                yield from self.search_unmerged(hit - self.searched, STATES_UNMERGED)
+                yield from self.search_unmerged(hit - self.searched)
                 suspects |= hit
                 if not hit or any(isinstance(self._system.properties[n], NoError) for n in hit):
                     break  # a range error cuts off runs, so nothing can be proved
                 untried = (untried - hit) & self.list_open()
             if not suspects & self.list_open():
                 return
-        yield from self.search_unmerged(suspects, None)
 
     def _check_capped(
         self, numbers: frozenset[int], cap: int, is_liveness: bool
     ) -> Generator[Variant, Checked, frozenset[int]]:
-        """Adopt the valid verdicts of a capped program. Return the properties with other runs."""
+        """Adopt the valid verdicts of a capped program. Return the properties that have a run in it."""
         selected = self._select(numbers, Relation.OVER_APPROXIMATION)
         variant = replace(
             selected,
             program=replace(selected.program, most_copies=cap, counts_merges=is_liveness),
             label=f"more than {cap} identical messages merged",
             only_proves=not is_liveness,
+            hunted=(self._original, self._limit_load(numbers)),
         )
         other = yield from _check(variant)
-        spurious = other.list_spurious(variant) if is_liveness else other.ledger.with_run
+        entries = other.ledger.entries
+        real = {
+            n for n, e in entries.items() if isinstance(e, Transferred) and e.source in other.real
+        }
+        spurious = other.list_spurious(variant) if is_liveness else other.ledger.with_run - real
         matches = match_properties(other.evidence.system.properties, self._system.properties)
         asked = {n for n, same in matches.items() if same in numbers}
+        # Its search for range errors may have ended because of runs that are not real.
+        asked -= {n for n, entry in entries.items() if isinstance(entry, Skipped)}
         before = self._decision.ledger.decided
         self._decision = self._decision.adopt(other.select(asked), variant.relation, spurious)
-        if self._decision.ledger.decided != before:
+        if self._decision.ledger.decided - before - {matches[n] for n in real & asked}:
             self._deciding = other
         if other.evidence.statistics.cause in (*RESUMABLE, Cause.UNBOUNDED_CHANNEL):
             self._stopped = other
-        return frozenset(matches[n] for n in spurious if n in matches)
+        return frozenset(matches[n] for n in asked.intersection((*spurious, *real)))
 
-    def search_unmerged(
-        self, numbers: frozenset[int], states: int | None
-    ) -> Generator[Variant, Checked, None]:
-        """Search the program itself for runs, beyond the depth at which its growth was found."""
+    def search_unmerged(self, numbers: frozenset[int]) -> Generator[Variant, Checked, None]:
+        """Search the program itself briefly for runs, beyond the depth at which its growth was found."""
         if not (numbers := numbers & self.list_open()):
             return
         self.searched |= numbers
-        selected = self._select(numbers, Relation.UNDER_APPROXIMATION)
         variant = replace(
-            selected,
-            program=replace(selected.program, most_in_flight=MOST_IN_FLIGHT),
-            label=f"at most {MOST_IN_FLIGHT} messages in each channel",
-            states=min(filter(None, (states, selected.states)), default=None),
+            self._limit_load(numbers),
+            states=min(STATES_UNMERGED, self._original.states or STATES_UNMERGED),
             analyses_faults=self._original.analyses_faults,
         )
         other = yield from plan_side_check(variant)
         self._decision = self._decision.adopt(other, variant.relation)
+
+    def search_to_limits(self) -> Generator[Variant, Checked, None]:
+        """Search the program itself for all that is open, however many messages pile up."""
+        properties = self._system.properties
+        numbers = frozenset(n for n in self.list_open() if not isinstance(properties[n], APART))
+        if not numbers:
+            return
+        original = self._original
+        variant = replace(
+            self._select(numbers, original.relation),
+            label="messages piling up",
+            note=self._own.growth,
+            parent=original.parent,
+            analyses_faults=original.analyses_faults,
+            deadline=original.deadline,
+            ignores_piles=True,
+        )
+        other = yield from plan_side_check(variant)
+        self._decision = self._decision.adopt(other, Relation.REFINEMENT)
+        self._last = other
+
+    def _limit_load(self, numbers: frozenset[int]) -> Variant:
+        selected = self._select(numbers, Relation.UNDER_APPROXIMATION)
+        return replace(
+            selected,
+            program=replace(selected.program, most_in_flight=MOST_IN_FLIGHT),
+            label=f"at most {MOST_IN_FLIGHT} messages in each channel",
+        )
 
     def _select(self, numbers: frozenset[int], relation: Relation) -> Variant:
         names = frozenset(self._system.properties[number].name for number in numbers)
@@ -440,19 +484,22 @@ class _Periodic:
 
     def conclude(self) -> Decision:
         """Return the decision, with the statistics and notes of the search that explains it."""
-        decision = self._decision
+        skipped = Ledger(dict.fromkeys(self._list_skipped(), Skipped()))
+        decision = replace(self._decision, ledger=self._decision.ledger.fill(skipped))
         if self._deciding:
             decision = decision.remark(_MERGED)
+        if last := self._last or (None if decision.ledger.open else self._deciding):
+            decision = decision.report_as(last)
         if not decision.ledger.open:
-            return decision.report_as(self._deciding) if self._deciding else decision
+            return decision
         if self._own.stops_at_first and decision.has_counterexample:
             return replace(decision, ledger=_blame_limit(decision.ledger, FIRST_FOUND))
+        # The growth that merging leaves is the one to remove.
+        growth = (self._stopped and self._stopped.reported.growth) or self._own.growth
+        notes = (note for note in decision.notes if note != decision.reported.growth)
+        decision = replace(decision, notes=tuple(filter(None, (growth, *notes))))
         if not self._stopped:
             return decision
-        decision, statistics = decision.report_as(self._stopped), self._stopped.evidence.statistics
-        decision = replace(decision, ledger=_blame_limit(decision.ledger, statistics.stopped))
-        if not self._stopped.reported.growth:  # or else it names the growth that merging leaves
-            decision = replace(decision, notes=(self._own.growth, *decision.notes))
         return decision.remark("the search with identical messages merged did not finish either")
 
 

@@ -14,11 +14,10 @@ from dsmc.backends.python.machine import ByAction, PythonMachine
 from dsmc.base.frozen import replace
 from dsmc.checker.coverage.count import REQUIRED, Passed
 from dsmc.checker.coverage.instrument import instrument_points, instrumented
-from dsmc.checker.coverage.points import Marked, Point, marked
+from dsmc.checker.coverage.points import Point, marked
 from dsmc.checker.findings import Outcome
 from dsmc.checker.options import Options, Report
 from dsmc.checker.plan.requests import Query
-from dsmc.checker.plan.variants import MOST_IN_FLIGHT, STATES_UNMERGED
 from dsmc.checker.strategies.explicit import Check
 from dsmc.engine.growing import some_of
 from dsmc.engine.judge import expand, is_within, judge_states
@@ -44,24 +43,15 @@ _REACTIONS = (y.Kind.HANDLER, y.Kind.STEP)
 def find_uncovered(check: Check) -> Passed:
     """Find the actions, process statements and declared faults that never happen."""
     marks = marked(derive(check.job, properties=()).program)
-    found = _find_uncovered(check, marks, lower(marks.program))
-    is_timed = any(decl.delay for decl in marks.program.messages)
-    if is_timed and cause_of(found.why) is Cause.UNBOUNDED_CHANNEL:
-        # A long timer can keep a point far beyond the depth at which messages begin to pile up.
-        limited = lower(replace(marks.program, most_in_flight=MOST_IN_FLIGHT))
-        missed = _find_uncovered(check, marks, limited, STATES_UNMERGED).never
-        return Passed(missed, not missed, found.why if missed else "")
-    return found
-
-
-def _find_uncovered(check: Check, marks: Marked, system: y.System, most: int = 0) -> Passed:
-    made = instrumented(marks, system)
+    # A long timer can keep a point far beyond the depth at which messages begin to pile up.
+    made = instrumented(marks, replace(lower(marks.program), ignores_piles=True))
     properties = tuple(p for p in made.system.properties if not isinstance(p, y.Reachable))
     machine = PythonMachine(replace(made.system, properties=properties))
     points = {n: point for point, n in made.points if point.sort in REQUIRED}
     options = replace(check.options, reductions=NO_REDUCTIONS)
-    states = min(filter(None, (options.limits.states, most)), default=None)
-    return _search(replace(check, options=options), machine, points, set(points), states)
+    return _search(
+        replace(check, options=options), machine, points, set(points), options.limits.states
+    )
 
 
 def find_unused_handlers(check: Check, report: Report) -> Passed | None:

@@ -306,7 +306,8 @@ def _check_variant(
     has_results = bool(runner.log) and not check.optional
     with overtime() if has_results else no_overtime():
         system = variant.system or lower(variant.program)
-        target = subject(check.job, replace(system, tries_all=not options.narrow))
+        system = replace(system, tries_all=not options.narrow, ignores_piles=variant.ignores_piles)
+        target = subject(check.job, system)
         memory = Memory(check.cache, target, options) if check.cache else None
         found = memory.recalled() if memory and not variant.hunt else None
     if found:
@@ -370,7 +371,7 @@ def _adapt(check: Check, variant: Variant) -> Check:
         limits, states=min(filter(None, (limits.states, variant.states)), default=None)
     )
     options = replace(check.options, limits=limits)
-    if not variant.label:
+    if not variant.label or (variant.ignores_piles and not variant.is_side_check):
         return replace(check, options=options)
     has_real_runs = variant.relation is not Relation.OVER_APPROXIMATION
     options = replace(options, hunt=has_real_runs and _has_side_checks(check, variant))
@@ -397,7 +398,7 @@ def _search(
     announcer: Announcer | None,
 ) -> Outcome:
     """Search, unless any counterexample is enough and a `previous` one still replays."""
-    audit, note = check.options.audit_length, ""
+    audit, note = check.options.audit_length, variant.note
     deadlines = (variant.deadline,) if variant.deadline else ()
     query = replace(query, audit=audit, supervisors=deadlines, only_hunt=variant.hunt)
     if (folder := check.runner.folder) and not (check.optional or variant.is_side_check):
