@@ -12,6 +12,7 @@ from typing import NamedTuple
 
 from dsmc.ir.system import Kind, Purpose, Storage
 from dsmc.traces.record.data import Change, Execution, Step, TraceData
+from dsmc.traces.record.locations import describe_location
 from dsmc.traces.record.phrases import join
 from dsmc.traces.record.timers import Countdown, counts_down, list_ticking
 from dsmc.traces.story.model import Caption
@@ -108,7 +109,7 @@ def _is_idle(trace: TraceData, run: Execution, steps: Round) -> bool:
             return False
         if _is_disturbed(trace, run, owner, range(first, last), numbers):
             return False
-    return _keeps_locals(trace, run, steps)
+    return _keeps_locals(trace, run, steps) and _comes_back(trace, run, steps)
 
 
 def _keeps_locals(trace: TraceData, run: Execution, steps: Round) -> bool:
@@ -120,6 +121,33 @@ def _keeps_locals(trace: TraceData, run: Execution, steps: Round) -> bool:
             if 0 <= node < v.owner.size and before[v.name][node] != after[v.name][node]:
                 return False
     return True
+
+
+def _comes_back(trace: TraceData, run: Execution, steps: Round) -> bool:
+    """Does the thread of a round end where it began? Its first round begins before its first wait, and
+    counts only if it sends something.
+    """
+    first = steps[0]
+    if first.thread is None or first.lane is None:
+        return True
+    earlier = trace.steps[1 : first.number]
+    if not any((one.lane, one.thread) == (first.lane, first.thread) for one in earlier):
+        return any(step.sent for step in steps)
+    for v in Purpose.COUNTER.select(run.system.variables).values():
+        is_own = v.owner is not None and v.owner.name == trace.lanes[first.lane].role
+        if v.owner and is_own and v.subject == first.thread.process:
+            keys = [
+                first.lane - v.owner.first,
+                *[first.thread.number] * bool(first.thread.parameter),
+            ]
+            before, after = trace.states[first.number - 1], trace.states[steps[-1].number]
+            move = describe_location(v, keys, before, after)
+            return move.was == move.now
+    return True
+
+
+def _list_contents(trace: TraceData, steps: Round) -> list[str]:
+    return [trace.message(n).label for step in steps for n in step.sent]
 
 
 def _is_disturbed(
@@ -150,7 +178,10 @@ def _split(
         ]
         is_folded = all(_starts_at_end(run, one, timer) for timer in lasting)
         series += [one] * is_folded
-        if series and (lasting or not goes_on):
+        is_repeated = goes_on and _list_contents(trace, one) == _list_contents(
+            trace, following or []
+        )
+        if series and (lasting or not is_repeated):
             steps = sorted(chain(*series), key=lambda step: step.number)
             yield Series(len(series), steps, lasting * is_folded)
             series = []
@@ -172,7 +203,7 @@ def describe_series(trace: TraceData, texts: Texts, series: Series) -> tuple[Cap
     if (since := texts.axis.labels[first.number]) not in ("", texts.axis.labels[last.number]):
         title += f" since {since}"
     title += ", changing nothing but timers"
-    kinds = dict.fromkeys(texts.messages[n].kind for step in series.steps for n in step.sent)
+    labels = dict.fromkeys(texts.messages[n].label for step in series.steps for n in step.sent)
     ranges = [[first.number, first.number]]
     for step in series.steps[1:]:
         if texts.axis.ticks.issuperset(range(ranges[-1][1] + 1, step.number)):
@@ -180,5 +211,5 @@ def describe_series(trace: TraceData, texts: Texts, series: Series) -> tuple[Cap
         else:
             ranges.append([step.number, step.number])
     listed = ", ".join(str(a) if a == b else f"{a} to {b}" for a, b in ranges)
-    detail = join(" in ", [join(", ", kinds), f"steps {listed}"])
+    detail = join(" in ", [join(", ", labels), f"steps {listed}"])
     return Caption(title, Style(GREY, bold=True), (), (last.number,)), Caption(detail, Style(GREY))
