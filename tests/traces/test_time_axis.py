@@ -4,9 +4,10 @@ import re
 
 import pytest
 
-from dsmc.checker.api import Options, check
+from dsmc.checker.api import Options, check, load
 from tests.support.generator import load_text
 from tests.support.geometry import find_collisions
+from tests.support.golden import ROOT
 from tests.support.pictures.facts import find_falsehoods
 from tests.support.pictures.reading import Picture
 
@@ -150,6 +151,35 @@ def test_rounds_that_count_are_not_folded(counting):
     assert not any("round" in title for _, title in list_titles(draw(FOLDED.replace(*counting))))
 
 
+def test_a_round_that_ends_its_thread_is_drawn():
+    picture = draw("""message Renew
+message Answer(ok: bool)
+network fifo delay at most 1
+role Holder {
+  process { loop { sleep 2; send Renew to Store; receive { Answer(ok) { if not ok { stop } } } } }
+}
+role Store {
+  timer ttl: 0..6 = 6
+  on Renew { reply Answer(false) }
+}
+invariant p { Store.ttl > 0 }""")
+    titles = [title for _, title in list_titles(picture)]
+    assert "on Renew from Holder" in titles
+    assert not any("round" in title for title in titles)
+
+
+def test_the_wait_before_the_first_round_is_no_round():
+    picture = draw("""role Sweeper {
+  timer life: 0..7 = 7
+  var found: bool
+  process { loop { sleep 3; found := false; found := life == 0 } }
+}
+invariant p { not Sweeper.found }""")
+    titles = [title for _, title in list_titles(picture)]
+    assert titles[1] == "sleeps 3"
+    assert "2 rounds since t=3, changing nothing but timers" in titles
+
+
 def test_a_message_that_a_partition_holds_back_has_an_arrow():
     picture = draw(CUT_OFF)
     (arrow,) = (one for one in picture.arrows if one.tooltip.endswith("in flight"))
@@ -195,3 +225,20 @@ role Store {
 faults { lose at most 1 }
 invariant p { Store.runs <= 1 }""")
     assert list_bars(picture).count(("Job", "timeout 3, until t=3")) == 1
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("name", "bars"),
+    [
+        ("ha_loop", {"ttl = 30, until t=30", "sleep 10, until t=10", "timeout 10, until t=20"}),
+        ("lease_election", {"leading = 20", "leading = 6"}),
+        ("etcd_lock", {"sleep 2"}),
+    ],
+)
+def test_a_reported_lease_bug_is_drawn_at_its_real_durations(name, bars):
+    (job,) = load(ROOT / f"tests/data/leases/{name}.dsm")
+    trace = check(job, Options(("exclusive",))).result("exclusive").shown
+    svg = trace.render("svg")
+    assert find_falsehoods(trace, svg) == []
+    assert bars <= {bar.text for bar in Picture(svg).bars}
