@@ -141,6 +141,24 @@ def test_the_run_without_faults_is_shown(spec):
     assert texts(result.shown) == ["needs no fault; low is also violated in 2 steps with a crash"]
 
 
+def test_a_run_without_faults_may_have_handlers(spec):
+    text = """spec relay
+message Step(n: 0..3)
+role Node {
+  stable started: bool
+  var last: 0..3
+  on start { started := true; send Step(1) to self }
+  on restart { if started { last := 3 } }
+  on Step(n) { last := n; if n < 3 { send Step(n + 1) to self } }
+}
+faults { restart Node at most 1 }
+invariant low { Node.last < 3 }
+"""
+    result = report_of(spec(text)).result("low")
+    assert any(step.fault for step in result.trace.steps)
+    assert [bool(step.received) for step in result.shown.steps[1:]] == [False, True, True, True]
+
+
 def test_a_lasso_without_faults_is_shown(spec):
     result = report_of(spec(NEVER_DONE)).result("done")
     assert any(step.fault for step in result.trace.steps)

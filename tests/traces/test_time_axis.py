@@ -233,7 +233,7 @@ invariant p { Store.runs <= 1 }""")
     [
         ("ha_loop", {"ttl = 30, until t=30", "sleep 10, until t=10", "timeout 10, until t=20"}),
         ("lease_election", {"leading = 20", "leading = 6"}),
-        ("etcd_lock", {"sleep 2"}),
+        ("etcd_lock", {"lease[Client.2] = 5, until t=5"}),
     ],
 )
 def test_a_reported_lease_bug_is_drawn_at_its_real_durations(name, bars):

@@ -14,6 +14,7 @@ from dsmc.engine.lookout import Lookout
 from dsmc.engine.machine import State
 from dsmc.engine.outcome import Run
 from dsmc.frontend.project import Job
+from dsmc.ir.names import shown
 from dsmc.ir.show import show
 from dsmc.traces.model import Trace
 from dsmc.traces.runs.steps import ReplayError
@@ -101,6 +102,7 @@ def _follow(machine: PythonMachine, starts: list[State], steps: Any) -> Iterator
 
 
 def _is(step: TracedStep, name: str, labels: Any) -> bool:
-    return step.action.name == name and labels == [
-        [label, show(of, value)] for label, value, of in step.labels
+    """A trace has the names as they are shown."""
+    return shown(step.action.name) == name and labels == [
+        [shown(label), show(of, value)] for label, value, of in step.labels
     ]
