@@ -144,15 +144,15 @@ def test_the_run_without_faults_is_shown(spec):
 def test_a_run_without_faults_may_have_handlers(spec):
     text = """spec relay
 message Step(n: 0..3)
-role Node {
+role Relay {
   stable started: bool
-  var last: 0..3
+  var seen: 0..3
   on start { started := true; send Step(1) to self }
-  on restart { if started { last := 3 } }
-  on Step(n) { last := n; if n < 3 { send Step(n + 1) to self } }
+  on restart { if started { seen := 3 } }
+  on Step(n) { seen := n; if n < 3 { send Step(n + 1) to self } }
 }
-faults { restart Node at most 1 }
-invariant low { Node.last < 3 }
+faults { restart Relay at most 1 }
+invariant low { Relay.seen < 3 }
 """
     result = report_of(spec(text)).result("low")
     assert any(step.fault for step in result.trace.steps)
