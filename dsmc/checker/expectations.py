@@ -55,7 +55,7 @@ def _promised(item: ast.Declaration) -> tuple[str, ...]:
 
 
 #: The names of properties that nobody declares.
-_MADE = re.compile("no_deadlock|no_range_error|assert_line_|deadline_")
+_MADE = re.compile("no_deadlock|no_range_error|assert_line_|deadline_|time_passes")
 
 
 PropertyNode = (

@@ -187,7 +187,8 @@ class Pace(enum.Enum):
     FREE = enum.auto()  # it is no such step, or needs a message, fault, request or plain timeout
     ORDINARY = enum.auto()  # time would wait if the thread were punctual
     PUNCTUAL = enum.auto()
-    MAY_SPIN = enum.auto()  # punctual, and the thread has a loop that may take no time
+    MAY_SPIN = enum.auto()  # punctual, and in a loop that may take no time
+    BEGINS_ROUND = enum.auto()  # the same; each such loop has one of these steps
 
 
 class Origin(Node):
@@ -223,7 +224,7 @@ class Origin(Node):
     @property
     def holds_time(self) -> bool:
         """Is it a punctual step that time waits for? Its copies for faults and slow nodes are not."""
-        return self.pace in (Pace.PUNCTUAL, Pace.MAY_SPIN) and self.kind.is_work
+        return self.pace not in (Pace.FREE, Pace.ORDINARY) and self.kind.is_work
 
     @property
     def written_kind(self) -> Kind:
@@ -453,7 +454,7 @@ class Assertion(Node):
     name: str
     number: int
     doc: str = ""
-    #: Whether it asserts that a deadline disables itself. Any other is named after its line.
+    #: Whether it asserts that a deadline or a loop does not stop time. Any other is named after its line.
     is_deadline: bool = False
     #: The components whose code contains it, each with the name of its instance.
     component: str = ""

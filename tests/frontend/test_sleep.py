@@ -199,31 +199,6 @@ def test_a_duration_that_becomes_negative_is_a_range_error(checked):
     assert found["no_range_error"] == "violated"
 
 
-@pytest.mark.parametrize(
-    ("code", "stops"),
-    [
-        ("loop { sleep y }", True),
-        ("sleep 1; loop { lock m { if x { break } } }", True),
-        ("sleep 1; loop { await y == 0; y := 0 }", True),
-        ("sleep 1; while y < 3 { y += 1 }", False),
-        ("loop { either { sleep 1 } or { y := 1 } }", False),
-        ("sleep 1; loop { await x; x := false }", False),
-        ("loop { pick n in 0..1; sleep n }", False),
-        ("loop { sleep 1; for n in 0..1 { y := n } }", False),
-    ],
-)
-def test_a_loop_that_stops_time_in_some_states_gets_a_warning(checked, code, stops):
-    text = f"""role A {{ var x: bool; var y: 0..3; var m: mutex
-    timeout t {{ x := true }}; process {{ {code} }} }}"""
-    assert ("D813" in {warning.code for warning in checked(text).warnings}) == stops
-
-
-def test_threads_that_wake_each_other_forever_get_a_warning(checked):
-    text = """var turn: 0..1
-    role A[2] { process { sleep 1; loop { await turn == self.index; turn := 1 - turn } } }"""
-    assert "D813" in {warning.code for warning in checked(text).warnings}
-
-
 def render(report):
     return report.results[0].trace.render("text")
 

@@ -160,6 +160,8 @@ class Run:
             self.throws,
             self.is_unfair,
             self.emits_fault,
+            self.is_punctual,
+            self.is_urgent,
         )
 
 

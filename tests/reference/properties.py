@@ -35,6 +35,8 @@ def decide(graph):
         implicit["no_deadlock"] = check_deadlock(graph, None)
     for name, key in name_assertions(spec).items():
         implicit[name] = VIOLATED if key in graph.failures else HOLDS
+    if any(spec.punctual.values()):
+        implicit["time_passes"] = VIOLATED if timing.can_stand_still(graph) else HOLDS
     implicit["no_range_error"] = VIOLATED if graph.has_range_error else HOLDS
     verdicts |= {name + "'" * (name in verdicts): verdict for name, verdict in implicit.items()}
     if graph.has_range_error:  # part of the state space may be missing

@@ -136,6 +136,9 @@ class Step(NamedTuple):
     is_unfair: bool = False
     #: Whether it runs an `emit fault`.
     emits_fault: bool = False
+    #: If it is WORK, time waits for it: as a step of a punctual thread, or as a deadline or a quorum.
+    is_punctual: bool = False
+    is_urgent: bool = False
 
     def classify(self):
         """A step that runs `emit fault` is a fault, like one in which a statement fails."""

@@ -2,6 +2,8 @@
 
 from math import inf
 
+import networkx as nx
+
 from dsmc.frontend.syntax import ast
 from dsmc.ir.ops import RangeError
 from tests.reference import expressions, faults, messages, processes, roles, scopes, waits
@@ -58,6 +60,7 @@ def name_deadline(deadline):
 def check_deadline(run, action, context):
     """A deadline must make its own guard false."""
     is_checked = isinstance(action.node, ast.Deadline) and not run.has_failed
+    run.is_urgent |= is_checked
     if is_checked and evaluate(action.node.when, context._replace(state=run.state)):
         run.failures |= {name_deadline(action)}
     return run
@@ -127,6 +130,25 @@ def awaits_start(spec, state, node, parts):
             if any(is_awaited(state, run.letter) for run, _ in arrivals):
                 return True
     return False
+
+
+def can_stand_still(graph):
+    """Is a step of a punctual thread on a cycle of steps that time waits for?"""
+    awaited = [
+        [
+            (step, target)
+            for step, target in steps
+            if target is not None and step.kind == WORK and (step.is_punctual or step.is_urgent)
+        ]
+        for steps in graph.steps
+    ]
+    edges = nx.DiGraph((n, to) for n, steps in enumerate(awaited) for _, to in steps)
+    return any(
+        step.is_punctual and target in component
+        for component in nx.strongly_connected_components(edges)
+        for number in component
+        for step, target in awaited[number]
+    )
 
 
 # ---------------------------------------------------------------- ticks

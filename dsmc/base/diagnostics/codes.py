@@ -529,7 +529,8 @@ CODES: dict[str, Page] = {
         "loop that stops time",
         "Time waits for a thread that uses `sleep` or `timeout after` whenever it can take a step. A loop"
         " that neither waits nor changes what it tests would stop time, and timing properties would hold"
-        " vacuously. The rule considers every path through the loop, even one that no run takes.",
+        " vacuously. The rule considers every path through the loop, even one that no run takes."
+        " A loop that stops time only in some states violates the property `time_passes` instead.",
         "role A { var done: bool\n process { sleep 1; while not done { skip } } }",
         "role A { var done: bool\n process { sleep 1; while not done { sleep 1 } } }",
     ),
@@ -958,8 +959,7 @@ CODES: dict[str, Page] = {
         "time stops",
         "Time waits for every enabled `deadline`. From the reported state on, some deadline is"
         " always enabled unless a fault intervenes, so nothing that needs a later tick can happen."
-        " A property may hold for that reason alone. Time also stands still while a thread that uses"
-        " `sleep` or `timeout after` runs without waiting.",
+        " A property may hold for that reason alone.",
         "role A { timer t: 0..1 = 1\n  var busy: bool\n  deadline open when not busy { busy := true"
         " }\n  deadline close when busy { busy := false } }",
         "role A { timer t: 0..1 = 1\n  var busy: bool\n  deadline open when not busy and t == 0 {"

@@ -44,6 +44,7 @@ from dsmc.frontend.lower.scratch import scratch
 from dsmc.frontend.lower.selection import lower_selection
 from dsmc.frontend.lower.signatures import signatures
 from dsmc.frontend.lower.simplify import simplified
+from dsmc.frontend.lower.standstill import STANDSTILL, TIME_PASSES, detect_standstill
 from dsmc.frontend.lower.timers import timers
 from dsmc.frontend.lower.transactions import transactions
 from dsmc.frontend.prelude.assertions import name_assertion
@@ -67,8 +68,8 @@ PASSES: tuple[Pass, ...] = (
     fail, procs, requests, transactions, jumps, roles, quorums, deviations, deadlines, processes, schedule,
     pause, detectors, crash, signatures, slow, clocks, partition, histories, network, slow_receivers,
     component_faults, lose, omit, corrupt, duplicate, reorder, delay, outages, cascade, timers, excuses,
-    in_flight, scratch, enabled, unforce_faults, share_fairness, cap_copies, limit_load, simplified, emits,
-    refinements, count_merges,
+    in_flight, scratch, enabled, unforce_faults, share_fairness, detect_standstill, cap_copies, limit_load,
+    simplified, emits, refinements, count_merges,
 )  # fmt: skip
 
 
@@ -114,7 +115,7 @@ def _numbered(program: Program) -> tuple[tuple[Property, ...], Program]:
     """A number for each `assert` of the text, and a property that says that it holds."""
     found: dict[tuple[Span, str], Assertion] = {}
     names = {*program.declared, *(prop.name for prop in program.properties)}
-    of_deadlines = {
+    of_time = {
         (a.span, describe_deadline(a.origin)): f"deadline_{a.origin.title}"
         for a in program.actions
         if a.name in program.deadlines
@@ -124,11 +125,14 @@ def _numbered(program: Program) -> tuple[tuple[Property, ...], Program]:
         if not isinstance(statement, s.Assert):
             return s.map_parts(statement, lambda e: e, block)
         place = statement.span, statement.message  # the instances of a deadline share their span
+        if statement.message == STANDSTILL:  # all loops share one property
+            place = next((known for known in found if known[1] == STANDSTILL), place)
+            of_time[place] = TIME_PASSES
         if place not in found:
-            name = of_deadlines.get(place, name_assertion(statement.span))
+            name = of_time.get(place, name_assertion(statement.span))
             name = prime_until_unused(name, names)
             names.add(name)
-            made = Assertion(name, len(found), statement.message, is_deadline=place in of_deadlines)
+            made = Assertion(name, len(found), statement.message, is_deadline=place in of_time)
             found[place] = made.at(statement.span)
         if statement.component not in (known := found[place].component.split(", ")):
             shared = ", ".join(filter(None, (*known, statement.component)))

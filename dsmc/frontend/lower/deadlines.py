@@ -121,9 +121,14 @@ def complete_guard(action: Action, numbers: Iterator[int]) -> Action:
     return replace(action, guard=conj(action.guard, passes))
 
 
+def marks_fault(statement: s.Statement) -> bool:
+    """Does a fault occur on the paths through this statement?"""
+    is_fault = isinstance(statement, s.Mark) and statement.kind in FAULTS
+    return is_fault or bool(s.find_faulty_instance(statement))
+
+
 def _block_faults(block: s.Block) -> s.Block:
-    is_fault = (isinstance(st, s.Mark) and st.kind in FAULTS for st in block)
-    if any(is_fault) or any(map(s.find_faulty_instance, block)):
+    if any(map(marks_fault, block)):
         return (s.Require(x.FALSE),)
     return tuple(s.map_parts(statement, lambda e: e, _block_faults) for statement in block)
 

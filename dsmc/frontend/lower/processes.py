@@ -159,8 +159,9 @@ class _Lowered:
         self._graph: Graph = flow(body, holder, process.thread, program, is_task=process.is_task)
         self._idle = self._graph.entry if process.is_task else DONE
         self._pace = Pace.ORDINARY
+        self._spinning: dict[tuple[int, Edge], Pace] = {}
         if is_punctual(process, program):
-            self._pace = Pace.MAY_SPIN if self._check_spins(program) else Pace.PUNCTUAL
+            self._pace, self._spinning = Pace.PUNCTUAL, self._check_spins(program)
         names = tuple(self._graph.names())
         self._locations = t.Enum(f"{self._prefix}point", names)
         entry = x.Lit(self._graph.entry, self._locations)
@@ -225,8 +226,8 @@ class _Lowered:
         is_trigger = number == self._idle and not self._starts_itself
         return not (is_trigger or edge.receive or edge.fault or edge.may_be_late)
 
-    def _check_spins(self, program: Program) -> bool:
-        """Reject a loop that never waits. Return whether another one may take no time."""
+    def _check_spins(self, program: Program) -> dict[tuple[int, Edge], Pace]:
+        """Reject a loop that never waits. Return the pace of the steps of loops that may take no time."""
         points = range(len(self._graph.points))
         urgent = {n: [e for e in self._graph.edges(n) if self._is_urgent(n, e)] for n in points}
         spins = Spins(self._graph, urgent, program)
@@ -236,7 +237,7 @@ class _Lowered:
             help = "put a `sleep` of at least one tick on every path through the loop, or wait with `await`"
             span = edge.span if edge.span.source.name else self._process.span
             raise Mistakes((Diagnostic("D525", message, span, label, help),))
-        return spins.is_possible()
+        return spins.find_possible()
 
     def _list_handled(self) -> Iterator[HandledMessage]:
         """Yield where a handler keeps the sender and the first field of its message, if it keeps both."""
@@ -332,7 +333,7 @@ class _Lowered:
         name = unique(f"{self._prefix}{self._locations.members[number]}", self._taken)
         origin = self._origin(point, edge)
         if self._is_urgent(number, edge):
-            origin = replace(origin, pace=self._pace)
+            origin = replace(origin, pace=self._spinning.get((number, edge), self._pace))
         fairness = Fairness.WEAK if origin.kind.is_work else Fairness.NONE
         params = self._params()
         step = Step(
@@ -415,7 +416,6 @@ class _Lowered:
 
 def _pace_start(program: Program, role: t.Role, pace: Pace) -> Program:
     """A thread that runs from the start runs after `on start`. If time waits for one, it waits for both."""
-    pace = Pace.PUNCTUAL if pace is Pace.MAY_SPIN else pace
     steps = (
         replace(step, origin=replace(step.origin, pace=pace))
         if step.name == f"{role.name}.{ON_START}" and not step.origin.holds_time

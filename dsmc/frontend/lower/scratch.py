@@ -35,7 +35,7 @@ def _find_node(action: Action) -> x.Local | None:
     return x.Local(action.origin.node, of) if isinstance(of, t.Role) else None
 
 
-def _is_wrapped(of: t.Type) -> bool:
+def needs_option(of: t.Type) -> bool:
     """Resetting to the first node or symbol would break symmetry, so such a variable is an option."""
     if isinstance(of, t.Option | t.Set | t.Seq | t.Bag):
         return False
@@ -57,11 +57,11 @@ class _Allocator:
 
         def write(st: s.SetLocal) -> s.Block:
             of = held[st.name].type
-            value = x.Make(of, (st.value,), 1) if _is_wrapped(st.type) else st.value
+            value = x.Make(of, (st.value,), 1) if needs_option(st.type) else st.value
             return (assign(slots[st.name], value, *keys).at(st.span),)
 
         reads = {
-            name: x.Field(held[name], 1, 0, of) if _is_wrapped(of) else held[name]
+            name: x.Field(held[name], 1, 0, of) if needs_option(of) else held[name]
             for name, of in types.items()
         }
         body = s.map_local_writes(s.substitute_in(body, reads), write)
@@ -72,7 +72,7 @@ class _Allocator:
     def _allocate(self, local: str, of: t.Type, role: t.Type | None) -> Variable:
         key = (local, of, role)
         if key not in self.variables:
-            name, held = f"{SCRATCH}.{written(local)}", t.Option(of) if _is_wrapped(of) else of
+            name, held = f"{SCRATCH}.{written(local)}", t.Option(of) if needs_option(of) else of
             if isinstance(role, t.Role):
                 name = unique(f"{role.name}.{name}", self._taken)
                 slot = of_role(name, role, held, Storage.INTERNAL, default(held))

@@ -21,7 +21,7 @@ def _join_assertions(verdicts):
     """Assertions are named after their lines, which a rewrite moves."""
     joined = {}
     for name, verdict in verdicts.items():
-        key = "assertions" if re.match(r"assert_line_|deadline_", name) else name
+        key = "assertions" if re.match(r"assert_line_|deadline_|time_passes", name) else name
         joined[key] = max(verdict, joined.get(key, verdict), key=_SEVERITY.index)
     return joined
 

@@ -175,4 +175,5 @@ def get_verdict(report, identity):
     for name, own in identify_all(report).items():
         if own == identity:
             return verdicts[name]
-    return "holds" if isinstance(identity, tuple) or identity.startswith("deadline_") else "missing"
+    is_assertion = isinstance(identity, tuple) or identity.startswith(("deadline_", "time_passes"))
+    return "holds" if is_assertion else "missing"

@@ -8,11 +8,12 @@ from dataclasses import dataclass, replace
 from itertools import chain, pairwise
 
 from dsmc.frontend.lower.faults.copies import is_copied
+from dsmc.ir.expr import TRUE
 from dsmc.ir.faults import LOSE_REPLY
 from dsmc.ir.protocol import NetworkKind
 from dsmc.ir.system import Purpose
 
-_ASSERTIONS = ("assert_line_", "deadline_")
+_ASSERTIONS = ("assert_line_", "deadline_", "time_passes")
 
 
 @dataclass(frozen=True)
@@ -165,6 +166,14 @@ def _sort_assertions(_, *graphs):
     return tuple(replace(graph, verdicts=sort(graph.verdicts)) for graph in graphs)
 
 
+def _allow_cut_loops(lowered, expected, found):
+    """A loop that never waits has no cycle of states if a range error or `explore while` ends it."""
+    is_cut = lowered.has_range_error or lowered.system.within != TRUE
+    if is_cut and found.verdicts.get("time_passes") == "violated":
+        return replace(expected, verdicts=expected.verdicts | {"time_passes": "violated"}), found
+    return expected, found
+
+
 def _allow_missing_states(lowered, expected, found):
     """dsmc may lack what follows a range error. It may add nothing, and decide nothing differently."""
     if not lowered.has_range_error:
@@ -218,6 +227,12 @@ RULES = (
         "An `assert` or a deadline's check that is constantly true, or in code that cannot run, "
         "may be missing from the report",
         _drop_idle_assertions,
+    ),
+    Rule(
+        "cut loop",
+        "design/semantics",
+        "even if a range error or `explore while` would end a later round",
+        _allow_cut_loops,
     ),
     Rule(
         "range error",

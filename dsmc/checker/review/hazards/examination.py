@@ -17,7 +17,6 @@ from dsmc.checker.review.hazards.searches import Searches
 from dsmc.checker.review.hazards.timelock import find_stopped_time
 from dsmc.engine.outcome import Verdict
 from dsmc.frontend.lower import lower
-from dsmc.frontend.lower.flow.punctual import list_punctual_threads
 from dsmc.frontend.pitfalls import list_suspects
 from dsmc.frontend.pitfalls.suspect import Suspect
 from dsmc.frontend.variants import derive, make_fair, probe
@@ -36,7 +35,7 @@ def examine_program(
     """Yield the warnings about the reachable states. `results`, if any, are of this very program."""
     suspects, doubtful = list(list_suspects(program)), list_doubtful(program)
     key = ""
-    if cache and (suspects or doubtful or _may_stop_time(program)):
+    if cache and (suspects or doubtful or program.deadlines):
         from dsmc.checker.cache.key import key_of
 
         verdicts = tuple((result.name, result.verdict) for result in results)
@@ -49,10 +48,6 @@ def examine_program(
         yield from found
     elif cache and key:
         cache.answers.put(key, _NO_WARNINGS)
-
-
-def _may_stop_time(program: Program) -> bool:
-    return bool(program.deadlines or list_punctual_threads(program))
 
 
 def _explore(
@@ -69,7 +64,7 @@ def _explore(
         known = [result for result in compared if result.verdict is not Verdict.VIOLATED]
         if compared and not known:  # no safe form can violate more
             suspects = [suspect for suspect in suspects if not suspect.safe_form]
-    if doubtful or _may_stop_time(program) or any(suspect.situation for suspect in suspects):
+    if doubtful or program.deadlines or any(suspect.situation for suspect in suspects):
         bare = derive(searches.job, properties=()).program
         probed = derive(searches.job, rewrite=partial(probe, list_probes(suspects))).system
         system, faults = instrument_faults(probed, program.faults, doubtful)
@@ -82,7 +77,7 @@ def _explore(
 
 def examine_variant(program: Program, system: y.System) -> Iterator[Diagnostic]:
     """Yield the warnings about time in a system that has other faults than the program."""
-    if _may_stop_time(program):
+    if program.deadlines:
         yield from find_stopped_time(Sample(system), program.deadlines)
 
 

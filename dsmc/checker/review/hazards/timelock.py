@@ -3,15 +3,12 @@
 Messages cannot hold time back forever, because finitely many are due at once. A state is a
 timelock if a deadline is enabled in every state that it reaches without a fault. That is decided on the
 slice of the deadlines' guards, which stays small however much else the system does.
-
-A punctual thread holds time back too. If it loops until a step that may take any time has run, that step
-would take none. So for such threads, only the steps that time waits for count as a way out.
 """
 
 from __future__ import annotations
 
 from collections.abc import Collection, Iterator
-from itertools import count, groupby
+from itertools import groupby
 
 from dsmc.backends.python.machine import Facts, PythonMachine
 from dsmc.base.caching import cached_property
@@ -22,7 +19,6 @@ from dsmc.checker.review.hazards.sample import SAMPLE_STEPS, Sample, build_machi
 from dsmc.engine.growing import LOOK
 from dsmc.engine.machine import State
 from dsmc.engine.sampling import sample_successors
-from dsmc.frontend.lower.deadlines import complete_guard
 from dsmc.ir import expr as x
 from dsmc.ir import system as y
 from dsmc.ir import types as t
@@ -44,7 +40,6 @@ def find_stopped_time(sample: Sample, names: Collection[str]) -> Iterator[Diagno
     """Yield a warning for a timelock, and one for each other deadline that leaves its guard true."""
     system = sample.machine.system
     deadlines = [action for action in system.actions if action.name in names]
-    yield from _find_spin(sample, deadlines)
     if not deadlines:
         return
     groups = list(_group(sample, deadlines))
@@ -63,26 +58,6 @@ def find_stopped_time(sample: Sample, names: Collection[str]) -> Iterator[Diagno
                 "time stands still until another step makes the guard false",
                 "make the guard false in the body, for example by setting the timer again",
             )
-
-
-def _find_spin(sample: Sample, deadlines: list[y.Action]) -> Iterator[Diagnostic]:
-    """Yield a warning if a punctual thread runs forever without waiting."""
-    system, numbers = sample.machine.system, count(1)
-    if not any(action.origin.pace is y.Pace.MAY_SPIN for action in system.actions):
-        return
-    punctual = [complete_guard(a, numbers) for a in system.actions if a.origin.holds_time]
-    group = _Group(sample, [*punctual, *deadlines], [], is_closed=True)
-    for state in sample:
-        if spinning := [a for a in group.find_lock(state) if a.origin.pace is y.Pace.MAY_SPIN]:
-            yield Diagnostic(
-                "D813",
-                "time stops: a punctual thread runs forever without waiting",
-                spinning[0].origin.span,
-                f"{_describe_way(sample.list_steps_to(state))}, its loop does not end by itself",
-                "properties may hold only because later events never occur; put a `sleep` of at least"
-                " one tick on every path through the loop",
-            )
-            return
 
 
 def _group(sample: Sample, deadlines: list[y.Action]) -> Iterator[_Group]:
@@ -104,10 +79,7 @@ def _group(sample: Sample, deadlines: list[y.Action]) -> Iterator[_Group]:
 
 
 class _Group:
-    """Deadlines that hold the same clock back. `ticks` cannot occur while one of them is enabled.
-
-    If the group `is_closed`, only its own steps can free time.
-    """
+    """Deadlines that hold the same clock back. `ticks` cannot occur while one of them is enabled."""
 
     def __init__(
         self,
@@ -115,10 +87,7 @@ class _Group:
         deadlines: list[y.Action],
         ticks: list[y.Action],
         at: x.Expr = x.TRUE,
-        *,
-        is_closed: bool = False,
     ) -> None:
-        self._is_closed = is_closed
         self._sample, self._deadlines, self._ticks = sample, deadlines, ticks
         self._guards = [quantify(a.params, conj(at, inline_guard(a))) for a in deadlines]
         self._facts = sample.machine.facts(self._guards)
@@ -127,7 +96,7 @@ class _Group:
 
     def find_lock(self, state: State) -> list[y.Action]:
         """Return the deadlines that stop time from a sampled state on; none unless that is certain."""
-        nearby = (state,) if self._is_closed else (state, *self._sample.list_faultless(state))
+        nearby = (state, *self._sample.list_faultless(state))
         if self._steps_left <= 0 or not all(self._list_enabled(self._facts(s)) for s in nearby):
             return []
         machine, facts = self._slice
@@ -159,7 +128,6 @@ class _Group:
         """Deadlines come first, so that a depth-first search soon finds a state without one."""
         system = self._sample.machine.system
         steps = [a for a in system.actions if a.origin.kind.is_own and a not in self._ticks]
-        steps = self._deadlines if self._is_closed else steps
         system = replace(
             system,
             init=(),

@@ -17,7 +17,7 @@ from dsmc.ir.names import NETWORK
 from dsmc.ir.ops import Op
 from dsmc.ir.protocol import NetworkKind, Program
 from dsmc.ir.simplify import simplify
-from dsmc.ir.system import Purpose
+from dsmc.ir.system import Pace, Purpose
 
 #: Some of the steps from each point.
 _Steps: TypeAlias = dict[int, list[Edge]]
@@ -34,14 +34,37 @@ class Spins:
         }
         self._timers = {name for name in graph.stored if graph.hidden.get(name) is Purpose.TIMER}
 
-    def is_possible(self) -> bool:
-        """Has the thread a cycle that may take no time? If not, it cannot stop time."""
+    def find_possible(self) -> dict[tuple[int, Edge], Pace]:
+        """Return the pace of each step, with its point, on a cycle that may take no time.
+
+        A thread without such a cycle cannot stop time.
+        """
         steps = {
-            number: [e for e in edges if not self._takes_time(e, certainly=True)]
-            + [e for e in self._graph.edges(number) if e.receives in self._synchronous]
-            for number, edges in self._urgent.items()
+            number: [e for e in self._list_instant(number) if not self._must_wait_after(e)]
+            for number in self._urgent
         }
-        return any(_list_cycles(steps))
+        paces: dict[tuple[int, Edge], Pace] = {}
+        pending = list(_list_cycles(steps))
+        while pending:
+            cycle = pending.pop()
+            urgent = [(n, e) for n in sorted(cycle) for e in cycle[n] if e in self._urgent[n]]
+            if urgent:
+                paces |= dict.fromkeys(urgent, Pace.MAY_SPIN)
+                number, first = urgent[0]
+                paces[number, first] = Pace.BEGINS_ROUND
+                pending += _list_cycles(cycle | {number: [e for e in cycle[number] if e != first]})
+        return paces
+
+    def _list_instant(self, number: int) -> list[Edge]:
+        """Return the steps that time waits for, and the receipts that are part of a sender's step."""
+        receipts = [e for e in self._graph.edges(number) if e.receives in self._synchronous]
+        return self._urgent[number] + receipts
+
+    def _must_wait_after(self, edge: Edge) -> bool:
+        """Does the step start a wait that nothing can end within the same instant?"""
+        if edge.exits or not self._takes_time(edge, certainly=True):
+            return False
+        return all(map(self._waits_for_time, self._list_instant(edge.target)))
 
     def find_certain(self) -> Edge | None:
         """Return a step of a cycle that the thread, once it has gone round, cannot leave by itself."""

@@ -1,0 +1,73 @@
+"""`time_passes`: punctual threads cannot stop time unnoticed."""
+
+import pytest
+
+from tests.support.common import words
+from tests.support.meaning.compare import compare
+from tests.support.meaning.sample import open_text
+
+THREAD = """role A {
+  var x: bool; var y: 0..3; var m: mutex; timer left: 0..2 = 2
+  timeout t { x := true }
+  process { %s }
+}"""
+SYNCHRONOUS = """message Try synchronous; message No synchronous
+role A { process { loop { send Try to B; receive { No {} timeout after 2 {} } } } }
+role B { var tries: 0..2; %s }"""
+TURNS = """var turn: 0..1
+role A[2] { process { sleep 1; loop { await turn == self.index; turn := 1 - turn%s } } }"""
+WOKEN = """role A { var x: bool; timer left: 0..1; %s
+process { sleep 1; loop { await x; x := false } } }"""
+RETRY = """role A { var done: bool
+process { sleep 1; while not done { try { l: done := true } catch {} } } }
+faults { fail l }"""
+
+
+@pytest.mark.parametrize(
+    ("text", "verdict"),
+    [
+        (THREAD % "loop { sleep y }", "violated"),
+        (THREAD % "loop { sleep left }", "violated"),
+        (THREAD % "sleep 1; loop { lock m { if x { break } } }", "violated"),
+        (THREAD % "sleep 1; loop { await y == 0; y := 0 }", "violated"),
+        (THREAD % "sleep 1; while y != 3 { y := (y + 1) mod 3 }", "violated"),
+        (THREAD % "loop { if y < 3 { y += 1 }; sleep 3 - y }", "violated"),
+        (THREAD % "loop { either { sleep 1 } or { y := 1 } }", "violated"),
+        (THREAD % "loop { pick n in 0..1; sleep n }", "violated"),
+        (THREAD % "sleep 1; while y < 3 { y += 1 }", "holds"),
+        (THREAD % "loop { sleep y; y := 1 - y }", "holds"),
+        (THREAD % "sleep 1; loop { await x; x := false }", "holds"),
+        (THREAD % "loop { sleep 1; for n in 0..1 { y := n } }", "holds"),
+        (THREAD % "loop { sleep left; left := 2 }", "holds"),
+        (THREAD % "loop { sleep 1 }", None),
+        (THREAD % "loop { sleep max(left, 1) }", None),
+        (THREAD % "loop { pick n in 1..2; sleep n }", None),
+        (TURNS % "", "violated"),
+        (TURNS % "; if self.index == 0 { sleep 1 }", "holds"),
+        (
+            SYNCHRONOUS % "process { loop { receive { Try { send No to A } } }; sleep 1 }",
+            "violated",
+        ),
+        (SYNCHRONOUS % "process { loop { receive { Try { send No to A } } } }", "holds"),
+        (WOKEN % "deadline d when not x { x := true }", "violated"),
+        (WOKEN % "deadline d when not x and left == 0 { x := true; left := 1 }", "holds"),
+        (WOKEN % "action poke { x := true }", "holds"),
+        (RETRY, "holds"),
+        (
+            "role B[2] {}; role A { var to: option<B>; timer left: 0..1 = 1\n"
+            "process { loop { pick p in B; to := some(p); await to != none; sleep left } } }",
+            "violated",
+        ),
+    ],
+)
+def test_loops_that_may_take_no_time(checked, text, verdict):
+    assert words(checked(text)).get("time_passes") == verdict
+    with open_text(text) as sample:
+        outcome = compare(sample)
+    assert outcome.agrees, str(outcome)
+
+
+def test_a_loop_that_fills_the_network_is_found(checked):
+    text = """message M
+    role A { timer left: 0..1 = 1; process { loop { send M to A; sleep left } }; on M {} }"""
+    assert words(checked(text))["time_passes"] == "violated"
