@@ -23,6 +23,7 @@ from dsmc.ir import system as y
 from dsmc.ir.history import History, Promise
 from dsmc.ir.names import prime_until_unused
 from dsmc.ir.protocol import Program
+from dsmc.ir.system import is_time_passes
 
 _UNORDERED = (declarations.Family.OTHER, declarations.Family.CONVERGENCE)
 _WORST_FIRST = (Verdict.VIOLATED, Verdict.UNKNOWN, Verdict.HOLDS)
@@ -149,4 +150,8 @@ class FamilyChecker:
         self.report = check_variant(variant, replace(self._options, limits=limits), self._watch)
         results = [find_named_result(self.report, n) for n in list_properties(program, promise)]
         worst = min(results, key=lambda result: _WORST_FIRST.index(result.verdict))
+        if worst.verdict is Verdict.HOLDS:
+            for one in self.report.results:
+                if is_time_passes(one.prop) and one.verdict is not Verdict.HOLDS:
+                    return Cell(title, Verdict.UNKNOWN, note=f"{one.name} is {one.word}")
         return Cell(title, worst.verdict, worst, note=worst.note, is_vacuous=is_vacuous(worst))

@@ -199,6 +199,8 @@ def _identify(prop: y.Property) -> tuple[object, str]:
     """
     if not isinstance(prop, y.Assertion):
         return None, prop.name
+    if y.is_time_passes(prop):  # it has the span of the first loop, which a variant may lack
+        return None, prop.doc
     return (prop.span.source.name, prop.span.start, prop.span.end), prop.doc
 
 

@@ -465,6 +465,8 @@ Property: TypeAlias = (
     " | NoError | Assertion"
 )
 
+#: The message of the assertion `time_passes`, which all loops of punctual threads share.
+STANDSTILL = "a punctual thread can repeat its loop forever without waiting, so time stops"
 #: What is not decided state by state, but apart from the search for states.
 APART = (Law, Scenario, Temporal)
 #: The properties that are evaluated where the system cannot move.
@@ -527,6 +529,11 @@ def order_actions(actions: Iterable[Action]) -> tuple[Action, ...]:
     """
     rank = {Kind.REQUEST: 1, Kind.FAULT: 2}
     return tuple(sorted(actions, key=lambda action: rank.get(action.origin.kind, 0)))
+
+
+def is_time_passes(prop: Property) -> bool:
+    """Is it the assertion without which the other properties may hold only because time stops?"""
+    return isinstance(prop, Assertion) and prop.doc == STANDSTILL
 
 
 def find_refinement(prop: Property) -> Refinement | None:

@@ -220,8 +220,8 @@ PLACES = [
     ("a condition elsewhere", VAR + "action a { x := x > 1 ? 0 : 1 }", "D102 2:25 0",
      "write `if c then a else b`"),
     ("a clock", "role A { timeout 5 { skip } }", "D102 1:10 timeout",
-     "write `timeout name when c { … }` in a role, or `timeout { … }` in a `receive`;"
-     " a timeout has no duration"),
+     "write `timeout after 3 { … }` in a `receive` to wait for 3 ticks; in a role, write"
+     " `timeout name when c { … }`, where `c` may test a `timer`"),
     ("to nobody", "message M\nrole A { start { send M } }", "D102 2:25 }",
      "add the recipient: `send M to p` or `broadcast M to others`"),
     ("a constant of a model", "const N = 3\nvar x: 0..N = 0\nmodel m { N = 4 }", "D102 3:11 N",

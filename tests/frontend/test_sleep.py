@@ -106,6 +106,15 @@ def test_drift_shortens_and_lengthens_a_sleep(checked):
     assert found["early"] == found["late"] == "reachable"
 
 
+def test_the_budget_of_drift_is_shared_by_all_nodes(checked):
+    text = """role A[2] { timer left: 0..3 = 3 }; role B { ghost timer real: 0..3 = 3 }
+    reachable one { A.1.left == 2 and B.1.real == 3 }
+    reachable both { A.1.left == 2 and A.2.left == 2 and B.1.real == 3 }
+    reachable twice { A.1.left == 0 and B.1.real == 2 }"""
+    found = words(checked(text, "drift at most 1"))
+    assert (found["one"], found["both"], found["twice"]) == ("reachable", *["unreachable"] * 2)
+
+
 def test_a_thread_stays_at_its_label_while_it_waits(checked):
     text = """role A { timer left: 0..2 = 2; process { resting: sleep 2 } }
     invariant rests { A.1.left > 0 implies A.1.at(resting) }
@@ -245,6 +254,19 @@ def test_a_duration_has_no_unit(checked, text):
     with pytest.raises(Mistakes) as raised:
         checked(text)
     assert "plain number of ticks" in raised.value.diagnostics[0].help
+
+
+@pytest.mark.parametrize(
+    ("code", "help"),
+    [
+        ("sleep 1..10", "`pick n in 1..10`"),
+        ("receive { M {} after 3 {} }", "`timeout after 3 { … }`"),
+    ],
+)
+def test_help_for_other_ways_to_write_a_duration(checked, code, help):
+    with pytest.raises(Mistakes) as raised:
+        checked(f"message M\nrole A {{ process {{ {code} }} }}")
+    assert help in raised.value.diagnostics[0].help
 
 
 def test_formatting():

@@ -1,7 +1,13 @@
 """`time_passes`: punctual threads cannot stop time unnoticed."""
 
-import pytest
+import re
 
+import pytest
+from click.testing import CliRunner
+from dsmc.cli import main
+
+from dsmc.checker.verdicts import find_result
+from dsmc.ir.system import is_time_passes
 from tests.support.common import words
 from tests.support.meaning.compare import compare
 from tests.support.meaning.sample import open_text
@@ -37,7 +43,9 @@ faults { fail l }"""
         (THREAD % "sleep 1; while y < 3 { y += 1 }", "holds"),
         (THREAD % "loop { sleep y; y := 1 - y }", "holds"),
         (THREAD % "sleep 1; loop { await x; x := false }", "holds"),
-        (THREAD % "loop { sleep 1; for n in 0..1 { y := n } }", "holds"),
+        (THREAD % "loop { sleep 1; for n in 0..1 { y := n } }", None),
+        (THREAD % "loop { sleep left; for n in 0..1 { y := n } }", "violated"),
+        (THREAD % "for n in 0..1 { sleep 1; while y == n { sleep left } }", "violated"),
         (THREAD % "loop { sleep left; left := 2 }", "holds"),
         (THREAD % "loop { sleep 1 }", None),
         (THREAD % "loop { sleep max(left, 1) }", None),
@@ -71,3 +79,40 @@ def test_a_loop_that_fills_the_network_is_found(checked):
     text = """message M
     role A { timer left: 0..1 = 1; process { loop { send M to A; sleep left } }; on M {} }"""
     assert words(checked(text))["time_passes"] == "violated"
+
+
+#: `covered` is violated if time passes.
+WATCHDOG = """const FLOOR: 0..1 = 0
+role H { timer mine: 0..2 = 2; process { loop { sleep max(mine, FLOOR) } } }
+role S { timer lease: 0..4 = 4 }
+faults { crash S at most 1 }
+invariant covered { S.lease > 0 }
+model m { expect covered holds }"""
+
+
+@pytest.mark.parametrize(
+    ("command", "code"),
+    [
+        ("check -p covered", 1),
+        ("check --no-reductions", 1),
+        ("check --always-reduce", 1),
+        ("test", 1),
+        ("tolerate -p covered", 0),
+        pytest.param("check --engine c", 1, marks=pytest.mark.slow),
+        pytest.param("check --engine z3 -p covered", 1, marks=pytest.mark.slow),
+        pytest.param("prove -p covered", 1, marks=pytest.mark.slow),
+    ],
+)
+def test_no_command_hides_stopped_time(spec, command, code):
+    word, *flags = command.split()
+    result = CliRunner().invoke(main, [word, str(spec(WATCHDOG)), *flags])
+    assert re.search(r"time_passes +violated in 6 steps", result.output)
+    assert result.exit_code == code
+
+
+def test_a_variant_with_another_first_loop_has_the_same_property(checked):
+    text = """const BOTH = %s
+    role A { var y: 0..1; process { sleep 1; if BOTH { while y == 0 { y := 1 } } } }
+    role B { var n: 0..1; process { loop { sleep n } } }"""
+    (prop,) = filter(is_time_passes, checked(text % "true").system.properties)
+    assert find_result(checked(text % "false"), prop).word == "violated"

@@ -110,7 +110,9 @@ class _Search:
         self._profiles = {
             prop.name: Profile(self._lattice, prop)
             for prop in self._system.properties
-            if is_selected(prop, options.properties) or not isinstance(prop, implicit)
+            if is_selected(prop, options.properties)
+            or not isinstance(prop, implicit)
+            or y.is_time_passes(prop)
         } or {prop.name: Profile(self._lattice, prop) for prop in self._system.properties}
         self._retry: set[Point] = set()
         self._is_limited = False

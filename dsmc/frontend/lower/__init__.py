@@ -44,7 +44,7 @@ from dsmc.frontend.lower.scratch import scratch
 from dsmc.frontend.lower.selection import lower_selection
 from dsmc.frontend.lower.signatures import signatures
 from dsmc.frontend.lower.simplify import simplified
-from dsmc.frontend.lower.standstill import STANDSTILL, TIME_PASSES, detect_standstill
+from dsmc.frontend.lower.standstill import detect_standstill
 from dsmc.frontend.lower.timers import timers
 from dsmc.frontend.lower.transactions import transactions
 from dsmc.frontend.prelude.assertions import name_assertion
@@ -53,7 +53,7 @@ from dsmc.ir import stmt as s
 from dsmc.ir.names import prime_until_unused
 from dsmc.ir.protocol import Program
 from dsmc.ir.scopes import check_names
-from dsmc.ir.system import Assertion, NoError, Property, System, order_actions
+from dsmc.ir.system import STANDSTILL, Assertion, NoError, Property, System, order_actions
 
 Pass = Callable[[Program], Program]
 
@@ -127,7 +127,7 @@ def _numbered(program: Program) -> tuple[tuple[Property, ...], Program]:
         place = statement.span, statement.message  # the instances of a deadline share their span
         if statement.message == STANDSTILL:  # all loops share one property
             place = next((known for known in found if known[1] == STANDSTILL), place)
-            of_time[place] = TIME_PASSES
+            of_time[place] = "time_passes"
         if place not in found:
             name = of_time.get(place, name_assertion(statement.span))
             name = prime_until_unused(name, names)

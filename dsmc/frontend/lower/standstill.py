@@ -24,10 +24,7 @@ from dsmc.ir.access import head_of, looked_at
 from dsmc.ir.build import assign, conj, default, internal, read
 from dsmc.ir.names import own
 from dsmc.ir.protocol import Program
-from dsmc.ir.system import Action, Pace, Purpose, Variable
-
-TIME_PASSES = "time_passes"
-STANDSTILL = "a punctual thread can repeat its loop forever without waiting, so time stops"
+from dsmc.ir.system import STANDSTILL, Action, Pace, Purpose, Variable
 
 
 def detect_standstill(program: Program) -> Program:

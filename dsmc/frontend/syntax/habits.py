@@ -169,8 +169,8 @@ _HABITS = (
     ),
     (
         r"\b(on +timeout|after(?= *\(?\d)|timeout(?=(?: +\w+)?(?: +after +| +| *\( *)\d))[\w (]*",
-        "write `timeout name when c { … }` in a role, or `timeout { … }` in a `receive`;"
-        " a timeout has no duration",
+        "write `timeout after 3 { … }` in a `receive` to wait for 3 ticks; in a role, write"
+        " `timeout name when c { … }`, where `c` may test a `timer`",
     ),
     (r"\b(send *\().*,", "write `send M to p`"),
     (

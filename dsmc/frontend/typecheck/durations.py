@@ -41,7 +41,10 @@ def _check_duration(scope: Scope, written: ast.Expr, env: Env) -> x.Expr:
             pass
         case other:
             message = f"a duration is a number of ticks, found `{t.show(other)}`"
-            scope.problems.add("D301", written.span, message)
+            help = ""
+            if isinstance(other, t.Set) and isinstance(other.of, t.Int):
+                help = f"first choose one with `pick n in {written.span.text}`, then wait for `n`"
+            scope.problems.add("D301", written.span, message, help=help)
     return duration
 
 

@@ -37,7 +37,7 @@ _FUNCTIONS = {
         "write `sleep 10`, without parentheses, to wait for a timer of 10 ticks;"
         " in a spec without time, any step can already be delayed arbitrarily",
     ),
-    "wait": "write `await c` to wait for a condition; any step can already be delayed arbitrarily",
+    "wait": "write `await c` to wait for a condition, or `sleep 10` to wait for 10 ticks",
     "subset": "write `subsets(S)`",
     "enabled": "write `enabled(action)`",
     "isfiniteset": "remove it: every set is finite",

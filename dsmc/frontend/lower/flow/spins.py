@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from itertools import permutations
+from itertools import chain, permutations
 from typing import TypeAlias
 
 from dsmc.base.scc import find_components
@@ -48,12 +48,28 @@ class Spins:
         while pending:
             cycle = pending.pop()
             urgent = [(n, e) for n in sorted(cycle) for e in cycle[n] if e in self._urgent[n]]
-            if urgent:
+            if (rest := self._drop_iterations(cycle)) != cycle:
+                pending += _list_cycles(rest)
+            elif urgent:
                 paces |= dict.fromkeys(urgent, Pace.MAY_SPIN)
                 number, first = urgent[0]
                 paces[number, first] = Pace.BEGINS_ROUND
                 pending += _list_cycles(cycle | {number: [e for e in cycle[number] if e != first]})
         return paces
+
+    def _drop_iterations(self, cycle: _Steps) -> _Steps:
+        """Remove the steps that take the next element of a `for` that the cycle does not start again."""
+        advanced: set[str] = set()
+        started: set[str] = set()
+        for edge in chain.from_iterable(cycle.values()):
+            for name, value in edge.sets:
+                if self._graph.hidden.get(name) is Purpose.LOOP:
+                    (advanced if name in x.free_names(value) else started).add(name)
+        finite = advanced - started
+        return {
+            number: [e for e in edges if e.exits or finite.isdisjoint(dict(e.sets))]
+            for number, edges in cycle.items()
+        }
 
     def _list_instant(self, number: int) -> list[Edge]:
         """Return the steps that time waits for, and the receipts that are part of a sender's step."""
