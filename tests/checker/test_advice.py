@@ -114,3 +114,7 @@ def test_advice_on_durations_proposes_no_values(spec):
     assert "shorter durations" in advice
     assert not re.search(r"\d", advice)
     assert not list(advise_on_durations(*load(spec("spec s\nvar n: 0..9"))))
+
+
+def test_a_sleep_gets_the_advice_on_durations(spec):
+    assert list(advise_on_durations(*load(spec("spec s\nrole A { process { sleep 30 } }"))))
