@@ -128,6 +128,19 @@ def test_only_the_users_limits_end_the_search_for_a_run(check_late):
 
 
 @pytest.mark.slow
+def test_no_higher_cap_delays_the_search_for_a_run_that_needs_no_merged_message(check_late):
+    parts = {**FAR, "sends": "; ".join([ONE] * 18)}
+    report = check_late("invariant alive { Store.count == 0 }", states=5_000, **parts)
+    assert words(report) == {"alive": "violated", "deadline_renew": "holds"}
+    variants = list(dict.fromkeys(attempt.variant for attempt in report.attempts))
+    assert variants[1:4] == [
+        "more than 2 identical messages merged",
+        "at most 256 messages in each channel",
+        "messages piling up",
+    ]
+
+
+@pytest.mark.slow
 def test_coverage_is_sought_beyond_the_growth(check_late):
     rest = "reachable low { Store.ttl == 15 }\nmodel m { expect covered }"
     report = check_late(rest, states=10_000, **FAR)

@@ -23,7 +23,7 @@ Order. If a search on FIFO links turns out large, the unordered network is tried
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Generator, Iterable, Iterator
-from typing import TypeAlias
+from typing import NamedTuple, TypeAlias
 
 from dsmc.backends.python.piles import has_delays
 from dsmc.base.frozen import Frozen, replace
@@ -50,7 +50,7 @@ from dsmc.ir import stmt as s
 from dsmc.ir.access import find_observed_channels
 from dsmc.ir.faults import CASCADE
 from dsmc.ir.protocol import Fault, Program
-from dsmc.ir.system import APART, Action, NoError, Property, System, Temporal
+from dsmc.ir.system import APART, Action, Law, NoError, Property, Scenario, System, Temporal
 from dsmc.ir.temporal import has_next
 from dsmc.reduce import late
 from dsmc.traces.model import Trace
@@ -63,7 +63,7 @@ STATES_IN_QUEUES, STATES_UNORDERED = 150_000, 500_000
 MOST_ALIKE = 16
 #: The caps on identical messages in periodic traffic, in the order in which they are tried.
 CAPS = (2, 4, 8, 16)
-#: The limits of a search for real runs in periodic traffic: on states, and on one bag or queue.
+#: The limits of a brief search for real runs in periodic traffic: on states, and on one bag or queue.
 STATES_UNMERGED, MOST_IN_FLIGHT = 500_000, 256
 _MERGED = "channels are unbounded; checked with an abstraction that merges identical messages"
 _UNORDERED = "checked on the unordered network, which has every run of the FIFO links"
@@ -342,8 +342,8 @@ def _decide_periodic(original: Variant, decision: Decision) -> Plan:
     if may_cap(original.program, decision.evidence.system):
         yield from plan.try_caps(is_liveness=False)
         yield from plan.try_caps(is_liveness=True)
-    yield from plan.search_unmerged(plan.list_open() - plan.searched)
-    yield from plan.search_to_limits()
+    yield from plan.search_briefly(plan.list_open())
+    yield from plan.search_to_limits(plan.list_open())
     return plan.conclude()
 
 
@@ -360,24 +360,33 @@ def is_provable_with_cap(prop: Property, is_liveness: bool) -> bool:
     return not isinstance(prop, APART)
 
 
+class _Hits(NamedTuple):
+    """The properties with a run in a capped program, and those whose run takes from no full entry."""
+
+    all: frozenset[int]
+    unmerged: frozenset[int]
+
+
 class _Periodic:
     """The decision on one program with periodic traffic, while its variants are checked."""
 
     def __init__(self, original: Variant, decision: Decision) -> None:
         self._original, self._decision = original, decision
         self._system, self._own = decision.evidence.system, decision.reported
-        #: The properties for which the program itself was searched again.
-        self.searched: frozenset[int] = frozenset()
+        #: The properties for which the program itself was searched again: briefly, and to the limits.
+        self._searched = self._finished = frozenset[int]()
         #: The last capped program that decided a property, and one whose search could not finish.
         self._deciding: Decision | None = None
         self._stopped: Decision | None = None
-        #: The ordinary search that has continued, if any.
+        #: The last ordinary search, or the search during which the time ran out.
         self._last: Decision | None = None
 
     def list_open(self) -> frozenset[int]:
         """Return the properties that are still to be decided."""
         decision = self._decision
         if decision.is_interrupted or (self._own.stops_at_first and decision.has_counterexample):
+            return frozenset()
+        if self._last and _is_out_of_time(self._last):
             return frozenset()
         return frozenset(decision.ledger.open) - self._list_skipped()
 
@@ -387,16 +396,22 @@ class _Periodic:
         is_last = all(isinstance(self._system.properties[number], NoError) for number in left)
         return left if is_last and self._decision.evidence.may_skip_errors else frozenset()
 
+    def _adopt(self, other: Decision, relation: Relation, spurious: Collection[int] = ()) -> None:
+        self._decision = self._decision.adopt(other, relation, spurious)
+        if _is_out_of_time(other):
+            self._last = other
+
     def try_caps(self, *, is_liveness: bool) -> Generator[Variant, Checked, None]:
         """Raise the cap while it leaves runs that the program itself may lack."""
         properties = enumerate(self._system.properties)
         numbers = frozenset(n for n, prop in properties if is_provable_with_cap(prop, is_liveness))
         for cap in CAPS:
-            untried, suspects = numbers & self.list_open(), frozenset[int]()
+            untried, suspects = (numbers & self.list_open()) - self._finished, frozenset[int]()
             while untried and not self._stopped:
-                hit = yield from self._check_capped(untried, cap, is_liveness)
-                yield from self.search_unmerged(hit - self.searched)
-                suspects |= hit
+                hit, unmerged = yield from self._check_capped(untried, cap, is_liveness)
+                yield from self.search_briefly(hit)
+                yield from self.search_to_limits(unmerged)  # no higher cap would remove these runs
+                suspects |= hit - unmerged
                 if not hit or any(isinstance(self._system.properties[n], NoError) for n in hit):
                     break  # a range error cuts off runs, so nothing can be proved
                 untried = (untried - hit) & self.list_open()
@@ -405,56 +420,54 @@ class _Periodic:
 
     def _check_capped(
         self, numbers: frozenset[int], cap: int, is_liveness: bool
-    ) -> Generator[Variant, Checked, frozenset[int]]:
-        """Adopt the valid verdicts of a capped program. Return the properties that have a run in it."""
+    ) -> Generator[Variant, Checked, _Hits]:
+        """Adopt the valid verdicts of a capped program. Return the properties with other runs."""
         selected = self._select(numbers, Relation.OVER_APPROXIMATION)
         variant = replace(
             selected,
             program=replace(selected.program, most_copies=cap, counts_merges=is_liveness),
             label=f"more than {cap} identical messages merged",
             only_proves=not is_liveness,
-            hunted=(self._original, self._limit_load(numbers)),
         )
         other = yield from _check(variant)
-        entries = other.ledger.entries
-        real = {
-            n for n, e in entries.items() if isinstance(e, Transferred) and e.source in other.real
-        }
-        spurious = other.list_spurious(variant) if is_liveness else other.ledger.with_run - real
+        merged = other.list_spurious(variant)
+        discarded = frozenset(merged) if is_liveness else other.ledger.with_run
         matches = match_properties(other.evidence.system.properties, self._system.properties)
         asked = {n for n, same in matches.items() if same in numbers}
         # Its search for range errors may have ended because of runs that are not real.
-        asked -= {n for n, entry in entries.items() if isinstance(entry, Skipped)}
+        asked -= {n for n, entry in other.ledger.entries.items() if isinstance(entry, Skipped)}
         before = self._decision.ledger.decided
-        self._decision = self._decision.adopt(other.select(asked), variant.relation, spurious)
-        if self._decision.ledger.decided - before - {matches[n] for n in real & asked}:
+        self._adopt(other.select(asked), variant.relation, discarded)
+        if self._decision.ledger.decided != before:
             self._deciding = other
         if other.evidence.statistics.cause in (*RESUMABLE, Cause.UNBOUNDED_CHANNEL):
             self._stopped = other
-        return frozenset(matches[n] for n in asked.intersection((*spurious, *real)))
+        hit = frozenset(matches[n] for n in discarded & asked)
+        return _Hits(hit, hit - {matches.get(n) for n in merged})
 
-    def search_unmerged(self, numbers: frozenset[int]) -> Generator[Variant, Checked, None]:
-        """Search the program itself briefly for runs, beyond the depth at which its growth was found."""
-        if not (numbers := numbers & self.list_open()):
+    def search_briefly(self, numbers: frozenset[int]) -> Generator[Variant, Checked, None]:
+        """Search the program itself for runs, beyond the depth at which its growth was found."""
+        if not (numbers := (numbers & self.list_open()) - self._searched):
             return
-        self.searched |= numbers
+        self._searched |= numbers
+        selected = self._select(numbers, Relation.UNDER_APPROXIMATION)
         variant = replace(
-            self._limit_load(numbers),
-            states=min(STATES_UNMERGED, self._original.states or STATES_UNMERGED),
+            selected,
+            program=replace(selected.program, most_in_flight=MOST_IN_FLIGHT),
+            label=f"at most {MOST_IN_FLIGHT} messages in each channel",
+            states=min(STATES_UNMERGED, selected.states or STATES_UNMERGED),
             analyses_faults=self._original.analyses_faults,
         )
-        other = yield from plan_side_check(variant)
-        self._decision = self._decision.adopt(other, variant.relation)
+        self._adopt((yield from plan_side_check(variant)), variant.relation)
 
-    def search_to_limits(self) -> Generator[Variant, Checked, None]:
-        """Search the program itself for all that is open, however many messages pile up."""
-        properties = self._system.properties
-        numbers = frozenset(n for n in self.list_open() if not isinstance(properties[n], APART))
-        if not numbers:
+    def search_to_limits(self, numbers: frozenset[int]) -> Generator[Variant, Checked, None]:
+        """Give some properties the ordinary search, however many messages pile up."""
+        left, original = (numbers & self.list_open()) - self._finished, self._original
+        if all(isinstance(self._system.properties[n], Law | Scenario) for n in left):
             return
-        original = self._original
+        self._finished |= left
         variant = replace(
-            self._select(numbers, original.relation),
+            self._select(left, original.relation),
             label="messages piling up",
             note=self._own.growth,
             parent=original.parent,
@@ -462,17 +475,11 @@ class _Periodic:
             deadline=original.deadline,
             ignores_piles=True,
         )
-        other = yield from plan_side_check(variant)
-        self._decision = self._decision.adopt(other, Relation.REFINEMENT)
-        self._last = other
-
-    def _limit_load(self, numbers: frozenset[int]) -> Variant:
-        selected = self._select(numbers, Relation.UNDER_APPROXIMATION)
-        return replace(
-            selected,
-            program=replace(selected.program, most_in_flight=MOST_IN_FLIGHT),
-            label=f"at most {MOST_IN_FLIGHT} messages in each channel",
-        )
+        self._last = other = yield from plan_side_check(variant)
+        matches = match_properties(other.evidence.system.properties, self._system.properties)
+        is_all = not self.list_open() - left  # only then may it skip the search for range errors
+        asked = {n for n, same in matches.items() if is_all or same in left}
+        self._adopt(other.select(asked | other.ledger.with_run), Relation.REFINEMENT)
 
     def _select(self, numbers: frozenset[int], relation: Relation) -> Variant:
         names = frozenset(self._system.properties[number].name for number in numbers)
@@ -488,12 +495,14 @@ class _Periodic:
         decision = replace(self._decision, ledger=self._decision.ledger.fill(skipped))
         if self._deciding:
             decision = decision.remark(_MERGED)
-        if last := self._last or (None if decision.ledger.open else self._deciding):
-            decision = decision.report_as(last)
         if not decision.ledger.open:
-            return decision
+            return decision.report_as(self._deciding or self._last or decision)
         if self._own.stops_at_first and decision.has_counterexample:
             return replace(decision, ledger=_blame_limit(decision.ledger, FIRST_FOUND))
+        decision = decision.report_as(self._last or decision)
+        if self._last and _is_out_of_time(self._last):
+            stopped = self._last.evidence.statistics.stopped
+            decision = replace(decision, ledger=_blame_limit(decision.ledger, stopped))
         # The growth that merging leaves is the one to remove.
         growth = (self._stopped and self._stopped.reported.growth) or self._own.growth
         notes = (note for note in decision.notes if note != decision.reported.growth)
@@ -501,6 +510,10 @@ class _Periodic:
         if not self._stopped:
             return decision
         return decision.remark("the search with identical messages merged did not finish either")
+
+
+def _is_out_of_time(decision: Decision) -> bool:
+    return decision.evidence.statistics.cause is Cause.TIME_LIMIT
 
 
 # ---------------------------------------------------------------- abstraction

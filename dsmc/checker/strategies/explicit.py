@@ -373,8 +373,11 @@ def _adapt(check: Check, variant: Variant) -> Check:
     options = replace(check.options, limits=limits)
     if not variant.label or (variant.ignores_piles and not variant.is_side_check):
         return replace(check, options=options)
-    has_real_runs = variant.relation is not Relation.OVER_APPROXIMATION
-    options = replace(options, hunt=has_real_runs and _has_side_checks(check, variant))
+    # Any run ends the search of a capped program, so a hunt saves time even if its run is spurious.
+    may_hunt = (
+        variant.relation is not Relation.OVER_APPROXIMATION or variant.program.most_copies > 0
+    )
+    options = replace(options, hunt=may_hunt and _has_side_checks(check, variant))
     if variant.only_proves:
         options = replace(options, first=True, minimise=False)
     if variant.program.most_copies:  # the others assume that a receipt removes its message
