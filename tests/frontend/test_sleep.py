@@ -241,6 +241,20 @@ def test_a_trace_blames_no_thread_that_does_not_matter(checked):
     assert "could run" not in render(checked(RENEWAL % "sleep 9"))
 
 
+def test_a_trace_does_not_blame_time_for_a_choice(checked):
+    shown = render(
+        checked("""role A {
+      timer wait: 0..2 = 2
+      var x: 0..2
+      var done: bool
+      process { either { x := 1 } or { x := 2 }; await wait == 0; done := true }
+    }
+    invariant p { not (A.done and A.x == 2) }""")
+    )
+    assert shown.index("time passes") < shown.index("x := 2")
+    assert "if time had waited" not in shown
+
+
 def test_a_partial_map_of_timers(checked):
     text = """role P { timer t: partial_map<bool, 0..2> = [true: 2]; timer all: 0..2 = 2 }
     invariant alike { P.1.t[true] == P.1.all and false not in P.1.t }"""

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from contextlib import suppress
 
 from dsmc.backends.python.machine import PythonMachine, TracedStep
@@ -71,9 +71,11 @@ class _Run:
         The steps that time then waits for are added too. Return None if a tick can no longer occur.
         """
         state, plan = self._states[start - 1], []
+        later = list(self._steps[start - 1 :])
         for original in self._steps[start - 1 :]:
+            later = [one for one in later if one is not original]
             for _ in range(_MOST_STEPS):
-                step = self._choose(state, original, nodes.__contains__)
+                step = self._choose(state, original, nodes, later)
                 if step is not None:
                     plan.append(step)
                     state = step.target
@@ -86,18 +88,25 @@ class _Run:
         return plan
 
     def _choose(
-        self, state: State, original: TracedStep, is_hurried: Callable[[str], bool]
+        self, state: State, original: TracedStep, nodes: list[str], later: list[TracedStep]
     ) -> TracedStep | None:
-        """Return the original step, or one that must precede it."""
+        """Return the original step, or one that must precede it. A thread of the `nodes` chooses as
+        it does `later` in the run, and that step leaves the list.
+        """
         found = self._machine.steps_from(state, [original.action])
         same = next(
             (one for one in found if one.labels == original.labels and one.target is not None), None
         )
         if not _is_tick(original.action):
             return same
-        own = (one for one in self._list(state, self._ordinary) if is_hurried(_name_node(one)))
+        own = [one for one in self._list(state, self._ordinary) if _name_node(one) in nodes]
+        for n, taken in enumerate(later):
+            for step in own:
+                if (step.action, step.labels) == (taken.action, taken.labels):
+                    del later[n]
+                    return step
         others = self._list(state, [*self._receipts, *self._work])
-        return next(own, None) or same or next(others, None)
+        return own[0] if own else same or next(others, None)
 
     def _list(self, state: State, actions: list[y.Action]) -> Iterator[TracedStep]:
         """Yield the steps that change the state without a fault."""
