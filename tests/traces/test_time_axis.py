@@ -151,6 +151,17 @@ def test_rounds_that_count_are_not_folded(counting):
     assert not any("round" in title for _, title in list_titles(draw(FOLDED.replace(*counting))))
 
 
+def test_rounds_that_their_receiver_counts_are_not_folded():
+    picture = draw("""message Ping delay at most 1
+role Client { process { loop { sleep 2; send Ping to Server } } }
+role Server {
+  var done: bool
+  process { for _i in 1..5 { sleep 2; receive { Ping { skip } } }; done := true }
+}
+invariant p { not Server.done }""")
+    assert not any("round" in title for _, title in list_titles(picture))
+
+
 def test_a_round_that_ends_its_thread_is_drawn():
     picture = draw("""message Renew
 message Answer(ok: bool)

@@ -109,11 +109,14 @@ def _is_idle(trace: TraceData, run: Execution, steps: Round) -> bool:
             return False
         if _is_disturbed(trace, run, owner, range(first, last), numbers):
             return False
-    return _keeps_locals(trace, run, steps) and _comes_back(trace, run, steps)
+    for lane in {step.lane for step in steps}:
+        if not _keeps_locals(trace, run, [step for step in steps if step.lane == lane]):
+            return False
+    return _comes_back(trace, run, steps)
 
 
 def _keeps_locals(trace: TraceData, run: Execution, steps: Round) -> bool:
-    """Are the local names and the loops of a round's node as they were?"""
+    """Do some steps of one node leave its local names and loops as they were?"""
     before, after = trace.states[steps[0].number - 1], trace.states[steps[-1].number]
     for v in run.system.variables:
         if v.owner and (v.storage is Storage.LOCAL or v.purpose is Purpose.LOOP):
