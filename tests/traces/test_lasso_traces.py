@@ -114,6 +114,35 @@ def test_a_message_that_could_arrive_at_times(spec: Write) -> None:
     assert "Hi from U to T.2 is never delivered: T.2 is down infinitely often" in text
 
 
+BACKLOG = """spec backlog
+message Ping
+message Ack
+message Unread
+role C {
+  var done: bool = false
+  start { send Ping to S; send Unread to S }
+  on Ack { send Ping to S }
+}
+role S {
+  var open: bool = false
+  start { send Ack to C; send Ack to C }
+  on Ping { send Ack to C }
+  on Unread when open { open := false }
+}
+eventually p { C.done }
+"""
+
+
+def test_a_message_arrives_if_the_cycle_delivers_an_identical_one(spec: Write) -> None:
+    trace = trace_of(spec(BACKLOG), "p")
+    assert [m for m in trace.messages if (m.kind, m.sent, m.ended) == ("Ack", 0, None)]
+    assert "Unread from C to S is never delivered" in str(trace)
+    assert "Ack from S to C is never delivered" not in str(trace)
+    svg = trace.render("svg")
+    assert "sends Ack to C (delivered in a later cycle)" in svg
+    assert "○\N{NO-BREAK SPACE}undelivered" not in svg
+
+
 FLIPS = """spec flips
 var f: bool = false
 var d: bool = false

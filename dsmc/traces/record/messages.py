@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
+
 from dsmc.backends.python.machine import Event, TracedStep
 from dsmc.base.frozen import Frozen, replace
 from dsmc.ir import types as t
@@ -146,3 +148,16 @@ def takes_message(step: TracedStep, message: Message) -> bool:
         and show(event.types[2], event.values[2]) in (message.text, message.renumbered)
         for event in received
     )
+
+
+def arrives_in_cycle(message: Message, messages: Iterable[Message], loop: int | None) -> bool:
+    """Is a message in flight delivered once the steps after `loop` repeat? They deliver an identical one."""
+    if loop is None or message.ended is not None:
+        return False
+    route = message.sender, message.receiver
+    for other in messages:
+        is_taken = other.fate == "received" and (other.ended or 0) > loop
+        is_alike = (message.renumbered or message.text) in (other.text, other.renumbered)
+        if is_taken and is_alike and (other.sender, other.receiver) == route:
+            return True
+    return False

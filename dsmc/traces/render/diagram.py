@@ -217,7 +217,10 @@ def write_legend(story: Story, groups: Sequence[Group]) -> list[str]:
     """Return the key to the marks in some groups."""
     kinds = {kind for group in groups for kind in group.kind.split()}
     entries = ["time runs down", *filter(None, [story.clock])]
-    entries += (text for kind, text in _LEGEND.items() if kind in kinds)
+    legend = (
+        _LEGEND if story.loop is None else _LEGEND | {"flying": "○ in flight when the cycle ends"}
+    )
+    entries += (text for kind, text in legend.items() if kind in kinds)
     if "decisive" in kinds:
         shows = "decisive step" if story.has_turning_point else f"where {story.outcome}"
         entries.append(f"yellow: {shows}")

@@ -9,6 +9,7 @@ from dsmc.traces.explanation.origins import Cause, find_origin
 from dsmc.traces.record.code import list_mentions
 from dsmc.traces.record.data import Change, Message, Need, Step, TraceData
 from dsmc.traces.record.locations import locate
+from dsmc.traces.record.messages import arrives_in_cycle
 from dsmc.traces.record.phrases import (
     Arguments,
     Code,
@@ -291,7 +292,7 @@ def describe_traffic(
     is_plain = all(m.fate == "received" and 0 < (m.ended or 0) - m.sent <= _SOON for m in shown)
     is_plain &= not words.is_faulty(trace, step)
     for (sender, label, ending), messages in groupby(shown, identify):
-        ends = [(words.who(trace, m.receiver), _FATES[m.fate]) for m in messages]
+        ends = [(words.who(trace, m.receiver), _name_fate(trace, m)) for m in messages]
         text = words.sending(trace, step, sender, label, [name for name, _ in ends])
         if ending or not (is_plain or text in map(texts.relabel, step.stated)):
             if len({fate for _, fate in ends}) > 1:
@@ -302,7 +303,7 @@ def describe_traffic(
             yield Caption(text, DETAIL, ending)
     is_named = len(hidden) <= _FEW and step.number not in find_marked(trace)
     for m in (texts.messages[n] for n in step.sent if is_named):
-        if m.number in hidden and m.ended is None:
+        if m.number in hidden and _name_fate(trace, m) == _FATES["in flight"]:
             to = words.who(trace, m.receiver)
             yield Caption(fill("its {} to {} stays in flight", m.kind, to), Style(GREY))
     for m in (texts.messages[n] for n, since in texts.held.items() if since == step.number):
@@ -312,6 +313,11 @@ def describe_traffic(
     for m in (texts.messages[n] for n in step.dropped):
         if m.sent != step.number and m.number not in hidden:
             yield Caption(words.drop(trace, m), Style(GREY), (m.number,))
+
+
+def _name_fate(trace: TraceData, m: Message) -> str:
+    is_later = arrives_in_cycle(trace.message(m.number), trace.messages, trace.loop)
+    return "delivered in a later cycle" if is_later else _FATES[m.fate]
 
 
 def describe_late(trace: TraceData, texts: Texts, lanes: ThreadLanes) -> Iterator[Caption]:

@@ -14,7 +14,7 @@ from dsmc.ir.show import show
 from dsmc.ir.system import Construct, Fairness, Kind, Variant
 from dsmc.ir.types import Value
 from dsmc.traces.record.data import Lane, Message
-from dsmc.traces.record.messages import takes_message
+from dsmc.traces.record.messages import arrives_in_cycle, takes_message
 from dsmc.traces.record.phrases import Part, Phrase, StepRef, fill, join, quote
 from dsmc.traces.record.terms import Shown
 from dsmc.traces.runs.lasso import States
@@ -187,8 +187,10 @@ def _title(step: TracedStep) -> str:
 
 
 def _undelivered(machine: PythonMachine, told: ReplayedLasso, round_: States) -> Iterator[str]:
-    """The messages that were there before the way round, and are at its end."""
+    """Yield why each message that is in flight throughout the cycle never arrives."""
     for message in told.messages:
+        if arrives_in_cycle(message, told.messages, told.run.start):
+            continue
         if message.fate == "in flight" and message.sent <= (told.run.start or 0):
             sender, receiver = (told.lanes[n].name for n in (message.sender, message.receiver))
             why = _why_not(machine, told, message, round_)
