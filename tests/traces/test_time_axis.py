@@ -54,6 +54,29 @@ def test_time_passes_for_a_paused_node():
     assert "time passes" not in [title for _, title in list_titles(picture)]
 
 
+def measure_pause(picture):
+    """Return the titles of the lines at which the bar of a pause begins and ends."""
+    (pause,) = picture.pauses
+    lines = map(picture.find_line, (pause.top, pause.bottom + 0.5))
+    return pause.lane, *(line and line.texts[0].text for line in lines)
+
+
+def test_a_pause_is_a_bar_until_its_node_resumes():
+    picture = draw("""role A {
+  timer wait: 0..1 = 1
+  timer limit: 0..2 = 2
+  var done: bool
+  var is_late: bool
+  deadline finish when wait == 0 and not done { done := true; is_late := limit == 0 }
+}
+faults { pause A at most 1 }
+invariant p { not A.is_late }""")
+    assert measure_pause(picture) == ("A", "pause", "resume")
+    assert "hollow red bar: paused" in picture.legend
+    lasting = draw(LEASE + "faults { pause Leader at most 1 }")
+    assert measure_pause(lasting) == ("Leader", "pause", None)
+
+
 def test_a_timer_that_gains_a_tick_expires_early():
     picture = draw(LEASE + "faults { drift at most 1 }")
     assert list_titles(picture)[-1] == ("t=2", "take_over")

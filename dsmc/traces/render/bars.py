@@ -10,7 +10,7 @@ from dsmc.traces.render.layout import Layout
 from dsmc.traces.render.routing import Router
 from dsmc.traces.render.shapes import Box, Group, Shape, centre
 from dsmc.traces.render.tags import PITCH, TAG_LOOKS
-from dsmc.traces.story.styles import BLUE, RED, Style
+from dsmc.traces.story.styles import BLUE, RED, WHITE, Style
 
 TINTS = ("#dcfce7", "#e0f2fe", "#fae8ff", "#f5f5dc")
 #: The fill and outline of a bar, for each emphasis.
@@ -40,12 +40,12 @@ def draw_partitions(layout: Layout, router: Router) -> Iterator[Group]:
 
 
 def draw_outages(layout: Layout) -> Iterator[Group]:
-    """A bar on a lane while its node is down or Byzantine."""
+    """A bar on a lane while its node is down, Byzantine or paused."""
     for one in layout.story.outages:
         if one.lane in layout.lanes.order:
             top, bottom = layout.follow_calls(one.begun, one.lane), layout.find_end(one.ended)
-            bar = Box(layout.xs[one.lane] - 3, top, 6, bottom - top, "#fecaca", RED)
-            yield Group("byzantine" if one.is_byzantine else "down", (bar,))
+            fill = WHITE if one.kind == "paused" else "#fecaca"
+            yield Group(one.kind, (Box(layout.xs[one.lane] - 3, top, 6, bottom - top, fill, RED),))
 
 
 def draw_timers(layout: Layout, *routers: Router) -> list[Group]:

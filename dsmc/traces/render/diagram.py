@@ -48,6 +48,7 @@ _LEGEND = {
     "replayed": "red arrow: replayed",
     "down": "red bar: down",
     "byzantine": "red bar: Byzantine",
+    "paused": "hollow red bar: paused",
     "partition": "tinted lanes: partition",
     "timer": "narrow bar: a timer, with a cap where it expires",
     "operation": "wide bar: from beginning to outcome",

@@ -135,11 +135,16 @@ class _Graph:
                 )
 
     def _style_lane(self, lane: int, y: float) -> Attributes:
-        """Return the look of a lane below a line: down, with a timer, in an operation, or partitioned."""
+        """Return the look of a lane below a line, which shows its bar or its side of a partition."""
         ys, x = self._layout.ys, self._layout.xs[lane]
-        bars = self._select(Box, "down", "byzantine")
-        if any(b.x < x < b.x + b.width and b.y <= y < b.y + b.height for b in bars):
-            return {"color": RED, "penwidth": 5}
+        for b in self._select(Box, "down", "byzantine", "paused"):
+            if b.x < x < b.x + b.width and b.y <= y < b.y + b.height:
+                is_hollow = b.fill == WHITE
+                return (
+                    {"color": f"{RED}:{WHITE}:{RED}", "penwidth": 2}
+                    if is_hollow
+                    else {"color": RED, "penwidth": 5}
+                )
         for b in self._select(Box, "timer"):
             if abs(b.x + b.width / 2 - x) < 24 and b.stroke and b.y <= y < b.y + b.height:
                 return {"color": b.stroke, "penwidth": 7}

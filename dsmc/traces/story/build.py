@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterator, Sequence
-from itertools import pairwise
+from itertools import pairwise, zip_longest
 from typing import NamedTuple
 
 from dsmc.base.frozen import replace
@@ -109,7 +109,7 @@ def _assemble(
         arrows=arrows,
         tags=tuple(replace(tag, lane=lanes.locate(tag.lane, tag.step)) for tag in tags),
         operations=tuple(replace(o, lane=lanes.locate(o.lane, o.begun)) for o in trace.operations),
-        outages=tuple(_list_outages(trace, lanes)),
+        outages=(*_list_outages(trace, lanes), *_list_pauses(trace, lanes)),
         partitions=partitions,
         timers=tuple(replace(one, lane=lanes.locate(one.lane, one.begun)) for one in timers),
         clock=texts.axis.key,
@@ -191,8 +191,22 @@ def _list_outages(trace: TraceData, lanes: ThreadLanes) -> Iterator[Outage]:
         for node in step.crashed:
             later = trace.steps[step.number :]
             ended = next((one.number for one in later if node in one.restarted), None)
+            kind = "byzantine" if step.fault == BYZANTINE else "down"
             for lane in lanes.widen([node]):
-                yield Outage(lane, step.number, ended, step.fault == BYZANTINE)
+                yield Outage(lane, step.number, ended, kind)
+
+
+def _list_pauses(trace: TraceData, lanes: ThreadLanes) -> Iterator[Outage]:
+    """A pause ends when its node resumes or crashes."""
+    for v in trace.execution.system.variables if trace.execution else ():
+        if v.owner is None or (v.purpose, v.subject) != (Purpose.STATUS, "paused"):
+            continue
+        for node in range(v.owner.size):
+            flags = [False, *(state[v.name][node] for state in trace.states)]
+            turns = [n for n, (old, new) in enumerate(pairwise(flags)) if old != new]
+            for begun, ended in zip_longest(turns[::2], turns[1::2]):
+                for lane in lanes.widen([v.owner.first + node]):
+                    yield Outage(lane, begun, ended, "paused")
 
 
 def _list_partitions(trace: TraceData, lanes: ThreadLanes) -> Iterator[Partition]:

@@ -96,12 +96,12 @@ class Edge(Frozen):
 
 
 class Outage(Frozen):
-    """The steps between which a lane is down or Byzantine. `ended` is None if it stays so."""
+    """The steps between which a lane is `down`, `byzantine` or `paused`. `ended` is None if it stays so."""
 
     lane: int
     begun: int
     ended: int | None
-    is_byzantine: bool
+    kind: str
 
 
 class Timer(Frozen):

@@ -49,7 +49,7 @@ class Label:
 
 @dataclass
 class Bar:
-    """A timer. `labels` are the texts of the boxes of its colour beside its top."""
+    """A timer or a pause. `labels` are the texts of the boxes of its colour beside its top."""
 
     lane: str
     top: float
@@ -72,6 +72,7 @@ class Picture:
         self.arrows = [_read_arrow(group) for group in self._select("message")]
         self.labels = [self._read_label(group) for group in self._select("state", "witness")]
         self.bars = [self._read_bar(group) for group in self._select("timer")]
+        self.pauses = [self._read_pause(group) for group in self._select("paused")]
         for text in (text for group in self._select("time") for text in _read_texts(group)):
             next(line for line in self.lines if abs(line.y - text.y) < 1).time = text.text
         (final,) = self._select("final")
@@ -131,6 +132,10 @@ class Picture:
             if one.lane == lane and one.y > top - 13
         ]
         return Bar(lane, top, top + height, group.find(f"{SVG}title").text, bool(cap), labels)
+
+    def _read_pause(self, group):
+        x, top, _, height = _measure(group.find(f"{SVG}rect"))
+        return Bar(self.find_lane(x), top, top + height, "", False, [])
 
     def _read_label(self, group):
         x, y, width, height = _measure(group.find(f"{SVG}rect"))
