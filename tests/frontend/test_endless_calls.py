@@ -2,6 +2,7 @@
 
 import pytest
 
+from dsmc.checker.api import check, load
 from tests.support.meaning.compare import compare
 from tests.support.meaning.lowered import Lowered
 from tests.support.meaning.outcome import compare_graphs
@@ -101,3 +102,10 @@ def test_the_interpreter_reuses_numbers_in_the_same_way(form, faults):
     with open_text(write_bounded(form, faults, "true")) as sample:
         outcome = compare(sample, 20_000)
     assert outcome.agrees, outcome
+
+
+def test_a_delay_that_names_a_zero_leaves_the_bound_of_the_network(spec):
+    text = BOUNDED.format(constants="const DELAY = LAG", threads=1, call=CALL, faults="")
+    report = check(*load(spec(f"spec s\n{text}const LAG = 0\nnetwork unordered delay at most 1")))
+    assert "D840" not in [warning.code for warning in report.warnings]
+    assert "DELAY" not in report.configuration.network

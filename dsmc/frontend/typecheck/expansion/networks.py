@@ -50,14 +50,23 @@ def assign_network(items: list[Any], network: ast.Network | None) -> list[Any]:
 
 
 def drop_unset_delays(items: list[Any], instance: Instance) -> list[Any]:
-    """Remove the delay bound of a standard component's message if its constant is 0."""
+    """Remove the delay bound of a standard component's message if its constant is 0, or names one that is.
+
+    Reports and warnings read these declarations. Type checking handles a 0 that must be computed.
+    """
     values = {item.name.text: item.value for item in items if isinstance(item, ast.Const)}
     values |= {name.text: value for name, value in instance.constants}
+
+    def is_zero(name: str, seen: frozenset[str] = frozenset()) -> bool:
+        value = values.get(name)
+        if isinstance(value, ast.Name) and name not in seen:
+            return is_zero(value.ident.text, seen | {name})
+        return value == ast.Number(0)
 
     def is_unset(item: Node) -> bool:
         match item:
             case ast.Message(delay=ast.Delay(limit=ast.Name(name))) if is_prelude(item.span.source):
-                return values.get(name.text) == ast.Number(0)
+                return is_zero(name.text)
         return False
 
     return [replace(item, delay=None) if is_unset(item) else item for item in items]
