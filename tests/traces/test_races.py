@@ -5,6 +5,7 @@ import re
 import pytest
 
 from dsmc.backends.python.machine import PythonMachine
+from dsmc.base.frozen import replace
 from dsmc.checker.api import Options, check
 from dsmc.ir import types as t
 from dsmc.ir.evaluate import rank
@@ -178,3 +179,10 @@ def test_a_value_that_is_written_back_is_marked_where_it_was_read():
 def test_a_picture_states_its_race_once():
     svg = explain(LOST_UPDATE).render("svg")
     assert len(re.findall(r">[^<]*race(?::| on)[^<]*</text>", svg)) == 1
+
+
+@pytest.mark.parametrize("format", ["svg", "dot", "mermaid"])
+def test_a_trace_without_its_execution_is_drawn(format):
+    """Its race and its reads are then stated without what only the execution knows."""
+    trace = replace(explain(LOST_UPDATE), execution=None)
+    assert "race: comes before step" in trace.render(format)

@@ -166,7 +166,7 @@ def describe_step(
 
 def _name_origin(trace: TraceData, texts: Texts, step: Step, read: Change) -> str:
     """Return where a value came from, unless the previous step wrote it. A tick has no row to refer to."""
-    origin = read.place and find_origin(trace, locate(read.place), step.number)
+    origin = trace.execution and read.place and find_origin(trace, locate(read.place), step.number)
     if not origin:
         return ""
     if origin.cause is Cause.CRASH:

@@ -60,6 +60,8 @@ def write_caption(trace: TraceData, one: Finding, number: int) -> str:
     match one:
         case Failure(step) if step == number:
             return "cause: a replay without this failure avoids the violation"
+        case Race(step) if step == number and trace.execution is None:
+            return Phrase("race: comes before ", StepRef(one.late))
         case Race(step) if step == number:
             access, verb = _describe_access(trace, one), "reads" if one.late_reads else "writes"
             return fill("race: {} before {} {} it", access, StepRef(one.late), verb)
