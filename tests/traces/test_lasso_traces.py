@@ -143,6 +143,28 @@ def test_a_message_arrives_if_the_cycle_delivers_an_identical_one(spec: Write) -
     assert "○\N{NO-BREAK SPACE}undelivered" not in svg
 
 
+ABANDONED = """spec abandoned
+import "std/rpc.dsm"
+use rpc: RemoteCall<Job, Store, 1..3, bool> { const TIMEOUT = 1; const WORKERS = 1 }
+role Job {
+  var done: bool
+  process { for n in 1..3 { let _answer = rpc.call(Store, n) }; done := true }
+}
+role Store {
+  var open: bool
+  on rpc.serve(_, _) { await open; open := false; return true }
+}
+always eventually p { not Job.done }
+"""
+
+
+def test_a_call_whose_number_is_reused_still_has_its_handler(spec: Write) -> None:
+    trace = trace_of(spec(ABANDONED), "p")
+    assert any(m.renumbered and m.ended is None for m in trace.messages)
+    reasons = [one.partition("never delivered: ")[2] for one in trace.reasons if "never" in one]
+    assert reasons == ["Store does not reach a matching `receive`"] * 2
+
+
 FLIPS = """spec flips
 var f: bool = false
 var d: bool = false

@@ -67,7 +67,7 @@ def _before(system: System, world: World, message: Message) -> str:
             assert isinstance(of.value.value, t.Seq)
             first = world.state[variable.name][message.sender][message.receiver][:1]
             texts = [show(of.value.value.of, one) for one in first]
-            if _has(of.value.value.of, message) and texts != [message.text]:
+            if _has(of.value.value.of, message) and texts != [message.renumbered or message.text]:
                 return "".join(texts)
     return ""
 
@@ -130,4 +130,4 @@ def _is_it(world: World, receipt: s.Mark, names: Names, message: Message) -> boo
     except RangeError:
         return False
     ends, text = tuple(values[:2]), show(receipt.args[2].type, values[2])
-    return (*ends, text) == (message.sender, message.receiver, message.text)
+    return (*ends, text) == (message.sender, message.receiver, message.renumbered or message.text)
