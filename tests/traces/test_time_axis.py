@@ -5,6 +5,7 @@ import re
 import pytest
 
 from dsmc.checker.api import Options, check, load
+from dsmc.traces.story.tail import take_tail
 from tests.support.generator import load_text
 from tests.support.geometry import find_collisions
 from tests.support.golden import ROOT
@@ -120,6 +121,12 @@ def test_a_restart_starts_a_volatile_timer_again():
 faults { restart A at most 1 }
 invariant p { A.real == 0 and A.up implies A.done }""")
     assert sum(text.startswith("wait = 2") for _, text in list_bars(picture)) == 2
+
+
+def test_a_sleep_from_before_a_tail_is_not_called_a_timeout():
+    trace = find_trace("""role A { var done: bool; process { sleep 3; done := true } }
+invariant p { not A.done }""")
+    assert list_bars(Picture(take_tail(trace, 4).render("svg"))) == [("A", "wait 2, until t=2")]
 
 
 def test_a_cycle_says_how_long_it_takes():

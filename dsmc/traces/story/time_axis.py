@@ -37,7 +37,7 @@ class TimeAxis:
                 self.ticks.add(step.number)
         if has_drifting_clocks(run.system):
             self.labels = [self._read_clocks(step.number) for step in trace.steps]
-            self.key = "left of a step's number: its node's own clock, which drifts"
+            self.key = "the time of a step is its node's own clock, which drifts"
         else:
             times = list_times(run)
             self.labels = [f"t={time}" for time in times]
@@ -82,12 +82,14 @@ class TimeAxis:
         return list(chosen.values())
 
     def name_timer(self, one: Countdown) -> str:
-        """The timer of a thread is named after the statement that starts it."""
+        """The timer of a thread is named after the statement that starts it, if the trace has that step."""
         if one.variable.purpose is not Purpose.TIMER:
             return one.change.name
+        if not one.begun:
+            return "wait"
         assert self._trace.execution is not None
         origin = self._trace.execution.steps[one.begun - 1].action.origin
-        return "sleep" if one.begun and origin.construct is Construct.SLEEP else "timeout"
+        return "sleep" if origin.construct is Construct.SLEEP else "timeout"
 
     def describe(self, one: Countdown) -> str:
         """Return the label of a countdown's bar."""
