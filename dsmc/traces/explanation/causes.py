@@ -11,7 +11,7 @@ from dsmc.traces.explanation.counterfactual import confirm_chain, mark_missed
 from dsmc.traces.explanation.culprits import find_culprits, mark_interrupted
 from dsmc.traces.explanation.replays import Replays
 from dsmc.traces.explanation.reversals import find_decision
-from dsmc.traces.explanation.stalls import explain_stall
+from dsmc.traces.explanation.stalls import find_stall
 from dsmc.traces.explanation.turning_point import mark_turning_point
 from dsmc.traces.record.data import AnyTrace
 
@@ -38,9 +38,8 @@ def add_causes(
                 chain = confirm_chain(suspected, replays)
                 trace = replace(mark_missed(suspected, replays), chain=chain)
                 trace = replace(trace, findings=(*trace.findings, *find_culprits(trace, replays)))
-                trace = replace(
-                    trace, causes=(*trace.causes, *explain_stall(trace, machine, replays))
-                )
+                if stall := find_stall(trace, machine, replays):
+                    trace = replace(trace, findings=(*trace.findings, stall))
             trace = mark_interrupted(trace, replays)
             if job and trace.length and (one := find_decision(trace, job, prop)):
                 trace = replace(trace, findings=(*trace.findings, one))

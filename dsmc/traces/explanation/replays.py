@@ -130,12 +130,6 @@ class Replays(Stepper):
         complete = (step for step in self._steps if step.target is not None)
         self._violated = set().union(*map(self._find_violated, self._states, complete))
         self._set_goal(trace.states, trace.loop)
-        #: What a change that passes the test achieves.
-        self.claim = (
-            "the run could have ended without this violation"
-            if self.is_about_end
-            else "this violation would not have occurred"
-        )
 
     def run(self, start: int, plan: Iterable[Item]) -> Outcome | None:
         """From the state before step `start`, take the steps of a plan as far as they are enabled.

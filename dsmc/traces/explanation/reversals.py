@@ -221,7 +221,7 @@ def find_decision(trace: TraceData, job: Job, prop: y.Property) -> Reversal | No
     chosen = {name.text for name, _ in job.instance.constants}
     likely = [k for k in switches if chosen & dict(decisions[k].constants).keys()]
     others = [k for k in switches if k not in likely]
-    seeks_write = not (trace.findings or trace.causes) and trace.length > _STALE
+    seeks_write = not trace.findings and trace.length > _STALE
     if not switches and not seeks_write:
         return None
     with suppress(Spent, Mistakes, RangeError):

@@ -14,14 +14,14 @@ from dsmc.ir.show import show
 from dsmc.traces.explanation.replays import Replays
 from dsmc.traces.minimal.budget import Spent
 from dsmc.traces.record.data import TraceData
-from dsmc.traces.record.phrases import StepRef, fill, quote
+from dsmc.traces.record.findings import Stall
 
 #: The most steps that are put before one tick. A thread that needs more may never wait.
 _MOST_STEPS = 50
 
 
-def explain_stall(trace: TraceData, machine: PythonMachine, replays: Replays) -> tuple[str, ...]:
-    """Return sentences if the run has no violation once time waits for the threads of one node, or all."""
+def find_stall(trace: TraceData, machine: PythonMachine, replays: Replays) -> Stall | None:
+    """Return a stall if the run has no violation once time waits for the threads of one node, or all."""
     assert trace.execution is not None
     run = _Run(machine, trace.execution.first, trace.execution.steps)
     stalls = run.find_stalls()
@@ -32,18 +32,8 @@ def explain_stall(trace: TraceData, machine: PythonMachine, replays: Replays) ->
             plan = run.hurry(number, nodes)
             outcome = replays.run(number, plan) if plan else None
             if outcome and replays.ends_well(outcome):
-                code, others = quote(stalled.action.origin.title), " and ".join(nodes)
-                return (
-                    fill(
-                        "time passes in {} although {} could run {}",
-                        StepRef(number),
-                        nodes[0],
-                        code,
-                    ),
-                    f"if time had waited for {others}, {replays.claim}",
-                    "time passes while a thread is enabled, unless it uses `sleep n` or `timeout after n`",
-                )
-    return ()
+                return Stall(number, tuple(nodes), stalled.action.origin.title)
+    return None
 
 
 class _Run:

@@ -52,4 +52,14 @@ class Reversal(Frozen):
     reader: int | None = None
 
 
-Finding: TypeAlias = Missed | Failure | Race | Unfinished | Reversal
+class Stall(Frozen):
+    """A tick beside which the first of some `nodes` could run `code`. The violation does not occur if
+    time waits for all of them.
+    """
+
+    step: int
+    nodes: tuple[str, ...]
+    code: str
+
+
+Finding: TypeAlias = Missed | Failure | Race | Unfinished | Reversal | Stall

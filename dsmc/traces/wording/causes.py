@@ -4,17 +4,19 @@ from __future__ import annotations
 
 from dsmc.base.frozen import replace
 from dsmc.traces.record.data import AnyTrace, Culprit, TraceData
-from dsmc.traces.record.findings import Failure, Finding, Missed, Race, Reversal, Unfinished
+from dsmc.traces.record.findings import Failure, Finding, Missed, Race, Reversal, Stall, Unfinished
 from dsmc.traces.record.locations import describe_value
 from dsmc.traces.record.phrases import Phrase, StepRef, equate, fill, quote
 from dsmc.traces.wording.values import abbreviate
 from dsmc.traces.wording.words import name_change, who
 
+_TIME_RULE = "time passes while a thread is enabled, unless it uses `sleep n` or `timeout after n`"
+
 
 def state_causes(trace: AnyTrace) -> AnyTrace:
     """Return the trace with a sentence for each finding, and with the `culprits` among them."""
     sentences, culprits = [], []
-    for one in trace.findings:
+    for one in sorted(trace.findings, key=lambda one: isinstance(one, Stall)):
         sentence = write_sentence(trace, one)
         sentences.append(sentence)
         match one:
@@ -26,6 +28,10 @@ def state_causes(trace: AnyTrace) -> AnyTrace:
                 culprits.append(Culprit(one.step, sentence, pending=_name_work(trace, one)))
             case Reversal():
                 culprits.append(Culprit(one.step, sentence, decision=_describe_effect(one)))
+            case Stall():
+                facts = StepRef(one.step), one.nodes[0], quote(one.code)
+                sentences.insert(-1, fill("time passes in {} although {} could run {}", *facts))
+                sentences.append(_TIME_RULE)
     return replace(trace, causes=(*sentences, *trace.causes), culprits=tuple(culprits))
 
 
@@ -50,6 +56,8 @@ def write_sentence(trace: TraceData, one: Finding) -> str:
         case Reversal():
             without = "without it" if one.reader else "with that decision reversed from there on"
             change = fill("{} {}; {}", StepRef(one.step), _describe_effect(one), without)
+        case Stall():
+            change = f"if time had waited for {' and '.join(one.nodes)}"
     if trace.is_about_end:
         return Phrase(change, ", the run could have ended without this violation")
     return Phrase(change, ", this violation would not have occurred")
