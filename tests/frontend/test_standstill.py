@@ -4,9 +4,9 @@ import re
 
 import pytest
 from click.testing import CliRunner
-from dsmc.cli import main
 
 from dsmc.checker.verdicts import find_result
+from dsmc.cli import main
 from dsmc.ir.system import is_time_passes
 from tests.support.common import words
 from tests.support.meaning.compare import compare
@@ -116,3 +116,12 @@ def test_a_variant_with_another_first_loop_has_the_same_property(checked):
     role B { var n: 0..1; process { loop { sleep n } } }"""
     (prop,) = filter(is_time_passes, checked(text % "true").system.properties)
     assert find_result(checked(text % "false"), prop).word == "violated"
+
+
+@pytest.mark.slow
+def test_classify_claims_no_guarantee_while_time_stops(spec):
+    history = "history k: commit<C>\nrole C { on start { k.vote(true); k.decide(true) } }\n"
+    text = history + "role H { timer mine: 0..1 = 1; process { loop { sleep mine } } }"
+    assert (
+        "time_passes is violated" in CliRunner().invoke(main, ["classify", str(spec(text))]).output
+    )

@@ -87,7 +87,7 @@ def write_sleepers(rng):
             f"{rest}; {call}; if holds {{ sleep 1; holds := false }}",
             f"{call}; loop {{ sleep 1; holds := not holds }}",
             f"{call}; loop {{ sleep tries; holds := not holds }}",
-            f"{call}; while tries < 2 {{ {rest}; tries += 1 }}",
+            f"{call}; loop {{ sleep tries; if tries < 2 {{ tries += 1 }} }}",
         )
     )
     return f"""spec sleepers
