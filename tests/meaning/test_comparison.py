@@ -79,7 +79,8 @@ def test_an_internal_error_is_saved_and_shrunk(monkeypatch, tmp_path, capsys):
         change_actions(patch, lambda _: 1 / 0)
         assert command.main([*arguments, "--out", str(tmp_path)]) == 1
     assert "ZeroDivisionError of dsmc" in capsys.readouterr().out
-    assert len((tmp_path / "0.dsm").read_text().partition("# ")[0]) < len(generate(0).text) / 4
+    code = (tmp_path / "0.dsm").read_text().partition("#")[0]
+    assert 0 < len(code) < len(generate(0).text) / 10
     assert command.main([str(tmp_path / "0.dsm")]) == 0
 
 
