@@ -262,7 +262,7 @@ def test_lossy_messages() -> None:
     trace = check(job).result("everyone_decides").trace
     assert trace is not None
     assert texts(trace) == [
-        "needs: loss of TakeOver from Backup to Participant.1;"
+        "needs: loss of TakeOver from Backup to Participant.1, or the like;"
         " everyone_decides holds without losses"
     ]
 

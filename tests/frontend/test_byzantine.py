@@ -123,7 +123,7 @@ def test_it_is_told(checked: Checked) -> None:
     assert made_up == [f"on Tell(v: 2) from Source.{n}, who is Byzantine" for n in (1, 2)]
     liars = " and ".join(f"Source.{n} byzantine before its first step" for n in (1, 2))
     (need,) = right.trace.needs
-    assert need.text == f"needs: {liars}; right holds with at most 1 byzantine node"
+    assert need.text == f"needs: {liars}, or the like; right holds with at most 1 byzantine node"
 
 
 #: A client that asks again and again, and what may be made up for it.
