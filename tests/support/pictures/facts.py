@@ -226,7 +226,7 @@ class Comparison:
     def _check_read(self, found, actor, number, where):
         name, text, verb, step, time = found.groups()
         history, value = self.run.find_history(name, actor), parse(text)
-        ticks = (n for n in range(number) if time and self.run.is_tick(n) and history)
+        ticks = (n for n in range(number) if time and self.run.counts_down(n) and history)
         start = max((n for n in ticks if history[n - 1] != history[n]), default=0)
         since = range(int(step or start or number - 1), number)
         is_true = history and since and all(is_short_for(value, history[n]) for n in since)
