@@ -6,13 +6,17 @@ import pytest
 
 from dsmc import Options, Reductions, check, load
 from dsmc.backends.python.machine import PythonMachine
-from dsmc.checker.plan import supervisors
-from dsmc.engine.outcome import SearchConfig
+from dsmc.checker.plan.requests import Attempt, Budget, Query, Reason
+from dsmc.checker.run import pauses
+from dsmc.checker.run.runner import Runner, _Execution
+from dsmc.engine.outcome import Limits, SearchConfig
+from dsmc.engine.stop import Cause
 from dsmc.released.native_search import explore
 from dsmc.search.native import simulation, space
 from dsmc.smt import laws
 from dsmc.smt.solving import GaveUp
 from tests.support.common import system_of
+from tests.support.hunts import hasten_hunts
 
 DEEP = """var x: map<0..11, 0..9>
 action count(i in 0..11) when x[i] < 9 { x[i] += 1 }
@@ -41,9 +45,7 @@ def summarise(report):
 
 @pytest.mark.slow
 def test_a_scaled_clock_changes_nothing(spec, monkeypatch):
-    budgets = {"HUNT_SHARE": 2, "HUNT_WORK": 0.01, "SHORTEN_WORK": 0.005}
-    for name, value in budgets.items():
-        monkeypatch.setattr(supervisors, name, value)
+    hasten_hunts(monkeypatch, SHORTEN_WORK=0.005)
     (job,) = load(spec(DEEP))
     reductions = Reductions(after=100)
     options = Options(threads=1, compiler="tcc", engine="c", reductions=reductions, minimise=False)
@@ -78,3 +80,30 @@ def test_a_law_has_a_resource_limit(monkeypatch):
     monkeypatch.setattr(laws, "_WORK", 0.001)
     with pytest.raises(GaveUp, match="resource limit"):
         laws.refuted(system, next(p for p in system.properties if p.name == "cubes"), None)
+
+
+@pytest.mark.slow
+def test_a_large_budget_ends_a_search_on_all_threads_at_one_milestone(monkeypatch):
+    monkeypatch.setattr(pauses, "MOST_ON_ONE_THREAD", 10)
+    machine = PythonMachine(system_of(INDEPENDENT.replace("< 8", "< 9")))
+
+    def search(threads):
+        seen, config = [], SearchConfig(threads, compiler="cc", engine="c")
+
+        class Observer:
+            def advise(self, attempt, now):
+                yield from ()
+                seen.append(now.states)
+                return False
+
+        query = Query(frozenset({0}), machine.error, config)
+        attempt = Attempt(
+            Reason.SATURATION, query.wanted, config, Budget(200_000), supervisors=(Observer(),)
+        )
+        found = _Execution(Runner(Limits()), machine, query, "", "").run(attempt).statistics
+        assert (found.cause, found.engine.threads) == (Cause.STATE_BUDGET, threads)
+        return seen
+
+    alone = search(1)
+    assert search(3) == alone
+    assert 180_000 < alone[-1] < 200_000

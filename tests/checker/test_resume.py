@@ -10,7 +10,6 @@ from dsmc import Limits, Mistakes, Options, Reductions, check, load
 from dsmc.backends import observing
 from dsmc.backends.python.machine import numbered
 from dsmc.base.frozen import replace
-from dsmc.checker.plan import supervisors
 from dsmc.checker.run import checkpointing, runner
 from dsmc.frontend.compile import compile_job
 from dsmc.reduce import passes
@@ -19,6 +18,7 @@ from dsmc.search import loop
 from dsmc.search.native.checkpoint import identity
 from dsmc.search.native.checkpoint.manifest import read_manifest
 from tests.checker.test_repeatable import DEEP
+from tests.support.hunts import hasten_hunts
 
 SYMMETRIC = """role A[4] {
   var n: 0..9 = 0
@@ -122,8 +122,7 @@ def test_safety_verdicts_survive_an_interrupted_liveness_phase(spec, monkeypatch
 
 @pytest.mark.slow
 def test_hunts_are_not_repeated(spec, monkeypatch):
-    for name, value in {"HUNT_SHARE": 2, "HUNT_WORK": 0.01, "SHORTEN_WORK": 0.03}.items():
-        monkeypatch.setattr(supervisors, name, value)
+    hasten_hunts(monkeypatch, SHORTEN_WORK=0.03)
     path, options = spec(DEEP), {"reductions": Reductions(after=100)}
     expected = run(path, checkpoint="", **options)
     assert run(path, expected.statistics.states * 2 // 3, **options).result("small").trace

@@ -18,6 +18,7 @@ from dsmc.traces.explanation import turning_point
 from dsmc.traces.minimal import budget
 from tests.support.common import system_of
 from tests.support.generator import load_text
+from tests.support.hunts import hasten_hunts
 
 RESEND = """spec resend
 message Ping
@@ -127,8 +128,7 @@ invariant low { sum(Receiver.x[i] for i in 0..11) < 25 }
 @pytest.mark.slow
 @pytest.mark.parametrize("first", [False, True])
 def test_an_abstraction_is_paused_for_random_runs_of_the_original(monkeypatch, first):
-    for name, value in {"HUNT_SHARE": 20, "HUNT_WORK": 0.02}.items():
-        monkeypatch.setattr(supervisors, name, value)
+    hasten_hunts(monkeypatch, 20, HUNT_WORK=0.02)
     monkeypatch.setattr(supervisors.BugHunter, "_hunt", lambda *_: iter(()))
     monkeypatch.setattr(side_checks, "ALONE_WORK", 1e9)
     monkeypatch.setattr(pumps, "ENOUGH", 1_000)
@@ -160,7 +160,7 @@ quiescent full { forall i in 0..11: x[i] == 9 }
 @pytest.mark.parametrize("in_pause", [False, True])
 def test_a_hard_property_does_not_cost_another_its_verdict(monkeypatch, in_pause):
     if in_pause:
-        monkeypatch.setattr(side_checks, "ALONE_SHARE", 1e6)
+        monkeypatch.setattr(side_checks, "find_spare", lambda *_: 1e6)
     job = load_text(HARD)
     options = replace(EARLY, limits=Limits(5_000))
     report = check(job, options, on_smaller=None)
@@ -182,7 +182,7 @@ def test_a_side_check_announces_no_proof_of_no_range_error():
 
 @pytest.mark.slow
 def test_a_range_error_that_only_a_side_check_finds_is_reported(monkeypatch):
-    monkeypatch.setattr(side_checks, "ALONE_SHARE", 1e6)
+    monkeypatch.setattr(side_checks, "find_spare", lambda *_: 1e6)
     text = """spec deep
     var x: map<0..11, 0..9>
     var n: 0..40
@@ -198,7 +198,7 @@ def test_a_range_error_that_only_a_side_check_finds_is_reported(monkeypatch):
 
 @pytest.mark.slow
 def test_an_announced_proof_survives_a_range_error_in_another_observer(monkeypatch):
-    monkeypatch.setattr(side_checks, "ALONE_SHARE", 1e6)
+    monkeypatch.setattr(side_checks, "find_spare", lambda *_: 1e6)
     text = """history h: register<0..1>
     role A[3] {
       var n: 0..20 = 0

@@ -24,6 +24,7 @@ from dsmc.engine.stop import Cause, Stop
 from dsmc.released.search import explore
 from dsmc.reports.commands.check import report_text
 from tests.support.common import system_of
+from tests.support.hunts import hasten_hunts
 
 WANTED = frozenset({0, 1})
 QUERY = Query(WANTED, 2, most_faults=2)
@@ -31,11 +32,12 @@ ATTEMPT = Attempt(Reason.STATIC_REDUCTIONS, WANTED, SearchConfig())
 NOTHING = skip_search(Stop(Cause.ABANDONED))
 
 
-def supervise(supervisor, result, seconds, decided=frozenset(), growth=1.0):
+def supervise(supervisor, result, seconds, decided=frozenset(), growth=1.0, others=0.0):
     """The requests during an invented search, and when it was abandoned."""
     requests = []
     for second in range(1, seconds + 1):
-        now = Snapshot(second * 10**6, growth, second, sum(r.work for r in requests), decided)
+        hunted = sum(r.work for r in requests)
+        now = Snapshot(second * 10**6, growth, second, hunted, decided, side=hunted + others)
         if follow(supervisor.advise(ATTEMPT, now), lambda r: requests.append(r) or result):
             return requests, second
     return requests, None
@@ -58,6 +60,11 @@ def test_hunts_start_early_if_one_violation_ends_the_check(seconds, least, most)
     hunter = BugHunter(replace(QUERY, stop_at_any=WANTED))
     hunts, _ = supervise(hunter, NOTHING, seconds)
     assert least <= sum(hunt.work for hunt in hunts) <= most
+
+
+def test_other_side_work_leaves_less_for_hunts():
+    hunts, _ = supervise(BugHunter(QUERY), NOTHING, 100, others=15.0)
+    assert 0 < sum(hunt.work for hunt in hunts) <= 0.2 * 100 - 15
 
 
 def test_hunts_take_turns_and_leave_expected_lengths_alone():
@@ -98,12 +105,7 @@ HUNTING = Options(threads=1, compiler="tcc", engine="c", reductions=Reductions(a
 
 @pytest.fixture
 def impatient(monkeypatch):
-    for name, value in {
-        "HUNT_SHARE": 2,
-        "HUNT_WORK": 0.01,
-        "SHORTEN_WORK": 0,
-    }.items():
-        monkeypatch.setattr(supervisors, name, value)
+    hasten_hunts(monkeypatch, SHORTEN_WORK=0)
 
 
 @pytest.mark.slow

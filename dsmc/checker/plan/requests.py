@@ -194,6 +194,8 @@ class Snapshot(Frozen):
     #: The properties that this search has hit, and those for which hunts have found a run.
     decided: frozenset[int] = frozenset()
     caught: frozenset[int] = frozenset()
+    #: All work in the pauses of those searches, hunts included.
+    side: float = 0.0
 
 
 #: A piece of the plan: it yields requests, receives their results, and returns a conclusion.

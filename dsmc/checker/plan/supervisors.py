@@ -2,11 +2,7 @@
 
 Between two time slices of a search the runner consults its supervisors. A supervisor may make requests
 of its own, which run while the search is paused, and then says whether to abandon the search. Like the
-plan, supervisors are pure.
-
-Extra work gets a share of the work that the search is expected to take, so that it delays a search
-that finishes by about a quarter at most. Work is counted, never timed (see `base.work` and `costs`),
-so the advice is the same under any load.
+plan, supervisors are pure. Their requests draw on one budget (see `side_work`).
 """
 
 from __future__ import annotations
@@ -27,51 +23,26 @@ from dsmc.checker.plan.requests import (
     Reason,
     Snapshot,
 )
+from dsmc.checker.plan.side_work import FAST_GROWTH, find_spare, forecast, may_hunt
 from dsmc.engine.doubts import Doubt, DoubtKind
 from dsmc.engine.outcome import Run
 from dsmc.engine.stop import Cause
 from dsmc.ir.system import AT_REST, System
 from dsmc.reduce.interface import Reduced, list_switches
 
-#: If each level is this much larger than the one before, the search is expected to take this many
-#: times as much work as it has so far. Level sizes usually follow a bell curve.
-_FORECASTS = ((1.5, 8), (1.2, 4), (1.0, 2))
 #: The static analysis continues only after this many states.
 REANALYSIS_STATES = 50_000
 #: The first allowance for finding stubborn sets, which is enough for most systems. Even a search with
 #: few states asks for them if it is expected to take the second amount.
 SOLVER_WORK, _LONG_WORK = 3.0, 12.0
-#: The first allowance of the static reductions. They get more while that is at most their share.
-ANALYSIS_WORK, ANALYSIS_SHARE = 4.0, 0.12
-#: The share of bug hunts.
-HUNT_SHARE = 0.12
-#: For hunts, the factor of the forecast may rise by one each time the search has done this much work.
-_TRUST_WORK = 3.0
-#: If one violation ends the check, hunts get as much work as the search, up to this amount.
-FIRST_VIOLATION_WORK = 16.0
+#: The first allowance of the static reductions.
+ANALYSIS_WORK = 4.0
 #: The work of the first hunt, and the factor from each to the next.
 HUNT_WORK, _HUNT_GROWTH = 1.5, 1.2
 #: If one violation ends the check, so many hunts follow a search that an unbounded channel ended.
 LAST_HUNTS = 3
 #: How long the search for a shorter trace goes on once every property has a trace.
 SHORTEN_WORK = 3.0
-
-
-def _forecast(now: Snapshot) -> float:
-    return now.work * next((times for growth, times in _FORECASTS if now.growth > growth), 1)
-
-
-def expect_work(now: Snapshot) -> float:
-    """Return the forecast for optional work. Levels can grow fast until shortly before the end, so a
-    young search's forecast counts less.
-    """
-    return min(_forecast(now), now.work * max(1, now.work / _TRUST_WORK))
-
-
-def allow_hunts(now: Snapshot, *, is_urgent: bool) -> float:
-    """Return the work that all hunts may have had by now. They are urgent if one violation ends the check."""
-    urgent = min(now.work, FIRST_VIOLATION_WORK) if is_urgent and now.work >= _TRUST_WORK else 0
-    return max(HUNT_SHARE * expect_work(now), urgent)
 
 
 def list_undecided(attempt: Attempt, now: Snapshot) -> frozenset[int]:
@@ -109,6 +80,13 @@ class SlowProperties:
         return False
 
 
+def _may_analyse(now: Snapshot, had: float) -> bool:
+    """An analysis may shorten the search, so it may overdraw the budget, and its first instalment never
+    waits.
+    """
+    return not had or find_spare(now, had) >= 0
+
+
 class OrderFinder:
     """Once a search is large, lets the solver prepare a partial-order reduction and a smaller slice, in
     instalments. It abandons the search for a `better` system. `doubts` touch no property.
@@ -126,10 +104,10 @@ class OrderFinder:
 
     def advise(self, attempt: Attempt, now: Snapshot) -> Advice:
         """See `Supervisor`."""
-        patience = self._patience // 2 if now.growth > _FORECASTS[0][0] else self._patience
-        is_long = now.states >= REANALYSIS_STATES and _forecast(now) >= _LONG_WORK
+        patience = self._patience // 2 if now.growth > FAST_GROWTH else self._patience
+        is_long = now.states >= REANALYSIS_STATES and forecast(now) >= _LONG_WORK
         is_large = is_long or (now.states >= patience and now.growth >= 1)
-        if not (self._is_open and is_large and self._spent <= ANALYSIS_SHARE * _forecast(now)):
+        if not (self._is_open and is_large and _may_analyse(now, self._spent)):
             return False
         work, undecided = max(SOLVER_WORK, self._spent), attempt.properties - now.decided
         prepared: Prepared = yield replace(self._request, properties=undecided, work=work)
@@ -163,8 +141,8 @@ class Reanalyser:
 
     def advise(self, attempt: Attempt, now: Snapshot) -> Advice:
         """See `Supervisor`."""
-        is_long = now.states >= REANALYSIS_STATES and _forecast(now) >= self._work
-        if not (self._is_open and is_long and self._spent <= ANALYSIS_SHARE * now.work):
+        is_long = now.states >= REANALYSIS_STATES and forecast(now) >= self._work
+        if not (self._is_open and is_long and _may_analyse(now, self._spent)):
             return False
         if not (self._static.is_partial or (attempt.part and _can_sort(attempt.part.system))):
             return False
@@ -205,7 +183,7 @@ class SaturationFinder:
 
     def advise(self, attempt: Attempt, now: Snapshot) -> Advice:
         """See `Supervisor`."""
-        if attempt.part and now.states >= self._states and _forecast(now) >= self._work:
+        if attempt.part and now.states >= self._states and forecast(now) >= self._work:
             yield from self.ask(attempt.part, attempt.properties - now.decided)
         return bool(self.saturated)
 
@@ -244,8 +222,8 @@ class BugHunter:
         query = self._query
         undecided = list_undecided(attempt, now) - query.probes
         targets = undecided.difference(self.found, query.shortest)
-        allowance = allow_hunts(now, is_urgent=bool(targets & query.stop_at_any))
-        if targets and now.hunted + self._work <= allowance:
+        is_urgent = bool(targets & query.stop_at_any)
+        if targets and may_hunt(now, self._work, now.hunted, is_urgent=is_urgent):
             reason = next(turn for turn in self._turns if turn not in self._exhausted)
             yield from self._hunt(reason, targets, attempt.part)
             if self.doubts:

@@ -9,18 +9,16 @@ from dsmc.backends.python.machine import PythonMachine
 from dsmc.checker.findings import Outcome
 from dsmc.checker.ledger import Ledger, record_runs
 from dsmc.checker.plan.requests import Attempt, Query, Reason, Snapshot
-from dsmc.checker.plan.supervisors import expect_work
 from dsmc.checker.verdicts import Evidence
 from dsmc.engine.outcome import Run, Statistics
-from dsmc.engine.progress import Progress
 from dsmc.engine.stop import FIRST_FOUND, Cause
 
 
 class Companion(Protocol):
     """Work that runs while a search is paused, whichever variant or slice the search explores."""
 
-    def advance(self, work: float, ahead: float | None) -> None:
-        """Count more work of a search. It may be paused if the work that lies `ahead` is given."""
+    def advance(self, work: float, now: Snapshot | None) -> float:
+        """Count more work of a search, and return that of a pause. Only a snapshot allows one."""
 
     def replay(self, machine: PythonMachine, numbers: Collection[int]) -> dict[int, Run]:
         """Return the valid runs of a system that the companion knows for some of its properties."""
@@ -42,12 +40,14 @@ class Pacer:
         self._decides = bool(query.audit) and attempt.reason is not Reason.SHORTEST_TRACE
         self._work = 0.0
 
-    def pause(self, now: Progress, cost: float, growth: float) -> bool:
-        """Report a milestone, with the `cost` of a transition. Return whether to abandon the search."""
-        before, self._work = self._work, max(self._work, cost * now.transitions)
-        ahead = expect_work(Snapshot(now.states, growth, self._work)) - self._work
-        self._companion.advance(self._work - before, ahead if self._decides else None)
-        return self._find_stop(now.decided) is not None
+    def pause(self, work: float, now: Snapshot) -> float:
+        """Report a milestone, at which this search has done some `work`. Return the work of the pause."""
+        before, self._work = self._work, max(self._work, work)
+        return self._companion.advance(self._work - before, now if self._decides else None)
+
+    def ends_search(self, decided: frozenset[int]) -> bool:
+        """Return whether the companion's runs make the rest of the search needless."""
+        return self._find_stop(decided) is not None
 
     def add_runs(self, found: Outcome) -> Outcome:
         """Add the companion's runs to the outcome, as if the search had found them."""

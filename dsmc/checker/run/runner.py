@@ -34,7 +34,6 @@ from dsmc.checker.plan.requests import (
     Prepared,
     Query,
     Reason,
-    Snapshot,
     follow,
 )
 from dsmc.checker.plan.searches import plan_searches
@@ -42,10 +41,10 @@ from dsmc.checker.plan.supervisors import Deadline
 from dsmc.checker.results import LogEntry
 from dsmc.checker.run.announcing import Announcer
 from dsmc.checker.run.audits import run_audit
-from dsmc.checker.run.costs import estimate_cost
 from dsmc.checker.run.hunts import choose_hunted, restrict_faults, run_randomly
 from dsmc.checker.run.incidents import warn
 from dsmc.checker.run.pacing import Companion, Pacer
+from dsmc.checker.run.pauses import Pauses, ends_at_milestone
 from dsmc.checker.run.preparing import Preparer
 from dsmc.engine.doubts import Doubt, DoubtKind, ReductionError
 from dsmc.engine.outcome import Engine, Limits, Statistics
@@ -81,6 +80,8 @@ class Runner:
         self.warnings: dict[Diagnostic, None] = {}
         #: Whether Ctrl-C was pressed. Nothing new is started after that.
         self.interrupted = False
+        #: The work of the transitions of all searches, up to their last milestones.
+        self.searched = 0.0
         #: Saves the queries whose configuration names a checkpoint.
         self.folder: CheckFolder | None = None
 
@@ -139,10 +140,9 @@ class _Execution:
         #: which it was checked exhaustively.
         self._safe_steps: dict[int, int] = {}
         self._safe_faults: dict[int, str] = {}
-        #: The work of all searches and of all hunts, and the wall time of all pauses.
-        self._searched = self._hunted = self._paused = 0.0
-        #: The properties for which hunts have found a run.
-        self._caught: frozenset[int] = frozenset()
+        self._pauses = Pauses(runner, machine.system, self.run)
+        #: The wall time of all pauses.
+        self._paused = 0.0
         self.searched_until = time.perf_counter()
 
     def record_bounds(self) -> Ledger:
@@ -288,29 +288,8 @@ class _Execution:
 
     def _supervise(self, attempt: Attempt) -> Watcher:
         """Return the watcher of a search: it reports progress and consults the supervisors."""
-        growth, level = 1.0, Progress(0, 0, 0, 0, 0.0)
-        before, cost = self._searched, estimate_cost(attempt, self._machine.system)
-        has_levels = not attempt.config.depth_first
-        needed, pacer = attempt.properties - self._query.probes, self._make_pacer(attempt)
-
-        def abandons_at(now: Progress) -> bool:
-            nonlocal growth, level
-            if has_levels and not now.frontier:
-                return False  # it is about to end
-            if has_levels and now.depth > level.depth:
-                growth = (now.frontier / (level.frontier or 1)) ** (1 / (now.depth - level.depth))
-                level = now
-            if pacer and pacer.pause(now, cost, growth):
-                return True
-            if not attempt.supervisors or needed <= now.decided:
-                return False
-            self._searched = before + cost * now.transitions
-            snapshot = Snapshot(
-                now.states, growth, self._searched, self._hunted, now.decided, self._caught
-            )
-            return any(
-                follow(one.advise(attempt, snapshot), self.run) for one in attempt.supervisors
-            )
+        needed = attempt.properties - self._query.probes
+        abandons_at = self._pauses.supervise(attempt, needed, self._make_pacer(attempt))
 
         def watch(now: Progress) -> None:
             if self._runner.watch is not None:
@@ -345,10 +324,11 @@ class _Execution:
     ) -> Outcome:
         query, budget = self._query, attempt.budget
         limits = self._runner.restrict(query.limits)
-        states = min(filter(None, (budget.states, limits.states)), default=limits.states)
+        most = None if ends_at_milestone(attempt) else budget.states
+        states = min(filter(None, (most, limits.states)), default=limits.states)
         limits = replace(limits, states=states)
-        if budget.states and (attempt.liveness or attempt.supervisors):
-            # With threads, the states and milestones within the budget would vary.
+        if most and (attempt.liveness or attempt.supervisors):
+            # The search is short. With threads, the milestones within its budget would vary.
             attempt = replace(attempt, config=replace(attempt.config, threads=1))
         if saved is not None:
             found = saved.resume(query, attempt, limits, watch)
@@ -360,6 +340,8 @@ class _Execution:
             found = self._check_graph(attempt.after, limits, watch)
         else:
             found = self._search_unreduced(attempt, limits, watch)
+        if found.statistics.cause is Cause.ABANDONED and self._pauses.is_over_budget:
+            return found.with_stop(Stop(Cause.STATE_BUDGET, budget.states or 0))
         if found.statistics.cause is Cause.STATE_LIMIT and states and states != query.limits.states:
             return found.with_stop(Stop(Cause.STATE_BUDGET, states))
         return found
@@ -439,14 +421,13 @@ class _Execution:
     # ------------------------------------------------------------ hunts
 
     def _hunt(self, hunt: Hunt) -> Outcome:
-        """Run a hunt. The analysis of a system with fewer faults counts towards the share of hunts."""
+        """Run a hunt. The analysis of a system with fewer faults counts as part of it."""
         before = measure_work()
         if self._folder is None:
             found = self._run_hunt(hunt)
         else:
             found = self._folder.hunt(self._machine, self._query, hunt, self._run_hunt)
-        self._hunted += hunt.work + measure_work() - before
-        self._caught = self._caught.union(found.ledger.runs)
+        self._pauses.add_hunt(hunt.work + measure_work() - before, frozenset(found.ledger.runs))
         return found
 
     def _run_hunt(self, hunt: Hunt) -> Outcome:

@@ -16,6 +16,8 @@ from dsmc.base.work import measure_work
 from dsmc.checker.known import KnownResults
 from dsmc.checker.ledger import Ledger
 from dsmc.checker.options import Options, Report, SmallerInstance, count_most_states
+from dsmc.checker.plan.requests import Snapshot
+from dsmc.checker.plan.side_work import find_spare
 from dsmc.checker.results import Result
 from dsmc.checker.run.costs import estimate_overhead
 from dsmc.checker.run.runner import Runner
@@ -28,12 +30,12 @@ from dsmc.frontend.project import Job
 if TYPE_CHECKING:
     from dsmc.checker.smaller.trials import Trials
 
-#: The share of the work that the check is expected to take, and at most of the work that it has taken.
-_SHARE, _MOST_SHARE = 0.1, 0.5
-#: The allowance at which the first instance is due.
-_FIRST_DUE = 1.6
+#: The work of a check before its first instance, unless a time limit is near.
+_START_WORK = 30.0
 #: A check whose work has reached this share of its time limit gets at least this allowance.
 _EARLY_SHARE, _EARLY_WORK = 0.15, 2.5
+#: A time limit brings no instance forward in a check with less work.
+_LEAST_WORK = 3.2
 #: The least allowance after a limit.
 _FINAL_WORK = 8.0
 #: A check that stopped with fewer states and within fewer seconds was only a quick look.
@@ -63,18 +65,22 @@ class Schedule:
         # instances of every earlier run before it made progress.
         self._may_pause = options.reductions.any and not (options.to_the_end or options.resume)
 
-    def advance(self, work: float, ahead: float | None) -> None:
-        """See `Companion`."""
+    def advance(self, work: float, now: Snapshot | None) -> float:
+        """See `Companion`. Once its levels shrink, a search is likely to end without help."""
         self._searched += work
-        if ahead is None or not (self._may_pause and self._known.system):
-            return
+        if now is None or now.growth < 1 or not (self._may_pause and self._known.system):
+            return 0.0
         done = self._searched + estimate_overhead(self._known.system, self._runner.log)
         done += measure_work() - self._metered
-        is_near_limit = done >= _EARLY_SHARE * (self._options.limits.seconds or math.inf)
-        wanted = max(_SHARE * (done + ahead), _EARLY_WORK if is_near_limit else 0)
-        self._allowance = min(wanted, _MOST_SHARE * done)
-        if self._allowance >= _FIRST_DUE:
-            self._runner.notice(self._load().proceed(self._allowance, self._runner.seconds_left))
+        had = self._trials.spent if self._trials else 0.0
+        near_limit = _EARLY_SHARE * (self._options.limits.seconds or math.inf)
+        allowance = had + find_spare(now, had) if done >= _START_WORK else 0.0
+        allowance = max(allowance, _EARLY_WORK if done >= max(near_limit, _LEAST_WORK) else 0.0)
+        if allowance <= had:
+            return 0.0
+        self._allowance, trials = allowance, self._load()
+        self._runner.notice(trials.proceed(allowance, self._runner.seconds_left))
+        return trials.spent - had
 
     def replay(self, machine: PythonMachine, numbers: Collection[int]) -> dict[int, Run]:
         """See `Companion`."""

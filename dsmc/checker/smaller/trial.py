@@ -12,6 +12,7 @@ from dsmc.base.work import measure_work
 from dsmc.checker.configuration import format_flags
 from dsmc.checker.ledger import Ledger
 from dsmc.checker.options import Options, SmallerInstance
+from dsmc.checker.plan.requests import Snapshot
 from dsmc.checker.plan.variants import Variant
 from dsmc.checker.results import Result
 from dsmc.checker.review.needs import find_vacuous_guarantees
@@ -77,12 +78,13 @@ class Trial:
         size = Size(self._runner.log, not causes, bool(causes & _TEMPORARY), is_cheap)
         return SmallerInstance(self._flags, self._job, results, s), size
 
-    def advance(self, work: float, ahead: float | None) -> None:
+    def advance(self, work: float, now: Snapshot | None) -> float:
         """See `Companion`. Only an interrupt ends a whole check and keeps its results."""
         self._searched += work
         if self.work > self._most:
             self._is_out_of_work = True
             self._runner.notice(INTERRUPTED)
+        return 0.0
 
     def replay(self, machine: PythonMachine, numbers: Collection[int]) -> dict[int, Run]:
         """See `Companion`."""

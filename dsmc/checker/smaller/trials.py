@@ -50,7 +50,7 @@ class Trials:
         self._log: list[LogEntry] = []
         self._is_valid = functools.cache(self._typecheck)
         #: The work of all instances and of the last, and the allowance at which the next is due.
-        self._spent = self._last = self._due = 0.0
+        self.spent = self._last = self._due = 0.0
 
     def proceed(
         self, allowance: float, seconds_left: Callable[[], float | None], *, needs_one: bool = False
@@ -75,7 +75,7 @@ class Trials:
                 if trial in self._sizes:
                     trial = plan.send(self._sizes[trial])
                     continue
-                self._due = self._spent + min(self._last, _COVERED * trial[1])
+                self._due = self.spent + min(self._last, _COVERED * trial[1])
                 if not is_due():
                     break
                 self._check(*trial, seconds_left())
@@ -135,7 +135,7 @@ class Trials:
             self._sizes[point, work] = None
             return
         self._last = trial.work
-        self._spent += self._last
+        self.spent += self._last
         s = found.statistics
         self._log.append(LogEntry("smaller", found.flags, "smaller instance", s.seconds, s))
         shown = _omit(found, self._known.decided)

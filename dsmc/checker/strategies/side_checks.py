@@ -7,7 +7,7 @@ checked without them, as `--property` would.
 Hunts. The runs of an over-approximation may be spurious, so its hunts look in the original program and in
 an under-approximation.
 
-Each gets a share of the counted work (see `plan.supervisors`).
+Both draw on the budget for side work (see `plan.side_work`).
 """
 
 from __future__ import annotations
@@ -20,15 +20,16 @@ from dsmc.checker.findings import Outcome
 from dsmc.checker.ledger import Ledger, Relation, Skipped, Source, Transferred, record_stop
 from dsmc.checker.plan import supervisors
 from dsmc.checker.plan.requests import Advice, Attempt, Hunt, Query, Reason, Snapshot
-from dsmc.checker.plan.supervisors import Deadline, allow_hunts, expect_work, list_undecided
+from dsmc.checker.plan.side_work import FIRST_VIOLATION_WORK, find_spare, may_hunt
+from dsmc.checker.plan.supervisors import Deadline, list_undecided
 from dsmc.checker.plan.variants import Checked, Decision, Variant
 from dsmc.engine.outcome import Verdict
 from dsmc.engine.stop import FIRST_FOUND, Cause, cause_of
 from dsmc.ir import system as y
 from dsmc.reduce.interface import Reduced, list_names, list_switches
 
-#: The work of the first check with fewer properties, the factor from each to the next, and their share.
-ALONE_WORK, _ALONE_GROWTH, ALONE_SHARE = 4.0, 3, 0.2
+#: The work of the first check with fewer properties, and the factor from each to the next.
+ALONE_WORK, _ALONE_GROWTH = 4.0, 3
 #: The factor from the work of each hunt to that of the next. Each repeats the static reductions.
 _HUNT_GROWTH = 1.5
 #: Every so many hunts, one searches the under-approximation.
@@ -70,11 +71,10 @@ class SideChecks:
             self._part = attempt.part or Reduced(self._system)
         asked = list_undecided(attempt, now) - query.probes - now.caught
         asked |= query.temporal - query.temporal_probes
-        if not self._has_enough():
-            self._hunt(asked - query.temporal - self._ledger.decided, now)
-            # If one violation ends the check, the hunts for it come first.
-            if not query.stop_at_any or now.work >= supervisors.FIRST_VIOLATION_WORK:
-                self._check_alone(asked, ALONE_SHARE * expect_work(now) - self._spent)
+        has_hunted = not self._has_enough() and self._hunt(asked - query.temporal, now)
+        # If one violation ends the check, the hunts for it come first.
+        if not (has_hunted or (query.stop_at_any and now.work < FIRST_VIOLATION_WORK)):
+            self._check_alone(asked, find_spare(now, self._spent))
         # Proofs without a search may rest on this one's proof that there is no range error.
         has_all = bool(asked) and asked <= self._ledger.decided - {query.error}
         if not (has_all or self._has_enough()):
@@ -120,11 +120,15 @@ class SideChecks:
         self._ledger = Ledger({**known, **new})
         return Ledger(new)
 
-    def _hunt(self, targets: frozenset[int], now: Snapshot) -> None:
+    def _hunt(self, targets: frozenset[int], now: Snapshot) -> bool:
+        """Hunt for the targets that are still open, if that is due. Return whether it was."""
+        targets -= self._ledger.decided
         work = supervisors.HUNT_WORK * _HUNT_GROWTH**self._hunts
-        allowance = allow_hunts(now, is_urgent=bool(targets & self._query.stop_at_any))
-        if not (self._variant.hunted and targets and self._hunted + work <= allowance):
-            return
+        is_due = may_hunt(
+            now, work, self._hunted, is_urgent=bool(targets & self._query.stop_at_any)
+        )
+        if not (self._variant.hunted and targets and is_due):
+            return False
         original, under = self._variant.hunted
         self._hunts, self._hunted = self._hunts + 1, self._hunted + work
         if self._hunts % _TURNS:
@@ -137,6 +141,7 @@ class SideChecks:
         new = self._adopt(other, Relation.UNDER_APPROXIMATION, other.list_spurious(side))
         if original.parent is None:  # otherwise its runs are those of another approximation
             self._real.update(e.source for e in new.entries.values() if isinstance(e, Transferred))
+        return True
 
     def _check_alone(self, undecided: frozenset[int], allowance: float) -> bool:
         """Check the group of properties whose turn it is, if that is allowed. Return whether it was."""

@@ -160,7 +160,9 @@ def force_pauses(*, side_checks):
     """Start smaller instances, and perhaps side checks, which wait for work that no small spec takes."""
     with (
         mock.patch("dsmc.engine.progress._LEAST", 2),
-        mock.patch("dsmc.checker.strategies.side_checks.ALONE_SHARE", 1e12 if side_checks else 0),
+        mock.patch(
+            "dsmc.checker.strategies.side_checks.find_spare", return_value=1e12 * side_checks
+        ),
         mock.patch.multiple(schedule, _LEAST_STATES=0, _FINAL_WORK=1.5),
     ):
         yield

@@ -1,0 +1,102 @@
+"""Pauses searches at their milestones for side work, and counts what that costs."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from typing import Any, Protocol
+
+from dsmc.base.work import measure_work
+from dsmc.checker.plan.requests import Attempt, Hunt, Preparation, Snapshot, Supervisor, follow
+from dsmc.checker.results import LogEntry
+from dsmc.checker.run.costs import estimate_cost, estimate_overhead
+from dsmc.checker.run.pacing import Pacer
+from dsmc.engine.progress import Progress
+from dsmc.ir.system import System
+
+#: The largest budget of states that is kept exactly.
+MOST_ON_ONE_THREAD = 200_000
+
+
+def ends_at_milestone(attempt: Attempt) -> bool:
+    """Return whether a search has so large a budget that it needs all threads.
+
+    It then ends at the first milestone with that many states. Those are extrapolated from the end of a
+    level, so they do not depend on the threads.
+    """
+    return (attempt.budget.states or 0) > MOST_ON_ONE_THREAD and not attempt.liveness
+
+
+class Totals(Protocol):
+    """The attempts of a whole check, and the work of their transitions."""
+
+    searched: float
+
+    @property
+    def log(self) -> Sequence[LogEntry]:
+        """The attempts that have ended."""
+
+
+class Pauses:
+    """The work of the searches for one query, and of their pauses. `run` runs a supervisor's requests."""
+
+    def __init__(
+        self, totals: Totals, system: System, run: Callable[[Hunt | Preparation], Any]
+    ) -> None:
+        self._totals, self._system, self._run = totals, system, run
+        self._searched = self._hunted = self._side = 0.0
+        #: The properties for which hunts have found a run.
+        self._caught: frozenset[int] = frozenset()
+        #: Whether the last search has passed its budget of states at a milestone.
+        self.is_over_budget = False
+
+    def add_hunt(self, work: float, caught: frozenset[int]) -> None:
+        """Count a hunt with the work that it was given, also if a checkpoint had its result."""
+        self._hunted += work
+        self._caught |= caught
+
+    def supervise(
+        self, attempt: Attempt, needed: frozenset[int], pacer: Pacer | None
+    ) -> Callable[[Progress], bool]:
+        """Return the function that acts at each milestone of a search, and says whether to abandon it."""
+        growth, level = 1.0, Progress(0, 0, 0, 0, 0.0)
+        before, cost = self._searched, estimate_cost(attempt, self._system)
+        has_levels, self.is_over_budget = not attempt.config.depth_first, False
+
+        def pause(now: Progress) -> bool:
+            nonlocal growth, level
+            if has_levels and not now.frontier:
+                return False  # it is about to end
+            if has_levels and now.depth > level.depth:
+                growth = (now.frontier / (level.frontier or 1)) ** (1 / (now.depth - level.depth))
+                level = now
+            if ends_at_milestone(attempt) and now.states >= (attempt.budget.states or 0):
+                self.is_over_budget = True
+                return True
+            work = cost * now.transitions
+            self._totals.searched += before + work - self._searched
+            self._searched = before + work
+            if pacer:
+                self._side += pacer.pause(work, self._take_snapshot(now, growth))
+                if pacer.ends_search(now.decided):
+                    return True
+            supervisors = () if needed <= now.decided else attempt.supervisors
+            return any(self._consult(one, attempt, now, growth) for one in supervisors)
+
+        return pause
+
+    def _take_snapshot(self, now: Progress, growth: float) -> Snapshot:
+        return Snapshot(
+            now.states, growth, self._searched, self._hunted, now.decided, self._caught, self._side
+        )
+
+    def _consult(self, one: Supervisor, attempt: Attempt, now: Progress, growth: float) -> bool:
+        """Follow a supervisor's advice, and return whether to abandon the search."""
+        totals, hunted = self._totals, self._hunted
+        logged, before = len(totals.log), totals.searched + measure_work()
+        abandons = follow(one.advise(attempt, self._take_snapshot(now, growth)), self._run)
+        if self._hunted > hunted:
+            self._side += self._hunted - hunted + estimate_overhead(self._system, ())
+        elif entries := totals.log[logged:]:
+            self._side += totals.searched + measure_work() - before
+            self._side += estimate_overhead(self._system, entries)
+        return abandons
