@@ -8,6 +8,7 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 
 from bench.liveness.questions import Question
+from bench.liveness.table import ALONE, LIVES, SPINS_ALONE, SPINS_LIVES
 from bench.peers import spin
 from bench.peers.dsmc_check import CHECK, Asked, compiled, reported, unreported, verdict_of
 from bench.peers.processes import Ran
@@ -39,7 +40,7 @@ class Dsmc:
     @property
     def name(self) -> str:
         """The head of its column."""
-        return "dsmc, with the property" if self.lives else "dsmc, search alone"
+        return LIVES if self.lives else ALONE
 
     def measure(self, question: Question, folder: Path, limit: float) -> Measured:
         """The whole of a run that finds its code compiled: compiling is no part of a search."""
@@ -53,10 +54,9 @@ def _checked(asked: Asked, folder: Path, limit: float) -> Measured:
     ran, report = reported([*CHECK, *asked.options(), *_AS_IT_IS], folder, limit)
     if report is None:
         return unreported(ran)
-    verdict, found = verdict_of(report), report["statistics"]
-    return Measured(
-        verdict, ran.seconds, found["states"], found["seconds"], ran.peak, ran.worked
-    )  # fmt: skip
+    # As for SPIN, the whole process counts as the search.
+    states = report["statistics"]["states"]
+    return Measured(verdict_of(report), ran.seconds, states, ran.seconds, ran.peak)
 
 
 @dataclass(frozen=True)
@@ -68,7 +68,7 @@ class Spin:
     @property
     def name(self) -> str:
         """The head of its column."""
-        return "SPIN -a -f" if self.lives else "SPIN, search alone"
+        return SPINS_LIVES if self.lives else SPINS_ALONE
 
     def measure(self, question: Question, folder: Path, limit: float) -> Measured:
         """The run of the verifier is the search."""

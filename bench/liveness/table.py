@@ -1,4 +1,4 @@
-"""The table: what a property of whole runs costs, in times of the search alone."""
+"""The table: the time of a check with a liveness property and without it."""
 
 from __future__ import annotations
 
@@ -11,16 +11,17 @@ from bench.peers.page import digits, render_section, table
 from bench.peers.tools import Measured, Verdict
 
 TITLE = "Cost of liveness checking"
-ALONE, LIVES = "dsmc, search alone", "dsmc, with the property"
-SPINS_ALONE, SPINS_LIVES = "SPIN, search alone", "SPIN -a -f"
-#: A search of fewer seconds says little of what is added to it.
+ALONE, LIVES = "dsmc, invariant only", "dsmc, with the property"
+SPINS_ALONE, SPINS_LIVES = "SPIN, invariant only", "SPIN -a -f"
+#: A run of fewer seconds is too short for a ratio.
 _SHORT = 0.1
 
 NOTES = """\
-* *search alone* is the time to check an invariant on the full state space, on one thread, excluding
-  compilation. *with the property* adds the extra CPU time for one liveness property under weak fairness.
-  *ratio* is the second time divided by the first.
-* SPIN's times are those of its verifier with `-DNOREDUCE`: `-DSAFETY` for the search alone, and `pan -a
+* dsmc's times are those of the whole `dsmc check` command on one thread, including start-up but with its C
+  code already compiled. *invariant only* searches the full state space, and *with the property* adds one
+  liveness property under weak fairness. *ratio* is the second time divided by the first. The runs are
+  separate, so noise can put it below 1.
+* SPIN's times are those of its verifier with `-DNOREDUCE`: `-DSAFETY` for the invariant, and `pan -a
   -f` for liveness. SPIN's fairness is per process, which is equivalent for these properties.
 * *dsmc / SPIN* is dsmc's speed-up on the liveness check. `—` means not measured, or too short to measure.
   *over* means that the run timed out.
@@ -52,44 +53,32 @@ def _cells(row: Row, *, spins: bool) -> Iterator[str]:
     yield row.question.prop
     yield ", ".join(sorted(set(_verdicts(row).values()))) or "unknown"
     yield f"{size.states:,}"
-    yield from _pair(row.found.get(ALONE), row.found.get(LIVES), _with_graph(row.found))
+    yield from _pair(row.found.get(ALONE), row.found.get(LIVES))
     if spins:
         theirs = row.found.get(SPINS_ALONE), row.found.get(SPINS_LIVES)
-        yield from _pair(*theirs, _search(theirs[1]))
-        yield _times(_search(theirs[1]), _with_graph(row.found))
+        yield from _pair(*theirs)
+        yield _times(_search(theirs[1]), _search(row.found.get(LIVES)))
 
 
-def _pair(alone: Measured | None, lives: Measured | None, seconds: float | None) -> Iterator[str]:
+def _pair(alone: Measured | None, lives: Measured | None) -> Iterator[str]:
     """Without the property, with it, and how many times as long that is."""
-    yield _cell(alone, _search(alone))
-    yield _cell(lives, seconds)
-    yield _times(seconds, _search(alone))
+    yield _cell(alone)
+    yield _cell(lives)
+    yield _times(_search(lives), _search(alone))
 
 
-def _cell(found: Measured | None, seconds: float | None) -> str:
+def _cell(found: Measured | None) -> str:
     if found is None:
         return "—"
     if found.verdict is Verdict.FAILED:
         return "failed!"
     if not is_over(found):
         return f"over {digits(found.whole)} s"
-    return "—" if seconds is None else f"{digits(seconds)} s"
+    return "—" if found.search is None else f"{digits(found.search)} s"
 
 
 def _search(found: Measured | None) -> float | None:
     return found.search if found is not None and is_over(found) else None
-
-
-def _with_graph(found: Mapping[str, Measured]) -> float | None:
-    """The search, and for how much longer a processor works if the property is decided too."""
-    alone, lives = found.get(ALONE), found.get(LIVES)
-    if alone is None or lives is None or not (is_over(alone) and is_over(lives)):
-        return None
-    assert alone.search is not None
-    assert alone.worked is not None
-    assert lives.worked is not None
-    added = lives.worked - alone.worked
-    return None if alone.search < _SHORT else alone.search + max(added, 0.0)
 
 
 def _times(one: float | None, other: float | None) -> str:

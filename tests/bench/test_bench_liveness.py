@@ -20,8 +20,8 @@ STATES = QUESTION.size.states
 SMALLEST = [q for q in questions() if q.size == q.system.sizes[0]]
 
 
-def took(worked: float, search: float | None = None, verdict: Verdict = Verdict.HOLDS) -> Measured:
-    return Measured(verdict, 60, STATES, search, worked=worked)
+def took(search: float | None, verdict: Verdict = Verdict.HOLDS) -> Measured:
+    return Measured(verdict, 60, STATES, search)
 
 
 def row(*found: Measured) -> Row:
@@ -39,40 +39,44 @@ def cells(row: Row) -> list[str]:
 # ---------------------------------------------------------------- the table
 
 
-def test_what_is_added_counts() -> None:
-    """1 second of search, and 0.5 seconds more of work: 1.5 times as long."""
-    found = row(took(2, 1), took(2.5, 1), took(4, 3), took(10, 9))
+def test_the_times_of_both_checks_are_compared() -> None:
+    found = row(took(1), took(1.5), took(3), took(9))
     assert cells(found)[2:] == [
         "holds", f"{STATES:,}", "1 s", "1.5 s", "1.5×", "3 s", "9 s", "3×", "6×",
     ]  # fmt: skip
     assert not list(complaints(found))
 
 
+def test_a_faster_check_with_the_property_is_shown_as_measured() -> None:
+    found = row(took(2), took(1.5), took(3), took(9))
+    assert cells(found)[4:] == ["2 s", "1.5 s", "0.75×", "3 s", "9 s", "3×", "6×"]
+
+
 def test_without_spin() -> None:
-    assert cells(row(took(2, 1), took(2.5, 1)))[4:] == ["1 s", "1.5 s", "1.5×"]
+    assert cells(row(took(1), took(1.5)))[4:] == ["1 s", "1.5 s", "1.5×"]
 
 
 def test_a_limit_is_said() -> None:
-    found = row(took(2, 1), took(2.5, 1), took(4, 3), took(60, verdict=Verdict.CUT_OFF))
+    found = row(took(1), took(1.5), took(3), took(None, Verdict.CUT_OFF))
     assert cells(found)[7:] == ["3 s", "over 60 s", "—", "—"]
     assert not list(complaints(found))
 
 
 def test_short_searches_say_nothing() -> None:
-    assert cells(row(took(1, 0.001), took(2, 0.001)))[6] == "—"
+    assert cells(row(took(0.001), took(0.002)))[6] == "—"
 
 
 @pytest.mark.parametrize(
     ("found", "why"),
     [
         (
-            row(took(1, 1), took(2, 1), took(1, 1), took(2, 1, Verdict.VIOLATED)),
+            row(took(1), took(1), took(1), took(1, Verdict.VIOLATED)),
             "the verdicts differ",
         ),
-        (row(took(1, 1), took(2, 1, Verdict.FAILED)), f"{LIVES} failed"),
-        (row(took(1, 1, Verdict.VIOLATED), took(2, 1)), "an invariant is violated"),
+        (row(took(1), took(1, Verdict.FAILED)), f"{LIVES} failed"),
+        (row(took(1, Verdict.VIOLATED), took(1)), "an invariant is violated"),
         (
-            row(Measured(Verdict.HOLDS, 1, STATES + 1, 1, worked=1), took(2, 1)),
+            row(Measured(Verdict.HOLDS, 1, STATES + 1, 1), took(1)),
             f"{STATES + 1:,} states",
         ),
     ],
