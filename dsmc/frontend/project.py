@@ -308,7 +308,8 @@ def _neighbours(path: Path) -> list[str]:
 
 def _mentions(files: dict[Path, Parsed], types: tuple[str, ...]) -> bool:
     """Does a file speak of one of the types?"""
-    nodes = (node for parsed in files.values() for node in inside(parsed.file))
+    likely = (one for one in files.values() if any(name in one.source.text for name in types))
+    nodes = (node for parsed in likely for node in inside(parsed.file))
     return any(isinstance(node, ast.GenericType) and node.name in types for node in nodes)
 
 

@@ -12,6 +12,7 @@ from dsmc.base.files import write_file
 from dsmc.cli import main
 from dsmc.frontend.project import has_models
 from dsmc.frontend.syntax import tables
+from dsmc.frontend.syntax.tree import make_tree
 
 COUNTER = "spec {}\nvar x: 0..3\naction {} when x < 3 {{ x += 1 }}\ninvariant safe {{ x < 2 }}\n"
 MESSY, TIDY = b"spec s\nvar x:bool\n", b"spec s\nvar x: bool\n"
@@ -150,7 +151,7 @@ def test_parse_tables_are_cached_verified_and_cleared(monkeypatch):
 
     def load():
         parser = tables.load_parser('start: "word"', options)
-        assert parser.parse("word").data == "start"
+        assert make_tree(parser, list(parser.lex("word"))).rule == "start"
         return parser.source_path == "<deserialized>"
 
     assert (load(), load()) == (False, True)

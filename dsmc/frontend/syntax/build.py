@@ -6,31 +6,32 @@ import re
 from collections.abc import Callable
 from typing import Any
 
-from lark import Token, Tree
+from lark import Token
 
 from dsmc.base.frozen import Node, replace
 from dsmc.base.source import Source, Span
 from dsmc.frontend.syntax import ast
+from dsmc.frontend.syntax.tree import NO_OFFSET, Part, Tree
 
 Maker = Callable[..., Any]
 
 
-def build(tree: Tree[Token], source: Source) -> ast.File:
+def build(tree: Tree, source: Source) -> ast.File:
     """The syntax tree of a parsed file."""
     node = _node(tree, source)
     assert isinstance(node, ast.File)
     return node
 
 
-def _node(part: Tree[Token] | Token | None, source: Source) -> Any:
+def _node(part: Part, source: Source) -> Any:
     if part is None:
         return None
     if isinstance(part, Token):
         return _leaf(part, source)
     children = [_node(child, source) for child in part.children]
-    made = _MAKERS[part.data](*children)
-    if isinstance(made, Node) and not part.meta.empty and part.data not in _TRANSPARENT:
-        made.at(Span(source, part.meta.start_pos, part.meta.end_pos))
+    made = _MAKERS[part.rule](*children)
+    if isinstance(made, Node) and part.start != NO_OFFSET and part.rule not in _TRANSPARENT:
+        made.at(Span(source, part.start, part.end))
     return made
 
 

@@ -37,14 +37,16 @@ def parted(tokens: Sequence[Token]) -> list[Token]:
     """The tokens with `>=` in two where it ends the type of a declaration: `var s: seq<T>=[]`."""
     words = [token for token in tokens if token.type not in _UNSEEN]
     twice = {id(words[end]) for end in _ends_of_declared(words) if words[end] == ">="}
+    if not twice:
+        return list(tokens)
     return [part for token in tokens for part in (_two(token) if id(token) in twice else (token,))]
 
 
 def _ends_of_declared(words: Sequence[Token]) -> list[int]:
     found = []
     for i, token in enumerate(words):
-        before = [word.type for word in words[max(0, i - 4) : i]]
-        if token.type == "LESSTHAN" and len(before) == 4 and before[0] in _DECLARING:
+        if token.type == "LESSTHAN" and i >= 4 and words[i - 4].type in _DECLARING:
+            before = [word.type for word in words[i - 4 : i]]
             end = type_ends(words, i) if before[1:3] == ["NAME", "COLON"] else None
             found += [] if end is None else [end]
     return found

@@ -120,9 +120,11 @@ class Layout:
                     token = Token.new_borrow_pos("NAME", token.value, token)
                 elif token.type == "ON" and after == "commit" and self._open[-1:] == ["code"]:
                     token = Token.new_borrow_pos("_ON_COMMIT", token.value, token)
-                elif token == "sleep" and self._is_sleep(_find_next(told, position)):
+                elif token.value == "sleep" and self._is_sleep(_find_next(told, position)):
                     token = Token.new_borrow_pos("_SLEEP", token.value, token)
-                elif token == "after" and self._previous == "TIMEOUT" and self._is_in_receive():
+                elif (
+                    token.value == "after" and self._previous == "TIMEOUT" and self._is_in_receive()
+                ):
                     token = Token.new_borrow_pos("_AFTER", token.value, token)
                 yield self._placed(token)
 

@@ -9,7 +9,7 @@ from importlib import resources
 from itertools import islice
 from typing import Any
 
-from lark import Lark, Token, Tree
+from lark import Lark, Token
 from lark.lexer import BasicLexer, Lexer, LexerThread
 
 from dsmc.base.caching import compute_once
@@ -30,6 +30,7 @@ from dsmc.frontend.syntax.recognize import Recognizer
 from dsmc.frontend.syntax.repair import parse_tokens, unknown_text
 from dsmc.frontend.syntax.sizes import MAX_TOKENS, find_oversized, report_length
 from dsmc.frontend.syntax.tables import load_parser
+from dsmc.frontend.syntax.tree import Tree
 
 #: Tokens that the parser never sees but the formatter and the layout need.
 TRIVIA = ("DOC", "COMMENT", "NEWLINE", "SPACE", "FOREIGN", "OTHER", "LBRACE", "RBRACE")
@@ -134,7 +135,7 @@ def _parse(source: Source, text: str) -> Parsed:
     return Parsed(file, source, layout.docs, problems.sorted(), names, signs)
 
 
-def _built(tree: Tree[Token], source: Source, problems: Problems) -> ast.File:
+def _built(tree: Tree, source: Source, problems: Problems) -> ast.File:
     if problem := find_oversized(tree, source):
         problems.extend([problem])
         return ast.File(())
@@ -175,7 +176,6 @@ def _lark() -> Lark:
     options: dict[str, Any] = {
         "parser": "lalr",
         "lexer": "basic",
-        "propagate_positions": True,
         "maybe_placeholders": True,
         "postlex": _KeepTrivia(),
     }

@@ -10,23 +10,25 @@ from __future__ import annotations
 
 import unicodedata
 
-from lark import Lark, Token, Tree
+from lark import Lark, Token
 
 from dsmc.base.diagnostics import Diagnostic, Problems
-from dsmc.base.limits import poll
 from dsmc.base.source import Source, Span
 from dsmc.frontend.syntax.context import explain_unfinished
 from dsmc.frontend.syntax.elsewhere import meant
 from dsmc.frontend.syntax.recognize import Recognizer
 from dsmc.frontend.syntax.suggest import explain, explain_form, is_word_for_name, word_for_name
+from dsmc.frontend.syntax.tree import Tree, make_tree
 
 _MAX_MISTAKES = 100
 
 
 def parse_tokens(
     lark: Lark, tokens: list[Token], source: Source, problems: Problems
-) -> tuple[Tree[Token], list[Token]]:
+) -> tuple[Tree, list[Token]]:
     """The parse tree, and the tokens that it lacks or that had to be read as something else."""
+    if tree := make_tree(lark, tokens):
+        return tree, []
     wrong: list[Token] = []
     words: set[str] = set()
     for _ in range(_MAX_MISTAKES):
@@ -81,14 +83,10 @@ def _stop(lark: Lark, tokens: list[Token]) -> int | None:
     return None if at == len(tokens) and reader.ends() else at
 
 
-def _tree(lark: Lark, tokens: list[Token]) -> Tree[Token]:
+def _tree(lark: Lark, tokens: list[Token]) -> Tree:
     """The parse tree of tokens that can be parsed."""
-    parser = lark.parse_interactive("")
-    for token in tokens:
-        poll()
-        parser.feed_token(token)
-    last = tokens[-1] if tokens else Token("NAME", "", 0, 1, 1, 1, 1, 0)
-    tree: Tree[Token] = parser.feed_eof(last)  # type: ignore[no-untyped-call]
+    tree = make_tree(lark, tokens)
+    assert tree is not None
     return tree
 
 

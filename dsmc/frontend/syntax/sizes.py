@@ -2,12 +2,11 @@
 
 from __future__ import annotations
 
-from lark import Token, Tree
-
 from dsmc.base.diagnostics import Diagnostic
 from dsmc.base.interpreter import MAX_DIGITS
 from dsmc.base.source import NOWHERE, Source, Span
 from dsmc.frontend.sizes import TOO_LARGE
+from dsmc.frontend.syntax.tree import Tree
 
 #: Nested blocks and `if` statements; each `else if` is one level.
 MAX_NESTING = 1000
@@ -21,18 +20,18 @@ def report_length(source: Source) -> Diagnostic:
     return Diagnostic(TOO_LARGE, message, NOWHERE, "", "replace repeated code with parameters")
 
 
-def find_oversized(tree: Tree[Token], source: Source) -> Diagnostic | None:
+def find_oversized(tree: Tree, source: Source) -> Diagnostic | None:
     """Return an error for a number or a statement that exceeds its limit."""
     stack = [(tree, 0)]
     while stack:
         node, depth = stack.pop()
         if depth > MAX_NESTING:
-            span = Span(source, node.meta.start_pos, node.meta.start_pos + 1)
+            span = Span(source, node.start, node.start + 1)
             message = f"statements are nested more than {MAX_NESTING:,} levels deep"
             return Diagnostic("D409", message, span, "", "use `match` for a long `else if` chain")
         for child in node.children:
             if isinstance(child, Tree):
-                stack.append((child, depth + (child.data in ("block", "if_statement"))))
+                stack.append((child, depth + (child.rule in ("block", "if_statement"))))
             elif child is not None and child.type == "INT" and len(child) > MAX_DIGITS:
                 start = child.start_pos or 0
                 message = f"this number has {len(child):,} digits; integers are limited to 2^62"

@@ -9,17 +9,15 @@ from __future__ import annotations
 import functools
 import hashlib
 import io
-import operator
 import pickle
 import sys
 from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
-from lark import Lark, Token, Tree
+from lark import Lark, Token
 from lark import __version__ as lark_version
 from lark.grammar import Rule
-from lark.parse_tree_builder import ParseTreeBuilder
 from lark.parsers.lalr_analysis import Reduce, Shift
 from lark.parsers.lalr_parser import LALR_Parser
 
@@ -28,8 +26,7 @@ from dsmc.base.files import home, write_file
 #: Without a writable cache directory the tables are stored with the bytecode. Like it, they depend
 #: only on the installed sources.
 _BYTECODE = Path(__file__).parent / "__pycache__"
-_FORMAT = 2
-_TREE_OPTIONS = ("propagate_positions", "maybe_placeholders")
+_FORMAT = 3
 _NAMES = ("grammar.tables", f"grammar-{'[0-9a-f]' * 16}.tables")
 
 
@@ -86,7 +83,7 @@ def _pickle_in_parts(parser: Lark) -> bytes:
     table = data["parser"]["parser"]
     table["actions"] = {state: pickle.dumps(row) for state, row in table["states"].items()}
     table["rules"] = {rule["@"]: pickle.dumps(memo.pop(rule["@"])) for rule in data["rules"]}
-    table["options"], table["states"] = data["options"], {}
+    table["states"] = {}
     data["rules"] = data["parser"]["parser_conf"]["rules"] = []
     return pickle.dumps(saved)
 
@@ -107,9 +104,9 @@ class _TableUnpickler(pickle.Unpickler):
 class _States(dict[int, Any]):
     """The actions of each state, by token; made when they are first asked for."""
 
-    def __init__(self, table: dict[str, Any], callbacks: dict[Rule, Any]) -> None:
+    def __init__(self, table: dict[str, Any]) -> None:
         super().__init__()
-        self._table, self._callbacks = table, callbacks
+        self._table = table
         self._get_rule = functools.cache(self._load_rule)
 
     def __missing__(self, state: int) -> dict[str, Any]:
@@ -122,29 +119,15 @@ class _States(dict[int, Any]):
         return actions
 
     def _load_rule(self, number: int) -> Rule:
-        """Load a rule, and give the parser the callback that builds its trees."""
-        rule = Rule.deserialize(_unpickle(self._table["rules"][number]), {})
-        if _only_passes_on(rule):
-            self._callbacks[rule] = operator.itemgetter(0)
-        else:
-            options = {k: self._table["options"][k] for k in _TREE_OPTIONS}
-            self._callbacks |= ParseTreeBuilder([rule], Tree, **options).create_callback()  # type: ignore[no-untyped-call]
+        rule: Rule = Rule.deserialize(_unpickle(self._table["rules"][number]), {})
         return rule
 
 
-def _only_passes_on(rule: Rule) -> bool:
-    """Is a rule's tree that of its only part? An operand passes one such rule per level of precedence."""
-    if len(rule.expansion) != 1 or rule.alias or any(rule.options.empty_indices):
-        return False
-    (part,) = rule.expansion
-    return rule.options.expand1 and not part.is_term and not part.name.startswith("_")
-
-
 class _LazyParser(LALR_Parser):
-    """Loads its states on demand. It does not work with contextual lexers."""
+    """Loads its states on demand, for `make_tree` and the `Recognizer`. It cannot parse by itself."""
 
     @classmethod
     def deserialize(cls, data: Any, memo: Any, callbacks: Any, debug: bool = False) -> Any:  # type: ignore[override]
         parser = super().deserialize(data, memo, callbacks, debug)  # type: ignore[no-untyped-call]
-        parser._parse_table.states = _States(data, callbacks)
+        parser._parse_table.states = _States(data)
         return parser
