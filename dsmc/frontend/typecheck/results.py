@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import functools
 from typing import TYPE_CHECKING, Any
 
 from dsmc.base.frozen import Node, replace
@@ -43,6 +44,11 @@ _EAGER: dict[Any, tuple[str, ...]] = {
 }
 
 
+@functools.cache
+def _get_eager_fields(kind: type) -> tuple[str, ...]:
+    return next((fields for kinds, fields in _EAGER.items() if issubclass(kind, kinds)), ())
+
+
 def find_callee(scope: Scope, node: Node, env: Env) -> ast.Procedure | None:
     """The procedure that a node calls, if it returns a value."""
     match node:
@@ -64,7 +70,8 @@ class CallHoister:
         """The node with a name in place of each call inside it."""
         if isinstance(node, ast.CallStatement):
             return replace(node, call=self.rewrite(node.call))
-        fields = next((fields for kind, fields in _EAGER.items() if isinstance(node, kind)), ())
+        kind: type = type(node)
+        fields = _get_eager_fields(kind)
         if isinstance(node, ast.Binary) and node.op in ("and", "or", "implies"):
             fields = ("left",)
         before = self.frame

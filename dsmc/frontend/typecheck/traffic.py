@@ -165,9 +165,10 @@ def _list_descendants(node: Node) -> list[Node]:
 def children(node: Node) -> list[Node]:
     """Return the nodes directly in a node of the syntax tree."""
     spend()
-    return [
-        child
-        for value in node._key(node)
-        for child in (value if isinstance(value, tuple) else (value,))
-        if isinstance(child, Node)
-    ]
+    found = []
+    for value in node._key(node):
+        if isinstance(value, Node):
+            found.append(value)
+        elif isinstance(value, tuple):
+            found += [child for child in value if isinstance(child, Node)]
+    return found

@@ -6,14 +6,15 @@ syntax keeps its place in the source. Nothing after this knows of imports or com
 
 from __future__ import annotations
 
-from collections import Counter
+from collections import Counter, deque
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
+from copy import copy
 from itertools import islice
 from typing import Any
 
 from dsmc.base.diagnostics import Diagnostic, Mistakes, Note, Problems
-from dsmc.base.frozen import Node, replace
+from dsmc.base.frozen import Frozen, Node, cache_on_node, replace
 from dsmc.base.source import Span
 from dsmc.frontend.prelude.library import is_library
 from dsmc.frontend.sizes import limit_size
@@ -47,6 +48,23 @@ class Expanded(Parsed):
         return next((p.doc(node) for p in self.files if p.source is node.span.source), "")
 
 
+class _Spec(Frozen):
+    """The files of a spec. It keeps the result of `_expand_common`."""
+
+    files: tuple[Parsed, ...]
+
+
+class _Common(Frozen):
+    """The part of an expansion that is the same for all instances."""
+
+    project: Project
+    items: tuple[ast.Declaration, ...]
+    uses: tuple[tuple[Span, ast.Ident], ...]
+
+
+_latest: deque[_Spec] = deque(maxlen=8)
+
+
 def expand(
     files: tuple[Parsed, ...],
     instance: Instance = Instance(),  # noqa: B008
@@ -58,10 +76,10 @@ def expand(
         parts = (replace(one.file, items=tuple(islice(made, len(one.file.items)))) for one in files)
         changed = tuple(replace(one, file=p) for one, p in zip(files, parts, strict=True))
         return changed, instance, ()
-    problems = Problems()
-    project = Project(files, problems)
-    roles = RoleExpander(project)
-    items = _name_properties(_expand_items(project, roles, project.root))
+    common = _expand_common(_recall(files))
+    project, items = copy(common.project), list(common.items)
+    problems = project.problems = Problems()
+    problems.extend(common.project.problems.sorted())
     root = Renamer(project, project.root)
     instance = replace(
         instance,
@@ -77,9 +95,29 @@ def expand(
         tuple(problem for parsed in files for problem in parsed.problems),
         frozenset(name for parsed in files for name in parsed.broken_names),
         files=files,
-        uses=tuple((of.component.span, use.name) for of, use in roles.uses.items() if of.component),
+        uses=common.uses,
     )
     return (expanded,), instance, problems.sorted()
+
+
+def _recall(files: tuple[Parsed, ...]) -> _Spec:
+    """Return the same record for the same files as lately. Each model has its own copies of `Parsed`."""
+    spec = _Spec(files)  # also if it is known: the budget must not depend on earlier calls
+    key = [(id(parsed.file), parsed.source, parsed.imports) for parsed in files]
+    for known in tuple(_latest):
+        if key == [(id(parsed.file), parsed.source, parsed.imports) for parsed in known.files]:
+            return known
+    _latest.append(spec)
+    return spec
+
+
+@cache_on_node
+def _expand_common(spec: _Spec) -> _Common:
+    project = Project(spec.files, Problems())
+    roles = RoleExpander(project)
+    items = _name_properties(_expand_items(project, roles, project.root))
+    uses = tuple((of.component.span, use.name) for of, use in roles.uses.items() if of.component)
+    return _Common(project, tuple(items), uses)
 
 
 def annotate(errors: Iterable[Diagnostic], files: tuple[Parsed, ...]) -> tuple[Diagnostic, ...]:

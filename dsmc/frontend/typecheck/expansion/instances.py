@@ -94,7 +94,7 @@ class RoleExpander:
         used = set(user.scope.list_names(kinds(PER_NODE)))
         for member in code:
             if not isinstance(member, ast.Use):
-                yield user.rewrite(member)
+                yield user.rewrite_member(member)
             elif member.name.text in used:
                 self._problems.add(
                     "D202", member.name.span, f"`{member.name.text}` is declared twice"

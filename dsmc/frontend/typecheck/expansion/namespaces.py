@@ -44,6 +44,14 @@ class Entry:
     inner: Namespace | None = None
 
 
+@dataclass(frozen=True)
+class Renamed:
+    """A member of a component with expanded names, for any role that has none of the `names`."""
+
+    member: Node
+    names: frozenset[str]
+
+
 @dataclass(eq=False)
 class Namespace:
     """Declarations by their written names. Of the `outer` ones, only the `visible` files count.
@@ -62,6 +70,8 @@ class Namespace:
     overridden: set[int] = field(default_factory=set)
     #: The instances that `with` joins, this one included. The first declares the joint members.
     group: list[Namespace] = field(default_factory=list)
+    #: The component's procedures and functions that are already expanded, by their `id`.
+    renamed: dict[int, Renamed] = field(default_factory=dict)
 
     @property
     def shared(self) -> list[ast.Variable | ast.Function | ast.FaultHandler]:
@@ -104,7 +114,10 @@ class Namespace:
                 if inner
                 else None
             )
-        return next((e for e in self.list_visible(name) if accepts(e.node)), None)
+        for entry in self.list_visible(name):
+            if accepts(entry.node):
+                return entry
+        return None
 
     def find_namespace(self, path: str) -> Namespace | None:
         """Return the import or instance of this name."""

@@ -21,6 +21,7 @@ from dsmc.frontend.typecheck.expansion.namespaces import (
     Filter,
     Namespace,
     Project,
+    Renamed,
     kinds,
 )
 from dsmc.ir.faults import FAULTS
@@ -96,10 +97,31 @@ class Renamer:
     ) -> None:
         self._project, self.space, self.scope = project, space, scope or space
         self._host = host or Namespace()
+        #: The names that were looked for in the host.
+        self._asked: set[str] = set()
 
     def enter(self, members: tuple[Node, ...]) -> Renamer:
         """Return the renamer for the code of a role or an object."""
         return Renamer(self._project, self.space, self.scope.enclose(members))
+
+    def rewrite_member(self, member: Node) -> Any:
+        """Return a member with expanded names. The roles that use an instance share its procedures and
+        functions, unless a role has a name that occurs in them.
+        """
+        if not (self.space.component and isinstance(member, ast.Procedure | ast.Function)):
+            return self.rewrite(member)
+        known = self.space.renamed.get(id(member))
+        if known and known.names.isdisjoint(self._host.entries):
+            return known.member
+        self._asked = set()
+        made = self.rewrite(member)
+        if self._asked.isdisjoint(self._host.entries):
+            self.space.renamed[id(member)] = Renamed(made, frozenset(self._asked))
+        return made
+
+    def _is_in_host(self, name: str) -> bool:
+        self._asked.add(name)
+        return name in self._host.entries
 
     def rewrite(self, node: Any) -> Any:
         """Return a node, or a tuple of nodes, with expanded names."""
@@ -223,7 +245,7 @@ class Renamer:
     def _look_up(self, name: str, span: Span, accepts: Filter) -> str:
         """Return the expanded name, or else the written one."""
         entry, root = self.scope.find(name, accepts), self._project.root
-        rival = self._host.find(name, accepts)
+        rival = self._host.find(name, accepts) if self._is_in_host(name) else None
         if entry is None and "." not in name and is_prelude(span.source):
             return name  # the type checker gives the library's code the built-in
         if (
@@ -262,7 +284,7 @@ class Renamer:
         if text == written(THREAD_TYPE) and accepts is _VALUES and self._lacks(text):
             return replace(name, text=THREAD_TYPE)
         is_built_in = accepts is not _VALUES and text in _OPERATORS
-        is_taken = text in root.entries or text in self._host.entries
+        is_taken = text in root.entries or self._is_in_host(text)
         if self.space is root or is_built_in or not is_taken or self.scope.find(text, accepts):
             return self._qualify(name, accepts)
         return replace(name, text=numbered(text, 1))
@@ -311,9 +333,7 @@ class Renamer:
         elif accepts is not _VALUES:
             is_step = accepts is _STEPS and self.space.component
             name = self._qualify(name, kinds(ast.Action | ast.Timeout) if is_step else _FUNCTIONS)
-        elif (
-            self.space.component and isinstance(of, ast.OwnNode) and name.text in self._host.entries
-        ):
+        elif self.space.component and isinstance(of, ast.OwnNode) and self._is_in_host(name.text):
             name = self._rename(name, _VALUES)
         elif self.space.component and (variable := self.scope.find(name.text, kinds(_STATE))):
             is_own = isinstance(of, ast.OwnNode)
