@@ -16,7 +16,8 @@ import functools
 import math
 import operator
 from collections.abc import Callable
-from typing import Any, Self, TypeVar, dataclass_transform
+from types import CodeType, FunctionType
+from typing import TYPE_CHECKING, Any, Self, TypeVar, dataclass_transform
 
 from dsmc.base.budget import counting, get_steps_left, spend
 from dsmc.base.limits import due, poll
@@ -113,6 +114,35 @@ class Frozen:
         return type(self), self._key(self)
 
 
+@functools.cache
+def _compile_constructor(count: int) -> CodeType:
+    """Return the code of a constructor for so many fields, which are named `f0`, `f1` and so on."""
+    fields = [f"f{number}" for number in range(count)]
+    lines = [f"def __init__(self, {', '.join(fields)}):", "if due or counting: spend()"]
+    lines += [f"_set(self, '{field}', {field})" for field in fields]
+    module = compile("\n    ".join(lines), "<node constructor>", "exec")
+    return next(value for value in module.co_consts if isinstance(value, CodeType))
+
+
+def _make_constructor(cls: type[Frozen]) -> Callable[..., None]:
+    """Return a constructor with one parameter for each field, which is about twice as fast as a loop.
+
+    Renaming the fields in shared code is much cheaper than compiling code for each class.
+    """
+    fields, defaults = cls._fields, cls._defaults
+    optional = fields[len(fields) - len(defaults) :]
+    if set(optional) != set(defaults):  # a parameter without a default cannot follow one with it
+        return Frozen.__init__
+    code = _compile_constructor(len(fields))
+    names = dict(zip(code.co_varnames[1:], fields, strict=True))
+    code = code.replace(
+        co_varnames=("self", *fields),
+        co_consts=tuple(names.get(value, value) for value in code.co_consts),
+        co_qualname=cls.__name__,
+    )
+    return FunctionType(code, globals(), argdefs=tuple(defaults[field] for field in optional))
+
+
 class Node(Frozen):
     """A tree node: a record that knows its place in a source text.
 
@@ -122,15 +152,23 @@ class Node(Frozen):
 
     _span = NOWHERE
 
+    def __init_subclass__(cls) -> None:
+        super().__init_subclass__()
+        cls.__init__ = _make_constructor(cls)  # type: ignore[method-assign]
+
     def at(self, span: Span) -> Self:
         """The same node, placed at `span`. Only for a node that was just made."""
         _set(self, "_span", span)
         return self
 
-    @property
-    def span(self) -> Span:
-        """Where the node was written; `NOWHERE` for one that the tool made."""
-        return self._span
+    if TYPE_CHECKING:
+
+        @property
+        def span(self) -> Span:
+            """Where the node was written; `NOWHERE` for one that the tool made."""
+
+    else:
+        span = property(operator.attrgetter("_span"))  # no Python call
 
     def __reduce__(self) -> tuple[Any, ...]:
         return *super().__reduce__(), None if self.span is NOWHERE else {"_span": self.span}
@@ -138,11 +176,13 @@ class Node(Frozen):
 
 def replace(node: T, /, **changes: Any) -> T:
     """A copy of a `Frozen` node with some fields changed (and, for trees, the same place)."""
-    values = map(changes.pop, node._fields, node._key(node))  # type: ignore[attr-defined]
-    copy = type(node)(*values)
+    values = node._key(node)  # type: ignore[attr-defined]
+    copy = type(node)(*(map(changes.pop, node._fields, values) if changes else values))  # type: ignore[attr-defined]
     if changes:
         raise TypeError(f"{type(node).__name__} has no field {', '.join(changes)}")
-    return copy.at(node._span) if isinstance(node, Node) else copy  # type: ignore[attr-defined]
+    if isinstance(node, Node) and node._span is not NOWHERE:
+        _set(copy, "_span", node._span)
+    return copy
 
 
 def cache_on_node(function: Callable[[F], T]) -> Callable[[F], T]:
@@ -153,18 +193,16 @@ def cache_on_node(function: Callable[[F], T]) -> Callable[[F], T]:
     """
     name, counted = f"_cached_{function.__name__}", f"_counted_{function.__name__}"
 
-    def call_counting(node: F, left: float) -> T:
-        kept: tuple[T, float] | None = getattr(node, counted, None)
-        if kept is None:
-            _set(node, counted, kept := (function(node), left - get_steps_left()))
-        else:
-            spend(kept[1])
-        return kept[0]
-
     @functools.wraps(function)
     def call(node: F) -> T:
+        kept: tuple[T, float] | None = getattr(node, counted, None)
+        if kept is not None:
+            if due or (counting and kept[1]):
+                spend(kept[1])
+            return kept[0]
         if counting and (left := get_steps_left()) < math.inf:
-            return call_counting(node, left)
+            _set(node, counted, kept := (function(node), left - get_steps_left()))
+            return kept[0]
         if due:
             poll()
         found: T = getattr(node, name, _MISSING)

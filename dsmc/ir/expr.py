@@ -18,6 +18,7 @@ from typing import Any, NamedTuple, TypeAlias, TypeVar, assert_never
 from dsmc.base.budget import counting, spend
 from dsmc.base.frozen import Node, cache_on_node, replace
 from dsmc.base.limits import due
+from dsmc.base.source import NOWHERE
 from dsmc.ir import types as t
 from dsmc.ir.names import numbered, own
 from dsmc.ir.ops import Op
@@ -199,11 +200,17 @@ def children(e: Expr) -> tuple[Expr, ...]:
 
 def map_children(f: Callable[[Expr], Expr], e: Expr) -> Expr:
     """The expression with `f` applied to each expression directly inside it: itself where nothing changes."""
-    if type(e) in _LEAVES:
+    kind = type(e)
+    if kind in _LEAVES:
         return e
-    old = children(e)
+    if due or counting:
+        spend()
+    old = _CHILDREN[kind](e)
     new = tuple(map(f, old))
-    return e if all(map(operator.is_, old, new)) else _with_children(e, iter(new)).at(e.span)
+    if all(map(operator.is_, old, new)):
+        return e
+    made = Apply(e.op, new, e.type) if type(e) is Apply else _with_children(e, iter(new))
+    return made if e.span is NOWHERE else made.at(e.span)
 
 
 def _with_children(e: Expr, new: Iterator[Expr]) -> Expr:
@@ -283,11 +290,16 @@ def cache_usage(find: Callable[[_N], Usage]) -> Callable[[_N], Usage]:
     return call
 
 
+@functools.lru_cache(maxsize=4096)
+def _use_local(name: str) -> Usage:
+    return Usage(frozenset((name,)))
+
+
 @cache_usage
 def find_usage(e: Expr) -> Usage:
     """Return how an expression uses locals."""
     if type(e) is Local:
-        return Usage(frozenset((e.name,)))
+        return _use_local(e.name)
     if type(e) is Let:
         return find_usage(e.body).bind(e.name).join(find_usage(e.value))
     if type(e) is Fold:
@@ -296,7 +308,11 @@ def find_usage(e: Expr) -> Usage:
             found = found.join(find_usage(binder.where)).bind(binder.name)
             found = found.join(find_usage(binder.domain))
         return found
-    return functools.reduce(Usage.join, map(find_usage, _CHILDREN[type(e)](e)), UNUSED)
+    found = UNUSED
+    for child in _CHILDREN[type(e)](e):
+        if type(child) is not Lit and type(child) is not Global:
+            found = find_usage(child) if found is UNUSED else found.join(find_usage(child))
+    return found
 
 
 def substitute(e: Expr, values: Mapping[str, Expr]) -> Expr:
@@ -365,16 +381,18 @@ def bound_in(e: Expr) -> Iterator[str]:
 
 def renamed(e: Expr, names: Mapping[str, str]) -> Expr:
     """The expression with other local names, also where it binds them."""
-    match e:
-        case Local(name, type):
-            return Local(names[name], type).at(e.span) if name in names else e
-        case Let(name) if name in names:
-            e = replace(e, name=names[name])
-        case Fold(_, binders) if any(b.name in names for b in binders):
-            e = replace(
-                e, binders=tuple(replace(b, name=names.get(b.name, b.name)) for b in binders)
-            )
-    return map_children(lambda child: renamed(child, names), e)
+
+    def rename(part: Expr) -> Expr:
+        if type(part) is Local:
+            return Local(names[part.name], part.type).at(part.span) if part.name in names else part
+        if type(part) is Let and part.name in names:
+            part = replace(part, name=names[part.name])
+        elif type(part) is Fold and any(b.name in names for b in part.binders):
+            binders = tuple(replace(b, name=names.get(b.name, b.name)) for b in part.binders)
+            part = replace(part, binders=binders)
+        return map_children(rename, part)
+
+    return rename(e)
 
 
 def before(e: Expr) -> Expr:

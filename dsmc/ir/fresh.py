@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 
+from dsmc.base.caching import cached_property
 from dsmc.base.frozen import cache_on_node
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
@@ -15,14 +16,20 @@ class Fresh:
     """Makes names that some code does not use."""
 
     def __init__(self, code: Iterable[s.Block]) -> None:
-        self._taken = frozenset[str]().union(*map(local_names, code))
+        self._code = tuple(code)
         self._count = 0
+
+    @cached_property
+    def _taken(self) -> str:
+        """The names in the code, one to a line, so that one search finds an ending."""
+        names = frozenset[str]().union(*map(local_names, self._code))
+        return "".join(f"{name}\n" for name in names)
 
     def suffix(self, kind: str = "") -> str:
         """What makes of any name one that nothing else has."""
         self._count += 1
         suffix = numbered("", f"{kind}{self._count}")
-        return self.suffix(kind) if any(n.endswith(suffix) for n in self._taken) else suffix
+        return self.suffix(kind) if f"{suffix}\n" in self._taken else suffix
 
     def apart(self, block: s.Block) -> s.Block:
         """Code that becomes a part of other code, with names that this does not have: what is put in the
@@ -33,14 +40,16 @@ class Fresh:
 
 def rename_locals(block: s.Block, suffix: str, more: Iterable[str] = ()) -> s.Block:
     """The block with a suffix on every name that it binds, and on some `more`."""
-    return s.rename_in(block, {name: name + suffix for name in (*_bound_in(block), *more)})
+    names = set(more).union(*map(_find_bound_names, block))
+    return s.rename_in(block, {name: name + suffix for name in names})
 
 
-def _bound_in(block: s.Block) -> Iterator[str]:
-    for statement in s.walk(block):
-        yield from s.binds(statement)
-    for e in s.all_exprs(block):
-        yield from x.bound_in(e)
+@cache_on_node
+def _find_bound_names(statement: s.Statement) -> frozenset[str]:
+    found: set[str] = set()
+    for inner in s.walk((statement,)):
+        found.update(s.binds(inner), *map(x.bound_in, s.exprs_of(inner)))
+    return frozenset(found)
 
 
 def local_names(block: s.Block) -> frozenset[str]:
@@ -50,9 +59,12 @@ def local_names(block: s.Block) -> frozenset[str]:
 
 @cache_on_node
 def _find_local_names(statement: s.Statement) -> frozenset[str]:
-    found = set(s.binds(statement)).union(*map(local_names, s.blocks_of(statement)))
+    found = set(s.binds(statement))
+    for block in s.blocks_of(statement):
+        found.update(*map(_find_local_names, block))
     for e in s.exprs_of(statement):
-        found.update(x.bound_in(e), x.free_names(e))
+        usage = x.find_usage(e)
+        found.update(usage.free, usage.bound)
     return frozenset(found)
 
 

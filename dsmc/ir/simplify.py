@@ -68,18 +68,10 @@ def _simpler(e: Expr) -> Expr:
     ):
         return Lit(next(t.values(e.type)), e.type)
     match e:
+        case Apply():
+            return _simplify_operation(e)
         case Lit() | Local() | Global():
             return e
-        case Apply(Op.AND | Op.OR | Op.IMPLIES):
-            return _connective(e)
-        case Apply(Op.NOT, (Apply(Op.NOT, (inner,)),)):
-            return inner
-        case Apply(Op.EQ | Op.NE, (left, right)) if left == right and certain(left):
-            return Lit(e.op is Op.EQ, t.BOOL)
-        case Apply(Op.EQ, (left, Lit(True))) | Apply(Op.EQ, (Lit(True), left)):
-            return left if left.type == t.BOOL else e
-        case Apply(Op.EQ | Op.NE, (Convert(node), Lit(other))) if isinstance(node.type, t.Role):
-            return _node_is(e, node, node.type, other)
         case Cond(Lit(condition), yes, no):
             return yes if condition else no
         case Cond(condition, Lit(True), Lit(False)):
@@ -102,18 +94,6 @@ def _simpler(e: Expr) -> Expr:
             return inner
         case Convert(Apply(Op.ALL, _, t.Set(t.Role() as role)), t.Set(t.NodeId())):
             return Lit(frozenset(range(role.first, role.first + role.size)), e.type)
-        case Apply(Op.IN, (Convert(node), Lit(nodes))) if isinstance(node.type, t.Role) and certain(
-            node
-        ):
-            return _node_among(e, node.type, nodes)
-        case Apply(Op.RANGE, (Lit(first), Lit(last))) if last - first >= _MAX_LITERAL:
-            return e
-        case Apply(Op.SUBSETS, (of,)) if _known(of) and 1 << len(evaluate(of)) > _MAX_LITERAL:
-            return e
-        case Apply(Op.SUBSETS, (whole,)) if _known(whole) and len(evaluate(whole)) > _MAX_POWER_SET:
-            return e
-        case Apply(op, args) if op is not Op.ALL and _all_known(args):
-            return _computed(e)
         case Make(_, args) | Convert(args) if _all_known(
             args if isinstance(args, tuple) else (args,)
         ):
@@ -122,6 +102,31 @@ def _simpler(e: Expr) -> Expr:
             return _computed(e)
         case _:
             return e
+
+
+def _simplify_operation(e: Apply) -> Expr:
+    """Matches a tuple, because each class pattern takes as long as a call."""
+    match e.op, e.args:
+        case (Op.AND | Op.OR | Op.IMPLIES, _):
+            return _connective(e)
+        case (Op.NOT, (Apply(Op.NOT, (inner,)),)):
+            return inner
+        case (Op.EQ | Op.NE, (left, right)) if left == right and certain(left):
+            return Lit(e.op is Op.EQ, t.BOOL)
+        case (Op.EQ, (left, Lit(True)) | (Lit(True), left)):
+            return left if left.type == t.BOOL else e
+        case (Op.EQ | Op.NE, (Convert(node), Lit(other))) if isinstance(node.type, t.Role):
+            return _node_is(e, node, node.type, other)
+        case (Op.IN, (Convert(node), Lit(nodes))) if isinstance(node.type, t.Role):
+            if certain(node):
+                return _node_among(e, node.type, nodes)
+        case (Op.RANGE, (Lit(first), Lit(last))) if last - first >= _MAX_LITERAL:
+            return e
+        case (Op.SUBSETS, (of,)) if _known(of) and 1 << len(evaluate(of)) > _MAX_LITERAL:
+            return e
+        case (Op.SUBSETS, (of,)) if _known(of) and len(evaluate(of)) > _MAX_POWER_SET:
+            return e
+    return _computed(e) if e.op is not Op.ALL and _all_known(e.args) else e
 
 
 def _node_among(e: Expr, role: t.Role, nodes: frozenset[int]) -> Expr:

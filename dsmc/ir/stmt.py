@@ -451,6 +451,8 @@ _STATEMENTS = frozenset({
 })  # fmt: skip
 #: The common statements without blocks.
 _FLAT = frozenset({Assign, Mark, Let, Require})
+#: The statements that may bind a local name.
+_BINDING = frozenset({Let, Pick, For, SetLocal, CallProc, Receive})
 
 
 def map_parts(
@@ -462,10 +464,19 @@ def map_parts(
     spend()
     old = _list_parts(statement)
     new: list[Expr | Block] = []
+    is_changed = False
     for part in old:
-        made = on_block(part) if isinstance(part, tuple) else on_expr(part)
-        new.append(part if isinstance(part, tuple) and _same(part, made) else made)
-    return statement if _same(old, new) else _with_parts(statement, iter(new))
+        made: Expr | Block
+        if isinstance(part, tuple):
+            made = on_block(part)
+            if made is not part and _same(part, made):
+                made = part
+        else:
+            made = on_expr(part)
+        new.append(made)
+        if made is not part:
+            is_changed = True
+    return _with_parts(statement, iter(new)) if is_changed else statement
 
 
 @cache_on_node
@@ -487,14 +498,17 @@ def _collect_parts(values: tuple[Any, ...], found: list[Expr | Block]) -> list[E
 def _with_parts(node: Any, parts: Iterator[Expr | Block]) -> Any:
     """Return a node or tuple with other parts, in the order of `_list_parts`."""
     old = node if type(node) is tuple else _fields(node)
-    new = []
+    new, is_changed = [], False
     for value in old:
         kind = type(value)
         if kind in _EXPRESSIONS or (kind is tuple and _is_block(value)):
-            new.append(next(parts))
+            made = next(parts)
         else:
-            new.append(_with_parts(value, parts) if kind is tuple or kind in _PARTS else value)
-    if _same(old, new):
+            made = _with_parts(value, parts) if kind is tuple or kind in _PARTS else value
+        new.append(made)
+        if made is not value:
+            is_changed = True
+    if not is_changed:
         return node
     if type(node) is tuple:
         return tuple(new)
@@ -517,7 +531,11 @@ def _is_block(value: tuple[object, ...]) -> bool:
 
 def map_exprs(block: Block, f: Callable[[Expr], Expr]) -> Block:
     """The block with `f` applied to every outermost expression in it."""
-    return tuple(map_parts(s, f, lambda inner: map_exprs(inner, f)) for s in block)
+
+    def map_block(inner: Block) -> Block:
+        return tuple([map_parts(statement, f, map_block) for statement in inner])
+
+    return map_block(block)
 
 
 def find_block_usage(block: Block) -> expr.Usage:
@@ -569,11 +587,26 @@ def enclose_in_pattern(usage: expr.Usage, pattern: Pattern) -> expr.Usage:
 
 def substitute_in(block: Block, values: Mapping[str, Expr]) -> Block:
     """Replace free locals by values. Binders that would capture or hide a name are renamed."""
+    if not values:
+        return block
     usage = find_block_usage(block)
     values, renames = expr.enter_scope(usage.bound, usage, values)
     if renames:
         block = _rename_binders(block, renames)
-    return map_exprs(block, lambda e: expr.substitute(e, values))
+
+    def substitute_expr(e: Expr) -> Expr:
+        return expr.substitute(e, values)
+
+    def substitute_block(inner: Block) -> Block:
+        done = []
+        for statement in inner:
+            if _find_usage(statement).free.isdisjoint(values):
+                done.append(statement)
+            else:
+                done.append(map_parts(statement, substitute_expr, substitute_block))
+        return tuple(done)
+
+    return substitute_block(block)
 
 
 def _rename_binders(block: Block, names: Mapping[str, str]) -> Block:
@@ -592,13 +625,17 @@ def _rename_binders(block: Block, names: Mapping[str, str]) -> Block:
 def rename_in(block: Block, names: Mapping[str, str]) -> Block:
     """Rename locals, both where they are bound and where they are used."""
 
-    def rename(statement: Statement) -> Statement:
-        mapped = map_parts(
-            statement, lambda e: expr.renamed(e, names), lambda inner: rename_in(inner, names)
-        )
-        return rename_binding(mapped, names)
+    def rename_expr(e: Expr) -> Expr:
+        return expr.renamed(e, names)
 
-    return tuple(map(rename, block)) if names else block
+    def rename_block(inner: Block) -> Block:
+        done = []
+        for statement in inner:
+            mapped = map_parts(statement, rename_expr, rename_block)
+            done.append(rename_binding(mapped, names) if type(mapped) in _BINDING else mapped)
+        return tuple(done)
+
+    return rename_block(block) if names else block
 
 
 def map_local_writes(block: Block, f: Callable[[SetLocal], Block]) -> Block:
@@ -666,6 +703,8 @@ def _find_assigned(statement: Statement) -> frozenset[str]:
 
 def binds(statement: Statement) -> tuple[str, ...]:
     """The local names that a statement binds (in itself or for those after it)."""
+    if type(statement) not in _BINDING:
+        return ()
     match statement:
         case Let(name) | Pick(name) | For(name) | SetLocal(name):
             return (name,)
