@@ -19,6 +19,7 @@ from dsmc.frontend.typecheck import (
     statements,
     variables,
 )
+from dsmc.frontend.typecheck.expansion import Expanded
 from dsmc.frontend.typecheck.expansion.threads import Task
 from dsmc.frontend.typecheck.scope import Env, Mode, Scope
 from dsmc.frontend.typecheck.statements import Frame, Style
@@ -36,6 +37,7 @@ from dsmc.ir.protocol import (
     RoleAction,
     RoleCode,
 )
+from dsmc.ir.simplify import simplify
 from dsmc.ir.stmt import Block
 from dsmc.ir.system import Fairness, Param
 
@@ -86,6 +88,8 @@ def _member(
             quorum = _quorum_handler(scope, member, step)
             code.quorum_handlers += [quorum] if quorum else []
         case ast.Action() | ast.Timeout():
+            if _is_turned_off(scope, member, parsed, env):
+                member = replace(member, body=ast.Block(()))
             code.actions.append(_action(scope, member, step, parsed.doc(member)))
         case ast.Hook("start"):
             if any(action.name == ON_START for action in code.actions):
@@ -106,6 +110,17 @@ def _member(
             constants.count(scope, threads, "process", 1)
         case _:
             pass  # variables, functions and procedures are looked up when they are used
+
+
+def _is_turned_off(scope: Scope, step: ast.Action | ast.Timeout, parsed: Parsed, env: Env) -> bool:
+    """Is it a step of a standard component that its constants make impossible?
+
+    Lowering drops such code. It can contain no mistake of the user's, so it need not be checked either.
+    """
+    if step.binders or not (isinstance(parsed, Expanded) and step.span in parsed.closed):
+        return False
+    with scope.unit():
+        return simplify(guard(scope, step.when, env)) == x.FALSE
 
 
 def _on_start(scope: Scope, hook: ast.Hook, frame: Frame) -> RoleAction:

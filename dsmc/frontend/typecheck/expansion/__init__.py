@@ -16,7 +16,7 @@ from typing import Any
 from dsmc.base.diagnostics import Diagnostic, Mistakes, Note, Problems
 from dsmc.base.frozen import Frozen, Node, cache_on_node, replace
 from dsmc.base.source import Span
-from dsmc.frontend.prelude.library import is_library
+from dsmc.frontend.prelude.library import is_library, is_prelude
 from dsmc.frontend.sizes import limit_size
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.parser import Parsed
@@ -42,6 +42,8 @@ class Expanded(Parsed):
 
     files: tuple[Parsed, ...] = ()
     uses: tuple[tuple[Span, ast.Ident], ...] = ()
+    #: The places of the instances of standard components that cannot call the user's code.
+    closed: frozenset[Span] = frozenset()
 
     def doc(self, node: Node) -> str:
         """Return the doc comment of a declaration in any of the files."""
@@ -60,6 +62,7 @@ class _Common(Frozen):
     project: Project
     items: tuple[ast.Declaration, ...]
     uses: tuple[tuple[Span, ast.Ident], ...]
+    closed: frozenset[Span]
 
 
 _latest: deque[_Spec] = deque(maxlen=8)
@@ -96,6 +99,7 @@ def expand(
         frozenset(name for parsed in files for name in parsed.broken_names),
         files=files,
         uses=common.uses,
+        closed=common.closed,
     )
     return (expanded,), instance, problems.sorted()
 
@@ -117,7 +121,14 @@ def _expand_common(spec: _Spec) -> _Common:
     roles = RoleExpander(project)
     items = _name_properties(_expand_items(project, roles, project.root))
     uses = tuple((of.component.span, use.name) for of, use in roles.uses.items() if of.component)
-    return _Common(project, tuple(items), uses)
+    closed = frozenset(use.name.span for of, use in roles.uses.items() if _is_closed(of))
+    return _Common(project, tuple(items), uses, closed)
+
+
+def _is_closed(instance: Namespace) -> bool:
+    if instance.component is None or not is_prelude(instance.component.span.source):
+        return False
+    return not instance.list_names(kinds(ast.Callback | ast.Use))
 
 
 def annotate(errors: Iterable[Diagnostic], files: tuple[Parsed, ...]) -> tuple[Diagnostic, ...]:
