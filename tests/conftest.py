@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import functools
 import gc
 import os
 from collections.abc import Callable
@@ -15,16 +16,17 @@ from dsmc.backends.c.toolchain.build import CompileError
 from dsmc.base.interpreter import raise_interpreter_limits, reserve_stack
 from dsmc.checker.api import Options, Report, check, compile_job, load
 from dsmc.engine.outcome import Limits
-from dsmc.frontend.project import Overrides
+from dsmc.frontend.project import Job, Overrides
 from dsmc.ir.system import System
 from tests.support import verify
-from tests.support.common import IMPATIENT
+from tests.support.common import IMPATIENT, LazyJob, is_evening
 from tests.support.tiers import (  # noqa: F401 - hooks
     pytest_addoption,
     pytest_collection_modifyitems,
     pytest_configure,
     pytest_terminal_summary,
 )
+from tests.support.verdicts import Verdicts, find_verdicts
 
 # Show both sides of a failed assertion in these modules too.
 pytest.register_assert_rewrite(
@@ -37,7 +39,7 @@ os.environ["DSMC_STRICT_REDUCTIONS"] = "1"  # no fallback may hide a defect, in 
 os.environ["DSMC_PROGRESS"] = "0"  # output must not depend on the load
 os.environ["DSMC_CACHE"] = ""  # collection and module fixtures must not use the user's cache either
 os.environ.pop("COLUMNS", None)  # tables must not depend on the terminal that started the tests
-gc.set_threshold(100_000)  # most allocations are acyclic trees and states
+gc.set_threshold(500_000)  # most allocations are acyclic trees and states
 verify.install()
 raise_interpreter_limits()  # as the command line does for the internal functions
 pytest.Function.runtest = reserve_stack(pytest.Function.runtest)  # likewise
@@ -63,6 +65,14 @@ def pytest_collection_finish() -> None:
     gc.freeze()
 
 
+@pytest.hookimpl(tryfirst=True)
+def pytest_pyfunc_call(pyfuncitem: pytest.Function) -> None:
+    """Load the models that a test takes as parameters."""
+    for name, value in pyfuncitem.funcargs.items():
+        if isinstance(value, LazyJob):
+            pyfuncitem.funcargs[name] = value.load()
+
+
 @pytest.fixture(autouse=True)
 def _no_cache(monkeypatch: pytest.MonkeyPatch) -> None:
     """Tests search, and no test sees what another found."""
@@ -81,17 +91,28 @@ def spec(tmp_path: Path) -> Callable[[str], Path]:
     return write
 
 
+def _check_text(
+    run: Callable[[Job, Options], Report | Verdicts],
+    spec: Callable[[str], Path],
+    text: str,
+    faults: str | None = None,
+    limits: Limits | None = None,
+) -> Report | Verdicts:
+    (job,) = load(spec(text), Overrides((), faults))
+    return run(job, Options(limits=limits or Limits(), to_the_end=True, handler_coverage=False))
+
+
 @pytest.fixture
-def checked(spec: Callable[[str], Path]) -> Callable[..., Report]:
+def explained(spec: Callable[[str], Path]) -> Callable[..., Report]:
     """Checks a text to the end, with the faults of a string."""
+    return functools.partial(_check_text, check, spec)
 
-    def run(text: str, faults: str | None = None, limits: Limits | None = None) -> Report:
-        (job,) = load(spec(text), Overrides((), faults))
-        return check(
-            job, Options(limits=limits or Limits(), to_the_end=True, handler_coverage=False)
-        )
 
-    return run
+@pytest.fixture
+def checked(spec: Callable[[str], Path], request: pytest.FixtureRequest) -> Callable[..., Report]:
+    """Like `explained`, but a test marked `verdicts` skips the explanations unless there is time."""
+    is_brief = request.node.get_closest_marker("verdicts") and not is_evening()
+    return functools.partial(_check_text, find_verdicts if is_brief else check, spec)
 
 
 @pytest.fixture

@@ -8,10 +8,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from dsmc.checker.api import compile_job
 from dsmc.frontend.project import Job
 from tests.support import agreement, oracle, random_specs
-from tests.support.common import ROOT, one_of_some_specs, system_of, unless_too_large
+from tests.support.common import ROOT, compile_once, one_of_some_specs, system_of, unless_too_large
 
 #: The oracle is some hundred times slower than the reference.
 SMALL = 300
@@ -21,7 +20,7 @@ SMALL = 300
 @pytest.mark.parametrize("job", one_of_some_specs("oracle", SMALL))
 def test_models(job: Job) -> None:
     """States, transitions, depth, and what is decided at which depth."""
-    agreement.assert_agree(compile_job(job))
+    agreement.assert_agree(compile_once(job))
 
 
 #: What random systems have found, made small.

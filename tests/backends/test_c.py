@@ -4,10 +4,9 @@ from __future__ import annotations
 
 import pytest
 
-from dsmc.checker.api import compile_job
 from dsmc.frontend.project import Job
 from tests.support import agreement, random_systems
-from tests.support.common import small_jobs, system_of
+from tests.support.common import compile_once, small_jobs, system_of
 from tests.support.specs import HARD, LARGE
 
 
@@ -15,7 +14,7 @@ from tests.support.specs import HARD, LARGE
 @pytest.mark.sampled
 def test_models(job: Job) -> None:
     """Counts, verdicts and runs, to the end and only until all is decided."""
-    agreement.assert_c_agrees(compile_job(job), to_the_end=(True, False))
+    agreement.assert_c_agrees(compile_once(job), to_the_end=(True, False))
 
 
 @pytest.mark.parametrize("name", HARD)

@@ -7,13 +7,13 @@ from hypothesis import given
 
 from dsmc.backends.c.codegen.generate import supports_liveness
 from dsmc.backends.python.machine import PythonMachine
-from dsmc.checker.api import Options, check, compile_job
+from dsmc.checker.api import Options, check
 from dsmc.engine.outcome import Limits, Verdict
 from dsmc.engine.stop import INTERRUPTED, OUT_OF_MEMORY, memory_limit, states_limit
 from dsmc.frontend.project import Job
 from dsmc.search.temporal.api import check_temporal_in_python
 from tests.support import random_systems
-from tests.support.common import system_of, unless_too_large
+from tests.support.common import compile_once, system_of, unless_too_large
 from tests.support.liveness import JOBS, live_specs
 from tests.support.liveness_c import assert_c_agrees, check_in_c, in_c, without_proofs
 from tests.support.protocols import Protocol
@@ -27,7 +27,7 @@ TINY = 200
 @pytest.mark.sampled
 def test_corpus(job: Job, fair: bool) -> None:
     """Everything that has no bound is decided in C."""
-    system = compile_job(job)
+    system = compile_once(job)
     assert assert_c_agrees(system, fair=fair) == supports_liveness(system)
 
 

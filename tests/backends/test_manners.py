@@ -10,7 +10,7 @@ import pytest
 from click.testing import CliRunner
 
 from dsmc.backends.python.machine import PythonMachine
-from dsmc.checker.api import Options, check, compile_job, load
+from dsmc.checker.api import Options, check, load
 from dsmc.cli import main
 from dsmc.engine import pumps
 from dsmc.engine.outcome import Limits, Run, SearchConfig
@@ -22,7 +22,7 @@ from dsmc.released.native_search import explore
 from dsmc.released.search import Explored
 from dsmc.search.native.compiled import describe_risk
 from tests.support import agreement, random_systems
-from tests.support.common import MODELS, TooLarge, one_of_some_specs, system_of
+from tests.support.common import MODELS, TooLarge, compile_once, one_of_some_specs, system_of
 from tests.support.specs import GROWING, HARD, LARGE
 
 EXACT = SearchConfig(1)
@@ -74,7 +74,7 @@ def _assert_possible(machine: PythonMachine, run: Run) -> None:
 @pytest.mark.sampled
 @pytest.mark.parametrize("job", one_of_some_specs("manners", LARGE))
 def test_models(job: Job) -> None:
-    assert_alike(compile_job(job))
+    assert_alike(compile_once(job))
 
 
 @pytest.mark.parametrize("name", HARD)

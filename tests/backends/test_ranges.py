@@ -13,6 +13,8 @@ from dsmc import Options, SpecError, check, load
 from dsmc.checker.api import Report
 from tests.support.common import words
 
+pytestmark = pytest.mark.verdicts
+
 SPEC = """spec ranges
 var few: set<0..2> = {0, 1}
 var table: map<0..1, 0..2> = [0: 0, 1: 0]

@@ -30,7 +30,7 @@ from dsmc.ir.system import Law, Scenario, System
 from dsmc.search import api
 from dsmc.search.native import simulation as in_c
 from tests.support import random_specs, random_systems
-from tests.support.common import ROOT, one_of_some_specs, system_of
+from tests.support.common import ROOT, compile_once, one_of_some_specs, system_of
 from tests.support.processes import heed_interrupts, until, worked
 from tests.support.specs import HARD
 
@@ -120,7 +120,7 @@ def plans(runs: int, depth: int, seed: int) -> list[Plan]:
 @pytest.mark.sampled
 @pytest.mark.parametrize("job", one_of_some_specs("random runs"))
 def test_models(job: Job) -> None:
-    assert sum(found.steps for found in assert_same(compile_job(job), *plans(2, 20, 1)))
+    assert sum(found.steps for found in assert_same(compile_once(job), *plans(2, 20, 1)))
 
 
 @pytest.mark.slow

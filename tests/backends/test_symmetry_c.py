@@ -26,7 +26,7 @@ from dsmc.reduce.symmetry.permute import Named, permuted_state
 from dsmc.released.native_search import explore as explore_in_c
 from dsmc.released.search import Explored, explore, search
 from tests.support import random_systems
-from tests.support.common import MODELS, one_of_some_specs
+from tests.support.common import MODELS, compile_once, one_of_some_specs
 from tests.support.skips import NotCompared, make_counted_test
 from tests.support.symmetric_states import STATES, values
 
@@ -191,7 +191,7 @@ def assert_is_run(machine: PythonMachine, number: int, run: Run) -> None:
 @pytest.mark.sampled
 @pytest.mark.parametrize("job", one_of_some_specs("symmetry in C", MOST))
 def test_models(job: Job) -> None:
-    system = compile_job(job)
+    system = compile_once(job)
     if not symmetry(system).types:
         pytest.skip("no type is symmetric")
     agrees(system)

@@ -11,7 +11,7 @@ import pytest
 from click.testing import CliRunner
 
 from dsmc.backends.python.machine import PythonMachine
-from dsmc.checker.api import Options, check, compile_job, load
+from dsmc.checker.api import Options, check, load
 from dsmc.checker.coverage.count import Coverage, coverage
 from dsmc.checker.coverage.points import Sort
 from dsmc.checker.review.covering import find_uncovered
@@ -23,7 +23,7 @@ from dsmc.frontend.project import Job
 from dsmc.frontend.typecheck.program import check_spec
 from dsmc.ir.protocol import Program
 from dsmc.ir.system import Action, System
-from tests.support.common import ROOT, one_of_some_specs
+from tests.support.common import ROOT, compile_once, one_of_some_specs
 
 SPEC = """spec counted
 const DEEP: bool = false
@@ -127,7 +127,7 @@ def _within(machine: PythonMachine, state: object) -> bool:
 def test_counts_are_those_of_the_steps(job: Job) -> None:
     """Steps of processes and faults by name and place, and in all every step that is counted."""
     found = coverage(_program(job), Limits())
-    taken = _taken(compile_job(job))
+    taken = _taken(compile_once(job))
     assert found.statistics.transitions == sum(taken.values())
     steps, cut = Counter[tuple[str, object]](), 0
     for action, count in taken.items():

@@ -12,7 +12,7 @@ from click.testing import CliRunner
 
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
-from dsmc.checker.api import Options, check, compile_job, load
+from dsmc.checker.api import Options, check, load
 from dsmc.checker.cache.key import key_of
 from dsmc.cli import main
 from dsmc.engine.outcome import Limits, Run
@@ -22,7 +22,7 @@ from dsmc.search.loop import _Loop
 from dsmc.traces.lifting.stepwise import Lift
 from dsmc.traces.runs.steps import ReplayError
 from tests.support import random_systems
-from tests.support.common import MODELS, ROOT, one_of_some_specs, system_of, words
+from tests.support.common import MODELS, ROOT, compile_once, one_of_some_specs, system_of, words
 from tests.support.reduced import assert_same_answers
 
 Write = Callable[[str], Path]
@@ -40,13 +40,13 @@ SLICES = Reductions(symmetry=False, dead_values=False, after=0)
 @pytest.mark.sampled
 @pytest.mark.parametrize("job", one_of_some_specs("reductions", 300))
 def test_models(job: Job) -> None:
-    assert_same_answers(compile_job(job), ALL)
+    assert_same_answers(compile_once(job), ALL)
 
 
 @pytest.mark.sampled
 @pytest.mark.parametrize("job", one_of_some_specs("each reduction", 80))
 def test_each_alone(job: Job) -> None:
-    assert_same_answers(compile_job(job), SYMMETRY, DEAD_VALUES, SLICES)
+    assert_same_answers(compile_once(job), SYMMETRY, DEAD_VALUES, SLICES)
 
 
 PROPERTIES = (

@@ -20,7 +20,7 @@ from dsmc.search.temporal.api import check_temporal_in_python
 from dsmc.search.temporal.result import TemporalResult
 from dsmc.traces.replay import replay
 from tests.support import lassos
-from tests.support.common import ROOT, system_of
+from tests.support.common import ROOT, compile_once, system_of
 from tests.support.interrupts import interrupted
 from tests.support.liveness import (
     CORPUS,
@@ -58,13 +58,13 @@ def test_says_something_of_each_property(path: Path) -> None:
 @pytest.mark.sampled
 @pytest.mark.parametrize("job", JOBS)
 def test_is_decided_alike_by_brute_force(job: Job) -> None:
-    assert_agree(compile_job(job))
+    assert_agree(compile_once(job))
 
 
 @pytest.mark.parametrize("job", JOBS)
 @pytest.mark.sampled
 def test_is_decided_alike_without_fairness(job: Job) -> None:
-    assert_agree(compile_job(job), fair=False)
+    assert_agree(compile_once(job), fair=False)
 
 
 @pytest.mark.parametrize(

@@ -13,7 +13,6 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from dsmc.backends.python.machine import PythonMachine
-from dsmc.checker.api import compile_job
 from dsmc.engine.liveness.prefixes import (
     STATES_PER_ROOT,
     build_prefix,
@@ -25,7 +24,7 @@ from dsmc.engine.outcome import Verdict
 from dsmc.frontend.project import Job
 from dsmc.ir.system import System
 from dsmc.search.temporal.api import check_temporal_in_python
-from tests.support.common import system_of
+from tests.support.common import compile_once, system_of
 from tests.support.liveness import JOBS, live_specs
 from tests.support.liveness_c import assert_c_agrees, in_c
 
@@ -59,7 +58,7 @@ def assert_same(system: System) -> None:
 @pytest.mark.parametrize("job", JOBS)
 @pytest.mark.sampled
 def test_corpus(job: Job) -> None:
-    assert_same(compile_job(job))
+    assert_same(compile_once(job))
 
 
 @pytest.mark.slow

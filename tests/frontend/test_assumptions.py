@@ -13,6 +13,8 @@ from tests.support.common import is_evening, system_of, words
 from tests.support.manual import read_page
 from tests.support.reduced import EAGER, assert_same_answers
 
+pytestmark = pytest.mark.verdicts
+
 SAMPLE = (
     list(CASES) if is_evening() else ["unordered delay", "fifo drift", "equal values", "cascade"]
 )

@@ -6,6 +6,8 @@ import pytest
 
 from tests.support.common import words
 
+pytestmark = pytest.mark.verdicts
+
 
 @pytest.mark.parametrize(
     "code",

@@ -6,6 +6,8 @@ import pytest
 
 from tests.support.common import words
 
+pytestmark = pytest.mark.verdicts
+
 GREETING = """message Hello
 role A {{ var ready: bool = false; on start {{ {code} }} }}
 role B {{ var got: bool = false; on Hello {{ got := true }} }}

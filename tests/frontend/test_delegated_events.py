@@ -6,6 +6,8 @@ from dsmc.base.diagnostics import Mistakes
 from tests.support.agreement import assert_agree, assert_c_agrees
 from tests.support.common import system_of, words
 
+pytestmark = pytest.mark.verdicts
+
 #: Optimistic concurrency control. Without validation, an update is lost.
 SERVED = """spec served
 const VALIDATES = true

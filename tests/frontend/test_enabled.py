@@ -20,6 +20,8 @@ from tests.support.generator.shapes import SHAPES
 from tests.support.oracle import Now, Oracle
 from tests.support.reduced import EAGER, assert_same_answers
 
+pytestmark = pytest.mark.verdicts
+
 HOST = """spec host
 record Cell {{ a: 0..2, b: bool }}
 message Ask(v: 0..2) synchronous

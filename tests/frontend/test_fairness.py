@@ -6,6 +6,8 @@ from dsmc.checker.api import Options, check, load
 from tests.reference import explore
 from tests.support.common import words
 
+pytestmark = pytest.mark.verdicts
+
 
 def verdict(checked, text, faults=None):
     return words(checked(text, faults))["p"]

@@ -11,6 +11,8 @@ from dsmc.checker.api import Options, Report, check, load
 from dsmc.frontend.project import Overrides
 from tests.support.common import size, words
 
+pytestmark = pytest.mark.verdicts
+
 Checked = Callable[..., Report]
 
 # ---------------------------------------------------------------- nodes that stop
@@ -277,9 +279,9 @@ def test_who_repeats_himself_may_omit_all_of_it(checked: Checked) -> None:
     assert words(checked(text, "duplicate; omit send Sender at most 2"))["one"] == "violated"
 
 
-def test_omissions_are_told(checked: Checked) -> None:
+def test_omissions_are_told(explained: Checked) -> None:
     """As omissions; of two by one node the report says that it is one that omits."""
-    told = checked(ANSWERS, "omit receive Client at most 1")
+    told = explained(ANSWERS, "omit receive Client at most 1")
     (by_one,) = (r for r in told.results if r.name == "by_one")
     assert by_one.trace is not None
     assert "Tell from Server.2 to Client.2 is lost by a receive omission" in [
@@ -374,9 +376,9 @@ eventually more {{ Receiver.1.got > {many} }}
 
 
 @pytest.mark.parametrize(("many", "alike"), [(2, 2), (3, 4), (8, 8)])
-def test_alike_messages_each_arrive(checked: Checked, many: int, alike: int) -> None:
+def test_alike_messages_each_arrive(explained: Checked, many: int, alike: int) -> None:
     """Also where there was a copy of another one: then they are told apart."""
-    report = checked(GREETED.format(many=many, most=many + 1), "duplicate")
+    report = explained(GREETED.format(many=many, most=many + 1), "duplicate")
     assert words(report) == {"at_rest": "holds", "all_": "holds", "more": "violated"}
     assert f"again with up to {alike} identical messages" in report.notes[-1]
 

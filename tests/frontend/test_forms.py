@@ -12,6 +12,8 @@ from tests.support.agreement import assert_agree, assert_c_agrees
 from tests.support.common import is_evening, size, system_of, words
 from tests.support.reduced import EAGER, assert_same_answers
 
+pytestmark = pytest.mark.verdicts
+
 
 @pytest.mark.sampled
 @pytest.mark.parametrize("seed", range(50 if is_evening() else 2))
@@ -188,8 +190,8 @@ def test_values_in_the_state_and_in_messages():
     assert "symmetry" in assert_same_answers(system, EAGER)
 
 
-def test_traces_show_values_as_written(checked):
-    report = checked(VALUES + "invariant idle { P.1 not in P.1.last or noop not in P.1.log }")
+def test_traces_show_values_as_written(explained):
+    report = explained(VALUES + "invariant idle { P.1 not in P.1.last or noop not in P.1.log }")
     text = "".join(render(result.trace) for result in report.results if result.trace)
     assert "last[P.1]: absent → put(P.1, 7)" in text
     assert "Sync(log: {noop, put(P.1, 7)}, index: [P.1: put(P.1, 7)])" in text

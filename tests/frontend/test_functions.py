@@ -11,6 +11,8 @@ from dsmc.base.diagnostics import Mistakes
 from dsmc.checker.api import Report, compile_job, load
 from tests.support.common import words
 
+pytestmark = pytest.mark.verdicts
+
 SPEC = """
 const N = 2
 enum Mode { idle, busy }

@@ -4,6 +4,8 @@ import pytest
 
 from tests.support.common import size, words
 
+pytestmark = pytest.mark.verdicts
+
 # ---------------------------------------------------------------- throwing calls
 
 CALLS = """var charges: 0..2 = 0
@@ -66,10 +68,10 @@ def test_a_call_in_a_labelled_block_can_lose_its_result(checked, style, block, v
 
 
 @pytest.mark.parametrize("fault", ["fail call", "lose reply of call"])
-def test_nothing_throws_in_the_initial_state(checked, fault):
+def test_nothing_throws_in_the_initial_state(explained, fault):
     text = CALLS.format(style="start", remote="call: return true", body="paid := remote()")
     text = text.replace("  start", "  action again { let ok = remote() }\n  start")
-    report = checked(text + "invariant clean { not Client.1.failed }", fault)
+    report = explained(text + "invariant clean { not Client.1.failed }", fault)
     assert words(report)["clean"] == "holds"
     assert "D806" in [warning.code for warning in report.warnings]
 
@@ -324,7 +326,7 @@ def test_a_deadline_that_stays_enabled_is_explained(checked):
         ("fail seal at most 1", "needs: `seal` throws, or the like;"),
     ],
 )
-def test_a_fault_in_a_synchronous_handler_is_not_the_senders(checked, faults, needed):
+def test_a_fault_in_a_synchronous_handler_is_not_the_senders(explained, faults, needed):
     text = """message Write synchronous
         role Client { on start { send Write to Store.1 } }
         role Store {
@@ -333,7 +335,7 @@ def test_a_fault_in_a_synchronous_handler_is_not_the_senders(checked, faults, ne
           on Write { data := true; seal: checksum := true }
         }
         invariant whole { Store.1.data == Store.1.checksum }"""
-    (need,) = checked(text, faults).result("whole").trace.needs
+    (need,) = explained(text, faults).result("whole").trace.needs
     assert need.text.startswith(needed)
 
 

@@ -23,7 +23,7 @@ from dsmc.ir.print import print_system
 from dsmc.ir.system import System
 from dsmc.ir.text import ident
 from dsmc.released.search import explore
-from tests.support.common import ROOT, one_of_some_specs
+from tests.support.common import ROOT, compile_once, one_of_some_specs
 
 FOLDER = ROOT / "tests/data/lowered"
 #: One spec of the core, one with messages, one with processes and a crash.
@@ -59,7 +59,7 @@ def explored(system: System) -> tuple[int, int, int]:
 @pytest.mark.sampled
 def test_printed_and_read_again(job: Job) -> None:
     """The same numbers of states, transitions and levels."""
-    system = compile_job(job)
+    system = compile_once(job)
     text = print_system(system)
     if system.observers:  # what they remember has no words in the language
         assert all(ident(o.variable) in text for o in system.observers)

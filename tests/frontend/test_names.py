@@ -12,6 +12,8 @@ from dsmc.ir.names import legible, numbered, own, shown, written
 from dsmc.ir.system import System
 from tests.support.common import words
 
+pytestmark = pytest.mark.verdicts
+
 Checked = Callable[..., Report]
 
 FIELD = """spec field

@@ -10,6 +10,8 @@ from dsmc.base.diagnostics import Mistakes
 from dsmc.checker.api import Report
 from tests.support.common import size, words
 
+pytestmark = pytest.mark.verdicts
+
 Checked = Callable[..., Report]
 
 TWO_MESSAGES = """spec two_messages

@@ -17,6 +17,8 @@ from tests.frontend.test_transactions import BOOK, list_failed
 from tests.support.meaning.compare import compare
 from tests.support.meaning.sample import Sample
 
+pytestmark = pytest.mark.verdicts
+
 DATABASE = 'import "std/database.dsm"\nghost g: 0..3 = 0\nuse db: Database<0..0, bool>'
 TOGETHER = """invariant together { (g == 1) == (db.saved != none) }
 reachable commits { g == 1 }"""

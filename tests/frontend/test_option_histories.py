@@ -5,6 +5,8 @@ import pytest
 from dsmc.base.diagnostics import Mistakes
 from tests.support.common import words
 
+pytestmark = pytest.mark.verdicts
+
 #: Each has a history, its guarantee, and code that stores `{0}` and then observes `{1}`.
 CASES = {
     "register<V>": (

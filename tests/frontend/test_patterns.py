@@ -8,6 +8,8 @@ from dsmc.frontend.project import Overrides, jobs_in
 from dsmc.frontend.typecheck.program import check_spec
 from tests.support.common import words
 
+pytestmark = pytest.mark.verdicts
+
 OPTIONS = ["", "fifo", "synchronous", "fair", "fifo fair"]
 
 
@@ -202,8 +204,8 @@ def test_the_handler_of_a_callback_cannot_compare(tmp_path, name, code):
         ),
     ],
 )
-def test_a_doubtful_name_keeps_its_meaning(checked, code, warning):
-    report = checked(f"""
+def test_a_doubtful_name_keeps_its_meaning(explained, code, warning):
+    report = explained(f"""
     {ANSWERS[1]}; message Ping; message Pong; type Id = 0..1
     component C {{ callback take(m: message, b: bool); on start {{ take(Pong, true) }} }}
     component D {{ enum Error {{ yes }}; proc go() {{ throw yes }} }}

@@ -12,6 +12,8 @@ from tests.support.agreement import by_reference
 from tests.support.common import ROOT, words
 from tests.support.released_names import list_names
 
+pytestmark = pytest.mark.verdicts
+
 PRELUDE = ROOT / "dsmc" / "frontend" / "prelude"
 BUILT_IN = {word for _, word in WRITTEN if word.isidentifier()} | {
     *("thread", "Thread", "network", "signed", "suspects", "enabled", "finished", "reverse"),

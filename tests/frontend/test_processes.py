@@ -12,6 +12,8 @@ import pytest
 from dsmc.checker.api import Report
 from tests.support.common import words
 
+pytestmark = pytest.mark.verdicts
+
 Checked = Callable[..., Report]
 
 

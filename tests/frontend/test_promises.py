@@ -40,6 +40,8 @@ from tests.support.guarantees import GUARANTEES
 from tests.support.isolation_oracle import Small, in_order
 from tests.support.specs import SKEW
 
+pytestmark = pytest.mark.verdicts
+
 Event = tuple[str, Any, Any]
 NODES = (0, 1, 2)
 

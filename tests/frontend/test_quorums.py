@@ -9,6 +9,8 @@ import pytest
 from dsmc.checker.api import Report
 from tests.support.common import size, words
 
+pytestmark = pytest.mark.verdicts
+
 Checked = Callable[..., Report]
 
 VOTES = """spec votes

@@ -7,6 +7,8 @@ from dsmc.checker.api import warnings
 from dsmc.traces.scenarios.matching import find_unmatchable
 from tests.support.common import words
 
+pytestmark = pytest.mark.verdicts
+
 SPEC = """message M(a: 0..1, to: 0..3) fifo
 role R[2] {{
   var n: 0..2

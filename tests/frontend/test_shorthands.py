@@ -11,6 +11,8 @@ from tests.support.agreement import assert_agree
 from tests.support.common import size, system_of, words
 from tests.support.reduced import EAGER, assert_same_answers
 
+pytestmark = pytest.mark.verdicts
+
 TIMEOUTS = """spec timeouts
 role R[2] {
   stable done: set<0..1> = {}
@@ -263,9 +265,9 @@ quiescent finishes {{ forall p in Peer: p.done }}
         ({"answer": "reply Ack; send Ack to self"}, False),
     ],
 )
-def test_a_quorum_of_all_that_waits_for_its_own_node_gets_a_warning(checked, changes, is_stuck):
+def test_a_quorum_of_all_that_waits_for_its_own_node_gets_a_warning(explained, changes, is_stuck):
     parts = {"asked": "others", "answer": "reply Ack", "quorum": "on all of Ack"}
-    report = checked(PEERS.format(**parts | {"end": "", "monitor": ""} | changes))
+    report = explained(PEERS.format(**parts | {"end": "", "monitor": ""} | changes))
     assert (words(report)["finishes"] == "violated") == is_stuck
     assert ("D827" in [warning.code for warning in report.warnings]) == is_stuck
 

@@ -11,6 +11,8 @@ from dsmc.analyses.state_graph import state_graph
 from dsmc.checker.api import Report, load
 from tests.support.common import size, words
 
+pytestmark = pytest.mark.verdicts
+
 Checked = Callable[..., Report]
 
 COUNTER = """spec counter

@@ -9,6 +9,8 @@ from dsmc.frontend.compile import warnings
 from dsmc.frontend.project import Overrides
 from tests.support.common import words
 
+pytestmark = pytest.mark.verdicts
+
 #: The smallest component with an operation that takes a step of its own.
 DISK = "component Disk { shared var n: 0..1\nhide n\nproc io() { n := 1 } }\nuse disk: Disk\n"
 BLINKING = "var open: bool\nfair action flip { open := not open }\nvar done: set<bool>\n"

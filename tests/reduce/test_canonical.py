@@ -27,7 +27,7 @@ from dsmc.reduce.symmetry.permute import generators, permuted_state
 from dsmc.released.search import explore
 from tests.support import automorphisms, random_systems
 from tests.support.agreement import by_reference
-from tests.support.common import MODELS, one_of_some_specs
+from tests.support.common import MODELS, compile_once, one_of_some_specs
 from tests.support.skips import NotCompared, make_counted_test
 from tests.support.symmetric_states import PAIR, STATES, S, U, values
 
@@ -136,7 +136,7 @@ def agrees(system: System, limit: int = SMALL) -> None:
 @pytest.mark.sampled
 @pytest.mark.parametrize("job", one_of_some_specs("canonical forms", SMALL))
 def test_models(job: Job) -> None:
-    agrees(compile_job(job))
+    agrees(compile_once(job))
 
 
 def agrees_if_symmetric(system: System) -> None:

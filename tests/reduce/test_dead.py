@@ -16,7 +16,7 @@ from dsmc.reduce.dead import forgetful
 from dsmc.reduce.plan import only
 from tests.support import random_systems
 from tests.support.agreement import by_reference
-from tests.support.common import MODELS, TooLarge, one_of_some_specs, system_of
+from tests.support.common import MODELS, TooLarge, compile_once, one_of_some_specs, system_of
 
 SMALL = 400
 
@@ -245,7 +245,7 @@ def test_interrupted_steps(size: int, control: str, data: str, prop: str, is_dea
 @pytest.mark.sampled
 @pytest.mark.parametrize("job", one_of_some_specs("dead values", SMALL))
 def test_models(job: Job) -> None:
-    assert_unnoticed(compile_job(job), 100 * SMALL)
+    assert_unnoticed(compile_once(job), 100 * SMALL)
 
 
 PROPERTIES = (

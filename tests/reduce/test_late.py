@@ -10,7 +10,7 @@ from hypothesis import strategies as st
 
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
-from dsmc.checker.api import Report, compile_job
+from dsmc.checker.api import Report
 from dsmc.engine.outcome import Limits
 from dsmc.engine.stop import states_limit
 from dsmc.frontend.project import Job
@@ -18,7 +18,7 @@ from dsmc.ir.system import APART, System
 from dsmc.reduce.late import NOTICE, without_losses
 from dsmc.released.search import explore
 from tests.support import agreement, random_systems
-from tests.support.common import TooLarge, small_jobs, system_of, unless_too_large
+from tests.support.common import TooLarge, compile_once, small_jobs, system_of, unless_too_large
 
 MOST = 5_000
 
@@ -45,7 +45,7 @@ def assert_unnoticed(system: System) -> bool:
 @pytest.mark.parametrize("job", small_jobs(MOST, lambda job: "loss" in job.name))
 def test_models(job: Job) -> None:
     """Their properties that do not notice a loss."""
-    system = compile_job(job)
+    system = compile_once(job)
     kept = tuple(prop for prop in system.properties if not isinstance(prop, NOTICE))
     if not assert_unnoticed(replace(system, properties=kept)):
         pytest.skip("messages are in queues")

@@ -6,14 +6,13 @@ import pytest
 
 from dsmc import Options, check, load
 from dsmc.backends.python.machine import PythonMachine
-from dsmc.checker.api import compile_job
 from dsmc.frontend.project import Job
 from dsmc.ir.system import System
 from dsmc.reduce.plan import at_once, only
 from dsmc.reduce.slice import sliced
 from tests.support import automorphisms, random_systems
 from tests.support.agreement import by_reference
-from tests.support.common import one_of_some_specs, system_of, words
+from tests.support.common import compile_once, one_of_some_specs, system_of, words
 
 SMALL = 400
 
@@ -67,7 +66,7 @@ def test_left_out(text: str) -> None:
 @pytest.mark.sampled
 @pytest.mark.parametrize("job", one_of_some_specs("slices", SMALL))
 def test_models(job: Job) -> None:
-    assert_same_answers(compile_job(job))
+    assert_same_answers(compile_once(job))
 
 
 PROPERTIES = (

@@ -16,7 +16,7 @@ from dsmc.reduce.symmetry.detect import explain_asymmetry, restore_symmetry, sym
 from dsmc.reduce.symmetry.permute import generators, permuted
 from dsmc.released import search as released
 from tests.support import automorphisms, random_specs, random_systems
-from tests.support.common import MODELS, one_of_some_specs, system_of
+from tests.support.common import MODELS, compile_once, one_of_some_specs, system_of
 
 #: Larger systems are not looked at state by state.
 SMALL = 400
@@ -308,7 +308,7 @@ def test_only_what_is_asked_for() -> None:
 @pytest.mark.sampled
 @pytest.mark.parametrize("job", one_of_some_specs("symmetry", SMALL))
 def test_models(job: Job) -> None:
-    automorphisms.assert_symmetric(compile_job(job), SMALL)
+    automorphisms.assert_symmetric(compile_once(job), SMALL)
 
 
 @pytest.mark.parametrize("text", SYMMETRIC)

@@ -8,18 +8,20 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from hashlib import sha256
 from pathlib import Path
-from typing import Any
+from typing import Any, NamedTuple
 
 import pytest
 from hypothesis import assume, settings
 
+from dsmc.base.diagnostics import Problems
 from dsmc.base.diagnostics.render import render_all
 from dsmc.base.source import Source
-from dsmc.checker.api import Report, load
+from dsmc.checker.api import Report, compile_job, load
 from dsmc.frontend.lower import lower
 from dsmc.frontend.project import Job
 from dsmc.frontend.syntax.parser import parse
 from dsmc.frontend.typecheck.instance import Instance
+from dsmc.frontend.typecheck.models import Model, models_of
 from dsmc.frontend.typecheck.program import check_spec
 from dsmc.ir.system import System
 
@@ -34,20 +36,50 @@ def is_evening() -> bool:
 
 
 jobs_of = functools.cache(load)
+#: By the identity of the job, which is kept so that no other job gets its `id`.
+_systems: dict[int, tuple[Job, System]] = {}
 
 
-def stated(job: Job) -> float:
+def compile_once(job: Job) -> System:
+    """Return the system of a job that several tests share. The test must not patch the front end."""
+    if id(job) not in _systems:
+        _systems[id(job)] = job, compile_job(job)
+    return _systems[id(job)][1]
+
+
+class LazyJob(NamedTuple):
+    """A test parameter for a model whose spec is not parsed yet. `conftest.py` passes the test its job."""
+
+    path: Path
+    name: str
+
+    def load(self) -> Job:
+        """Return the job, which is the same for all tests."""
+        return next(job for job in jobs_of(self.path) if job.name == self.name)
+
+
+@functools.cache
+def list_models(path: Path) -> tuple[Model, ...]:
+    """Return the models of a file without loading their specs."""
+    return models_of(parse(Source.read(path)), Problems())
+
+
+def stated(job: Job | Model) -> float:
     """How many states a model says that it has."""
     counts = [e.number for e in job.expectations if getattr(e, "what", "") == "states"]
     return counts[0] if counts else math.inf
 
 
-def small_jobs(limit: float = math.inf, of: Callable[[Job], bool] = lambda _: True) -> list[Any]:
+def small_jobs(limit: float = math.inf, of: Callable[[Model], bool] = lambda _: True) -> list[Any]:
     """Of some models those that say that they have no more states than the limit."""
-    return [
-        pytest.param(job, id=f"{path.stem}-{job.name}")
-        for path in MODELS for job in jobs_of(path) if stated(job) <= limit and of(job)
-    ]  # fmt: skip
+    found = []
+    for path in MODELS:
+        for model in list_models(path):
+            if stated(model) <= limit and of(model):
+                found.append(
+                    pytest.param(LazyJob(path, model.name), id=f"{path.stem}-{model.name}")
+                )
+    return found
 
 
 def one_of_some_specs(way: str, limit: float = math.inf) -> list[Any]:

@@ -13,7 +13,7 @@ from pathlib import Path
 from dsmc.checker.api import Report, check, load
 from dsmc.engine.outcome import Verdict
 from dsmc.frontend.project import Job
-from dsmc.frontend.typecheck.models import ExpectAll, ExpectProperty
+from dsmc.frontend.typecheck.models import ExpectAll, ExpectProperty, Model
 from dsmc.traces.render import RENDERERS
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -91,7 +91,7 @@ def counterexamples(report: Report, model: str) -> dict[Path, str]:
     return found
 
 
-def may_be_violated(job: Job) -> bool:
+def may_be_violated(job: Job | Model) -> bool:
     """Where all is said to hold there are no counterexamples: such a model is a test itself."""
     named = [e.outcome for e in job.expectations if isinstance(e, ExpectProperty)]
     return "violated" in named or not any(isinstance(e, ExpectAll) for e in job.expectations)

@@ -30,6 +30,7 @@ def pytest_configure(config):
     config.addinivalue_line("markers", "slow: runs in `make test-slow`")
     config.addinivalue_line("markers", "sampled: two thirds of its cases run in `make test-slow`")
     config.addinivalue_line("markers", "smoke: runs in `make test`, however long it takes")
+    config.addinivalue_line("markers", "verdicts: `checked` omits warnings and fault analysis")
 
 
 def pytest_collection_modifyitems(config, items):

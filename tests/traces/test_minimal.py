@@ -24,7 +24,7 @@ from dsmc.traces.minimal.order import rank, switches
 from dsmc.traces.record.faulty import fault_in
 from dsmc.traces.runs.steps import steps_of
 from tests.support import lassos, random_systems
-from tests.support.common import ROOT, TooLarge
+from tests.support.common import ROOT, TooLarge, compile_once
 from tests.support.liveness import JOBS, word_of
 
 PROPERTIES = (
@@ -91,7 +91,7 @@ test_random_systems = random_systems.test_of(
 @pytest.mark.sampled
 def test_lassos(job: Job) -> None:
     """The way into the round may change; that it is a fair run and breaks the property does not."""
-    machine = PythonMachine(compile_job(job))
+    machine = PythonMachine(compile_once(job))
     slow = lassos.slow(machine.system)
     for number, lived in check_temporal_in_python(machine, fair=True).found.items():
         if lived.run is not None:
