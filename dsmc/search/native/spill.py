@@ -1,4 +1,4 @@
-"""Spills expanded states to disk. Only a counterexample needs them again."""
+"""Spills the list of states to disk. It is read in order: once to expand it, and again for a trace."""
 
 from __future__ import annotations
 
@@ -9,8 +9,8 @@ from typing import IO
 from dsmc.base.files import home
 from dsmc.search.native.binding import Search
 
-#: The least number of words of newly expanded states that are worth spilling.
-LEAST_WORDS = 1 << 24
+#: The least number of words of new states that are worth spilling.
+LEAST_WORDS = 1 << 20
 
 
 class SpillFile:
@@ -22,11 +22,11 @@ class SpillFile:
         self._has_room = True
 
     def spill_if_due(self, search: Search) -> None:
-        """Move the expanded states to the file if there are many. After a failure, they stay in memory."""
-        expanded = search.counts().expanded_words
-        if not self._has_room or expanded - self._spilled_words < LEAST_WORDS:
+        """Move states to the file if there are many. After a failure, they stay in memory."""
+        words = search.counts().spillable_words
+        if not self._has_room or words - self._spilled_words < LEAST_WORDS:
             return
-        self._spilled_words, self._has_room = expanded, False
+        self._spilled_words, self._has_room = words, False
         with suppress(OSError):
             self._file = self._file or _create_file()
             self._has_room = search.spill(self._file.fileno())

@@ -23,8 +23,9 @@ void *memcpy(void *, const void *, size_t);
 void *memset(void *, int, size_t);
 void *mmap(void *, size_t, int, int, int, long);
 int munmap(void *, size_t);
+int madvise(void *, size_t, int);
 long pwrite(int, const void *, size_t, long);
-enum { PROT_READ = 1, PROT_WRITE = 2, MAP_PRIVATE = 2, MAP_FIXED = 0x10 };
+enum { PROT_READ = 1, PROT_WRITE = 2, MAP_PRIVATE = 2, MAP_FIXED = 0x10, MADV_DONTNEED = 4 };
 #ifdef __APPLE__
 enum { MAP_ANONYMOUS = 0x1000, MAP_NORESERVE = 0x40, CLOCK_MONOTONIC = 6 };
 #else

@@ -11,8 +11,9 @@
 #define BATCH 1024        /* successors that are collected before their room is used again */
 #define UNIT 256          /* states that a worker takes at once */
 #define PARALLEL 4096     /* levels of so many states are worth several threads */
-#define PAGE (1u << 13)   /* states that are put into a file at once: whole pages of the system's */
+#define PAGE (1u << 13)   /* words that are put into a file at once: whole pages of the system's */
 #endif
+#define BLOCK (16 * PAGE) /* words of that file whose memory is given back at once */
 #define MANY (16 * BATCH) /* successors of one state that are put into the set before it has been expanded */
 #define MOST_THREADS 64
 #define SOON 0.1          /* seconds until it is asked again whether all is over */
@@ -124,7 +125,7 @@ struct search {
 	u32 threads;
 	u32 alone;               /* is a state one word, which is its key? */
 	u32 hashed;              /* are keys fingerprints, and states kept as records? */
-	u32 stores_forms;        /* is the key of a canonical form stored as the handle of its orbit? */
+	u32 stores_forms;        /* is the canonical form stored in place of the state that was found? */
 	u32 renews_forms;        /* may the forms that are about to be restored be other ones? */
 	u32 word_nodes;          /* words of a state that are nodes */
 	u32 cells, slots;        /* of the tree of a state */
@@ -141,7 +142,7 @@ struct search {
 	u64 kept, kept_before;   /* states; those before the last level */
 	list unit_at;            /* of the last level: where the records of each unit begin */
 	list told;               /* records of states that are not among them */
-	u64 cold;                /* so many of the states are in a file: they are read only */
+	u64 cold;                /* so many words of `states` are in a file: they are read only */
 	u32 shares;              /* of the last level; of each: units that were given to workers */
 	u64 taken[MOST_THREADS];
 	u64 transitions, initial, found;
@@ -216,6 +217,12 @@ u32 box_leaves(search *s, u32 reference, u32 *found);
 u64 fingerprint(const model *m, const u64 *words);
 int write_record(const model *m, const u64 *words, list *to);
 void read_record(worker *w, const u64 *record);
+
+/* cold.c */
+/* The words of `states` that may go to a file. */
+u64 count_spillable(const search *s);
+/* Give back the memory of a block that was read from the file. It can be read again. */
+void release_block(const search *s, u64 block);
 
 /* put.c */
 void expand_state(worker *w, u64 handle);

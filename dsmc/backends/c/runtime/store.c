@@ -306,9 +306,12 @@ u64 form_key(worker *w, const u64 *words, u64 *orbit)
 
 int put_state(worker *w, const u64 *words, u64 key, list *to)
 {
-	if (w->s->hashed)
-		return write_record(w->s->m, words, to);
-	return list_add(to, w->s->m->canonical && !w->s->stores_forms ? key_of(w, words) : key);
+	const search *s = w->s;
+	if (!s->hashed)
+		return list_add(to, s->m->canonical && !s->stores_forms ? key_of(w, words) : key);
+	if (s->stores_forms)
+		s->m->canonical(&w->c, words, w->form);
+	return write_record(s->m, s->stores_forms ? w->form : words, to);
 }
 
 u64 handle_of(worker *w, const u64 *words, u64 key)
@@ -318,7 +321,6 @@ u64 handle_of(worker *w, const u64 *words, u64 key)
 	if (!w->s->hashed)
 		return w->s->m->canonical ? key_of(w, words) : key;
 	if (!write_record(w->s->m, words, told)) {
-		told->count = place;
 		STORE(&w->s->no_memory, 1);
 		return 0;
 	}
@@ -332,5 +334,8 @@ u64 state_at(const search *s, u64 at)
 
 u64 next_at(const search *s, u64 at)
 {
-	return at + (s->hashed ? s->states.at[at] : 1);
+	u64 next = at + (s->hashed ? s->states.at[at] : 1);
+	if (!LIKELY(next / BLOCK == at / BLOCK))
+		release_block(s, at / BLOCK);
+	return next;
 }

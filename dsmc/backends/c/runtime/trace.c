@@ -272,7 +272,7 @@ void dsmc_stats(const search *s, u64 *numbers)
 	numbers[7] = s->unreduced;
 	for (u32 i = 0; i < s->threads; i++)
 		numbers[7] += s->workers[i].unreduced;
-	numbers[8] = s->level_at.count ? s->level_at.at[s->level_at.count - 1] : 0;
+	numbers[8] = count_spillable(s);
 	numbers[9] = s->hashed;
 }
 

@@ -79,8 +79,8 @@ class Counts(NamedTuple):
     overloaded: int
     #: The sum of the orbit sizes under symmetry, or 0 if it is too large to count.
     unreduced: int
-    #: The storage of the states before the last level.
-    expanded_words: int
+    #: The storage of the states that may go to a file: the expanded ones, or all with fingerprints.
+    spillable_words: int
 
 
 class Extent(NamedTuple):
@@ -198,7 +198,7 @@ class Search(Resource):
             self._c.dsmc_swap(self._handle, self._code.model.address("dsmc_model"))
 
     def spill(self, descriptor: int) -> bool:
-        """Move the expanded states to an open file, and return whether it had room for them."""
+        """Move the spillable states to an open file, and return whether it had room for them."""
         return bool(self._c.dsmc_cool(self._handle, descriptor))
 
     # ------------------------------------------------------------ progress
