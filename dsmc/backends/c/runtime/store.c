@@ -20,10 +20,10 @@ static inline u32 find_node(worker *w, u64 key, u64 hash)
 	}
 	const sub *t = &s->nodes.sub[hash >> SUB_SHIFT];
 	int is_new;
-	u64 at = (u64)(table_put(&s->nodes, hash, key, &is_new, w->others > 1) - t->key);
+	u32 *value = value_at(table_put(&s->nodes, hash, key, &is_new, w->others > 1));
 	if (!is_new) {
 		u32 found;
-		while (!(found = LOAD(&t->value[at]))) /* its finder is about to write it */
+		while (!(found = LOAD(value))) /* its finder is about to write it */
 			;
 		return found;
 	}
@@ -34,7 +34,7 @@ static inline u32 find_node(worker *w, u64 key, u64 hash)
 		STORE(&s->no_memory, 1); /* the node is a wrong one: this level does not count */
 		made = 1;
 	}
-	STORE(&t->value[at], (u32)made);
+	STORE(value, (u32)made);
 	u64 which = hash >> SUB_SHIFT;
 	w->fresh_nodes[which]++;
 	w->crowded |= (u32)is_full(&s->nodes, t, w->fresh_nodes[which] * w->others);
@@ -44,7 +44,6 @@ static inline u32 find_node(worker *w, u64 key, u64 hash)
 OWN_FRAME u32 cache_node(worker *w, u64 pair)
 {
 	u64 hash = mix(pair, 64);
-	table_ask(&w->s->nodes, hash);
 	cached_node found = {pair, find_node(w, pair, hash)};
 	*CACHED(w, pair) = found;
 	return found.node;

@@ -29,10 +29,10 @@ static void room_close(room *r)
 	r->at = NULL;
 }
 
-/* What one of the tables takes: its keys, and their values behind them. */
+/* What one of the tables takes. */
 static u64 bytes_of(const table *t)
 {
-	return (t->lines + 1) * LINE * (sizeof(u64) + (t->valued ? sizeof(u32) : 0));
+	return (t->lines + 1) * LINE * sizeof(u64);
 }
 
 /* The system gives the pages at once, to be written: a page that is read first is given twice, and all
@@ -57,7 +57,7 @@ void table_close(table *t)
 
 void table_spare(table *t, u32 spare)
 {
-	u64 most = t->rest ? t->lines * NARROW_LINE / 16 * 12 : t->lines * LINE / 16 * 13;
+	u64 most = t->rest ? t->lines * NARROW_LINE / 16 * 12 : t->lines * numbers_in_line(t) / 16 * 13;
 	t->spare = spare;
 	t->most = most > spare ? most - spare : 0;
 }
@@ -88,7 +88,6 @@ static int subs_open(table *t, u64 lines, u32 rest)
 			return 0;
 		}
 		t->sub[i].key = key;
-		t->sub[i].value = t->valued ? (u32 *)(key + (lines + 1) * LINE) : NULL;
 	}
 	return 1;
 }
@@ -99,7 +98,7 @@ int table_open(table *t, u64 expected, u32 bits, int valued, u32 spare)
 	t->bits = bits;
 	t->valued = (u32)valued;
 	t->spare = spare;
-	if (!subs_open(t, (expected / SUBS * 2 + 4 * (u64)spare) / LINE + 8, 0))
+	if (!subs_open(t, (expected / SUBS * 2 + 4 * (u64)spare) / numbers_in_line(t) + 8, 0))
 		return 0;
 	for (u32 i = 0; i < SUBS && expected >= MANY_NUMBERS; i++)
 		ask_for_pages(t, i);
@@ -127,17 +126,13 @@ static u64 key_at(const sub *s, u64 place, u64 lines)
 
 static void move_wide(table *to, const sub *from, u64 lines)
 {
-	u64 end = lines * LINE;
-	for (u64 i = 0; i <= end; i++) {
-		int is_new;
-		u64 key = key_at(from, i, lines), hash = mix(key, to->bits);
-		if (!from->key[i])
-			continue;
-		u64 *place = table_put(to, hash, key, &is_new, 0);
-		sub *own = &to->sub[hash >> SUB_SHIFT];
-		if (own->value)
-			own->value[place - own->key] = from->value[i];
-	}
+	for (u64 line = 0; line <= lines * LINE; line += LINE)
+		for (u64 i = line; i < line + numbers_in_line(to) && from->key[i]; i++) {
+			int is_new;
+			u64 key = key_at(from, i, lines), *place = table_put(to, mix(key, to->bits), key, &is_new, 0);
+			if (to->valued)
+				*value_at(place) = *value_at(from->key + i);
+		}
 }
 
 static void narrow_down(table *to, const sub *from, u64 lines)
@@ -227,7 +222,7 @@ int table_add(table *t, u64 key, u32 value)
 		return set_put(t, hash, key, 0) == NEW;
 	int is_new;
 	u64 *place = table_put(t, hash, key, &is_new, 0);
-	own->value[place - own->key] = value;
+	*value_at(place) = value;
 	return is_new;
 }
 
@@ -237,11 +232,11 @@ const u32 *table_find(const table *t, u64 key)
 	const sub *s = &t->sub[hash >> SUB_SHIFT];
 	const u64 *line = line_of(t, hash), *end = s->key + t->lines * LINE;
 	if (!wanted)
-		return *end ? s->value + t->lines * LINE : NULL;
+		return *end ? value_at(end) : NULL;
 	for (;;) {
-		u32 empty, here = in_line(line, wanted, &empty);
+		u32 empty, here = in_line(line, VALUED_LINE, wanted, &empty);
 		if (here)
-			return s->value + (line - s->key) + lowest(here);
+			return value_at(line + lowest(here));
 		if (empty)
 			return NULL;
 		line = line + LINE == end ? s->key : line + LINE;

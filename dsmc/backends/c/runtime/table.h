@@ -20,6 +20,7 @@
 #include "values.h"
 
 #define LINE 8 /* numbers in a line of the cache */
+#define VALUED_LINE 5 /* in a line of a table of values, which follow them: a lookup reads one line */
 #define NARROW_LINE 16 /* in a line of a narrow table */
 #define MOST_REST 26 /* bits of the rest of a number: those left count up to 62 lines */
 #define SUB_BITS 4
@@ -34,7 +35,6 @@ typedef struct room {
 
 typedef struct sub {
 	u64 *key;   /* a number plus one; 0: empty. Behind the lines: 1, if the greatest number is there */
-	u32 *value;
 	u64 used;
 	room own;   /* what it is in, if it is large */
 } sub;
@@ -63,6 +63,12 @@ static inline u64 mix(u64 key, u32 bits)
 	return key << (64 - bits);
 }
 
+/* How many numbers fit in a line of a table that is not narrow. */
+static inline u32 numbers_in_line(const table *t)
+{
+	return t->valued ? VALUED_LINE : LINE;
+}
+
 /* Where the line of a number is among so many. */
 static inline u64 line_in(u64 lines, u64 hash)
 {
@@ -89,25 +95,30 @@ static inline u32 narrow_places(__m256i a, __m256i b)
 /* Ask for the place of a number, and of its value, in a table of values. */
 static inline void table_ask(const table *t, u64 hash)
 {
-	const sub *s = &t->sub[hash >> SUB_SHIFT];
-	const u64 *line = line_of(t, hash);
-	PREFETCH(line);
-	PREFETCH(s->value + (line - s->key));
+	PREFETCH(line_of(t, hash));
 }
 
-/* Which of the numbers of a line are this one, and which places are empty: bits. Both are of one look:
+/* The value of the number at a place. Lines are aligned. */
+static inline u32 *value_at(const u64 *place)
+{
+	u64 index = (u64)place / sizeof(u64) % LINE;
+	return (u32 *)(place - index + VALUED_LINE) + index;
+}
+
+/* Which of the `count` numbers of a line are this one, and which places are empty: bits. Both are of one look:
  * between two, another thread may put this very number in, and it would be there twice. */
-static inline u32 in_line(const u64 *line, u64 wanted, u32 *empty)
+static inline u32 in_line(const u64 *line, u32 count, u64 wanted, u32 *empty)
 {
 #if defined(__AVX2__) && !defined(__SANITIZE_THREAD__)
 	__m256i w = _mm256_set1_epi64x((i64)wanted), none = _mm256_setzero_si256();
 	__m256i a = ((const volatile __m256i *)line)[0], b = ((const volatile __m256i *)line)[1];
-	*empty = places(_mm256_cmpeq_epi64(a, none), _mm256_cmpeq_epi64(b, none));
-	return places(_mm256_cmpeq_epi64(a, w), _mm256_cmpeq_epi64(b, w));
+	u32 all = (1u << count) - 1;
+	*empty = places(_mm256_cmpeq_epi64(a, none), _mm256_cmpeq_epi64(b, none)) & all;
+	return places(_mm256_cmpeq_epi64(a, w), _mm256_cmpeq_epi64(b, w)) & all;
 #else
 	u32 found = 0;
 	*empty = 0;
-	for (u32 i = 0; i < LINE; i++) {
+	for (u32 i = 0; i < count; i++) {
 		u64 here = LOAD(&line[i]);
 		found |= (u32)(here == wanted) << i;
 		*empty |= (u32)(here == 0) << i;
@@ -162,7 +173,7 @@ static inline u64 *table_put(const table *t, u64 hash, u64 key, int *is_new, int
 	if (!LIKELY(wanted))
 		return put_greatest(t, s, is_new);
 	for (;;) {
-		u32 empty, here = in_line(line, wanted, &empty);
+		u32 empty, here = in_line(line, numbers_in_line(t), wanted, &empty);
 		if (LIKELY(here)) {
 			*is_new = 0;
 			return line + lowest(here);
@@ -246,7 +257,7 @@ static inline int narrow_put(table *t, u64 hash, int shared)
 static inline int put_near(u64 *line, u64 wanted, int shared)
 {
 	u32 empty;
-	if (LIKELY(in_line(line, wanted, &empty) && wanted))
+	if (LIKELY(in_line(line, LINE, wanted, &empty) && wanted))
 		return THERE;
 	if (shared || !empty || !wanted)
 		return NO_ROOM;
