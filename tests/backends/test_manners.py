@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+import os
 from collections.abc import Callable
 from pathlib import Path
 
@@ -17,9 +18,12 @@ from dsmc.engine.outcome import Limits, Run, SearchConfig
 from dsmc.engine.stop import GROWS, states_limit
 from dsmc.frontend.project import Job
 from dsmc.ir.system import APART, NoError, System
+from dsmc.reduce.symmetry.detect import symmetry
 from dsmc.released import search as released
 from dsmc.released.native_search import explore
 from dsmc.released.search import Explored
+from dsmc.search.native import spill
+from dsmc.search.native.binding import Search
 from dsmc.search.native.compiled import describe_risk
 from tests.support import agreement, random_systems
 from tests.support.common import MODELS, TooLarge, compile_once, one_of_some_specs, system_of
@@ -83,6 +87,64 @@ def test_hard(name: str) -> None:
 
 
 test_random = random_systems.test_of(assert_alike, random_systems.all_kinds())
+
+
+#: Two queues, whose lengths do not all fit in the short form of a record.
+QUEUES = """spec s
+var ones: seq<0..5> = []
+var wide: seq<set<0..69>> = []
+var n: 0..299 = 0
+action one when ones.len < 20 { ones := ones + [5] }
+action more when wide.len < 17 { wide := wide + [{0, 69}] }
+action count when n < 299 { n += 1 }
+reachable far { n == 290 and ones.len == 19 and wide.len == 16 }
+"""
+
+
+@pytest.mark.parametrize(
+    "manner",
+    [
+        PRINTS,
+        BOTH,
+        pytest.param(SearchConfig(2, compiler="cc", fingerprints=True), marks=pytest.mark.slow),
+    ],
+)
+def test_records_wait_in_a_file(manner: SearchConfig, monkeypatch: pytest.MonkeyPatch) -> None:
+    """All records go to the file, also those of the frontier, and the results stay the same."""
+    machine, wanted = PythonMachine(system_of(QUEUES)), frozenset({0})
+    exact = explore(machine, wanted, manner=EXACT, to_the_end=True)
+    unspilled, spill_states = [], Search.spill
+
+    def measure_spill(search: Search, descriptor: int) -> bool:
+        has_room = spill_states(search, descriptor)
+        unspilled.append(search.counts().spillable_words - os.fstat(descriptor).st_size // 8)
+        return has_room
+
+    monkeypatch.setattr(spill, "LEAST_WORDS", 1)
+    monkeypatch.setattr(Search, "spill", measure_spill)
+    spilled = explore(machine, wanted, manner=manner, to_the_end=True)
+    assert 0 <= min(unspilled) <= max(unspilled) < 8192  # less than the unit of the file
+    assert _counts(spilled) == _counts(exact)
+    _assert_possible(machine, spilled.decided[0])
+    assert manner.depth_first or spilled.decided == exact.decided
+
+
+def test_fingerprints_under_symmetry() -> None:
+    system = system_of(
+        "spec s\nmessage Ping\n"
+        "role R[3] { var n: 0..3; var sent: bool\n"
+        "  action ping when not sent { sent := true; broadcast Ping to others }\n"
+        "  on Ping { n += 1 } }\n"
+        "reachable uneven { exists p, q in R: p.n == 2 and q.n == 1 }\n"
+    )
+    machine, types = PythonMachine(system), symmetry(system).types
+    exact, hashed = (
+        explore(machine, frozenset({0}), manner=manner, to_the_end=True, symmetric=types)
+        for manner in (EXACT, PRINTS)
+    )
+    assert exact.decided
+    assert exact.statistics.unreduced > exact.statistics.states
+    assert agreement.all_of(hashed) == agreement.all_of(exact)
 
 
 def test_until_all_is_decided() -> None:

@@ -139,8 +139,7 @@ class NativeSpace(CompiledSpace):
         self._upgrade_code()
         if self._checkpoint is not None:
             self._checkpoint.save_if_due()
-        if not self.is_depth_first:
-            self._spill.spill_if_due(self.search)
+        self._spill.spill_if_due(self.search)
         return self._translate(event)
 
     def _end_slice(self, control: Control, event: binding.Event) -> None:

@@ -62,7 +62,7 @@ static void go_on(search *s, int event)
 			dsmc_load_limit(s, limit *= 2, 0);
 		event = s->way ? dsmc_dive(s, 0.01) : dsmc_run(s, 0.01);
 		dsmc_stats(s, numbers);
-		if (!s->way && !dsmc_cool(s, fileno(file)))
+		if (!dsmc_cool(s, fileno(file)))
 			exit(5);
 	}
 	fclose(file);

@@ -63,6 +63,7 @@ int dsmc_cool(search *s, int file)
 		return 0;
 	if (mmap(from, count * sizeof(u64), READ_FILE, file, (long)(s->cold * sizeof(u64))) != from)
 		return 0;
+	madvise(s->states.at, s->cold * sizeof(u64), MADV_DONTNEED); /* what was read, but not in order */
 	s->cold = end;
 	return 1;
 }
