@@ -1,5 +1,6 @@
 """The shortcuts of the front end give the same results as the long way."""
 
+from copy import copy
 from importlib import resources
 
 import pytest
@@ -99,3 +100,19 @@ def test_a_repeated_expansion_costs_the_same_steps(spec):
             expand(job.files, job.instance)
             left.append(get_steps_left())
     assert left[0] == left[1]
+
+
+def test_a_rule_that_is_loaded_again_keeps_its_shape(monkeypatch):
+    """Threads that load a state at the same time replace each other's rules, which are then freed."""
+    lark = parser._lark()
+    tokens = list(Layout().arrange(parser.tokenize(Source("s.dsm", COUNTER))))
+    expected = describe_ours(tree.make_tree(lark, tokens))
+    table = lark.parse_interactive("").parser_state.parse_conf.parse_table
+    states = table.states
+
+    class Reloading:
+        def __getitem__(self, state):
+            return {kind: (action, copy(to)) for kind, (action, to) in states[state].items()}
+
+    monkeypatch.setattr(table, "states", Reloading())
+    assert describe_ours(tree.make_tree(lark, tokens)) == expected

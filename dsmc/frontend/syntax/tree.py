@@ -47,6 +47,8 @@ class _Shape(NamedTuple):
     is_inlined: bool
     #: The tree is always that of the only part. An operand passes one such rule per level of precedence.
     passes_on: bool
+    #: Kept so that no other rule gets its `id`: another thread may replace it in the table.
+    rule: Rule
 
 
 def make_tree(lark: Lark, tokens: Sequence[Token]) -> Tree | None:
@@ -92,7 +94,7 @@ def _find_shape(rule: Rule) -> _Shape:
     is_inlined = options.expand1 and not rule.alias
     passes_on = is_inlined and len(rule.expansion) == 1 and children == [(0, False)]
     name = rule.alias or options.template_source or rule.origin.name
-    return _Shape(str(name), children, is_inlined, passes_on)
+    return _Shape(str(name), children, is_inlined, passes_on, rule)
 
 
 def _reduce(shape: _Shape, parts: list[Any]) -> Part:
