@@ -1,4 +1,4 @@
-"""The columns: the search alone, and with one property of whole runs; by dsmc and by SPIN."""
+"""The columns: a check of an invariant, and one with a liveness property; by dsmc and by SPIN."""
 
 from __future__ import annotations
 

@@ -27,8 +27,8 @@ class Verdict(Enum):
 
 @dataclass(frozen=True)
 class Measured:
-    """One run: the seconds from the text to the verdict, those of the search, and the greatest resident set of
-    the searching process in bytes.
+    """One run: the seconds from the text to the verdict, those of the search, and the greatest resident set
+    of the searching process in bytes.
     """
 
     verdict: Verdict
