@@ -102,8 +102,9 @@ def test_a_large_budget_ends_a_search_on_all_threads_at_one_milestone(monkeypatc
         )
         found = _Execution(Runner(Limits()), machine, query, "", "").run(attempt).statistics
         assert (found.cause, found.engine.threads) == (Cause.STATE_BUDGET, threads)
+        assert found.states >= 200_000
         return seen
 
     alone = search(1)
     assert search(3) == alone
-    assert 180_000 < alone[-1] < 200_000
+    assert len(alone) > 40

@@ -15,13 +15,15 @@ from dsmc.ir.system import System
 
 #: The largest budget of states that is kept exactly.
 MOST_ON_ONE_THREAD = 200_000
+#: The first milestone of a level has at most this many times the states with which the level began.
+_OVERESTIMATE = 1.1
 
 
 def ends_at_milestone(attempt: Attempt) -> bool:
     """Return whether a search has so large a budget that it needs all threads.
 
-    It then ends at the first milestone with that many states. Those are extrapolated from the end of a
-    level, so they do not depend on the threads.
+    It then ends early in the first level that begins with that many states, which does not depend on
+    the threads.
     """
     return (attempt.budget.states or 0) > MOST_ON_ONE_THREAD and not attempt.liveness
 
@@ -69,9 +71,10 @@ class Pauses:
             if has_levels and now.depth > level.depth:
                 growth = (now.frontier / (level.frontier or 1)) ** (1 / (now.depth - level.depth))
                 level = now
-            if ends_at_milestone(attempt) and now.states >= (attempt.budget.states or 0):
-                self.is_over_budget = True
-                return True
+            if ends_at_milestone(attempt) and (level is now or not has_levels):
+                self.is_over_budget = now.states >= _OVERESTIMATE * (attempt.budget.states or 0)
+                if self.is_over_budget:
+                    return True
             work = cost * now.transitions
             self._totals.searched += before + work - self._searched
             self._searched = before + work
