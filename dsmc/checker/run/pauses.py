@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from typing import Any, Protocol
 
+from dsmc.base.frozen import replace
 from dsmc.base.work import measure_work
 from dsmc.checker.plan.requests import Attempt, Hunt, Preparation, Snapshot, Supervisor, follow
 from dsmc.checker.results import LogEntry
@@ -76,10 +77,12 @@ class Pauses:
                 if self.is_over_budget:
                     return True
             work = cost * now.transitions
-            self._totals.searched += before + work - self._searched
-            self._searched = before + work
+            if attempt.supervisors:  # a resumed check may skip the first attempt, which has none
+                self._totals.searched += before + work - self._searched
+                self._searched = before + work
             if pacer:
-                self._side += pacer.pause(work, self._take_snapshot(now, growth))
+                snapshot = replace(self._take_snapshot(now, growth), work=before + work)
+                self._side += pacer.pause(work, snapshot)
                 if pacer.ends_search(now.decided):
                     return True
             supervisors = () if needed <= now.decided else attempt.supervisors
