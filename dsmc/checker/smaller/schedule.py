@@ -33,7 +33,7 @@ if TYPE_CHECKING:
 #: The work of a check before its first instance, unless a time limit is near.
 _START_WORK = 30.0
 #: A check whose work has reached this share of its time limit gets at least this allowance.
-_EARLY_SHARE, _EARLY_WORK = 0.15, 2.5
+_EARLY_SHARE, _EARLY_WORK = 0.5, 2.5
 #: A time limit brings no instance forward in a check with less work.
 _LEAST_WORK = 3.2
 #: The least allowance after a limit.
