@@ -9,10 +9,12 @@ from functools import cache, partial
 
 import pytest
 
+from dsmc.base.diagnostics import Mistakes
 from dsmc.checker.api import Options, check
 from dsmc.engine.outcome import Limits
 from tests.support import generator
 from tests.support.meaning import tiny
+from tests.support.meaning.sample import open_text
 from tests.support.pictures.facts import Comparison, find_falsehoods
 
 SOURCES = {
@@ -25,7 +27,8 @@ SOURCES = {
 @cache
 def list_traces(text):
     options = Options(engine="python", limits=Limits(states=3000), hunt=False)
-    results = check(generator.load_text(text), options).results
+    with open_text(text) as sample:  # it may have a library or an abstract spec
+        results = check(sample.load(), options).results
     return [result.shown for result in results if result.shown and result.shown.execution]
 
 
@@ -40,13 +43,18 @@ def list_traces(text):
     ids=str,
 )
 def test_the_pictures_of_generated_specs_are_true(source, seeds):
-    counts = Counter()
+    counts, rejected = Counter(), 0
     for seed in seeds:
         text = SOURCES[source](seed).text
-        for trace in list_traces(text):
+        try:
+            traces = list_traces(text)
+        except Mistakes:  # a few combinations of the tiny forms are no valid spec
+            traces, rejected = [], rejected + 1
+        for trace in traces:
             comparison = Comparison(trace, trace.render("svg"))
             assert not comparison.falsehoods, f"{trace.name} of seed {seed}:\n{text}"
             counts += comparison.counts
+    assert rejected <= len(seeds) // 10
     assert min(counts[kind] for kind in ("number", "actor", "value")) >= len(seeds)
 
 
