@@ -535,7 +535,7 @@ class TestOnRay:
     @pytest.mark.slow
     @pytest.mark.parametrize("guarantee", ["sequential", "causal"])
     def test_observers_survive_a_killed_relay(self, address, spec, monkeypatch, guarantee):
-        text = LINEARIZABLE.replace("linearizable", guarantee).replace("[3]", "[2]")
+        text = LINEARIZABLE.replace("linearizable", guarantee)
         (job,) = load(spec(text), Overrides(("V=0",)))
         queries = before_observer_query(monkeypatch, 5, lambda server: kill_actor(server._relay))
         options = replace(UNREDUCED, to_the_end=True)
