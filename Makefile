@@ -19,7 +19,7 @@ DEV := $(VENV)/stamp-dev
 .PHONY: help demo test test-slow durations check format golden bench bench-all bench-cluster bench-postgres bench-lineage docs fuzz test-many test-minimums wheel clean
 
 help:
-	@echo "make demo            find a bug in two-phase commit and draw it in out/"
+	@echo "make demo            find a bug in a leader election and draw it in out/"
 	@echo "make test            run the quick tests (3 to 6 minutes)"
 	@echo "make test-slow       run the other tests and models"
 	@echo "make durations       measure the quick tests, and defer those that take too long"
