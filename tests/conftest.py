@@ -6,12 +6,13 @@ import functools
 import gc
 import os
 from collections.abc import Callable
+from contextlib import suppress
 from pathlib import Path
 
 import pytest
 from hypothesis import HealthCheck, settings
 
-from dsmc.backends.c.toolchain import build
+from dsmc.backends.c.toolchain import build, selftest
 from dsmc.backends.c.toolchain.build import CompileError
 from dsmc.base.interpreter import raise_interpreter_limits, reserve_stack
 from dsmc.checker.api import Options, Report, check, compile_job, load
@@ -71,6 +72,13 @@ def pytest_pyfunc_call(pyfuncitem: pytest.Function) -> None:
     for name, value in pyfuncitem.funcargs.items():
         if isinstance(value, LazyJob):
             pyfuncitem.funcargs[name] = value.load()
+
+
+@pytest.fixture(autouse=True, scope="session")
+def _tested_tinycc() -> None:
+    """Keep TinyCC's self-test out of whichever test comes first, which may have a time limit."""
+    with suppress(CompileError):
+        selftest.require_tinycc(build.search_text())
 
 
 @pytest.fixture(autouse=True)

@@ -57,10 +57,13 @@ _GROUPS = {
 def _version(context: click.Context, _: click.Parameter, wanted: bool) -> None:
     if not wanted:
         return
-    from dsmc.backends.c.toolchain.tier import working
+    from dsmc.backends.c.toolchain.tier import survey_compilers
 
     click.echo(f"dsmc, version {__version__}")
-    click.echo(f"C compilers: {', '.join(working()) or 'none works'}")
+    compilers = survey_compilers()
+    click.echo(f"C compilers: {', '.join(compilers.working) or 'none works'}")
+    for failure in compilers.failures:
+        click.echo(f"note: {failure}", err=True)
     context.exit()
 
 

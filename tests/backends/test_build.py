@@ -275,11 +275,20 @@ def test_a_compiler_that_does_not_work(kept: Path, use: Callable[..., Path], scr
     assert list(kept.iterdir()) == []
 
 
-def test_prepared(kept: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """What is the same for all specs is made once; without a compiler it is said why not."""
+@pytest.fixture
+def tiny_runtimes(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Replace the runtimes by texts that compile at once, and that no self-test can search with."""
     monkeypatch.setattr(build, "search_text", lambda: TEXT)
     monkeypatch.setattr(build, "simulation_text", lambda: f"{TEXT}\n")
-    assert "2 files" in CliRunner().invoke(main, ["cache", "--prepare"]).output
+    monkeypatch.setattr(build, "_is_search", lambda _: False)
+
+
+@pytest.mark.usefixtures("tiny_runtimes")
+def test_prepared(kept: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """What is the same for all specs is made once; without a compiler it is said why not."""
+    assert CliRunner().invoke(main, ["cache", "--prepare"]).exit_code == 0
+    for text in (TEXT, f"{TEXT}\n"):
+        assert objects.find(build.key_of(text, build.SEARCH_FLAGS))
     before = [build.order(text, build.SEARCH_FLAGS) for text in (TEXT, f"{TEXT}\n")]
     assert all(answer(run.library()) == 42 for run in before)
     monkeypatch.setenv("CC", "/no/such/compiler")
@@ -288,12 +297,11 @@ def test_prepared(kept: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     assert (result.exit_code, "which was not found" in result.output) == (1, True)
 
 
+@pytest.mark.usefixtures("tiny_runtimes")
 def test_prepared_for_nothing(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """What cannot be kept is said."""
     _a_file(tmp_path / "cache")
     monkeypatch.setenv("DSMC_CACHE", str(tmp_path / "cache"))
-    monkeypatch.setattr(build, "search_text", lambda: TEXT)
-    monkeypatch.setattr(build, "simulation_text", lambda: f"{TEXT}\n")
     result = CliRunner().invoke(main, ["cache", "--prepare"])
     assert result.exit_code == 1
     assert f"cannot write the compiled runtime to {tmp_path / 'cache'}" in result.output

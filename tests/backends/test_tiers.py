@@ -301,7 +301,7 @@ def test_a_compiler_that_fails_without_tinycc(
     monkeypatch.setenv("CC", "false")
     report = in_c(ties(5), to_the_end=True)
     assert (report.statistics.states, report.statistics.engine.name) == (3**5, "python")
-    assert "false` failed to compile the generated code" in report.notes[0]
+    assert "false` failed (exit code 1); install gcc" in report.notes[0]
 
 
 def test_a_compiler_that_fails_is_not_asked_again(

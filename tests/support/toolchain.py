@@ -3,14 +3,18 @@
 from contextlib import contextmanager
 from unittest.mock import patch
 
-from dsmc.backends.c.toolchain import build, tier, tinycc
+from dsmc.backends.c.toolchain import build, outcomes, selftest, tier, tinycc
 
 
 def forget():
-    """Reset the toolchain to its state in a new process."""
+    """Reset the toolchain to its state in a new process, in which passed self-tests are cached."""
     build.end_all()
     build.compiler.cache_clear()
     build._maker.cache_clear()
+    build._identify.cache_clear()
+    selftest._identify_tinycc.cache_clear()
+    with patch.object(outcomes, "home", lambda: None):
+        outcomes.forget_failures()
     tier._in_memory.cache_clear()
     tinycc._tcc.cache_clear()
 

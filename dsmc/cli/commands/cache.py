@@ -7,10 +7,14 @@ import click
 
 @click.command()
 @click.option("--clear", is_flag=True, help="Delete all cached files.")
-@click.option("--prepare", is_flag=True, help="Precompile the C search runtime (a few seconds).")
+@click.option(
+    "--prepare",
+    is_flag=True,
+    help="Precompile the C search runtime (a few seconds), and retest a compiler that failed.",
+)
 def cache(clear: bool, prepare: bool) -> None:
     """Show the location and size of the cache, or clear it."""
-    from dsmc.backends.c.toolchain import objects
+    from dsmc.backends.c.toolchain import objects, outcomes
     from dsmc.base.files import home
     from dsmc.checker.cache.store import cache as users
     from dsmc.frontend.syntax import tables
@@ -19,7 +23,7 @@ def cache(clear: bool, prepare: bool) -> None:
     if stores is None:
         click.echo("Caching is off: DSMC_CACHE is empty, or there is no home directory.")
         return
-    kept = (*stores, objects, tables)
+    kept = (*stores, objects, outcomes, tables)
     if clear:
         for store in kept:
             store.clear()
@@ -30,14 +34,20 @@ def cache(clear: bool, prepare: bool) -> None:
 
 
 def _prepare() -> None:
-    from dsmc.backends.c.toolchain import build
+    from dsmc.backends.c.toolchain import build, outcomes
+    from dsmc.backends.c.toolchain.tier import survey_compilers
     from dsmc.backends.c.toolchain.tinycc import CompileError
     from dsmc.base.files import home
 
+    outcomes.forget_failures()
+    failures = survey_compilers().failures
     try:
         kept = build.prepare()
     except CompileError as error:
-        raise click.ClickException(f"nothing was compiled: {error}") from error
+        reasons = "; ".join(dict.fromkeys([*failures, str(error)]))
+        raise click.ClickException(f"nothing was compiled: {reasons}") from error
+    for failure in failures:
+        click.echo(f"note: {failure}", err=True)
     if not kept:
         raise click.ClickException(f"cannot write the compiled runtime to {home()}")
 

@@ -18,10 +18,14 @@ class NativeCode:
         self.runtime = Tier(
             runtime or build.search_text(), build.SEARCH_FLAGS, shared=True, compiler=compiler
         )
-        self.model.begin()
-        self.runtime.begin()
-        self.model.wait()
-        self.runtime.wait()
+        try:
+            self.model.begin()
+            self.runtime.begin()
+            self.model.wait()
+            self.runtime.wait()
+        except BaseException:
+            self.close()
+            raise
 
     def optimise(self) -> None:
         """Start the system compiler on both parts, in the background."""
@@ -36,7 +40,10 @@ class NativeCode:
     def describe_engine(self, threads: int) -> Engine:
         """Return the compiler and the number of threads in use. TinyCC's code has only one."""
         refused = self.runtime.refused or self.model.refused
+        skipped = self.runtime.skipped or self.model.skipped
         note = f"slower than it could be: {refused}" if refused else ""
+        if skipped:
+            note = f"only the system compiler was used: {skipped}"
         return Engine("c", self.compiler, threads if self.runtime.name == "cc" else 1, note)
 
     def close(self) -> None:

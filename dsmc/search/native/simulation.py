@@ -154,7 +154,7 @@ class _Simulation:
             counts.enabled,
             self.stopped,
             seconds,
-            Engine("c", self._code.compiler) if self._code and walk else Engine(),
+            self._code.describe_engine(threads=1) if self._code and walk else Engine(),
             walk.list_hashes() if walk and self._plan.keeps_hashes else b"",
         )
 

@@ -3,6 +3,8 @@
 Whoever wants the code of a text asks for `ready` code, from an earlier run or from the user's cache,
 and else orders it. What is ordered is made whatever becomes of who ordered it, until it is given up or
 the process ends: then what is done is kept, and what is not is ended. Nobody waits.
+
+The first run with some flags includes the compiler's self-test. No library is loaded or kept without it.
 """
 
 from __future__ import annotations
@@ -11,6 +13,7 @@ import atexit
 import ctypes
 import functools
 import hashlib
+import json
 import os
 import platform
 import shlex
@@ -22,7 +25,7 @@ from contextlib import suppress
 from pathlib import Path
 
 from dsmc.backends.c import RUNTIME
-from dsmc.backends.c.toolchain import objects
+from dsmc.backends.c.toolchain import objects, probe, selftest
 from dsmc.backends.c.toolchain.tinycc import CompileError
 from dsmc.base.lifeline import kill_on_close
 from dsmc.base.limits import Interrupts, poll
@@ -43,7 +46,6 @@ _SIMULATION_HEADERS = ("model.h", "platform.h", "values.h", "observe.h", "simula
 #: The search is compiled once for a machine; models are compiled while somebody waits.
 SEARCH_FLAGS = ("-O3", "-march=native", "-std=gnu11", "-pthread")
 MODEL_FLAGS = ("-O1", "-march=native", "-std=gnu11", "-fno-strict-aliasing", "-w")
-_OBJECT = ("-shared", "-fPIC")
 
 
 @functools.cache
@@ -84,19 +86,29 @@ def compiler() -> tuple[str, ...]:
         found = shutil.which(name)
         if found:
             return found, *wanted[1:]
-    raise CompileError(
-        f"CC is `{wanted[0]}`, which was not found" if wanted else "`cc` was not found"
-    )
+    if wanted:
+        raise CompileError(f"CC is `{wanted[0]}`, which was not found")
+    raise CompileError(f"`cc` was not found; {selftest.suggest_installation()}")
 
 
 @functools.cache
 def _maker() -> str:
     """What makes the objects, and for which machine: with another they are others."""
     command = compiler()
-    path = os.path.realpath(command[0])
-    about = Path(path).stat()
-    made_by = (*command, path, str(about.st_size), str(about.st_mtime_ns))
-    return "\0".join((*made_by, platform.machine(), _processor()))
+    programs = [selftest.identify_file(Path(word)) for word in _list_programs(command)]
+    return "\0".join((*command, *programs, platform.machine(), _processor(), selftest.read_probe()))
+
+
+def _list_programs(command: tuple[str, ...]) -> list[str]:
+    """Return the files that a command may run: `CC` can be `ccache gcc` or `sh wrapper.sh`."""
+    return [shutil.which(word) or word for word in command if not word.startswith("-")]
+
+
+@functools.cache
+def _identify() -> selftest.Candidate:
+    """Return the system compiler as a candidate for the self-test. Raises `CompileError`."""
+    remedy = f"{selftest.suggest_installation()}, or set CC to a compiler that works"
+    return selftest.Candidate(f"`{' '.join(compiler())}`", _maker(), search_text(), remedy)
 
 
 def _processor() -> str:
@@ -112,7 +124,7 @@ def _processor() -> str:
 def key_of(text: str, flags: tuple[str, ...]) -> str:
     """The name of the object of a text. Raises `CompileError` if there is no compiler."""
     key = "\0".join((_maker(), *flags, text))
-    return hashlib.sha256(key.encode()).hexdigest()[:32]
+    return hashlib.sha256(key.encode(errors="surrogatepass")).hexdigest()[:32]
 
 
 # ---------------------------------------------------------------- a run of it
@@ -127,6 +139,10 @@ class Compiling:
         self.orders = 0
         self._loading = threading.Lock()
         self._library: ctypes.CDLL | None = None
+        self._failure = ""
+        self._candidate = _identify()
+        #: The self-test that this run includes, if the compiler has not passed it yet.
+        self._test: probe.Request | None = None
         try:
             self._folder = objects.work_folder()
             self._object = self._folder / "made.so"
@@ -140,19 +156,33 @@ class Compiling:
         self._lifeline = os.fdopen(writer, "wb")
         try:
             source.write_text(text, encoding="utf-8")
-            process = subprocess.Popen(  # noqa: S603 - the user's own compiler
-                [*compiler(), *flags, *_OBJECT, "-o", str(self._object), str(source)],
-                stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL,
-                pass_fds=(reader,), start_new_session=True,
-                env={**os.environ, "TMPDIR": str(self._folder)},
-            )  # fmt: skip
+            command = self._choose_command(text, flags, source)
+            request = self._folder / "request.json"
+            request.write_text(json.dumps(self._test) if self._test else "", encoding="utf-8")
+            with request.open("rb") as stdin, (self._folder / "output").open("wb") as output:
+                process = subprocess.Popen(  # noqa: S603 - the user's own compiler
+                    command, stdin=stdin, stdout=output, stderr=output,
+                    pass_fds=(reader,), start_new_session=True,
+                    env={**os.environ, "TMPDIR": str(self._folder)},
+                )  # fmt: skip
             kill_on_close(reader, -process.pid)
-        except OSError:
+        except (OSError, CompileError):
             self._clean_up()
             raise
         finally:
             os.close(reader)
         return process
+
+    def _choose_command(self, text: str, flags: tuple[str, ...], source: Path) -> list[str]:
+        """Run the compiler directly if it has passed, and otherwise from within its self-test."""
+        runtime = text if _is_search(text) else ""
+        if passed := self._candidate.find_pass(flags, has_runtime=bool(runtime)):
+            return probe.build_command(compiler(), flags, source, self._object, passed.is_native)
+        self._test = probe.Request(
+            selftest.read_probe(), runtime, selftest.SECONDS, compiler(), flags,
+            str(source), str(self._object),
+        )  # fmt: skip
+        return selftest.build_child_command()
 
     def _clean_up(self) -> None:
         self._lifeline.close()
@@ -169,25 +199,41 @@ class Compiling:
             with suppress(subprocess.TimeoutExpired):
                 self._process.wait(0.05)
         with self._loading:
+            if self._failure:
+                raise CompileError(self._failure)
             if self._library is None:
-                self._library = self._made()
+                try:
+                    self._library = self._made()
+                except CompileError as error:
+                    self._failure = str(error)
+                    raise
             return self._library
 
     def _made(self) -> ctypes.CDLL:
         """Load what was made, and keep it. It is done once: then the files are gone."""
         try:
-            if self._process.returncode != 0:
-                raise CompileError(f"`{compiler()[0]}` failed to compile the generated code")
+            self._check_exit()
+            self._candidate.refuse_if_failed()  # in another run, meanwhile
             library = ctypes.CDLL(str(self._object))
             objects.keep(self._object, self.key)
         except OSError as error:
-            raise CompileError(
-                f"`{compiler()[0]}` produced a library that cannot be loaded"
-            ) from error
+            reason = f"its library cannot be loaded: {error}"
+            raise CompileError(self._candidate.describe_rejection(reason)) from error
         else:
             return library
         finally:
             self._clean_up()
+
+    def _check_exit(self) -> None:
+        """Raise `CompileError` with the reason if the compiler or its self-test failed."""
+        code = self._process.returncode
+        output = (self._folder / "output").read_text(encoding="utf-8", errors="replace")
+        output = output.replace(f"{self._folder}{os.sep}", "")
+        if self._test is not None:
+            self._candidate.conclude(self._test, output, code)
+        elif code != 0:
+            reason = output.strip() or selftest.describe_exit(code)
+            raise CompileError(self._candidate.describe_rejection(reason))
 
     def close(self) -> None:
         """Keep what is done; end what is not."""
@@ -201,6 +247,10 @@ class Compiling:
         self._clean_up()
 
 
+def _is_search(text: str) -> bool:
+    return text == search_text()
+
+
 # ---------------------------------------------------------------- those of this process
 
 _runs: dict[str, Compiling] = {}
@@ -211,6 +261,7 @@ _ordering = threading.Lock()
 def order(text: str, flags: tuple[str, ...]) -> Compiling:
     """The run of the compiler on a text; begun now, if it was not before. Raises `CompileError`."""
     key = key_of(text, flags)
+    _identify().refuse_if_failed()
     with Interrupts(), _ordering:  # nobody would end a run that is not among these
         if key not in _runs:
             _runs[key] = Compiling(text, flags, key)
@@ -231,6 +282,7 @@ def ready(text: str, flags: tuple[str, ...]) -> ctypes.CDLL | None:
     """The library of a text, if it need not be made."""
     try:
         key = key_of(text, flags)
+        _identify().refuse_if_failed()
         if run := _runs.get(key):
             return run.library() if run.is_done() else None
         path = objects.find(key)

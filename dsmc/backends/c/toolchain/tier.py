@@ -4,26 +4,36 @@ from __future__ import annotations
 
 import ctypes
 import functools
-from contextlib import suppress
-from typing import Any
+from typing import Any, NamedTuple
 
-from dsmc.backends.c.toolchain import build
+from dsmc.backends.c.toolchain import build, selftest
 from dsmc.backends.c.toolchain.build import Compiling
 from dsmc.backends.c.toolchain.tinycc import CompileError, InMemory
 
 _in_memory = functools.cache(InMemory)
 
 
-def working() -> list[str]:
-    """The compilers that make something of a text."""
-    names, text = [], "int works(void) { return 1; }"
-    with suppress(CompileError):
-        InMemory(text).address("works")
-        names.append("TinyCC")
-    with suppress(CompileError):
+class Survey(NamedTuple):
+    """The compilers that pass their self-tests, and why the others are not used."""
+
+    working: list[str]
+    failures: list[str]
+
+
+def survey_compilers() -> Survey:
+    """Try both compilers on a small model."""
+    survey, text = Survey([], []), "int works(void) { return 1; }"
+    try:
+        selftest.require_tinycc(build.search_text())
+        survey.working.append("TinyCC")
+    except CompileError as error:
+        survey.failures.append(str(error))
+    try:
         build.order(text, build.MODEL_FLAGS).library()
-        names.append(" ".join(build.compiler()))
-    return names
+        survey.working.append(" ".join(build.compiler()))
+    except CompileError as error:
+        survey.failures.append(str(error))
+    return survey
 
 
 class Tier:
@@ -41,6 +51,7 @@ class Tier:
         self._library: Any = build.ready(text, flags) if compiler != "tcc" else None
         self._coming: Compiling | None = None
         self.refused = ""  # why the system's compiler has made nothing
+        self._tinycc_error: CompileError | None = None
         self.name = "cc" if self._library is not None else ""
 
     # ------------------------------------------------------------ having something to run
@@ -53,9 +64,11 @@ class Tier:
             self._coming = build.order(self._text, self._flags)
             return
         try:
+            selftest.require_tinycc(build.search_text())
             make = _in_memory if self._shared else InMemory
             self._library, self.name = make(self._text), "tcc"
         except CompileError as error:
+            self._tinycc_error = error
             self.order()
             if self._coming is None:
                 raise CompileError(f"{error}; {self.refused}") from error
@@ -64,8 +77,19 @@ class Tier:
         """Have something to run. Raises `CompileError`."""
         if self._library is None:
             assert self._coming is not None
-            self._library, self.name = self._coming.library(), "cc"
+            try:
+                self._library, self.name = self._coming.library(), "cc"
+            except CompileError as error:
+                if self._tinycc_error is None:
+                    raise
+                raise CompileError(f"{self._tinycc_error}; {error}") from error
             self._coming = None
+
+    @property
+    def skipped(self) -> str:
+        """Why TinyCC was not used, if it is installed but did not pass its self-test."""
+        error = self._tinycc_error
+        return str(error) if isinstance(error, selftest.SelfTestError) else ""
 
     # ------------------------------------------------------------ something faster
 
