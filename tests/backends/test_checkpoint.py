@@ -384,4 +384,4 @@ def test_a_change_to_the_store_is_checked_against_saved_states():
     files = ("store.c", "boxes.c", "tree.c", "shapes.h")
     code = "little " + "".join((RUNTIME / name).read_text() for name in files)
     words = re.sub(r"(?s)/\*.*?\*/", " ", code).split()
-    assert identity.hash_text(" ".join(words)).startswith("a90ab2ec27ac73c6")
+    assert identity.hash_text(" ".join(words)).startswith("c7e542391247e236")

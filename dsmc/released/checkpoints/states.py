@@ -33,6 +33,7 @@ def has_states_of(
     if ENCODING != "1 little" or whose.get("encoding") not in _ENCODINGS:
         return False
     code = re.sub(_UNHASHED, "", code.removeprefix((RUNTIME / "model.h").read_text("utf-8")))
+    code = code.replace("(address)", "(unsigned long)")  # the same type where those versions ran
 
     def matches(header: str) -> bool:
         return any(_hash_code(header + code + one) == whose.get("model") for one in observers)

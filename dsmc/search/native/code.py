@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-from dsmc.backends.c.toolchain import build
+from dsmc.backends.c.toolchain import build, tinycc
 from dsmc.backends.c.toolchain.tier import Tier
 from dsmc.engine.outcome import Engine
+from dsmc.search.native.stack import Stack
 
 
 class NativeCode:
@@ -18,6 +19,7 @@ class NativeCode:
         self.runtime = Tier(
             runtime or build.search_text(), build.SEARCH_FLAGS, shared=True, compiler=compiler
         )
+        self.stack = Stack(model)
         try:
             self.model.begin()
             self.runtime.begin()
@@ -38,13 +40,14 @@ class NativeCode:
         return "cc" if self.model.name == self.runtime.name == "cc" else "tcc"
 
     def describe_engine(self, threads: int) -> Engine:
-        """Return the compiler and the number of threads in use. TinyCC's code has only one."""
+        """Return the compiler and the number of threads in use."""
         refused = self.runtime.refused or self.model.refused
         skipped = self.runtime.skipped or self.model.skipped
         note = f"slower than it could be: {refused}" if refused else ""
         if skipped:
             note = f"only the system compiler was used: {skipped}"
-        return Engine("c", self.compiler, threads if self.runtime.name == "cc" else 1, note)
+        has_threads = self.runtime.name == "cc" or tinycc.HAS_THREADS
+        return Engine("c", self.compiler, threads if has_threads else 1, note)
 
     def close(self) -> None:
         """Cancel a compilation of the model that is still running."""

@@ -41,7 +41,7 @@ void dsmc_breaking_found(const breaking *b, u64 *numbers);
 const ways *dsmc_inside(const breaking *b);
 u64 dsmc_way_back(const ways *t, u64 node, u32 *nodes, u32 *labels);
 void dsmc_breaking_close(breaking *b);
-int dsmc_cool(search *s, int file);
+int dsmc_cool(search *s, i64 file);
 int dsmc_restore(search *s, const extent *m, const u32 *level, const u32 *kind);
 
 static void *must(void *p)

@@ -116,7 +116,7 @@ class Pool:
 
     def _item(self, of: Type, register: Register) -> list[str]:
         if not isinstance(register, int):
-            return [f"(u64)(unsigned long){self.box(of, decode(of, register))}"]
+            return [f"(u64)(address){self.box(of, decode(of, register))}"]
         code = register - low(of)
         return [f"{code >> WORD * i & (1 << WORD) - 1:#x}ull" for i in range(words(of))]
 

@@ -34,8 +34,8 @@ void dsmc_mark(const search *s, extent *m)
 /* Where the arrays are, with room for so much. False: no memory. */
 int dsmc_arrays(search *s, const extent *m, u64 **states, u64 **levels, u64 **nodes)
 {
-	if (m->states > s->states.room || !list_reserve(&s->level_at, m->levels)
-	    || m->nodes >= s->nodes_room)
+	if (!list_reserve(&s->states, m->states) || !list_reserve(&s->level_at, m->levels)
+	    || !commit_pairs(s, m->nodes) || m->nodes >= s->nodes_room)
 		return 0;
 	*states = s->states.at;
 	*levels = s->level_at.at;
@@ -56,7 +56,7 @@ static int fill_nodes(search *s)
 	for (u64 node = 1; node <= s->node_count; node++)
 		if (!table_add(&s->nodes, s->pairs[node], (u32)node))
 			return 0;
-	return 1;
+	return fit_pairs(s);
 }
 
 /* Under symmetry the set holds canonical forms. The first `concrete` states are not stored as such. */

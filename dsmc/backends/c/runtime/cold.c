@@ -1,25 +1,21 @@
 /* States that have been expanded are read again only for a counterexample: they can wait in a file,
- * and give their memory back. The file is mapped where they were, so that nobody needs to know.
+ * and give their memory back. The file is mapped as the start of `states`, so that nobody needs to know.
  *
  * Records are many times as large as keys, so those of the last two levels go there too.
  */
 #include "search.h"
-#ifndef __TINYC__
-#include <unistd.h>
-#endif
-#define READ_FILE PROT_READ, MAP_PRIVATE | MAP_FIXED
 
-static int write_words(int file, const u64 *from, u64 count, u64 place)
+static int write_words(i64 file, const u64 *from, u64 count, u64 place)
 {
 	const char *at = (const char *)from;
 	u64 left = count * sizeof(u64), offset = place * sizeof(u64);
 	while (left) {
-		long done = pwrite(file, at, left, (long)offset);
-		if (done <= 0)
+		u64 done = write_file(file, at, left, offset);
+		if (!done)
 			return 0;
 		at += done;
-		offset += (u64)done;
-		left -= (u64)done;
+		offset += done;
+		left -= done;
 	}
 	return 1;
 }
@@ -51,19 +47,21 @@ static int pool_records(search *s)
 }
 
 /* Put what may go there into a file. False: that is not possible, and the states stay in memory. */
-int dsmc_cool(search *s, int file)
+int dsmc_cool(search *s, i64 file)
 {
 	if (s->hashed && !pool_records(s))
 		return 0;
-	u64 end = count_spillable(s) / PAGE * PAGE, count = end - s->cold;
+	u64 end = count_spillable(s) / PAGE * PAGE;
 	if (end <= s->cold)
 		return 1;
-	u64 *from = s->states.at + s->cold;
-	if (!write_words(file, from, count, s->cold))
+	u64 found = s->workers->next.count, used = s->states.count + found;
+	if (!write_words(file, s->states.at + s->cold, end - s->cold, s->cold)
+	    || !map_file(&s->state_addresses, file, end * sizeof(u64), used * sizeof(u64)))
 		return 0;
-	if (mmap(from, count * sizeof(u64), READ_FILE, file, (long)(s->cold * sizeof(u64))) != from)
-		return 0;
-	madvise(s->states.at, s->cold * sizeof(u64), MADV_DONTNEED); /* what was read, but not in order */
+	s->states.at = s->state_addresses.at;
+	s->states.room = used;
+	lend_room(s);
+	s->workers->next.count = found;
 	s->cold = end;
 	return 1;
 }
@@ -71,5 +69,5 @@ int dsmc_cool(search *s, int file)
 void release_block(const search *s, u64 block)
 {
 	if ((block + 1) * BLOCK <= s->cold)
-		madvise(s->states.at + block * BLOCK, BLOCK * sizeof(u64), MADV_DONTNEED);
+		evict_pages(s->states.at + block * BLOCK, BLOCK * sizeof(u64));
 }

@@ -114,8 +114,8 @@ int dsmc_first_dive(search *s)
 {
 	u32 properties = s->m->properties;
 	s->loaded.count = 0;
-	s->nothing = calloc(properties / 64 + 1, sizeof(u64));
-	s->way = calloc(properties + 1, sizeof(list));
+	s->nothing = allocate_zeroed(properties / 64 + 1, sizeof(u64));
+	s->way = allocate_zeroed(properties + 1, sizeof(list));
 	if (!s->nothing || !s->way || !list_reserve(&s->stack, s->kept)
 	    || !list_add(&s->level_at, s->states.count))
 		return 0;

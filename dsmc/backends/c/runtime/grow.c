@@ -62,6 +62,8 @@ static void end_growing(search *s)
 	for (u32 which = 0; which < 2; which++)
 		if (g->grows[which] && !table_end(table_of(s, which * SUBS), &g->larger[which]))
 			STORE(&s->no_memory, 1);
+	if (!fit_pairs(s))
+		STORE(&s->no_memory, 1);
 	for (u32 i = 0; i < s->threads; i++)
 		find_lines(&s->workers[i]);
 }
@@ -74,15 +76,12 @@ static void grow_alone(search *s)
 	end_growing(s);
 }
 
-#if THREADS
-typedef char lock_fits[sizeof(pthread_mutex_t) <= 128 && sizeof(pthread_cond_t) <= 128 ? 1 : -1];
-
 static void go_on(search *s)
 {
 	end_growing(s);
 	s->parked = 0;
 	s->generation++;
-	pthread_cond_broadcast(TURN(s));
+	wake_all(&s->turn);
 }
 
 /* All are there. */
@@ -92,15 +91,15 @@ static void meet(search *s)
 	if (!s->growth.left)
 		go_on(s);
 	else
-		pthread_cond_broadcast(TURN(s));
+		wake_all(&s->turn);
 }
 
 /* Do a job, while nobody else has the lock; the last one to end lets all go on. */
 static void help(search *s, u32 job)
 {
-	pthread_mutex_unlock(LOCK(s));
+	unlock_mutex(&s->lock);
 	do_job(s, job);
-	pthread_mutex_lock(LOCK(s));
+	lock_mutex(&s->lock);
 	if (!--s->growth.left)
 		go_on(s);
 }
@@ -112,7 +111,7 @@ void pause_all(worker *w)
 		grow_alone(s);
 		return;
 	}
-	pthread_mutex_lock(LOCK(s));
+	lock_mutex(&s->lock);
 	u32 generation = s->generation;
 	STORE(&s->parked, s->parked + 1);
 	if (s->parked == s->active)
@@ -122,43 +121,32 @@ void pause_all(worker *w)
 		if (job < 2 * SUBS)
 			help(s, job);
 		else
-			pthread_cond_wait(TURN(s), LOCK(s));
+			wait_on(&s->turn, &s->lock);
 	}
-	pthread_mutex_unlock(LOCK(s));
+	unlock_mutex(&s->lock);
 }
 
 void leave(worker *w)
 {
 	search *s = w->s;
-	pthread_mutex_lock(LOCK(s));
+	lock_mutex(&s->lock);
 	STORE(&s->active, s->active - 1);
 	if (s->parked && s->parked == s->active)
 		meet(s);
 	if (!s->active)
-		pthread_cond_broadcast(TURN(s));
-	pthread_mutex_unlock(LOCK(s));
+		wake_all(&s->turn);
+	unlock_mutex(&s->lock);
 }
 
 void wait_for_others(search *s)
 {
-	pthread_mutex_lock(LOCK(s));
+	lock_mutex(&s->lock);
 	while (s->active) {
-		struct timespec until;
-		clock_gettime(CLOCK_REALTIME, &until);
-		until.tv_nsec += (long)(SOON * 1e9);
-		until.tv_sec += until.tv_nsec / 1000000000;
-		until.tv_nsec %= 1000000000;
-		if (!pthread_cond_timedwait(TURN(s), LOCK(s), &until))
+		if (wait_at_most(&s->turn, &s->lock, SOON))
 			continue;
-		pthread_mutex_unlock(LOCK(s));
+		unlock_mutex(&s->lock);
 		ask_whether_over(s);
-		pthread_mutex_lock(LOCK(s));
+		lock_mutex(&s->lock);
 	}
-	pthread_mutex_unlock(LOCK(s));
+	unlock_mutex(&s->lock);
 }
-#else
-void pause_all(worker *w)
-{
-	grow_alone(w->s);
-}
-#endif

@@ -95,7 +95,6 @@ static void work(worker *w, void *unused)
 	w->puts = 0;
 }
 
-#if THREADS
 static void *work_in_thread(void *arg)
 {
 	worker *w = arg;
@@ -106,11 +105,11 @@ static void *work_in_thread(void *arg)
 
 static void work_together(search *s)
 {
-	pthread_t thread[MOST_THREADS];
+	os_thread others[MOST_THREADS];
 	u32 started = 1;
 	s->active = s->threads;
 	for (u32 i = 1; i < s->threads; i++) {
-		if (pthread_create(&thread[i], NULL, work_in_thread, &s->workers[i]))
+		if (!start_thread(&others[i], work_in_thread, &s->workers[i], s->stack_bytes))
 			break;
 		started++;
 	}
@@ -119,19 +118,16 @@ static void work_together(search *s)
 	work_in_thread(s->workers);
 	wait_for_others(s);
 	for (u32 i = 1; i < started; i++)
-		pthread_join(thread[i], NULL);
+		join_thread(&others[i]);
 }
-#endif
 
 void run_workers(search *s, void (*task)(worker *, void *), void *argument, int parallel)
 {
 	s->task = task;
 	s->argument = argument;
-#if THREADS
 	if (s->threads > 1 && parallel)
 		work_together(s);
 	else
-#endif
 		task(s->workers, argument);
 	gather(s);
 }
@@ -175,7 +171,7 @@ static int merge(search *s, u32 which, u32 level)
 static int take_over(search *s, worker *w)
 {
 	list *next = &w->next;
-	if (s->states.count + next->count > s->states.room)
+	if (!list_reserve(&s->states, s->states.count + next->count))
 		return 0;
 	if (next->count && !next->lent)
 		memcpy(s->states.at + s->states.count, next->at, next->count * sizeof(u64));
@@ -187,8 +183,8 @@ static int take_over(search *s, worker *w)
 
 void lend_room(search *s)
 {
-	list *next = &s->workers[0].next;
-	*next = (list){s->states.at + s->states.count, 0, s->states.room - s->states.count, 1};
+	const list *all = &s->states;
+	s->workers[0].next = (list){all->at + all->count, 0, all->room - all->count, 1, all->reserved - all->count};
 }
 
 /* What the first has found stands where it is to be. */

@@ -35,14 +35,14 @@ enum { NO_MORE = -1, GO_ON, AT_REST, PERHAPS };
 
 void dsmc_cycles_close(cycles *y)
 {
-	free(y->slot);
-	free(y->effect);
+	deallocate(y->slot);
+	deallocate(y->effect);
 	list_free(&y->record);
 	list_free(&y->first);
 	list_free(&y->from);
 	list_free(&y->to);
 	table_close(&y->values);
-	free(y);
+	deallocate(y);
 }
 
 /* What breaks a property has all facts of `begin`, then all of `stay`, and each of `again` again and again.
@@ -50,7 +50,7 @@ void dsmc_cycles_close(cycles *y)
 cycles *dsmc_cycles_open(const search *s, u32 fair, u64 begin, u64 stay, const u64 *again, u32 marks,
     const u64 *field)
 {
-	cycles *y = calloc(1, sizeof *y);
+	cycles *y = allocate_zeroed(1, sizeof *y);
 	if (!y)
 		return NULL;
 	y->fair = fair;
@@ -61,8 +61,8 @@ cycles *dsmc_cycles_open(const search *s, u32 fair, u64 begin, u64 stay, const u
 	y->field = field;
 	y->words = s->m->packed;
 	y->look = 1;
-	y->slot = calloc(SLOTS, sizeof(u32));
-	y->effect = calloc(2 * y->words + 1, sizeof(u64));
+	y->slot = allocate_zeroed(SLOTS, sizeof(u32));
+	y->effect = allocate_zeroed(2 * y->words + 1, sizeof(u64));
 	if (y->slot && y->effect && list_add(&y->first, 0) && table_open(&y->values, 64, 64, 1, 0))
 		return y;
 	dsmc_cycles_close(y);
@@ -163,9 +163,9 @@ typedef struct left {
 
 static int open_left(const cycles *y, left *l)
 {
-	l->in = calloc(y->numbered + 1, sizeof(u32));
-	l->out = calloc(y->numbered + 1, sizeof(u32));
-	l->gone = calloc(y->count + 1, 1);
+	l->in = allocate_zeroed(y->numbered + 1, sizeof(u32));
+	l->out = allocate_zeroed(y->numbered + 1, sizeof(u32));
+	l->gone = allocate_zeroed(y->count + 1, 1);
 	l->count = y->count;
 	for (u64 i = 0; l->in && l->out && i < y->from.count; i++) {
 		l->out[y->from.at[i]]++;
@@ -176,9 +176,9 @@ static int open_left(const cycles *y, left *l)
 
 static void close_left(left *l)
 {
-	free(l->in);
-	free(l->out);
-	free(l->gone);
+	deallocate(l->in);
+	deallocate(l->out);
+	deallocate(l->gone);
 }
 
 /* Does it change no field for good? */

@@ -255,7 +255,7 @@ static int open_finder(finder *f)
 	for (u32 i = 0; i < 3; i++)
 		good &= (*of_nodes[i] = zeroed(n, sizeof(u32))) != NULL;
 	for (u32 i = 0; i < 4; i++)
-		good &= (*of_labels[i] = calloc(labels, sizeof(u32))) != NULL;
+		good &= (*of_labels[i] = allocate_zeroed(labels, sizeof(u32))) != NULL;
 	f->at = zeroed(n, sizeof(visited));
 	for (u64 label = 0; f->b && label < f->g->tag.count; label++)
 		f->strict |= f->g->strong[label];
@@ -266,8 +266,8 @@ static void close_finder(finder *f)
 {
 	u32 *all[] = {f->open, f->path, f->step, f->count, f->seen, f->fulfilled, f->refused};
 	for (u32 i = 0; i < 7; i++)
-		free(all[i]);
-	free(f->at);
+		deallocate(all[i]);
+	deallocate(f->at);
 	list_free(&f->todo);
 	list_free(&f->touched);
 }

@@ -5,20 +5,20 @@
 
 void dsmc_graph_close(graph *g)
 {
-	free(g->first);
-	free(g->target);
-	free(g->label);
-	free(g->facts);
-	free(g->unexpanded);
-	free(g->strong);
-	free(g->seen);
-	free(g->key);
-	free(g->component);
+	deallocate(g->first);
+	deallocate(g->target);
+	deallocate(g->label);
+	deallocate(g->facts);
+	deallocate(g->unexpanded);
+	deallocate(g->strong);
+	deallocate(g->seen);
+	deallocate(g->key);
+	deallocate(g->component);
 	close_unfolding(g);
 	list_free(&g->tag);
 	table_close(&g->numbers);
 	table_close(&g->labels);
-	free(g);
+	deallocate(g);
 }
 
 /* Enter the next states in `numbers`: under symmetry, by their canonical forms. */
@@ -47,7 +47,7 @@ static int number_some(search *s, graph *g)
 /* Room for so many states; pages of it come when they are written. NULL: no memory. */
 graph *open_graph(u64 states)
 {
-	graph *g = calloc(1, sizeof *g);
+	graph *g = allocate_zeroed(1, sizeof *g);
 	if (!g)
 		return NULL;
 	g->room = 4 * states + 64;
@@ -120,9 +120,9 @@ static int more_steps(graph *g)
 {
 	u64 room = g->room * 2;
 	u64 bytes = room * sizeof(u32);
-	u32 *target = in_large_pages(realloc(g->target, bytes), bytes);
+	u32 *target = in_large_pages(reallocate(g->target, bytes), bytes);
 	g->target = target ? target : g->target;
-	u32 *label = target ? in_large_pages(realloc(g->label, bytes), bytes) : NULL;
+	u32 *label = target ? in_large_pages(reallocate(g->label, bytes), bytes) : NULL;
 	g->label = label ? label : g->label;
 	g->room = label ? room : g->room;
 	return label != NULL;
@@ -354,9 +354,9 @@ int dsmc_graph_go(search *s, graph *g, double seconds)
 int dsmc_graph_end(graph *g)
 {
 	table_close(&g->numbers);
-	free(g->seen);
+	deallocate(g->seen);
 	g->seen = NULL;
-	g->strong = calloc(g->tag.count + 1, 1);
+	g->strong = allocate_zeroed(g->tag.count + 1, 1);
 	return g->strong != NULL;
 }
 

@@ -27,7 +27,7 @@ graph *dsmc_inside_open(const search *s, u32 fair, u32 from_start, u64 begin, u6
 	g->stay = stay;
 	g->starts = from_start ? s->initial : s->kept;
 	g->states = g->done = 1;
-	g->key = malloc((s->kept + 1) * sizeof(u64));
+	g->key = allocate((s->kept + 1) * sizeof(u64));
 	g->facts[REST] = 0;
 	if (g->key && table_open(&g->numbers, 64, 64, 1, 0))
 		return g;
@@ -71,7 +71,7 @@ int dsmc_inside_go(search *s, graph *g, double seconds)
 /* All nodes but the rest; NULL: no memory. */
 ways *dsmc_all_inside(const graph *g)
 {
-	ways *t = calloc(1, sizeof *t);
+	ways *t = allocate_zeroed(1, sizeof *t);
 	if (t && open_ways(g, t))
 		for (u32 node = 1; node < g->states; node++) {
 			t->nodes[t->count] = node;

@@ -12,7 +12,7 @@ graph *dsmc_near_open(const search *s, u32 fair, u64 starts, u64 most)
 	g->fair = fair;
 	g->starts = starts;
 	g->most = most;
-	g->key = malloc((s->kept + 1) * sizeof(u64));
+	g->key = allocate((s->kept + 1) * sizeof(u64));
 	if (g->key && table_open(&g->numbers, 64, 64, 1, 0))
 		return g;
 	dsmc_graph_close(g);

@@ -50,7 +50,7 @@ typedef struct unfolding {
 
 static void *resized(void *array, u64 bytes, int *good)
 {
-	void *larger = realloc(array, bytes);
+	void *larger = reallocate(array, bytes);
 	*good &= larger != NULL;
 	return larger ? larger : array;
 }
@@ -153,8 +153,8 @@ void close_unfolding(graph *g)
 		return;
 	dsmc_graph_close(u->quotient);
 	list_free(&u->orbit);
-	free(u->entry);
-	free(u);
+	deallocate(u->entry);
+	deallocate(u);
 	g->unfolding = NULL;
 }
 
@@ -162,7 +162,7 @@ void close_unfolding(graph *g)
 graph *dsmc_unfolded_open(graph *quotient)
 {
 	graph *g = open_graph(0);
-	unfolding *u = calloc(1, sizeof *u);
+	unfolding *u = allocate_zeroed(1, sizeof *u);
 	u32 *entry = zeroed(quotient->states, sizeof(u32));
 	if (g && u && entry && quotient->states < EXIT && table_open(&g->numbers, 64, 64, 1, 0)) {
 		u->quotient = quotient;
@@ -172,8 +172,8 @@ graph *dsmc_unfolded_open(graph *quotient)
 		g->initial = quotient->initial;
 		return g;
 	}
-	free(entry);
-	free(u);
+	deallocate(entry);
+	deallocate(u);
 	if (g)
 		dsmc_graph_close(g);
 	return NULL;

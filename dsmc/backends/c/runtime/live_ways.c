@@ -15,10 +15,10 @@ int open_ways(const graph *g, ways *t)
 
 void close_ways(ways *t)
 {
-	free(t->nodes);
-	free(t->depth);
-	free(t->before);
-	free(t->by);
+	deallocate(t->nodes);
+	deallocate(t->depth);
+	deallocate(t->before);
+	deallocate(t->by);
 }
 
 static void reach(ways *t, u32 node, u32 before, u32 by, u32 depth)
@@ -55,39 +55,39 @@ int grow_ways(const graph *g, u64 stay, const u32 *starts, const u32 *depths, u6
 /* All that is reached from the initial states. NULL: no memory. */
 ways *dsmc_reached(const graph *g)
 {
-	ways *t = calloc(1, sizeof *t);
-	u32 *starts = malloc((g->initial + 1) * sizeof(u32));
+	ways *t = allocate_zeroed(1, sizeof *t);
+	u32 *starts = allocate((g->initial + 1) * sizeof(u32));
 	for (u32 i = 0; starts && i < g->initial; i++)
 		starts[i] = i;
 	int good = t && starts && grow_ways(g, 0, starts, NULL, g->initial, t);
-	free(starts);
+	deallocate(starts);
 	if (good || !t)
 		return t;
 	close_ways(t);
-	free(t);
+	deallocate(t);
 	return NULL;
 }
 
 void dsmc_close_ways(ways *t)
 {
 	close_ways(t);
-	free(t);
+	deallocate(t);
 }
 
 static int look_inside(breaking *b, const ways *reached)
 {
 	const graph *g = b->g;
 	u64 all = b->begin | b->stay, count = 0;
-	u32 *starts = malloc((reached->count + 1) * sizeof(u32));
-	u32 *depths = malloc((reached->count + 1) * sizeof(u32));
+	u32 *starts = allocate((reached->count + 1) * sizeof(u32));
+	u32 *depths = allocate((reached->count + 1) * sizeof(u32));
 	for (u64 i = 0; starts && depths && i < reached->count; i++)
 		if ((g->facts[reached->nodes[i]] & all) == all && (!b->from_start || !reached->depth[i])) {
 			starts[count] = reached->nodes[i];
 			depths[count++] = reached->depth[i];
 		}
 	int good = starts && depths && grow_ways(g, b->stay, starts, depths, count, &b->inside);
-	free(starts);
-	free(depths);
+	deallocate(starts);
+	deallocate(depths);
 	return good;
 }
 
@@ -124,15 +124,15 @@ static void find_nearest(breaking *b, const ways *reached)
 void dsmc_breaking_close(breaking *b)
 {
 	close_ways(&b->inside);
-	free(b->set);
-	free(b);
+	deallocate(b->set);
+	deallocate(b);
 }
 
 /* Look for runs that break a property. NULL: no memory. */
 breaking *dsmc_breaking(const graph *g, const ways *reached, u32 from_start, u64 begin, u64 stay,
     const u64 *again, u32 marks)
 {
-	breaking *b = calloc(1, sizeof *b);
+	breaking *b = allocate_zeroed(1, sizeof *b);
 	if (!b)
 		return NULL;
 	b->g = g;

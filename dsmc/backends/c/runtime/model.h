@@ -14,6 +14,7 @@
 typedef unsigned long long u64;
 typedef long long i64;
 typedef unsigned int u32;
+typedef __SIZE_TYPE__ address; /* not `long`, which has 32 bits on Windows */
 
 /* A value without a fixed width. `count` elements (of a variant: words), each of so many words as
  * its type says. Never changed once somebody else can see it. */

@@ -5,7 +5,6 @@
  * latest answers in another.
  */
 #include "observe.h"
-#include "platform.h"
 
 #define FIRST_ROOM 256
 #define MOST_OWN (1u << 16) /* answers that a thread keeps beside the shared ones */
@@ -48,10 +47,10 @@ static u32 length_of(u64 head)
 static int more_slots(memory *m)
 {
 	u64 room = m->room ? m->room * 2 : FIRST_ROOM;
-	u64 *slot = calloc(room, sizeof(u64));
+	u64 *slot = allocate_zeroed(room, sizeof(u64));
 	if (!slot)
 		return 0;
-	free(m->slot);
+	deallocate(m->slot);
 	m->slot = slot;
 	m->room = room;
 	for (u64 at = 0; at < m->used; at += length_of(m->kept[at]) + 2)
@@ -64,7 +63,7 @@ static int has_room(memory *m, u32 words)
 	if (m->used + words > m->kept_room) {
 		u64 room = m->kept_room ? 2 * m->kept_room : 16 * FIRST_ROOM;
 		room = room < m->used + words ? m->used + words : room;
-		u64 *kept = realloc(m->kept, room * sizeof(u64));
+		u64 *kept = reallocate(m->kept, room * sizeof(u64));
 		if (!kept)
 			return 0;
 		m->kept = kept;
@@ -97,13 +96,11 @@ static u32 find_answer(memory *m, u32 which, u32 event, const u64 *words, u32 co
 	if (found)
 		return (u32)m->kept[found + count];
 	u32 answer;
-#if THREADS
 	if (m->shared) {
-		pthread_mutex_lock(m->lock);
+		lock_mutex(m->lock);
 		answer = find_answer(m->shared, which, event, words, count);
-		pthread_mutex_unlock(m->lock);
+		unlock_mutex(m->lock);
 	} else
-#endif
 		answer = m->ask(which, event, words, count);
 	if (answer != NO_ANSWER)
 		store_answer(m, head, words, count, answer);
@@ -120,6 +117,6 @@ u32 observe(ctx *c, u32 which, u32 event, const u64 *words, u32 count)
 
 void forget_answers(memory *m)
 {
-	free(m->slot);
-	free(m->kept);
+	deallocate(m->slot);
+	deallocate(m->kept);
 }

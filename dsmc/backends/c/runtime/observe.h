@@ -3,6 +3,7 @@
 #define DSMC_OBSERVE_H
 
 #include "model.h"
+#include "platform.h"
 
 /* Asks an observer: the number of what it remembers after an event; ~0: the event cannot be. */
 typedef u32 (*asked)(u32 which, u32 event, const u64 *words, u32 count);
@@ -12,7 +13,7 @@ typedef u32 (*asked)(u32 which, u32 event, const u64 *words, u32 count);
 struct memory {
 	asked ask;
 	memory *shared;          /* if there are several threads: it is asked instead, under the `lock` */
-	void *lock;
+	mutex *lock;
 	u64 *slot;               /* places in `kept`, from 1 */
 	u64 room, count;         /* slots; questions */
 	u64 *kept, kept_room, used;

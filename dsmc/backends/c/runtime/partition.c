@@ -31,24 +31,24 @@ void dsmc_part_close(partition *p)
 	for (u32 t = 0; t < p->threads; t++) {
 		for (u32 owner = 0; owner < p->count; owner++)
 			list_free(&p->senders[t].outbox[owner]);
-		free(p->senders[t].outbox);
+		deallocate(p->senders[t].outbox);
 	}
 	list_free(&p->encoded);
-	free(p->senders);
-	free(p);
+	deallocate(p->senders);
+	deallocate(p);
 }
 
 partition *dsmc_part_open(u32 index, u32 count, u32 threads, u64 batch)
 {
-	partition *p = calloc(1, sizeof *p);
+	partition *p = allocate_zeroed(1, sizeof *p);
 	if (!p)
 		return NULL;
 	p->index = index;
 	p->count = count;
 	p->batch = batch;
-	p->senders = calloc(threads, sizeof(sender));
+	p->senders = allocate_zeroed(threads, sizeof(sender));
 	for (; p->threads < threads; p->threads++)
-		if (!p->senders || !(p->senders[p->threads].outbox = calloc(1, count * sizeof(list) + APART))) {
+		if (!p->senders || !(p->senders[p->threads].outbox = allocate_zeroed(1, count * sizeof(list) + APART))) {
 			dsmc_part_close(p);
 			return NULL;
 		}
@@ -379,6 +379,8 @@ OWN_FRAME static void restore_states(worker *w, const u64 *at, const u64 *end)
 int dsmc_part_restore(search *s, const u64 *states, u64 words, const u64 *pairs, u64 nodes)
 {
 	worker *w = s->workers;
+	if (!commit_pairs(s, s->node_count + nodes))
+		return NO_MEMORY;
 	for (u64 i = 0; i < nodes; i++) {
 		if (++s->node_count >= s->nodes_room || !table_add(&s->nodes, pairs[i], (u32)s->node_count))
 			return NO_MEMORY;
@@ -386,6 +388,8 @@ int dsmc_part_restore(search *s, const u64 *states, u64 words, const u64 *pairs,
 	}
 	w->others = 1;
 	lend_room(s);
+	if (!fit_pairs(s))
+		return NO_MEMORY;
 	if (AGAIN(&w->back))
 		return NO_MEMORY;
 	restore_states(w, states, states + words);

@@ -12,7 +12,7 @@ void no_more(walk *w)
 
 static chunk *add_chunk(arena *a, u64 size)
 {
-	chunk *made = malloc(sizeof(chunk) + size);
+	chunk *made = allocate(sizeof(chunk) + size);
 	if (!made)
 		return NULL;
 	made->before = a->last;
@@ -46,7 +46,7 @@ void arena_reset(arena *a)
 {
 	while (a->last->before) {
 		chunk *before = a->last->before;
-		free(a->last);
+		deallocate(a->last);
 		a->last = before;
 	}
 	a->c.heap = (char *)a->last->room;
@@ -58,12 +58,12 @@ void arena_close(arena *a)
 	if (!a->last)
 		return;
 	arena_reset(a);
-	free(a->last);
+	deallocate(a->last);
 }
 
 void *grown(walk *w, void *at, u64 bytes)
 {
-	void *made = realloc(at, bytes);
+	void *made = reallocate(at, bytes);
 	if (!made)
 		w->no_memory = 1;
 	return made ? made : at;
@@ -156,7 +156,7 @@ static int put_seen(u64 *seen, u64 room, u64 hash)
 
 static void grow_seen(walk *w)
 {
-	u64 *made = calloc(2 * w->seen_room, sizeof(u64));
+	u64 *made = allocate_zeroed(2 * w->seen_room, sizeof(u64));
 	if (!made) {
 		w->no_memory = 1;
 		return;
@@ -164,7 +164,7 @@ static void grow_seen(walk *w)
 	for (u64 i = 0; i < w->seen_room; i++)
 		if (w->seen[i])
 			put_seen(made, 2 * w->seen_room, w->seen[i]);
-	free(w->seen);
+	deallocate(w->seen);
 	w->seen = made;
 	w->seen_room *= 2;
 }
@@ -219,14 +219,14 @@ static void clear_places(walk *w, u64 places)
 static void sweep(walk *w)
 {
 	arena made = {0};
-	u64 *states = malloc(w->path.room * stride(w) * sizeof(u64));
+	u64 *states = allocate(w->path.room * stride(w) * sizeof(u64));
 	if (!states || !arena_open(&made, w))
 		no_more(w);
 	for (u64 i = 0, at = 0; i < w->path.length; i++, at += stride(w)) {
 		const u64 *before = i ? state_at(w, i - 1) : NULL;
 		state_keep(w->m, &made, states + at, state_at(w, i), before, states + at - (i ? stride(w) : 0));
 	}
-	free(w->path.state);
+	deallocate(w->path.state);
 	arena_close(&w->path.boxes);
 	w->path.state = states;
 	w->path.boxes = made;
@@ -293,9 +293,9 @@ int path_open(walk *w)
 	path *p = &w->path;
 	p->room = 64;
 	p->places = PLACES;
-	p->state = malloc(p->room * stride(w) * sizeof(u64));
-	p->hash = malloc(p->room * sizeof(u64));
-	p->came = malloc(p->room * sizeof(u32));
-	p->place = calloc(p->places, sizeof(u32));
+	p->state = allocate(p->room * stride(w) * sizeof(u64));
+	p->hash = allocate(p->room * sizeof(u64));
+	p->came = allocate(p->room * sizeof(u32));
+	p->place = allocate_zeroed(p->places, sizeof(u32));
 	return arena_open(&p->boxes, w) && p->state && p->hash && p->came && p->place;
 }

@@ -205,7 +205,7 @@ void put_so_far(worker *w)
 {
 	search *s = w->s;
 	ctx under_way = w->c;
-	w->c.choice = malloc(2 * w->c.room * sizeof(u32));
+	w->c.choice = allocate(2 * w->c.room * sizeof(u32));
 	if (!w->c.choice) {
 		w->c.choice = under_way.choice;
 		no_more(w);
@@ -216,7 +216,7 @@ void put_so_far(worker *w)
 		w->c.wanted = s->nothing;
 	put_collected(w);
 	tell_found(w);
-	free(w->c.choice);
+	deallocate(w->c.choice);
 	w->c.choice = under_way.choice;
 	w->c.room = under_way.room;
 	w->c.made = under_way.made;

@@ -31,22 +31,33 @@ int dsmc_run(search *s, double seconds)
 
 /* ---- beginning and end */
 
-static u64 *mapped(u64 room)
+/* Addresses for so many words, or for fewer if there are not as many. */
+static u64 *reserve(reservation *r, u64 words)
 {
-	void *p = mmap(NULL, room * sizeof(u64), PROT_READ | PROT_WRITE,
-	    MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
-	return p != MAP_FAILED ? p : NULL;
+	u64 wanted = words * sizeof(u64), bytes = wanted;
+	while (!reserve_addresses(r, bytes) && bytes > 8 << 20)
+		bytes /= 2;
+	if (r->at && bytes < wanted) { /* the process has little room for addresses: others need some, too */
+		release_addresses(r);
+		reserve_addresses(r, bytes / 4);
+	}
+	return r->at;
 }
 
-u64 *reserve(u64 *room)
+int commit_pairs(search *s, u64 nodes)
 {
-	u64 wanted = *room, *p;
-	while (!(p = mapped(*room)) && *room > 1 << 20)
-		*room /= 2;
-	if (!p || *room == wanted)
-		return p;
-	munmap(p, *room * sizeof(u64)); /* the process has little room for addresses: others need some, too */
-	return mapped(*room /= 4);
+	u64 reserved = s->pair_addresses.bytes / sizeof(u64), room = nodes < reserved ? nodes + 1 : reserved;
+	if (room <= s->nodes_room)
+		return 1;
+	if (!commit_pages(s->pairs + s->nodes_room, (room - s->nodes_room) * sizeof(u64)))
+		return 0;
+	s->nodes_room = room;
+	return 1;
+}
+
+int fit_pairs(search *s)
+{
+	return commit_pairs(s, SUBS * (s->nodes.lines * VALUED_LINE + 1));
 }
 
 void dsmc_close(search *s);
@@ -54,7 +65,7 @@ void dsmc_close(search *s);
 static int open_workers(search *s, u32 threads)
 {
 	u32 before = s->threads;
-	worker *all = realloc(s->workers, threads * sizeof(worker));
+	worker *all = reallocate(s->workers, threads * sizeof(worker));
 	if (!all)
 		return 0;
 	s->workers = all;
@@ -72,7 +83,7 @@ static void share_answers(search *s)
 {
 	s->answers = *s->workers->c.memory;
 	for (u32 i = 0; i < s->threads; i++)
-		*s->workers[i].c.memory = (memory){.ask = s->answers.ask, .shared = &s->answers, .lock = s->asking};
+		*s->workers[i].c.memory = (memory){.ask = s->answers.ask, .shared = &s->answers, .lock = &s->asking};
 }
 
 /* Go on with a search that perhaps another compiler's code began, with so many threads. */
@@ -81,11 +92,9 @@ int dsmc_adopt(search *s, u32 threads)
 	threads = THREADS ? (threads > MOST_THREADS ? MOST_THREADS : threads) : 1;
 	for (u32 i = 0; i < s->threads; i++)
 		adopt_worker(&s->workers[i]);
-#if THREADS
-	pthread_mutex_init(LOCK(s), NULL);
-	pthread_mutex_init((pthread_mutex_t *)s->asking, NULL);
-	pthread_cond_init(TURN(s), NULL);
-#endif
+	init_mutex(&s->lock);
+	init_mutex(&s->asking);
+	init_condition(&s->turn);
 	s->active = 1;
 	table_spare(&s->set, BATCH * threads);
 	table_spare(&s->nodes, BATCH * threads);
@@ -99,7 +108,7 @@ int dsmc_adopt(search *s, u32 threads)
 /* Whether the keys of states are fingerprints, if they are not smaller anyhow. */
 search *dsmc_open(const model *m, u32 threads, const u64 *wanted, u64 most_states, u32 hashed)
 {
-	search *s = calloc(1, sizeof *s);
+	search *s = allocate_zeroed(1, sizeof *s);
 	if (!s)
 		return NULL;
 	s->m = m;
@@ -108,20 +117,21 @@ search *dsmc_open(const model *m, u32 threads, const u64 *wanted, u64 most_state
 	s->alone = m->packed <= 1 && !m->boxes;
 	s->hashed = hashed && !s->alone;
 	u32 words = m->properties / 64 + 1, spare = BATCH * threads;
-	s->wanted = malloc(words * sizeof(u64));
+	s->wanted = allocate(words * sizeof(u64));
 	copy(s->wanted, wanted, words);
-	s->level = calloc(m->properties + 1, sizeof(u32));
-	s->kind = calloc(m->properties + 1, sizeof(u32));
+	s->level = allocate_zeroed(m->properties + 1, sizeof(u32));
+	s->kind = allocate_zeroed(m->properties + 1, sizeof(u32));
 	for (u32 p = 0; p < m->properties; p++)
 		s->kind[p] = NOT;
-	s->nodes_room = INLINE;
-	s->states.room = 1ull << 32;
-	s->pairs = reserve(&s->nodes_room);
-	in_large_pages(s->pairs, s->nodes_room * sizeof(u64)); /* unlike the states, they are read at random */
-	s->states.at = reserve(&s->states.room);
+	s->stack_bytes = STACK;
+	s->pairs = reserve(&s->pair_addresses, INLINE);
+	in_large_pages(s->pairs, s->pair_addresses.bytes); /* unlike the states, they are read at random */
+	s->states.at = reserve(&s->state_addresses, 1ull << 32);
+	s->states.lent = 1;
+	s->states.reserved = s->state_addresses.bytes / sizeof(u64);
 	u32 bits = !s->alone ? 64 : m->bits < 8 ? 8 : m->bits;
 	if (plan_tree(s) && s->pairs && s->states.at && table_open(&s->set, 1 << 12, bits, 0, spare)
-	    && table_open(&s->nodes, 1 << 10, 64, 1, spare)
+	    && table_open(&s->nodes, 1 << 10, 64, 1, spare) && fit_pairs(s)
 	    && dsmc_adopt(s, threads))
 		return s;
 	dsmc_close(s);
@@ -140,6 +150,12 @@ void dsmc_observers(search *s, asked ask)
 void dsmc_ask(search *s, over is_over)
 {
 	s->is_over = is_over;
+}
+
+/* The size of the stack of each thread that the search starts, in whole MiB. */
+void dsmc_thread_stack(search *s, u64 bytes)
+{
+	s->stack_bytes = bytes;
 }
 
 /* Pause once there are so many transitions. */
@@ -189,10 +205,8 @@ void dsmc_close(search *s)
 			close_worker(&s->workers[i]);
 	table_close(&s->set);
 	table_close(&s->nodes);
-	if (s->pairs)
-		munmap(s->pairs, s->nodes_room * sizeof(u64));
-	if (s->states.at)
-		munmap(s->states.at, s->states.room * sizeof(u64));
+	release_addresses(&s->pair_addresses);
+	release_addresses(&s->state_addresses);
 	list_free(&s->level_at);
 	list_free(&s->unit_at);
 	list_free(&s->told);
@@ -200,16 +214,16 @@ void dsmc_close(search *s)
 	list_free(&s->stack);
 	for (u32 p = 0; s->way && p < s->m->properties; p++)
 		list_free(&s->way[p]);
-	free(s->way);
-	free(s->nothing);
+	deallocate(s->way);
+	deallocate(s->nothing);
 	forget_answers(&s->answers);
-	free(s->shapes);
-	free(s->slot_of);
-	free(s->height_of);
-	free(s->by_height);
-	free(s->wanted);
-	free(s->level);
-	free(s->kind);
-	free(s->workers);
-	free(s);
+	deallocate(s->shapes);
+	deallocate(s->slot_of);
+	deallocate(s->height_of);
+	deallocate(s->by_height);
+	deallocate(s->wanted);
+	deallocate(s->level);
+	deallocate(s->kind);
+	deallocate(s->workers);
+	deallocate(s);
 }

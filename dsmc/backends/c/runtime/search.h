@@ -23,6 +23,8 @@
 #define GROUP 64          /* successors whose keys are computed together: one bit of a word for each */
 #define LEAF_BITS 28      /* of narrow elements in one leaf of a box */
 #define INLINE (7u << 29) /* the number of every node is less */
+#define COMMIT (1u << 17) /* words of a reserved list that are committed ahead */
+#define STACK (8ull << 20) /* bytes of a thread's stack, until `dsmc_thread_stack` is called */
 #define CHUNK (1u << 18)  /* bytes of room for boxes */
 
 /* Nobody outside calls what this declares, so that the compiler may put it where it is called. */
@@ -34,10 +36,11 @@
 
 typedef struct search search;
 
-/* A growing array of numbers; in room that is lent, it grows no further. */
+/* A growing array of numbers. If it is `lent` a part of a reservation, it grows in place up to `reserved`
+ * words, of which `room` are committed. */
 typedef struct list {
 	u64 *at;
-	u64 count, room, lent;
+	u64 count, room, lent, reserved;
 } list;
 
 int list_add(list *l, u64 v);
@@ -109,11 +112,6 @@ typedef struct extent {
 	u64 states, levels, nodes, transitions, initial, event, load_limit, grows, unused, unreduced;
 } extent;
 
-#if THREADS
-#define LOCK(s) ((pthread_mutex_t *)(s)->lock)
-#define TURN(s) ((pthread_cond_t *)(s)->turn)
-#endif
-
 enum { STEP, STATE, OUTSIDE, NOT, KEY }; /* how a property was decided */
 enum { FINISHED, PAUSED, DECIDED, LOADED, NO_MEMORY, TOO_MANY };
 /* The result of reconstructing a trace. It can be lost under symmetry after a range error, because the
@@ -134,7 +132,7 @@ struct search {
 	const shape **shapes;    /* of each cell that is a box */
 	table set, nodes;
 	u64 *pairs;              /* of each node: its two parts */
-	u64 nodes_room;
+	u64 nodes_room;          /* so many of them are committed */
 	char before_count[APART];
 	u64 node_count;          /* every worker writes it often */
 	char after_count[APART];
@@ -166,8 +164,10 @@ struct search {
 	u64 *nothing;            /* bits: no property is looked for */
 	u64 depth, deepest;      /* states marked; the most that ever were */
 	extent whole;            /* no more is in a checkpoint */
-	/* Room for what only a compiler with threads knows: another one may go on with the search. */
-	u64 lock[16], turn[16], asking[16];
+	reservation state_addresses, pair_addresses;
+	u64 stack_bytes;         /* of each thread that is started */
+	mutex lock, asking;      /* for the growth of the tables; for `answers` */
+	condition turn;
 };
 
 /* Rows of trees and cells are copied and compared four words at a time. */
@@ -298,8 +298,10 @@ int find_loaded(search *s);
 /* search.c */
 /* Why the search has stopped. */
 int why(search *s);
-/* A large array whose pages come when they are written; its room, which becomes less if it must. */
-u64 *reserve(u64 *room);
+/* Commit the pairs of so many nodes, or of as many as can be numbered. False: no memory. */
+int commit_pairs(search *s, u64 nodes);
+/* The same for all that fit in the table of nodes, so that adding one never has to. */
+int fit_pairs(search *s);
 
 /* checkpoint.c */
 void mark_level(search *s, int event);

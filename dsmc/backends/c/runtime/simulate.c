@@ -315,7 +315,7 @@ static void begin(walk *w)
 	reset_step(w);
 	w->m->initial(&w->now.c);
 	u64 count = (u64)(w->now.c.out - w->out) / stride(w);
-	w->start = malloc((count + 1) * stride(w) * sizeof(u64));
+	w->start = allocate((count + 1) * stride(w) * sizeof(u64));
 	if (!w->start) {
 		w->no_memory = 1;
 		return;
@@ -336,13 +336,13 @@ static int open_ctx(walk *w)
 	int good = arena_open(&w->now, w) && arena_open(&w->begun, w);
 	dsmc_walk_adopt(w, m);
 	w->room = c->room = 64;
-	w->out = malloc(w->room * stride(w) * sizeof(u64));
-	w->candidate = malloc(w->room * sizeof(u32));
-	c->choice = malloc(2 * c->room * sizeof(u32));
-	c->depth = calloc(m->functions + 1, sizeof(u32));
-	c->flags = calloc(m->properties / 64 + 1, sizeof(u64));
-	c->wanted = calloc(m->properties / 64 + 1, sizeof(u64));
-	c->memory = calloc(1, sizeof(memory));
+	w->out = allocate(w->room * stride(w) * sizeof(u64));
+	w->candidate = allocate(w->room * sizeof(u32));
+	c->choice = allocate(2 * c->room * sizeof(u32));
+	c->depth = allocate_zeroed(m->functions + 1, sizeof(u32));
+	c->flags = allocate_zeroed(m->properties / 64 + 1, sizeof(u64));
+	c->wanted = allocate_zeroed(m->properties / 64 + 1, sizeof(u64));
+	c->memory = allocate_zeroed(1, sizeof(memory));
 	if (c->memory)
 		c->memory->ask = w->ask;
 	return good && c->memory && w->out && w->candidate && c->choice && c->depth && c->flags && c->wanted;
@@ -350,14 +350,14 @@ static int open_ctx(walk *w)
 
 static int open_counts(walk *w)
 {
-	w->taken = calloc(w->actions + 1, sizeof(u64));
-	w->enabled = calloc(w->actions + 1, sizeof(u64));
-	w->priority = calloc(w->actors + 1, sizeof(i64));
-	w->way = calloc(w->m->properties + 1, sizeof(u32 *));
-	w->ways = calloc(w->m->properties + 1, sizeof(u64));
-	w->best = calloc(w->m->properties + 1, sizeof(u64));
+	w->taken = allocate_zeroed(w->actions + 1, sizeof(u64));
+	w->enabled = allocate_zeroed(w->actions + 1, sizeof(u64));
+	w->priority = allocate_zeroed(w->actors + 1, sizeof(i64));
+	w->way = allocate_zeroed(w->m->properties + 1, sizeof(u32 *));
+	w->ways = allocate_zeroed(w->m->properties + 1, sizeof(u64));
+	w->best = allocate_zeroed(w->m->properties + 1, sizeof(u64));
 	w->seen_room = 1024;
-	w->seen = calloc(w->seen_room, sizeof(u64));
+	w->seen = allocate_zeroed(w->seen_room, sizeof(u64));
 	return w->taken && w->enabled && w->priority && w->way && w->ways && w->best && w->seen;
 }
 
@@ -368,7 +368,7 @@ void dsmc_walk_close(walk *w);
  * and says whether all is over. */
 walk *dsmc_walk_open(const model *m, const u64 *plan, const u64 *best, asked ask, over is_over)
 {
-	walk *w = calloc(1, sizeof *w);
+	walk *w = allocate_zeroed(1, sizeof *w);
 	if (!w)
 		return NULL;
 	w->m = m;
@@ -395,7 +395,7 @@ walk *dsmc_walk_open(const model *m, const u64 *plan, const u64 *best, asked ask
 void dsmc_walk_close(walk *w)
 {
 	for (u32 p = 0; w->way && p < w->m->properties; p++)
-		free(w->way[p]);
+		deallocate(w->way[p]);
 	void *all[] = {
 		w->out, w->candidate, w->now.c.choice, w->now.c.depth, w->now.c.flags, w->now.c.wanted,
 		w->start, w->taken, w->enabled, w->priority, w->way, w->ways, w->best, w->seen,
@@ -404,11 +404,11 @@ void dsmc_walk_close(walk *w)
 	if (w->now.c.memory)
 		forget_answers(w->now.c.memory);
 	for (u32 i = 0; i < sizeof all / sizeof *all; i++)
-		free(all[i]);
+		deallocate(all[i]);
 	arena_close(&w->now);
 	arena_close(&w->begun);
 	arena_close(&w->path.boxes);
-	free(w);
+	deallocate(w);
 }
 
 /* ---- what others read */
@@ -444,10 +444,10 @@ void dsmc_walk_hashes(const walk *w, u64 *to)
 
 walk *dsmc_union_open(void)
 {
-	walk *w = calloc(1, sizeof *w);
-	if (w && (w->seen = calloc(w->seen_room = 1024, sizeof(u64))))
+	walk *w = allocate_zeroed(1, sizeof *w);
+	if (w && (w->seen = allocate_zeroed(w->seen_room = 1024, sizeof(u64))))
 		return w;
-	free(w);
+	deallocate(w);
 	return NULL;
 }
 

@@ -1,21 +1,13 @@
 #include "table.h"
 
-#define PAGE_OF_SYSTEM 4096ull
 #define MANY_NUMBERS (1u << 16) /* numbers that are expected, and not only room for more */
-
-/* Memory of the system, all 0. */
-static void *fresh(u64 bytes)
-{
-	void *p = mmap(NULL, bytes, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
-	return p == MAP_FAILED ? NULL : p;
-}
 
 /* Where it is large, in large pages: these are found with fewer steps. */
 static void *room_open(room *r, u64 bytes)
 {
 	int large = bytes > LARGE_PAGE; /* smaller ones begin where a page does: with a line */
 	r->bytes = large ? bytes + LARGE_PAGE : bytes;
-	r->at = fresh(r->bytes);
+	r->at = map_pages(r->bytes);
 	if (!large || !r->at)
 		return r->at;
 	in_large_pages(r->at, r->bytes);
@@ -25,7 +17,7 @@ static void *room_open(room *r, u64 bytes)
 static void room_close(room *r)
 {
 	if (r->at)
-		munmap(r->at, r->bytes);
+		unmap_pages(r->at, r->bytes);
 	r->at = NULL;
 }
 
@@ -39,12 +31,7 @@ static u64 bytes_of(const table *t)
  * threads are told. */
 static void ask_for_pages(const table *t, u32 which)
 {
-#if defined(MADV_POPULATE_WRITE) && !defined(__TINYC__)
-	u64 at = (u64)t->sub[which].key, begin = at & ~(PAGE_OF_SYSTEM - 1);
-	madvise((void *)begin, at + bytes_of(t) - begin, MADV_POPULATE_WRITE);
-#else
-	(void)t, (void)which;
-#endif
+	populate_pages(t->sub[which].key, bytes_of(t));
 }
 
 void table_close(table *t)

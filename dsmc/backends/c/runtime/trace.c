@@ -46,7 +46,7 @@ static int open_marks(marks *m)
 {
 	for (m->size = 16; m->size < m->all.count; m->size *= 2)
 		;
-	m->slot = calloc(2 * m->size, sizeof(u64));
+	m->slot = allocate_zeroed(2 * m->size, sizeof(u64));
 	for (u64 i = 0; m->slot && i < m->all.count; i += 2)
 		copy(find_mark(m, m->all.at[i]), &m->all.at[i], 2);
 	return m->slot != NULL;
@@ -54,7 +54,7 @@ static int open_marks(marks *m)
 
 static void close_marks(marks *m)
 {
-	free(m->slot);
+	deallocate(m->slot);
 	m->slot = NULL;
 }
 
@@ -230,8 +230,8 @@ int dsmc_trace(search *s, u32 property, u32 kind, u32 count, u32 levels, u64 *pa
 	worker *w = &s->workers[0];
 	count = kind == KEY ? count : 1;
 	goal g = {kind, property, count, (1ull << count) - 1, {0}, seconds_now() + seconds};
-	u64 *wanted = calloc(s->m->properties / 64 + 1, sizeof(u64));
-	marks *at = calloc(levels, sizeof(marks));
+	u64 *wanted = allocate_zeroed(s->m->properties / 64 + 1, sizeof(u64));
+	marks *at = allocate_zeroed(levels, sizeof(marks));
 	int good = NO_SPACE;
 	if (wanted && kind != KEY)
 		wanted[property >> 6] |= 1ull << (property & 63);
@@ -251,8 +251,8 @@ int dsmc_trace(search *s, u32 property, u32 kind, u32 count, u32 levels, u64 *pa
 	reset_room(w);
 	w->c.count = w->c.is_tracing = 0;
 	w->c.wanted = s->wanted;
-	free(wanted);
-	free(at);
+	deallocate(wanted);
+	deallocate(at);
 	return good;
 }
 

@@ -33,7 +33,7 @@ static void sort_by_height(search *s)
 int plan_tree(search *s)
 {
 	const model *m = s->m;
-	if (!(s->shapes = calloc(m->words + (u64)m->boxes * LEAF_BITS, sizeof *s->shapes)))
+	if (!(s->shapes = allocate_zeroed(m->words + (u64)m->boxes * LEAF_BITS, sizeof *s->shapes)))
 		return 0;
 	s->cells = m->packed;
 	for (u32 i = 0; i < m->boxes; i++) {
@@ -45,9 +45,9 @@ int plan_tree(search *s)
 	}
 	s->word_nodes = m->packed - (m->packed && (m->bits - 1) % 64 < 32);
 	s->slots = s->cells > 2 ? 2 * s->cells - 2 : 2;
-	s->slot_of = calloc(s->slots, sizeof(u32));
-	s->height_of = calloc(s->slots, sizeof(u32));
-	s->by_height = calloc(s->slots, sizeof(u32));
+	s->slot_of = allocate_zeroed(s->slots, sizeof(u32));
+	s->height_of = allocate_zeroed(s->slots, sizeof(u32));
+	s->by_height = allocate_zeroed(s->slots, sizeof(u32));
 	if (!s->slot_of || !s->height_of || !s->by_height)
 		return 0;
 	u32 nodes = 0;

@@ -221,8 +221,8 @@ UNUSED static box *box_push(ctx *c, box *b, const u64 *item, u32 words)
 
 static int box_compare(const box *a, const box *b, const shape *s);
 
-#define BOX(word) ((const box *)(unsigned long)(word))
-#define WORD(pointer) ((u64)(unsigned long)(pointer))
+#define BOX(word) ((const box *)(address)(word))
+#define WORD(pointer) ((u64)(address)(pointer))
 
 UNUSED static int item_compare(const u64 *a, const u64 *b, u32 width, const shape *of)
 {

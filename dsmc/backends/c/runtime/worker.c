@@ -4,14 +4,23 @@
 
 /* ---- lists */
 
+OWN_FRAME static int commit_list(list *l, u64 count)
+{
+	u64 room = count + COMMIT < l->reserved ? count + COMMIT : l->reserved;
+	if (count > room || !commit_pages(l->at + l->room, (room - l->room) * sizeof(u64)))
+		return 0;
+	l->room = room;
+	return 1;
+}
+
 int list_reserve(list *l, u64 count)
 {
 	if (count <= l->room)
 		return 1;
 	if (l->lent)
-		return 0;
+		return commit_list(l, count);
 	u64 room = count + l->room / 2 + 64;
-	u64 *at = realloc(l->at, room * sizeof(u64));
+	u64 *at = reallocate(l->at, room * sizeof(u64));
 	if (!at)
 		return 0;
 	l->at = at;
@@ -30,7 +39,7 @@ int list_add(list *l, u64 v)
 void list_free(list *l)
 {
 	if (!l->lent)
-		free(l->at);
+		deallocate(l->at);
 	memset(l, 0, sizeof *l);
 }
 
@@ -39,7 +48,7 @@ void list_free(list *l)
 /* Not inlined: where gcc sees both, it takes a difference of old pointers for a use after free. */
 __attribute__((noinline)) static int longer(u64 **at, u64 count)
 {
-	u64 *made = realloc(*at, count * sizeof(u64));
+	u64 *made = reallocate(*at, count * sizeof(u64));
 	*at = made ? made : *at;
 	return made != NULL;
 }
@@ -118,9 +127,9 @@ static void more_successors(ctx *c)
 
 static void *large_room(worker *w, u64 bytes)
 {
-	void *own = malloc(bytes);
+	void *own = allocate(bytes);
 	if (!own || !list_add(&w->large, WORD(own))) {
-		free(own);
+		deallocate(own);
 		no_more(w);
 	}
 	return own;
@@ -128,9 +137,9 @@ static void *large_room(worker *w, u64 bytes)
 
 static void add_chunk(worker *w)
 {
-	char **all = realloc(w->chunk, (w->chunks + 1) * sizeof(char *));
+	char **all = reallocate(w->chunk, (w->chunks + 1) * sizeof(char *));
 	w->chunk = all ? all : w->chunk;
-	if (!all || !(all[w->chunks] = malloc(CHUNK)))
+	if (!all || !(all[w->chunks] = allocate(CHUNK)))
 		no_more(w);
 	w->chunks++;
 }
@@ -149,7 +158,7 @@ static void *more_heap(ctx *c, u64 bytes)
 
 static void more_choices(ctx *c)
 {
-	u32 *all = realloc(c->choice, 4 * c->room * sizeof(u32));
+	u32 *all = reallocate(c->choice, 4 * c->room * sizeof(u32));
 	if (!all)
 		no_more((worker *)c);
 	c->choice = all;
@@ -177,7 +186,7 @@ void reset_room(worker *w)
 	w->c.heap = w->chunk[0];
 	w->c.heap_end = w->c.heap + CHUNK;
 	while (w->large.count)
-		free((void *)BOX(w->large.at[--w->large.count]));
+		deallocate((void *)BOX(w->large.at[--w->large.count]));
 }
 
 /* ---- beginning and end */
@@ -185,7 +194,7 @@ void reset_room(worker *w)
 /* Zeroed memory that shares no cache line with that of another worker. */
 static void *padded(u64 count, u64 size)
 {
-	return calloc(count * size + APART, 1);
+	return allocate_zeroed(count * size + APART, 1);
 }
 
 static int open_trees(worker *w, const search *s)
@@ -222,12 +231,12 @@ int open_worker(worker *w, search *s)
 	w->room = 2 * BATCH;
 	w->batch = BATCH * m->words;
 	w->state = padded(m->words + 1, sizeof(u64));
-	w->out = malloc((w->room * m->words + 3) * sizeof(u64));
-	w->keys = malloc(w->room * sizeof(u64));
-	w->orbit = malloc(w->room * sizeof(u64));
+	w->out = allocate((w->room * m->words + 3) * sizeof(u64));
+	w->keys = allocate(w->room * sizeof(u64));
+	w->orbit = allocate(w->room * sizeof(u64));
 	w->form = padded(m->words + 1, sizeof(u64));
-	w->chunk = calloc(1, sizeof(char *));
-	if (!w->chunk || !(w->chunk[0] = malloc(CHUNK)))
+	w->chunk = allocate_zeroed(1, sizeof(char *));
+	if (!w->chunk || !(w->chunk[0] = allocate(CHUNK)))
 		return 0;
 	w->chunks = 1;
 	for (u32 i = 0; i < 3; i++)
@@ -236,10 +245,10 @@ int open_worker(worker *w, search *s)
 	w->c.flags = w->flags[STEP];
 	w->c.wanted = s->wanted;
 	w->c.room = 64;
-	w->c.choice = malloc(2 * 64 * sizeof(u32));
+	w->c.choice = allocate(2 * 64 * sizeof(u32));
 	w->c.depth = padded(m->functions + 1, sizeof(u32));
-	w->c.memory = calloc(1, sizeof(memory));
-	w->c.rankings = calloc(1 << RANKING_BITS, sizeof(ranking));
+	w->c.memory = allocate_zeroed(1, sizeof(memory));
+	w->c.rankings = allocate_zeroed(1 << RANKING_BITS, sizeof(ranking));
 	if (!w->state || !w->out || !w->keys || !w->orbit || !w->form || !w->c.choice || !w->c.depth
 	    || !w->c.memory || !w->c.rankings)
 		return 0;
@@ -252,35 +261,35 @@ int open_worker(worker *w, search *s)
 void close_worker(worker *w)
 {
 	for (u32 i = 0; i < w->chunks; i++)
-		free(w->chunk[i]);
+		deallocate(w->chunk[i]);
 	for (u32 i = 0; i < 3; i++)
-		free(w->flags[i]);
-	free(w->chunk);
-	free(w->state);
-	free(w->out);
-	free(w->keys);
-	free(w->orbit);
-	free(w->form);
-	free(w->c.choice);
-	free(w->c.depth);
-	free(w->c.rankings);
+		deallocate(w->flags[i]);
+	deallocate(w->chunk);
+	deallocate(w->state);
+	deallocate(w->out);
+	deallocate(w->keys);
+	deallocate(w->orbit);
+	deallocate(w->form);
+	deallocate(w->c.choice);
+	deallocate(w->c.depth);
+	deallocate(w->c.rankings);
 	if (w->c.memory)
 		forget_answers(w->c.memory);
-	free(w->c.memory);
+	deallocate(w->c.memory);
 	list_free(&w->next);
 	while (w->large.count)
-		free((void *)BOX(w->large.at[--w->large.count]));
+		deallocate((void *)BOX(w->large.at[--w->large.count]));
 	list_free(&w->large);
 	list_free(&w->outside);
-	free(w->cells);
-	free(w->spread);
-	free(w->references);
-	free(w->differing);
-	free(w->requests);
-	free(w->here);
-	free(w->there);
-	free(w->trees);
-	free(w->words);
-	free(w->changed);
+	deallocate(w->cells);
+	deallocate(w->spread);
+	deallocate(w->references);
+	deallocate(w->differing);
+	deallocate(w->requests);
+	deallocate(w->here);
+	deallocate(w->there);
+	deallocate(w->trees);
+	deallocate(w->words);
+	deallocate(w->changed);
 }
 

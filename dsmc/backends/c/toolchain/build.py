@@ -37,12 +37,11 @@ PARTS = (
     "live_inside.c", "live_near.c", "live_ways.c", "live_fair.c", "live_reduced.c", "observe.c",
     "partition.c", "boxes.c", "tree.c",
 )  # fmt: skip
-_HEADERS = (
-    "model.h", "platform.h", "values.h", "observe.h", "table.h", "search.h", "shapes.h", "live.h",
-)  # fmt: skip
+_PLATFORM = ("model.h", "compiler.h", "platform.h", "platform_posix.h", "platform_windows.h")
+_HEADERS = (*_PLATFORM, "values.h", "observe.h", "table.h", "search.h", "shapes.h", "live.h")
 #: Those of what takes random runs.
 SIMULATION = ("path.c", "simulate.c", "observe.c")
-_SIMULATION_HEADERS = ("model.h", "platform.h", "values.h", "observe.h", "simulate.h")
+_SIMULATION_HEADERS = (*_PLATFORM, "values.h", "observe.h", "simulate.h")
 #: The search is compiled once for a machine; models are compiled while somebody waits.
 SEARCH_FLAGS = ("-O3", "-march=native", "-std=gnu11", "-pthread")
 MODEL_FLAGS = ("-O1", "-march=native", "-std=gnu11", "-fno-strict-aliasing", "-w")
@@ -76,8 +75,8 @@ def compiler() -> tuple[str, ...]:
     """The command of the system's C compiler: `CC`, or one of the usual names. Raises `CompileError`
     if there is none.
     """
-    if os.name != "posix":  # the runtime uses mmap and pthreads
-        raise CompileError("the C engine needs a POSIX system")
+    if os.name != "posix":  # `platform_windows.h` is written for TinyCC
+        raise CompileError("on Windows only TinyCC is used; WSL can use gcc")
     try:
         wanted = shlex.split(os.environ.get("CC", ""))
     except ValueError as error:

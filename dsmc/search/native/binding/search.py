@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import ctypes
 import functools
+import sys
 from collections.abc import Callable, Mapping, Sequence
 from enum import IntEnum
 from typing import NamedTuple
@@ -134,6 +135,7 @@ class Search(Resource):
         self._handle = require_memory(
             self._c.dsmc_open(model, threads, bitset, limit, fingerprints)
         )
+        self._c.dsmc_thread_stack(self._handle, code.stack.size)
         self._interrupts = Interrupts(functools.partial(self._c.dsmc_cancel, self._handle, True))
         # C keeps pointers to both callbacks, so they must live as long as the search.
         self._observers = ObserverCallback(system.observers, self._interrupts, resolve)
@@ -153,7 +155,7 @@ class Search(Resource):
         """Call a C function on the search. Ctrl-C or a limit cancels it, and is raised afterwards."""
         try:
             with self._interrupts:
-                result = function(self._handle, *arguments)
+                result = self._code.stack.call(function, self._handle, *arguments)
         except KeyboardInterrupt:
             self._c.dsmc_cancel(self._handle, False)  # traces are still to be reconstructed
             raise
@@ -199,7 +201,12 @@ class Search(Resource):
 
     def spill(self, descriptor: int) -> bool:
         """Move the spillable states to an open file, and return whether it had room for them."""
-        return bool(self._c.dsmc_cool(self._handle, descriptor))
+        file = descriptor
+        if sys.platform == "win32":
+            import msvcrt
+
+            file = msvcrt.get_osfhandle(descriptor)
+        return bool(self._c.dsmc_cool(self._handle, file))
 
     # ------------------------------------------------------------ progress
 

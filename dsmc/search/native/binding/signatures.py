@@ -18,6 +18,7 @@ SIGNATURES: dict[str, tuple[type | None, ...]] = {
     "dsmc_observers": (None, POINTER, OBSERVER_CALLBACK),
     "dsmc_ask": (None, POINTER, STOP_CALLBACK),
     "dsmc_cancel": (None, POINTER, U32),
+    "dsmc_thread_stack": (None, POINTER, U64),
     "dsmc_milestone": (None, POINTER, U64),
     "dsmc_renew_forms": (None, POINTER),
     "dsmc_adopt": (INT, POINTER, U32),
@@ -68,7 +69,7 @@ SIGNATURES: dict[str, tuple[type | None, ...]] = {
     "dsmc_way_back": (U64, POINTER, U64, POINTER, POINTER),
     # Storage and checkpoints
     "dsmc_box": (U32, POINTER, U32, POINTER),
-    "dsmc_cool": (INT, POINTER, INT),
+    "dsmc_cool": (INT, POINTER, I64),
     "dsmc_mark": (None, POINTER, POINTER),
     "dsmc_arrays": (INT, POINTER, POINTER, POINTER, POINTER, POINTER),
     "dsmc_restore": (INT, POINTER, POINTER, POINTER, POINTER),

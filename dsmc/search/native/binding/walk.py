@@ -72,7 +72,8 @@ class Walk(Resource):
         # No run is shorter than 0, so C records none for the properties that are not listed.
         lengths = [shorter_than.get(prop, 0) for prop in range(len(system.properties))]
         with interrupts:
-            handle = self._c.dsmc_walk_open(
+            handle = code.stack.call(
+                self._c.dsmc_walk_open,
                 code.model.address("dsmc_model"),
                 make_words(_encode_plan(plan, system)),
                 make_words([MAX_WORD if length is None else length for length in lengths]),
@@ -92,7 +93,7 @@ class Walk(Resource):
         """Run a time slice, which also ends at `milestone` steps; return whether all runs are done."""
         self._c.dsmc_walk_milestone(self._handle, milestone)
         with self._interrupts:
-            event = self._c.dsmc_walk_run(self._handle, seconds)
+            event = self._code.stack.call(self._c.dsmc_walk_run, self._handle, seconds)
         self._observers.raise_error()
         if event == _WalkEvent.NO_MEMORY:
             raise MemoryError
