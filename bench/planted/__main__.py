@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import sys
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from typing import NamedTuple
 
 from bench.peers.asked import page_parser
 from bench.peers.machine import heading
@@ -13,15 +14,29 @@ from bench.planted.planting import plant
 from tests.support.fuzz.trial import Failure, find_failure, prepare_process, run_trial
 
 _NOTES = """The faults are in `bench/planted/faults.py`: those that earlier releases had, and side
-conditions removed from the reductions. No hand-written test takes part. To save time, each spec is first
-checked with all faults that are still uncaught. A fault is caught only if the spec then fails with that fault
-alone, and passes without it. *Specs* counts those up to the first catch."""
+conditions removed from the reductions. *Caught by* is the comparison or audit that failed on a generated
+spec; no hand-written test takes part in it. *Specs* counts those up to the first catch. To save time, each
+spec is first checked with all faults that are still uncaught. A fault is caught only if the spec then fails
+with that fault alone, and passes without it.
+
+Each fault also has a *named test*, which fails if the fault is planted;
+`tests/project/test_planted_faults.py` verifies that. Some were written with knowledge of the fault, so they
+guard against its return, and only the generated specs indicate how many unknown faults would be found."""
 
 
-def find_catches(names: Iterable[str], seeds: Iterable[int]) -> Iterator[tuple[str, int, str]]:
-    """Yield each fault that is caught, with the number of specs that it took and the kind of failure."""
+class Catch(NamedTuple):
+    """The kind of failure by which a fault was caught, and the number of specs that it took."""
+
+    kind: str
+    specs: int
+
+
+def find_catches(names: Iterable[str], seeds: Iterable[int]) -> Iterator[tuple[str, Catch]]:
+    """Yield each fault that a generated spec catches."""
     uncaught = list(names)
     for count, seed in enumerate(seeds, 1):
+        if count % 100 == 0:
+            print(f"spec {count:,}: {len(uncaught)} faults are uncaught", flush=True)
         with plant(_list_edits(uncaught)):
             failure = run_trial(seed).failure
         if failure is None:
@@ -31,7 +46,7 @@ def find_catches(names: Iterable[str], seeds: Iterable[int]) -> Iterator[tuple[s
             continue
         for name, kind in list(_isolate(failure, uncaught)):
             uncaught.remove(name)
-            yield name, count, kind
+            yield name, Catch(kind, count)
         if not uncaught:
             return
 
@@ -48,7 +63,24 @@ def _isolate(failure: Failure, names: list[str]) -> Iterator[tuple[str, str]]:
 
 
 def _list_edits(names: list[str]) -> list[Edit]:
-    return [edit for name in names for edit in FAULTS[name]]
+    return [edit for name in names for edit in FAULTS[name].edits]
+
+
+def render_results(
+    names: Sequence[str], catches: Mapping[str, Catch], specs: int, method: Sequence[str]
+) -> str:
+    """Render the section of the page. `method` lists the command and the machine."""
+    rows = []
+    for name in names:
+        path, _, test = FAULTS[name].test.partition("::")
+        link = f"[`{test}`](../{path})"
+        if catch := catches.get(name):
+            rows.append([name, catch.kind, link, f"{catch.specs:,}"])
+        else:
+            rows.append([name, "missed", link, f"> {specs:,}"])
+    total = f"{specs:,} generated specs caught {len(catches)} of {len(names)} faults."
+    body = [total, "", *table(("Fault", "Caught by", "Named test", "Specs"), rows, texts=3)]
+    return render_section("Planted faults", method, body, _NOTES)
 
 
 def main() -> None:
@@ -57,18 +89,15 @@ def main() -> None:
     parser.add_argument("--specs", type=int, default=3_000, help="give up after this many specs")
     args = parser.parse_args()
     prepare_process()
-    rows = {
-        name: [name, "missed", f"> {args.specs:,}"] for name in FAULTS if args.only.search(name)
-    }
-    if not rows:
+    names = [name for name in FAULTS if args.only.search(name)]
+    if not names:
         sys.exit("no row matches the selection")
-    for name, count, kind in find_catches(rows, range(args.seed, args.seed + args.specs)):
-        rows[name] = [name, kind, f"{count:,}"]
-        print("  ".join(rows[name]), flush=True)
-    total = f"{sum(row[1] != 'missed' for row in rows.values())} of {len(rows)} faults were caught."
-    body = [total, "", *table(("Fault", "Caught by", "Specs"), list(rows.values()), texts=2)]
-    put(args.output, render_section("Planted faults", list(heading(None)), body, _NOTES))
-    print(total)
+    catches = {}
+    for name, catch in find_catches(names, range(args.seed, args.seed + args.specs)):
+        catches[name] = catch
+        print(f"{name}  {catch.kind}  {catch.specs:,}", flush=True)
+    put(args.output, render_results(names, catches, args.specs, list(heading(None))))
+    print(f"{len(catches)} of {len(names)} faults were caught.")
 
 
 if __name__ == "__main__":

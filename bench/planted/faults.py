@@ -13,46 +13,67 @@ class Edit(NamedTuple):
     new: str
 
 
+class Fault:
+    """Some edits, and a hand-written test that fails if they are applied.
+
+    The test is named by its pytest id, relative to `tests/`.
+    """
+
+    def __init__(self, test: str, *edits: Edit) -> None:
+        self.test = f"tests/{test}"
+        self.edits = edits
+
+
 #: Faults that an earlier release had.
 HISTORICAL = {
-    "a widened `none` is lost in SMT sets": (
+    "a widened `none` is lost in SMT sets": Fault(
+        "checker/test_audit.py::test_the_encoding_adds_a_widened_none_to_a_set",
         Edit(
             "smt.operators",
             " and key in v.places(type):\n        return [(v.places(type)[key], True)]",
             ":\n        return [(v.places(type)[key], True)] if key in v.places(type) else []",
         ),
     ),
-    "a merged send is no step": (
+    "a merged send is no step": Fault(
+        "traces/test_validate.py::test_a_merged_send_is_a_step",
         Edit("frontend.lower.merged_sends", "for action in stuttering", "for action in ()"),
     ),
-    "local steps cross `explore while`": (
+    "local steps cross `explore while`": Fault(
+        "checker/test_retry.py::test_one_reduced_search_decides",
         Edit("reduce.protocol.fusion", "if tail and self._may_leave(body):", "if False:"),
         Edit("traces.lifting.expand", "within = self._source.is_within", "within = None"),
         Edit("traces.runs.validate", "machine.is_within is None or", "True or"),
     ),
-    "a later conjunct protects a dead value": (
+    "a later conjunct protects a dead value": Fault(
+        "reduce/test_range_errors.py::test_a_reduction_keeps_range_errors",
         Edit("reduce.dead", "enumerate(parts) if part.can_fail]", "enumerate(parts) if False]"),
     ),
-    "a quorum drops a `let` that can fail": (
+    "a quorum drops a `let` that can fail": Fault(
+        "reduce/test_range_errors.py::test_a_reduction_keeps_range_errors",
         Edit(
             "reduce.protocol.quorums",
             ".are_impossible_in(lets, known)",
             ".are_impossible_in((), known)",
         ),
     ),
-    "the proof of `no deadlock` ignores range errors": (
+    "the proof of `no deadlock` ignores range errors": Fault(
+        "reduce/test_nonblocking.py::test_the_proof_is_not_used_if_a_range_error_blocks_a_process",
         Edit("reduce.passes", "if is_conditional else", "if False else"),
     ),
-    "postponed crashes read a renamed local": (
+    "postponed crashes read a renamed local": Fault(
+        "checker/test_retry.py::test_one_reduced_search_decides",
         Edit("reduce.symmetry.local_names", "self._read(system.expanded)", "system.expanded"),
     ),
-    "replay ignores a variable that is sometimes dead": (
+    "replay ignores a variable that is sometimes dead": Fault(
+        "checker/test_retry.py::test_one_reduced_search_decides",
         Edit("traces.lifting.expand", "[v for v in shown if v.name in forgotten]", "[]"),
     ),
-    "a quorum that updates its guard fires once": (
+    "a quorum that updates its guard fires once": Fault(
+        "reduce/test_range_errors.py::test_a_quorum_that_keeps_its_messages_fires_only_once",
         Edit("reduce.protocol.postponement", "not _has_large_updates(network)", "True"),
     ),
-    "a synchronous receipt is explained as one in flight": (
+    "a synchronous receipt is explained as one in flight": Fault(
+        "traces/test_validate.py::test_a_synchronous_receipt_does_not_explain_a_message_in_flight",
         Edit(
             "traces.wording.untaken",
             'if mark.kind in ("send", "receive"))',
@@ -63,7 +84,8 @@ HISTORICAL = {
 
 #: Faults of release 246d402c. Each gave a false "holds" with default options.
 FALSE_PROOFS = {
-    "false proof: a condition on a bag is stable": (
+    "false proof: a condition on a bag is stable": Fault(
+        "smt/test_unencoded.py::test_a_step_that_writes_only_a_collection_can_falsify_a_condition",
         Edit(
             "smt.abstraction",
             "return self._encoder.value(e, world), self._encoder.taken()",
@@ -71,159 +93,192 @@ FALSE_PROOFS = {
             "return vars(self).setdefault('_seen', {}).setdefault((e, id(state), id(names)), found)",
         ),
     ),
-    "false proof: a loop's condition is read only on entry": (
+    "false proof: a loop's condition is read only on entry": Fault(
+        "smt/test_unencoded.py::test_a_claim_at_a_loop_covers_every_test_of_its_condition",
         Edit("smt.havoc", "0 if isinstance(statement, s.While) else 1 :", "1:"),
     ),
-    "false proof: a refusal reports a tally": (
+    "false proof: a refusal reports a tally": Fault(
+        "reduce/test_composition.py::test_a_counter_that_bounds_an_unsent_rejection_is_no_tally",
         Edit("reduce.protocol.rewrite", "find_tallies(network,", "find_tallies(self._sending,"),
     ),
-    "false proof: an old grant becomes a refusal": (
+    "false proof: an old grant becomes a refusal": Fault(
+        "reduce/test_composition.py::test_an_old_grant_does_not_become_a_rejection",
         Edit("reduce.rounds.forget", "may_reset &= field.name not in tested", "pass"),
     ),
-    "false proof: an assertion sees a clock that is raised for a moment": (
+    "false proof: an assertion sees a clock that is raised for a moment": Fault(
+        "reduce/test_composition.py::test_an_assertion_counts_in_the_round_in_which_its_step_ends",
         Edit("reduce.rounds.closure", " if is_settled else None", ""),
     ),
-    "false proof: the budget of a postponed loss is dead": (
+    "false proof: the budget of a postponed loss is dead": Fault(
+        "reduce/test_composition.py::test_a_budget_that_selects_the_states_to_expand_is_no_dead_value",
         Edit(
             "reduce.dead",
             "list_conditions(system)",
             "list_conditions(replace(system, expanded=x.TRUE))",
         ),
     ),
-    "false proof: an early read overtakes a server's write": (
+    "false proof: an early read overtakes a server's write": Fault(
+        "reduce/test_dependencies.py::test_a_read_does_not_overtake_the_write_of_another_thread_in_its_session",
         Edit("reduce.monitors.dependencies", "early=self.is_sequential and", "early="),
     ),
 }
 
 #: A side condition removed from each of the other reductions.
 SIDE_CONDITIONS = {
-    "symmetry: the order of a loop": (
+    "symmetry: the order of a loop": Fault(
+        "reduce/test_symmetry.py::test_not_symmetric",
         Edit("reduce.symmetry.detect", "if found is not None:", "if False:"),
     ),
-    "slices: removed code cannot fail": (
+    "slices: removed code cannot fail": Fault(
+        "reduce/test_slice.py::test_left_out",
         Edit(
             "reduce.slice",
             "isinstance(st, s.While | s.Assert) or not is_total",
             "isinstance(st, s.While | s.Assert)",
         ),
     ),
-    "loss as delay: no property notices": (
+    "loss as delay: no property notices": Fault(
+        "reduce/test_late.py::test_who_notices",
         Edit("reduce.late", "if isinstance(prop, NOTICE):", "if False:"),
     ),
-    "safe states: the condition is stable": (
+    "safe states: the condition is stable": Fault(
+        "reduce/test_pruning.py::test_a_state_is_not_safe_if_a_loop_leads_back_to_the_violation",
         Edit("reduce.safe_states", "blocks(self._network.writers(*predicates))", "blocks([])"),
     ),
-    "dead messages: the condition survives crashes": (
+    "dead messages: the condition survives crashes": Fault(
+        "reduce/test_protocol.py::test_stale_messages",
         Edit(
             "reduce.protocol.dead",
             "if step not in ignored)",
             "if step not in ignored and not step.crashes)",
         ),
     ),
-    "rejections: the counter never decreases": (
+    "rejections: the counter never decreases": Fault(
+        "reduce/test_composition.py::test_a_rejection_is_stored_if_the_counter_that_it_reports_can_decrease",
         Edit("reduce.protocol.rejections", " and _never_decreases(network, prover, counter)", ""),
     ),
-    "notifications: no violation is undone": (
+    "notifications: no violation is undone": Fault(
+        "reduce/test_protocol.py::test_notifications",
         Edit(
             "reduce.protocol.notifications",
             "if not step.writes & network.reads(*of_property(prop)):",
             "if True:",
         ),
     ),
-    "partial order: no step disables an independent one": (
+    "partial order: no step disables an independent one": Fault(
+        "reduce/test_partial_order.py::test_a_blocked_step_depends_on_one_that_falsifies_its_guard",
         Edit("smt.independence", "sc.negated(theirs.after(guard)), *", "*"),
     ),
-    "partial order: a key is finite": (
+    "partial order: a key is finite": Fault(
+        "reduce/test_partial_order.py::test_a_cycle_does_not_postpone_a_stable_violation",
         Edit("reduce.partial_order.analysis", "relations.list_finite(live)", "live"),
     ),
-    "monitors: a node delivers a message once": (
+    "monitors: a node delivers a message once": Fault(
+        "reduce/test_monitors.py::test_random_events_violate_no_guarantee_without_an_alarm",
         Edit("reduce.monitors.broadcast", '"once": has(delivered, message),', '"once": x.FALSE,'),
     ),
 }
 
 #: Side conditions that were chosen without sight of the generator.
 CHOSEN_BLIND = {
-    "dead messages: an assertion is an effect": (
+    "dead messages: an assertion is an effect": Fault(
+        "reduce/test_protocol.py::test_stale_messages",
         Edit("reduce.protocol.inert", "return conj(condition, rest)", "return rest"),
     ),
-    "local steps: no other step writes what is read": (
+    "local steps: no other step writes what is read": Fault(
+        "reduce/test_movers.py::test_an_action_of_the_node_can_write_just_before_its_process_reads",
         Edit(
             "reduce.protocol.local",
             "shared |= network.reads(*evaluated(code)) & self._written",
             "pass",
         ),
     ),
-    "quorums: no surplus vote is collected": (
+    "quorums: no surplus vote is collected": Fault(
+        "reduce/test_protocol.py::test_quorum_transitions_are_replayed",
         Edit(
             "reduce.protocol.quorums",
             "return self._is_inductive(below, self._invariant)",
             "return True",
         ),
     ),
-    "rounds: a clock never decreases": (
+    "rounds: a clock never decreases": Fault(
+        "reduce/test_rounds.py::test_it_is_declined_with_a_line",
         Edit("reduce.rounds.closure", "if culprit is None:", "if True:"),
     ),
-    "saturation: the receipt of a fact is no work": (
+    "saturation: the receipt of a fact is no work": Fault(
+        "reduce/test_saturation.py::test_only_a_message_that_is_sent_again_prevents_rest",
         Edit(
             "reduce.saturation.rewrite",
             "if not (prevents_rest and is_exact and",
             "if not (prevents_rest and",
         ),
     ),
-    "symmetry: no jump leaves a loop": (
+    "symmetry: no jump leaves a loop": Fault(
+        "reduce/test_symmetry.py::test_not_symmetric",
         Edit("reduce.symmetry.commute", "if jump is not None:", "if False:"),
     ),
-    "dead values: a test precedes the change of control": (
+    "dead values: a test precedes the change of control": Fault(
+        "reduce/test_dead.py::test_a_test_of_the_control_sees_its_new_value",
         Edit("reduce.paths", "if path.end in allowed", "if path.start in allowed"),
     ),
-    "slices: a removed action cannot fail": (
+    "slices: a removed action cannot fail": Fault(
+        "reduce/test_slice.py::test_left_out",
         Edit("reduce.slice", " or any(map(self._can_fail, statements))", ""),
     ),
-    "subsystems: a property concerns one at a time": (
+    "subsystems: a property concerns one at a time": Fault(
+        "reduce/test_subsystems.py::test_side_conditions",
         Edit("reduce.subsystems.focus", "if (op is Op.OR) == sought or (", "if True or ("),
     ),
-    "loss as delay: nothing inspects the channel": (
+    "loss as delay: nothing inspects the channel": Fault(
+        "reduce/test_late.py::test_a_loss_stays_if_a_property_counts_the_messages",
         Edit(
             "reduce.late",
             "bags.intersection(system.channels) - noticed",
             "bags.intersection(system.channels)",
         ),
     ),
-    "Byzantine nodes: a further turn undoes no violation": (
+    "Byzantine nodes: a further turn undoes no violation": Fault(
+        "reduce/test_byzantine.py::test_correct_runs_are_left_out_only_if_a_spare_node_can_turn",
         Edit(
             "reduce.byzantine",
             "return has_spare and all(map(self._survives_a_turn, conditions))",
             "return has_spare",
         ),
     ),
-    "side checks: faults do not matter": (
+    "side checks: faults do not matter": Fault(
+        "project/test_generator.py::test_checks_beside_the_search_keep_the_verdicts[side]",
         Edit(
             "checker.strategies.side_checks",
             "self._variant.select(group)",
             "replace(self._variant, program=replace(self._variant.program, faults=())).select(group)",
         ),
     ),
-    "smaller instances: their verdicts carry over": (
+    "smaller instances: their verdicts carry over": Fault(
+        "project/test_generator.py::test_checks_beside_the_search_keep_the_verdicts[smaller]",
         Edit(
             "checker.smaller.trials",
             "self.confirmed.add(found)",
             "list(map(self._known.add, found.results))",
         ),
     ),
-    "capped messages: a full entry may stay full": (
+    "capped messages: a full entry may stay full": Fault(
+        "laws/test_capping.py::test_the_capped_program_has_every_step",
         Edit("frontend.lower.network.capping", "((removal,), stays)", "((removal,),)"),
     ),
-    "safe states: no range error follows": (
+    "safe states: no range error follows": Fault(
+        "reduce/test_pruning.py::test_safe_states_hide_no_later_error",
         Edit("reduce.safe_states", "and errors.are_impossible()", ""),
     ),
-    "monitors: a refused write was not read": (
+    "monitors: a refused write was not read": Fault(
+        "reduce/test_monitors.py::test_refusing_a_write_that_was_read_rings_the_alarm",
         Edit(
             "reduce.monitors.sessions",
             "code.append(self.alarm_if(has(read(self._exposed), write)))",
             "pass",
         ),
     ),
-    "quiescence: a trigger lasts until its goal": (
+    "quiescence: a trigger lasts until its goal": Fault(
+        "reduce/test_quiescence.py::test_verdicts_and_lassos",
         Edit(
             "reduce.quiescence",
             "return is_defined and self._prover.proves_after(before, steps, after)",

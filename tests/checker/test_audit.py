@@ -91,6 +91,14 @@ def test_a_correct_encoding_passes(lowered):
     assert audit.compared > 10
 
 
+@pytest.mark.parametrize("text", [ABSTAIN, RESIGN], ids=["range", "role"])
+def test_the_encoding_adds_a_widened_none_to_a_set(lowered, text):
+    with new_workspace():
+        audit = audited(lowered(text))
+    assert audit.compared
+    assert audit.mismatch == ""
+
+
 @pytest.mark.parametrize(("text", "action"), [(ABSTAIN, "abstain"), (RESIGN, "Server.resign")])
 def test_a_step_that_the_encoding_excludes_is_found(lowered, widened_none, text, action):
     assert audited(lowered(text)).mismatch == f"the encoding excludes a step of `{action}`"

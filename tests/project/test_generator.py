@@ -246,7 +246,7 @@ def test_an_unknown_way_is_rejected():
 @pytest.mark.parametrize("name", PLANTED)
 def test_planted_faults_match_the_source(name):
     """After changing such a line, update `bench/planted/faults.py`."""
-    for edit in PLANTED[name]:
+    for edit in PLANTED[name].edits:
         assert edit_source(edit.module, [edit])
 
 
@@ -257,12 +257,32 @@ def test_a_planted_fault_is_caught_and_removed():
     action count { unseen += 1 }
     invariant never { not shown }
     """
-    with plant(PLANTED["slices: removed code cannot fail"]):
+    with plant(PLANTED["slices: removed code cannot fail"].edits):
         assert find_failure(text, Way("reduced")).kind in (
             "hidden range error",
             "failed audit of slices",
         )
     assert find_failure(text, Way("reduced")) is None
+
+
+LATE_VIOLATION = """spec late
+const TOP = 9
+role A {
+  stable n: 0..9 = 0
+  stable m: 0..9 = 0
+  action count when n < TOP { n += 1 }
+  action follow when m < n { m += 1 }
+}
+faults { crash A at most 1 }
+invariant low { A.1.up or A.1.m < 9 }
+quiescent full { A.1.up implies A.1.n == A.1.m }
+"""
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("option", ["side", "smaller"])
+def test_checks_beside_the_search_keep_the_verdicts(option):
+    assert find_failure(LATE_VIOLATION, Way("reduced", (option, "no-slices"))) is None
 
 
 @pytest.mark.slow
@@ -274,22 +294,9 @@ def test_a_planted_fault_is_caught_and_removed():
     ],
 )
 def test_a_planted_fault_beside_the_search_is_caught(option, name):
-    text = """spec late
-    const TOP = 9
-    role A {
-      stable n: 0..9 = 0
-      stable m: 0..9 = 0
-      action count when n < TOP { n += 1 }
-      action follow when m < n { m += 1 }
-    }
-    faults { crash A at most 1 }
-    invariant low { A.1.up or A.1.m < 9 }
-    quiescent full { A.1.up implies A.1.n == A.1.m }
-    """
     way = Way("reduced", (option, "no-slices"))
-    with plant(PLANTED[name]):
-        assert find_failure(text, way).kind == "verdict of Invariant"
-    assert find_failure(text, way) is None
+    with plant(PLANTED[name].edits):
+        assert find_failure(LATE_VIOLATION, way).kind == "verdict of Invariant"
 
 
 def test_a_stale_fault_is_an_error():

@@ -154,3 +154,26 @@ def test_a_quorum_chooses_among_all_senders_unless_each_is_known_to_count(monkey
     invariant loses { not Leader.1.won }
     """
     assert "quorums" in reduce_violated(text, "loses")
+
+
+@pytest.mark.parametrize(("last_term", "is_unsent"), [(0, False), (2, True)])
+def test_a_rejection_is_stored_if_the_counter_that_it_reports_can_decrease(last_term, is_unsent):
+    """The client reads the rejection only after the server has changed its term."""
+    text = f"""message Ask(term: 0..2)
+    message Stale(term: 0..2)
+    message Changed
+    role Server {{
+      var term: 0..2 = 1
+      var served: bool = false
+      on Ask(t) {{ if t < term {{ reply Stale(term) }} else {{ served := true }} }}
+      action change when term == 1 {{ term := {last_term}; send Changed to Client }}
+    }}
+    role Client {{
+      var ready: bool = false
+      var seen: 0..2 = 0
+      on start {{ send Ask(0) to Server }}
+      on Changed {{ ready := true }}
+      on Stale(t) when ready {{ seen := max(seen, t) }}
+    }}
+    invariant unseen {{ Client.seen != 1 }}"""
+    assert ("rejections" in reduce_violated(text, "unseen")) == is_unsent

@@ -182,6 +182,16 @@ def test_alive(text: str) -> None:
     assert "x" not in {data for data, _ in found(text)}
 
 
+def test_a_test_of_the_control_sees_its_new_value():
+    """The step reads `x` at `b`, although it tests for `c` first."""
+    text = """var x: 0..2 = 0
+    var seen: bool = false
+    action put(n in 0..2) when p == a { x := n; p := b }
+    action look when p == b { p := c; if p == c { seen := x == 1 } }
+    invariant unseen { not seen }"""
+    assert found(text) == (("x", "p"),)
+
+
 NODES = """
 role N[2] {
   volatile at: P = a

@@ -113,3 +113,8 @@ def test_in_a_queue_a_message_is_in_the_way() -> None:
 
 def test_agree_with_the_oracle() -> None:
     agreement.assert_agree(without_losses(system_of(SPEC)))
+
+
+def test_a_loss_stays_if_a_property_counts_the_messages() -> None:
+    text = SPEC + "invariant conserved { network.len + B.1.got.len == 2 }\n"
+    assert not assert_unnoticed(system_of(text))

@@ -14,6 +14,7 @@ from dsmc.ir.expr import Lit
 from dsmc.ir.history import BROKEN, UNDECIDED
 from dsmc.reduce.monitors.rewrite import add_monitors
 from dsmc.reduce.monitors.transactions import TransactionMonitor
+from dsmc.released.search import explore
 from tests.support.common import is_evening, system_of
 
 WALKS = 1_000 if is_evening() else 8
@@ -222,6 +223,24 @@ def test_random_events_violate_no_guarantee_without_an_alarm(name):
                     if not is_doomed(cheap, other.target) or rng.random() < 0.2:
                         here, there, events = one.target, other.target, history
     assert alarms
+
+
+def test_refusing_a_write_that_was_read_rings_the_alarm():
+    system = system_of("""history h: register<0..1> = 0
+var turn: 0..4 = 0
+role Writer {
+  action put when turn == 0 { begin h.write(1); turn := 1 }
+  action give_up when turn == 3 { refused h.write; turn := 4 }
+}
+role Reader {
+  action ask when turn == 1 { begin h.read; turn := 2 }
+  action got when turn == 2 { end h.read -> 1; turn := 3 }
+}
+guarantee causal(h)
+""")
+    for one in (system, add_monitors(system, range(len(system.properties))).system):
+        number = [prop.name for prop in one.properties].index("causal")
+        assert explore(PythonMachine(one), frozenset({number})).decided[number].length == 4
 
 
 @pytest.mark.parametrize("forget", ["", "action reset { h.forget }"])

@@ -196,6 +196,18 @@ def test_a_violation_remains(text, name):
     assert name in list_violated(text)
 
 
+def test_an_action_of_the_node_can_write_just_before_its_process_reads():
+    text = """var started: bool = false
+    role P {
+      var flag: bool = false
+      var copy: bool = false
+      action raise when started and not flag { flag := true }
+      process { started := true; copy := flag }
+    }
+    quiescent unseen { not P.copy }"""
+    assert list_violated(text) == {"unseen"}
+
+
 def test_operations_keep_their_place_if_a_server_records_events():
     server = "on Get { begin h.read; reply Value(value) }\n action finish { end h.read -> value }"
     own, shared = (system_of(store(EITHER, *more)) for more in ((), (server,)))

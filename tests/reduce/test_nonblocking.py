@@ -55,3 +55,15 @@ def test_the_check_ends_with_the_last_violation(spec, after):
 
 def test_range_errors_are_still_sought_without_other_properties():
     assert not prove_no_deadlock(system_of(clients(TIMED, "")), ())
+
+
+def test_the_proof_is_not_used_if_a_range_error_blocks_a_process(spec):
+    """The error comes after the only violation, at which the search could end."""
+    text = clients(f"{TIMED}; while n < 40 {{ n += 1 }}; n += 1", f"{NEVER}\nvar n: 0..40 = 0")
+    reductions = Reductions(after=1, slices=False, symmetry=False)
+    report = check(load(spec(text))[0], Options(reductions=reductions, minimise=False))
+    assert words(report) == {
+        "never": "violated",
+        "no_deadlock": "unknown",
+        "no_range_error": "violated",
+    }

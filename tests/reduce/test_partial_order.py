@@ -84,6 +84,18 @@ def test_steps_that_write_one_variable_may_commute():
     assert compare(system_of(text.replace("max(n, 2)", "2"))) == [5, 5]
 
 
+def test_a_blocked_step_depends_on_one_that_falsifies_its_guard():
+    """`enter` has no step before or after `close`, yet the only way to it begins with `close`."""
+    text = """var open: bool = true
+    var paid: bool
+    var inside: bool
+    action enter when open { inside := true; require paid and inside }
+    action close when open and not paid { open := false }
+    action pay when not open { open := true; paid := true }
+    invariant outside { not inside }"""
+    assert compare(system_of(text)) == [4, 4]
+
+
 def test_a_cycle_does_not_postpone_a_stable_violation():
     system = system_of(SPINNING)
     (target,) = find_sets(system).targets

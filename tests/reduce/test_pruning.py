@@ -168,6 +168,18 @@ invariant p {{ A.1.at(first) implies A.1.n == 0 }}
     assert bool(compare(text, SAFE)) == is_pruned
 
 
+def test_a_state_is_not_safe_if_a_loop_leads_back_to_the_violation():
+    text = """spec second_round
+role A {
+  var n: 0..1 = 0
+  process { loop { first: n := 1\n second: n := 1 } }
+}
+invariant p { A.1.at(first) implies A.1.n == 0 }
+"""
+    assert lengths(PythonMachine(compile_job(load_text(text))))
+    assert compare(text, SAFE) == ("safe states not expanded",)
+
+
 @pytest.mark.parametrize(
     ("member", "fault", "goal", "word"),
     [
