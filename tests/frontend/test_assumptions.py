@@ -214,8 +214,9 @@ def test_misuse(lowered, code, text):
 
 
 def test_every_failure_type_has_a_model():
-    table, _, examples = read_page("design/failure-types").partition("\n## ")
-    types = re.findall(r"^\| \w+ \| ([\w ]+) \| `", table, re.MULTILINE)
+    taxonomy, _, examples = read_page("design/failure-types").partition("\n## ")
+    families = re.findall(r"^\* \*\*\w+:\*\* (.*)\.$", taxonomy, re.MULTILINE)
+    types = ", ".join(families).split(", ")
     models = re.findall(r"^model (\w+) .*naive violated", examples, re.MULTILINE)
     assert len(types) == 22
     assert sorted(name.lower().replace(" ", "_") for name in types) == sorted(models)
