@@ -45,11 +45,14 @@ def operators_page() -> str:
 
 
 def faults_page() -> str:
-    """The generated block of `docs/faults.md`."""
-    lines = ["| Fault | Argument | Modifiers |", "|---|---|---|"]
+    """The generated block of `docs/faults.md`. Faults with the same syntax share a row."""
+    rows: dict[str, list[str]] = {}
     for name, form in FAULTS.items():
         words = ", ".join(f"`{word}`" for word in form.words)
-        lines.append(f"| `{name}` | {form.takes.value} | {words} |")
+        rows.setdefault(f"{form.takes.value} | {words}", []).append(f"`{name}`")
+    lines = ["| Fault | Argument | Modifiers |", "|---|---|---|"]
+    for syntax, names in rows.items():
+        lines.append(f"| {', '.join(names)} | {syntax} |")
     return "\n".join(lines) + "\n"
 
 

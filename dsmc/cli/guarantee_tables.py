@@ -42,7 +42,6 @@ def list_guarantee_tables() -> dict[str, dict[str, str]]:
             "anomalies": _render_table(anomalies, named | {"Source": cited["Source"]}),
         },
         "histories.md": {
-            "models": _render_table([one for one in operations if one.meaning], named),
             "workloads": _render_table(
                 list_declarations(Subject.OPERATIONS, Family.WORKLOAD), named
             ),

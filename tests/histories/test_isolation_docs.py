@@ -31,9 +31,13 @@ def test_the_page_of_isolation_has_a_row_for_each_level_and_anomaly() -> None:
     assert {*ALL_LEVELS, *ANOMALIES} == main | first_column("design/isolation.md")
 
 
-def test_the_page_of_histories_has_a_row_for_each_format_and_guarantee() -> None:
-    named = {one.name for one in (*FORMATS, *GUARANTEES, *WORKLOADS)}
-    assert named <= first_column("histories.md")
+def test_the_page_of_histories_has_a_row_for_each_format_and_workload() -> None:
+    assert {one.name for one in (*FORMATS, *WORKLOADS)} <= first_column("histories.md")
+
+
+def test_the_page_of_guarantees_has_a_row_for_each_consistency_model() -> None:
+    page = (DOCS / "guarantees.md").read_text(encoding="utf-8")
+    assert [one.name for one in GUARANTEES if f"\n| `{one.name}(h)` |" not in page] == []
 
 
 @pytest.mark.parametrize(("name", "tables"), list_guarantee_tables().items())

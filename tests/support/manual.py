@@ -20,3 +20,7 @@ EXAMPLES = [
     if path.stem != "tutorial"
     for text in find_blocks(str(path.relative_to(ROOT / "docs").with_suffix("")), "dsm")
 ]
+#: Further specs in the same style, which are checked in the same ways.
+EXAMPLES += [
+    path.read_text(encoding="utf-8") for path in sorted(ROOT.glob("tests/data/examples/*.dsm"))
+]
