@@ -9,15 +9,18 @@ from __future__ import annotations
 import multiprocessing
 import os
 import signal
+import sys
 import threading
 import time
 from collections.abc import Callable, Generator, Iterable, Iterator
 from contextlib import contextmanager, suppress
+from functools import partial
 from itertools import count, islice
 from multiprocessing.connection import Connection, wait
 from typing import Any, Protocol, TypeVar
 
 from dsmc.base.aliases import forward
+from dsmc.base.interpreter import call_on_large_stack
 from dsmc.base.limits import poll
 from dsmc.base.tasks import Interpreter, run_task
 from dsmc.base.tasks import WorkerLost as WorkerLost  # noqa: PLC0414 - a result of `map`
@@ -186,7 +189,8 @@ def _serve(pipe: Connection, interpreter: Interpreter) -> None:
         try:
             signal.signal(signal.SIGTERM, signal.default_int_handler)
             while True:
-                pipe.send_bytes(run_task(pipe.recv_bytes()))
+                task = partial(run_task, pipe.recv_bytes())
+                pipe.send_bytes(call_on_large_stack(task) if sys.platform == "win32" else task())
         finally:
             signal.signal(signal.SIGTERM, signal.SIG_IGN)
 

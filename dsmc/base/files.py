@@ -64,6 +64,14 @@ def may_replace(path: Path, is_own: Callable[[bytes], object]) -> bool:
         return not os.path.lexists(path)
 
 
+def relate_path(path: Path, folder: Path) -> Path:
+    """Return a path relative to a folder, or absolute if it is on another Windows drive."""
+    try:
+        return Path(os.path.relpath(path, folder))
+    except ValueError:
+        return Path(os.path.abspath(path))  # noqa: PTH100 - like `relpath`, it keeps links
+
+
 def number_names(name: str, separator: str = "-") -> Iterator[str]:
     """Yield the names to try for a file or folder: `name`, `name-2`, `name-3`, …"""
     yield name

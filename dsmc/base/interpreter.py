@@ -19,6 +19,9 @@ T = TypeVar("T")
 MAX_DIGITS = 4300
 #: Expressions, and calls of functions, may be nested deeper than Python's limit for accidents.
 _NESTING = 20_000
+#: On Windows, Python 3.11 has a stack of 2 MB, and does not notice when recursion through C fills it.
+_SAFE_NESTING = 2_000 if sys.platform == "win32" and sys.version_info < (3, 12) else _NESTING
+_LARGE_STACK_BYTES = 64 << 20
 #: The size of the frame of `reserve_stack`.
 _RESERVED_WORDS = 1 << 15
 _TOO_DEEP = Diagnostic(
@@ -33,7 +36,7 @@ _saved: list[tuple[int, int]] = []
 
 def raise_interpreter_limits() -> None:
     """Let Python handle deeply nested specs and very large numbers from now on."""
-    sys.setrecursionlimit(max(sys.getrecursionlimit(), _NESTING))
+    sys.setrecursionlimit(max(sys.getrecursionlimit(), _SAFE_NESTING))
     sys.set_int_max_str_digits(0)  # generated code has bit masks as wide as a state
 
 
@@ -79,6 +82,38 @@ def reserve_stack(function: Callable[P, T]) -> Callable[P, T]:
 
     call.__code__ = call.__code__.replace(co_stacksize=_RESERVED_WORDS)
     return functools.wraps(function)(call)
+
+
+def call_on_large_stack(function: Callable[[], T]) -> T:
+    """Call a function in a thread whose stack has room for the full recursion limit, and set that limit.
+
+    Meanwhile, this thread still runs its signal handlers.
+    """
+    results: list[T] = []
+    errors: list[BaseException] = []
+    done = threading.Event()
+
+    def call() -> None:
+        try:
+            results.append(function())
+        except BaseException as error:  # noqa: BLE001 - raised in the calling thread
+            errors.append(error)
+        finally:
+            done.set()
+
+    sys.setrecursionlimit(max(sys.getrecursionlimit(), _NESTING))
+    usual_size = threading.stack_size(_LARGE_STACK_BYTES)
+    try:
+        threading.Thread(target=call, name="large stack", daemon=True).start()
+    except RuntimeError as error:  # no room for its stack
+        raise MemoryError from error
+    finally:
+        threading.stack_size(usual_size)
+    while not done.wait(0.05):  # on Windows, a signal does not end a wait
+        pass
+    if errors:
+        raise errors.pop()
+    return results[0]
 
 
 @contextmanager

@@ -69,6 +69,8 @@ def _read_size(path: Path, name: str) -> int:
 
 
 def _read_text(path: Path) -> str:
+    if os.name == "nt":  # the path would name a file on the current drive
+        return ""
     try:
         return os.fsdecode(path.read_bytes())
     except OSError:

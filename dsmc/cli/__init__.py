@@ -128,6 +128,8 @@ _SUPERVISED = {
     for name, command in main.commands.items()
     if command in (history, log) or any(option.name == "max_time" for option in command.params)
 } - {explore.name}
+#: Their event loops handle signals, and need the main thread for that.
+_SERVERS = {explore.name, serve_lsp.name}
 #: The options that write files, besides those that take a path.
 _WRITING_OPTIONS = ("checkpoint", "update", "open", "github")
 
@@ -144,7 +146,12 @@ def entry() -> None:
         if sys.argv[1:] and sys.argv[1] in _SUPERVISED and supervise():
             # It runs last. Freeing the modules would copy the pages shared with the supervisor.
             atexit.register(lambda: _exit_at_once(code))
-        code = _exit_code()
+        if sys.platform == "win32" and _SERVERS.isdisjoint(sys.argv[1:2]):
+            from dsmc.cli.process.unsupervised import run_unsupervised
+
+            code = run_unsupervised(_exit_code)
+        else:
+            code = _exit_code()
         flush_output()
     except BrokenPipeError:
         code = CLOSED_PIPE

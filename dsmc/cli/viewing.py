@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 from collections.abc import Callable
 from functools import partial
 from pathlib import Path
@@ -136,10 +135,10 @@ def get_scenario_folder() -> Path | None:
 
 def save_scenarios(report: Report, folder: Path) -> None:
     """Write a file for each counterexample, never replacing one with other contents."""
-    from dsmc.base.files import write_new_file
+    from dsmc.base.files import relate_path, write_new_file
     from dsmc.traces.scenarios.export import export_scenario, reproduces
 
-    spec = Path(os.path.relpath(report.system.file, folder)).as_posix()
+    spec = relate_path(Path(report.system.file), folder).as_posix()
     for trace in (r.shown for r in report.results if r.shown and r.shown.verdict == "violated"):
         if trace.loop is not None and not report.configuration.fair:
             message = "a model cannot ignore fairness, so its test could pass"

@@ -288,15 +288,16 @@ def report_read_errors(path: Path, asked_at: Span, problems: Problems) -> Iterat
                 or f"the standard files are {', '.join(f'`{name}`' for name in STANDARD_FILES)}"
             )
         problems.add("D701", asked_at, f"there is no file `{path}`", help=near)
-    except IsADirectoryError:
-        problems.add("D701", asked_at, f"`{path}` is a folder", help=f"dsmc test {path}")
     except UnicodeDecodeError as error:
         message = f"`{path}` is not UTF-8 text: {error.reason}"
         problems.add("D702", asked_at, message, help="save it as UTF-8")
     except ValueError as error:
         problems.add("D701", asked_at, f"`{path}` is not a valid file name: {error}")
     except OSError as error:
-        problems.add("D701", asked_at, f"`{path}` cannot be read: {error.strerror}")
+        if os.path.isdir(path):  # noqa: PTH112 - never raises; Windows reports a denied permission
+            problems.add("D701", asked_at, f"`{path}` is a folder", help=f"dsmc test {path}")
+        else:
+            problems.add("D701", asked_at, f"`{path}` cannot be read: {error.strerror}")
 
 
 def _neighbours(path: Path) -> list[str]:

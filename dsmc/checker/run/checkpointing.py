@@ -25,7 +25,7 @@ import filelock
 
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.diagnostics import Mistakes
-from dsmc.base.files import may_replace, number_names, write_file
+from dsmc.base.files import may_replace, number_names, relate_path, write_file
 from dsmc.base.frozen import replace
 from dsmc.base.limits import overtime
 from dsmc.checker.expectations import refuse_unknown
@@ -130,7 +130,7 @@ def open_folder(
     with lock:
         path.mkdir(exist_ok=True)
         folder = CheckFolder(path, inputs, job, system, options)
-        relative = os.fsencode(os.path.relpath(job.path.resolve(), root.resolve()))
+        relative = os.fsencode(relate_path(job.path.resolve(), root.resolve()))
         with suppress(OSError):  # a full disk does not stop the check
             write_file(_locate_beside(path, "owner"), _OWNER + relative)
             write_library(path, inputs, job)

@@ -40,12 +40,13 @@ def _prepare() -> None:
     from dsmc.base.files import home
 
     outcomes.forget_failures()
-    failures = survey_compilers().failures
+    working, failures = survey_compilers()
     try:
         kept = build.prepare()
     except CompileError as error:
         reasons = "; ".join(dict.fromkeys([*failures, str(error)]))
-        raise click.ClickException(f"nothing was compiled: {reasons}") from error
+        passed = "; TinyCC works, and needs no preparation" if "TinyCC" in working else ""
+        raise click.ClickException(f"nothing was compiled: {reasons}{passed}") from error
     for failure in failures:
         click.echo(f"note: {failure}", err=True)
     if not kept:

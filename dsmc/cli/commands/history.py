@@ -131,8 +131,12 @@ def _code(asked: str, one: Finding) -> int:
 
 def _folder(file: Path, files: Iterable[Path], out: Path) -> Path:
     """The pictures lie there as the files lie below the folder that they have in common."""
-    common = os.path.commonpath([one.parent.resolve() for one in files])
-    return out / file.parent.resolve().relative_to(common)
+    folder = file.parent.resolve()
+    try:
+        common = os.path.commonpath([one.parent.resolve() for one in files])
+    except ValueError:  # they are on several Windows drives, so each drive gets a folder
+        return out / folder.drive.strip("\\?:") / folder.relative_to(folder.anchor)
+    return out / folder.relative_to(common)
 
 
 def _happened(recorded: Recorded, name: str) -> Happenings:

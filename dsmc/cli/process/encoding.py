@@ -6,8 +6,8 @@ import codecs
 import io
 import sys
 
-#: One ASCII character each, so that columns stay aligned.
-_ASCII = dict(zip("→↛←×…≠─│", ">x<x~#-|", strict=True))
+#: A substitute must not read as something else, such as a comparison, even if it widens a column.
+_ASCII = {"→": "->", "↛": "-/->", "←": "<-", "×": "x", "…": "...", "≠": "!=", "─": "-", "│": "|"}
 
 
 def tolerate_encoding() -> None:

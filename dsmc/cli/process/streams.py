@@ -6,8 +6,10 @@ job, whose runner must not take text from a spec or a recording for a command.
 
 from __future__ import annotations
 
+import errno
 import io
 import os
+import stat
 import sys
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -30,9 +32,17 @@ class _Output(io.FileIO):
                 return super().write(data)
             except OSError as error:
                 self.failure = error
-                if self.stops and isinstance(error, BrokenPipeError):
-                    raise
+                if self._is_closed_windows_pipe(error):
+                    self.failure = BrokenPipeError(errno.EPIPE, os.strerror(errno.EPIPE))
+                if self.stops and isinstance(self.failure, BrokenPipeError):
+                    raise self.failure from None
         return len(data)
+
+    def _is_closed_windows_pipe(self, error: OSError) -> bool:
+        """Windows reports a write to a pipe without a reader as an invalid argument."""
+        if sys.platform != "win32" or error.errno != errno.EINVAL:
+            return False
+        return stat.S_ISFIFO(os.fstat(self.fileno()).st_mode)
 
 
 class _DefusingWriter(io.BufferedWriter):

@@ -69,7 +69,7 @@ def run_suite(
         if path is not None:
             with _report_os_error(codes):
                 path.parent.mkdir(parents=True, exist_ok=True)
-                path.write_text(render(cases, skipped), encoding="utf-8", errors="backslashreplace")
+                path.write_bytes(render(cases, skipped).encode(errors="backslashreplace"))
     if outputs.github:
         with print_verbatim():
             click.echo(render_annotations(cases), nl=False, err=settings.with_data)
