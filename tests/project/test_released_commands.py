@@ -31,6 +31,8 @@ def list_cases():
 
 @pytest.mark.parametrize(("release", "command", "code", "pattern"), list(list_cases()))
 def test_command(release, command, code, pattern, tmp_path):
+    if "graph.py" in command and not shutil.which("dot"):  # that client runs `dot`
+        pytest.skip("Graphviz is not installed")
     path = os.pathsep.join([sysconfig.get_path("scripts"), os.environ["PATH"]])
     done = subprocess.run(
         ["bash", "-c", command],
