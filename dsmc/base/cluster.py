@@ -201,6 +201,8 @@ def _refuse_ray(need: str) -> Mistakes:
 @contextmanager
 def start_private(cpus: Sequence[int]) -> Iterator[PrivateInstance]:
     """Run Ray on loopback with a node for each CPU count. It ends even if this process is killed."""
+    if os.name == "nt":  # it could neither lock its folder nor end Ray's processes
+        raise _make_error("D760", "--cluster local does not work on Windows", "use --jobs, or WSL")
     if _get_ray_version() != _PRIVATE_RAY:
         raise _refuse_ray("--cluster local is tested only with Ray {}.{}".format(*_PRIVATE_RAY))
     with _make_folder() as folder, _use_new_token():

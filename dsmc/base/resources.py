@@ -38,28 +38,48 @@ def _measure_available() -> int:
 
 def most_bytes() -> int:
     """Return the default memory limit, which keeps the system from killing the process."""
-    available = _measure_available() + resident_bytes()
-    quotas = [*_read_cgroups("memory.max"), *_read_cgroups("memory.limit_in_bytes")]
-    return int(_SHARE * min([available, *(quota for (quota,) in quotas)]))
+    own = resident_bytes()
+    available = _measure_available() + own
+    for folder in _list_cgroups():
+        for quota in _read_quota(folder, "memory.max") + _read_quota(
+            folder, "memory.limit_in_bytes"
+        ):
+            used_by_others = max(0, _measure_anonymous(folder) - own)
+            available = min(available, quota - used_by_others)
+    return int(_SHARE * available)
+
+
+def _measure_anonymous(cgroup: Path) -> int:
+    """Return the memory of a cgroup's processes, without the file cache that the kernel can free."""
+    row = re.search(r"^(?:anon|total_rss) (\d+)$", _read_text(cgroup / "memory.stat"), re.MULTILINE)
+    return int(row[1]) if row else 0
 
 
 def cores() -> int:
     """Return the number of usable processors, given the affinity mask and CPU quotas."""
     count = len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count()
-    quotas = [*_read_cgroups("cpu.max"), *_read_cgroups("cpu.cfs_quota_us", "cpu.cfs_period_us")]
-    return min([count or 1, *(math.ceil(quota / period) for quota, period in quotas)])
+    count = count or 1
+    for folder in _list_cgroups():
+        version_1 = _read_quota(folder, "cpu.cfs_quota_us", "cpu.cfs_period_us")
+        if numbers := _read_quota(folder, "cpu.max") or version_1:
+            quota, period = numbers
+            count = min(count, math.ceil(quota / period))
+    return count
 
 
-def _read_cgroups(*names: str) -> Iterator[list[int]]:
-    """Yield the numbers in these files for each enclosing cgroup (v1 or v2) that sets a limit."""
+def _list_cgroups() -> Iterator[Path]:
+    """Yield the folder of each enclosing cgroup (v1 or v2)."""
     for line in _read_text(_CGROUP_MEMBERSHIP).splitlines():
         _, controllers, path = line.split(":", 2)
         group = Path(path.lstrip("/"))
         for level in (group, *group.parents):
-            folder = _CGROUP_ROOT / controllers / level
-            words = [word for name in names for word in _read_text(folder / name).split()]
-            if words and all(map(str.isdigit, words)):  # "max" and "-1" mean unlimited
-                yield [int(word) for word in words]
+            yield _CGROUP_ROOT / controllers / level
+
+
+def _read_quota(cgroup: Path, *names: str) -> list[int]:
+    """Return the numbers in these files, or none if the cgroup sets no limit ("max" or "-1")."""
+    words = [word for name in names for word in _read_text(cgroup / name).split()]
+    return [int(word) for word in words] if all(map(str.isdigit, words)) else []
 
 
 def _read_size(path: Path, name: str) -> int:

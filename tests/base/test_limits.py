@@ -184,6 +184,20 @@ def test_cgroup_quotas_apply(files, tmp_path, monkeypatch):
     assert (resources.cores(), resources.most_bytes()) == (1, 900)
 
 
+@pytest.mark.parametrize(
+    ("quota", "row"), [("memory.max", "anon"), ("memory.limit_in_bytes", "total_rss")]
+)
+@pytest.mark.parametrize(("used", "limit"), [(50, 900), (100, 900), (600, 450)])
+def test_other_processes_use_up_a_quota(tmp_path, monkeypatch, quota, row, used, limit):
+    (tmp_path / "self").write_text("0::/\n")
+    (tmp_path / quota).write_text("1000\n")
+    (tmp_path / "memory.stat").write_text(f"file 300\ninactive_anon 7\n{row} {used}\n")
+    monkeypatch.setattr(resources, "_CGROUP_ROOT", tmp_path)
+    monkeypatch.setattr(resources, "_CGROUP_MEMBERSHIP", tmp_path / "self")
+    monkeypatch.setattr(resources, "resident_bytes", lambda: 100)
+    assert resources.most_bytes() == limit
+
+
 @pytest.mark.parametrize("has_proc", [True, False])
 def test_memory_is_measured_with_and_without_proc(has_proc, tmp_path, monkeypatch):
     monkeypatch.setattr(resources, "_CGROUP_MEMBERSHIP", tmp_path / "missing")

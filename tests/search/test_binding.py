@@ -43,7 +43,8 @@ def test_signatures_are_those_of_the_definitions():
 def test_only_the_binding_names_functions_and_it_calls_all_it_declares():
     table = Path(c.__file__)
     callers = {}
-    for path in {*(ROOT / "dsmc").rglob("*.py")} - {table}:
+    self_test = ROOT / "dsmc/backends/c/toolchain/probe.py"  # its process must start quickly
+    for path in {*(ROOT / "dsmc").rglob("*.py")} - {table, self_test}:
         for name in c.SIGNATURES.keys() & set(re.findall(r"dsmc_\w+", path.read_text("utf-8"))):
             callers.setdefault(name, set()).add(path.parent)
     assert callers == {name: {table.parent} for name in c.SIGNATURES}

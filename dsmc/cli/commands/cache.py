@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import os
+
 import click
 
 
@@ -41,6 +43,8 @@ def _prepare() -> None:
 
     outcomes.forget_failures()
     working, failures = survey_compilers()
+    if os.name == "nt" and working:  # TinyCC is the only compiler there, and its code is not kept
+        return
     try:
         kept = build.prepare()
     except CompileError as error:
