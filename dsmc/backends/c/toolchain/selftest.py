@@ -18,7 +18,6 @@ from contextlib import suppress
 from importlib.resources import files
 from pathlib import Path
 
-import dsmc
 from dsmc.backends.c import RUNTIME
 from dsmc.backends.c.toolchain import outcomes, probe, tinycc
 from dsmc.backends.c.toolchain.probe import Outcome, Request, Status
@@ -51,8 +50,9 @@ class Candidate:
     def __init__(self, name: str, identity: str, runtime: str, remedy: str) -> None:
         self._name, self._remedy = name, remedy
         # On macOS, the executable's signature decides whether generated code may run.
-        host = (dsmc.__version__, sys.executable or "", sys.version, _describe_system())
-        self._key = _hash(identity, *host, read_probe(), runtime)
+        host = (sys.executable or "", sys.version, _describe_system())
+        drivers = [identify_file(Path(module.__file__ or "")) for module in (probe, tinycc)]
+        self._key = _hash(identity, *host, *drivers, read_probe(), runtime)
 
     def refuse_if_failed(self) -> None:
         """Raise `SelfTestError` if a failure is remembered."""
@@ -113,7 +113,9 @@ def build_child_command() -> list[str]:
     if not sys.executable or getattr(sys, "frozen", False):
         raise SelfTestError("there is no Python executable to run the compiler's self-test")
     folders = [str(folder) for folder in sys.path if Path(folder).is_absolute()]
-    package_root = str(Path(dsmc.__file__).absolute().parent.parent)  # of an editable install
+    package_root = str(
+        Path(__file__).absolute().parents[__name__.count(".")]
+    )  # of an editable install
     return [sys.executable, "-S", "-c", _CHILD, *folders, package_root]
 
 
