@@ -800,9 +800,9 @@ CODES: dict[str, Page] = {
         " `--checkpoint` directory. The lock ends with its process, even if that is killed.",
     ),
     "D760": Page(
-        "unsupported Ray version",
+        "unsupported Ray version or platform",
         "Joining a cluster needs Ray 2.52 or later. `--cluster local` needs Ray 2.61, the only version"
-        " on which the instance is known to stay on loopback.",
+        " on which the instance is known to stay on loopback. It does not work on Windows.",
     ),
     "D770": Page(
         "invalid rules file",
