@@ -15,6 +15,7 @@ from enum import Enum
 from typing import Any
 
 from dsmc.base.frozen import Frozen, Node
+from dsmc.base.interpreter import refusing_deep_nesting
 from dsmc.base.limits import poll
 
 #: The fields that a report takes from the current spec, also when the result is cached.
@@ -31,6 +32,7 @@ def select_fields(record: Frozen) -> dict[str, Any]:
     return {field: getattr(record, field) for field in record._fields if field not in UNKEYED}
 
 
+@refusing_deep_nesting()
 def write_out(value: Any, select: Callable[[Frozen], dict[str, Any]] = select_fields) -> str:
     """Return a text that is the same for equal values, in every process."""
     written: dict[int, tuple[Frozen, str]] = {}
