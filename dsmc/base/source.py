@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import bisect
 import errno
+import re
 from pathlib import Path
 from typing import NamedTuple
 
@@ -56,8 +57,7 @@ class Source:
 
     def _line_starts(self) -> list[int]:
         if self._starts is None:
-            breaks = (i + 1 for i, char in enumerate(self.text) if char == "\n")
-            self._starts = [0, *breaks]
+            self._starts = [0, *(found.end() for found in re.finditer("\n", self.text))]
         return self._starts
 
     def position(self, offset: int) -> tuple[int, int]:

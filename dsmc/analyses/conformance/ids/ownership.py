@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import functools
 from collections.abc import Mapping
 from typing import Any, NamedTuple
 
@@ -52,6 +53,7 @@ class Ownership:
         self.failures = {n for n in inner if not system.actions[n].origin.kind.is_work}
         choosing = {n for n, action in enumerate(system.actions) if sharing.chooses_id(action)}
         self.actions = choosing | inner | self._steps.keys()
+        self._locate_slot = functools.lru_cache(4096)(self._compute_slot)
 
     def list_steps(self, slot: Slot) -> list[int]:
         """Return the actions of a thread that are no faults."""
@@ -60,11 +62,13 @@ class Ownership:
 
     def find_slot(self, step: RawStep) -> Slot | None:
         """Return the thread that takes a step."""
-        if (at := self._steps.get(step[0])) is None:
+        return self._locate_slot(step[0], step[1])
+
+    def _compute_slot(self, number: int, arguments: tuple[Any, ...]) -> Slot | None:
+        if (at := self._steps.get(number)) is None:
             return None
-        values = dict(
-            zip((name for name, _ in labels(self._actions[step[0]])), step[1], strict=True)
-        )
+        names = (name for name, _ in labels(self._actions[number]))
+        values = dict(zip(names, arguments, strict=True))
         node, *thread = (
             key.value if isinstance(key, x.Lit) else values[key.name] for key in at.keys
         )

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import operator
 from collections.abc import Iterator
 from typing import Any, NamedTuple
 
@@ -108,7 +109,8 @@ def resize(job: Job, of: IdType, size: int) -> Job:
 
     def rewrite(node: Any) -> Any:
         if isinstance(node, tuple):
-            return tuple(map(rewrite, node))
+            parts = tuple(map(rewrite, node))
+            return node if all(map(operator.is_, parts, node)) else parts
         if node is old and not isinstance(old, ast.RangeType):
             return replace(old, count=count) if isinstance(old, ast.Role) else symbols
         if not isinstance(node, Node):
@@ -121,7 +123,9 @@ def resize(job: Job, of: IdType, size: int) -> Job:
             return (ast.Name if isinstance(node, ast.Interval) else ast.TypeName)(name).at(
                 node.span
             )
-        return type(node)(*(rewrite(getattr(node, field)) for field in node._fields)).at(node.span)
+        fields = node._key(node)
+        changed = rewrite(fields)  # an unchanged node keeps what is cached on it
+        return node if changed is fields else type(node)(*changed).at(node.span)
 
     files = [replace(parsed, file=rewrite(parsed.file)) for parsed in job.files]
     if of.name == _UNNAMED:
