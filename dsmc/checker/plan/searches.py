@@ -282,6 +282,8 @@ class _Escalation:
         self._parts: tuple[Reduced, ...] = ()
         #: The defects of the attempts that were given up.
         self._defects: list[Doubt] = []
+        #: Continues the static analysis. A restarted search keeps it while it has found nothing.
+        self._reanalyser: Reanalyser | None = None
 
     def plan(self) -> Steps[Round]:
         query = self._query
@@ -357,7 +359,9 @@ class _Escalation:
         self, request: Preparation, static: Prepared, *others: Supervisor
     ) -> Plan:
         """Search, and start again if further analysis gives a smaller system."""
-        finders = Reanalyser(request, static), OrderFinder(request, static)
+        if self._reanalyser is None or self._reanalyser.better:
+            self._reanalyser = Reanalyser(request, static)
+        finders = self._reanalyser, OrderFinder(request, static)
         found = yield from self._stage(static.parts, *finders, *others)
         better = finders[0].better or finders[1].better
         if better and not found.doubts and found.statistics.cause is Cause.ABANDONED:
