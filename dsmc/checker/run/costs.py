@@ -16,7 +16,7 @@ _PYTHON, _WORD, _COLLECTION, _OBSERVER = 5e-6, 2e-8, 6e-8, 2e-6
 _SYMMETRY, _PARTIAL_ORDER, _SATURATION = 2.5, 4, 2
 #: Each further entry of a map of collections, such as the queue of a link: to copy it, and to
 #: canonicalise it for each interchangeable name.
-_ENTRY, _RENAMED_ENTRY = 4e-9, 1.4e-8
+_ENTRY, _RENAMED_ENTRY = 4e-9, 2e-9
 #: A step of a random run computes about this many transitions. With observers it costs several times
 #: that, because their answers are seldom cached.
 _RANDOM_STEP, _RANDOM_OBSERVED = 10, 4
@@ -36,12 +36,13 @@ def estimate_cost(attempt: Attempt, original: System) -> float:
     layout = Layout(system)
     entries = sum(_count_collections(of) - 1 for of in layout.boxed.values())
     cost = _WORD * layout.packed_words + _COLLECTION * len(layout.boxed) + _ENTRY * entries
-    cost += _OBSERVER * len(system.observers)
+    observing = _OBSERVER * len(system.observers)
     if attempt.reason is Reason.RANDOM:
-        return cost * _RANDOM_STEP * (_RANDOM_OBSERVED if system.observers else 1)
+        return (cost + observing) * _RANDOM_STEP * (_RANDOM_OBSERVED if observing else 1)
     if part and part.hints.symmetric:
         names = sum(of.size for of in part.hints.symmetric)
         cost = cost * _SYMMETRY + _RENAMED_ENTRY * entries * names
+    cost += observing
     cost *= _SATURATION if attempt.reason is Reason.SATURATION else 1
     return cost * (_PARTIAL_ORDER if part and part.hints.stubborn else 1)
 
