@@ -185,7 +185,7 @@ def test_a_proof_from_an_under_approximation_gives_unknown(monkeypatch):
     verdicts = {}
     for relation in (Relation.UNDER_APPROXIMATION, Relation.OVER_APPROXIMATION):
         planted = [Variant(program_of(silent), "planted", relation=relation)]
-        monkeypatch.setattr(variants, "_approximate", lambda *_, planted=planted: planted)
+        monkeypatch.setattr(variants, "approximate", lambda *_, planted=planted: planted)
         report = check(job, Options(engine="python", hunt=False, reductions=NO_REDUCTIONS))
         assert any(a.variant == "planted" and a.outcome == "complete" for a in report.attempts)
         verdicts[relation] = report.result("few").word

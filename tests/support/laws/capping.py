@@ -8,7 +8,7 @@ from itertools import groupby, islice
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
 from dsmc.checker.api import check_program, program_of
-from dsmc.checker.plan.variants import is_provable_with_cap, may_cap
+from dsmc.checker.plan.variants.periodic import is_provable_with_cap, may_cap
 from dsmc.engine.judge import expand, is_within
 from dsmc.engine.sampling import list_nearest
 from dsmc.frontend.lower import lower

@@ -1,0 +1,168 @@
+"""A variant of a program, the result of its check, and the decision that such results add up to."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Generator
+from typing import TypeAlias
+
+from dsmc.base.frozen import Frozen, replace
+from dsmc.checker.ledger import (
+    Ledger,
+    Relation,
+    Source,
+    Transferred,
+    is_witness,
+)
+from dsmc.checker.plan.requests import Hunt, Supervisor
+from dsmc.checker.results import Result
+from dsmc.checker.verdicts import Evidence
+from dsmc.engine.stop import Cause, cause_of
+from dsmc.ir.protocol import Program
+from dsmc.ir.system import NoError, System
+from dsmc.traces.model import Trace
+from dsmc.traces.runs.validate import Artefact
+
+MERGED_REMARK = "channels are unbounded; checked with an abstraction that merges identical messages"
+
+
+class Variant(Frozen):
+    """A program to check. The original has no `label`, and may come with its lowered `system`."""
+
+    program: Program
+    label: str = ""
+    system: System | None = None
+    states: int | None = None
+    analyses_faults: bool = False
+    #: The variant that it approximates, which may be an approximation itself, and its relation to that.
+    #: The refinements of an approximation keep both.
+    parent: Variant | None = None
+    relation: Relation = Relation.REFINEMENT
+    #: It may lose more messages than its parent, so a run with a loss is spurious.
+    loses_more: bool = False
+    #: Any of its runs may be spurious, so the first one ends its search.
+    only_proves: bool = False
+    #: If not empty: the names of the properties to decide. Selecting properties keeps all assertions.
+    wanted: frozenset[str] = frozenset()
+    #: It is the original program, whose search continues although messages pile up.
+    ignores_piles: bool = False
+    #: What its progress shows, if not the label.
+    note: str = ""
+    #: If it is an over-approximation: the original program, and an under-approximation of it.
+    hunted: tuple[Variant, ...] = ()
+    #: If it is a side check: what ends its searches, or the one hunt that replaces them.
+    deadline: Supervisor | None = None
+    hunt: Hunt | None = None
+
+    @property
+    def is_side_check(self) -> bool:
+        """Whether it is checked on behalf of another variant's search."""
+        return bool(self.deadline or self.hunt)
+
+    def select(self, names: Collection[str]) -> Variant:
+        """Return the variant with only some properties."""
+        return replace(self, program=self.program.select_properties(names), system=None)
+
+    def carries_over(self, result: Result) -> bool:
+        """Return whether a verdict on a safety property is also that of the original program."""
+        if self.parent and not self.parent.carries_over(result):
+            return False
+        if result.trace is None:
+            # A side check lacks the observers of other properties, which can cause range errors.
+            is_partial = self.is_side_check and isinstance(result.prop, NoError)
+            return self.relation is not Relation.UNDER_APPROXIMATION and not is_partial
+        return not self.is_spurious(result.trace, result.artefacts)
+
+    def is_spurious(self, trace: Trace, artefacts: Collection[Artefact]) -> bool:
+        """Return whether a trace uses a fault that the variant may have added."""
+        loses = Artefact.IMPLICIT_LOSS in artefacts or any(s.fault == "lose" for s in trace.steps)
+        if Artefact.TAKES_MERGED in artefacts:
+            return True
+        is_approximate = self.relation is not Relation.REFINEMENT
+        return is_approximate and (trace.copies or (loses and self.loses_more))
+
+
+class Checked(Frozen):
+    """What the check of one variant has found. Every property has an entry in the `ledger`."""
+
+    evidence: Evidence
+    ledger: Ledger
+    notes: tuple[str, ...] = ()
+    #: The message kinds that grow without bound in it.
+    unbounded: frozenset[str] = frozenset()
+    #: The note that says how they grow.
+    growth: str = ""
+    #: The checks that have contributed runs of the original program to its ledger.
+    real: frozenset[Source] = frozenset()
+    #: The entries whose verdicts were announced during its searches.
+    announced: Ledger = Ledger()
+    is_cached: bool = False
+    is_interrupted: bool = False
+    #: Whether one violation ends the check.
+    stops_at_first: bool = False
+
+
+class Decision(Frozen):
+    """The ledger of a program, with the entries that its variants have contributed so far."""
+
+    ledger: Ledger
+    #: The check of the program itself, whose property numbers the ledger uses.
+    evidence: Evidence
+    #: The check whose statistics the report shows, and the notes on it.
+    reported: Checked
+    notes: tuple[str, ...]
+    #: What the report says about the approximations that were tried.
+    remarks: tuple[str, ...] = ()
+    is_interrupted: bool = False
+    #: See `Checked`.
+    real: frozenset[Source] = frozenset()
+
+    def adopt(
+        self, other: Decision, relation: Relation, spurious: Collection[int] = ()
+    ) -> Decision:
+        """Fill the open entries with those of a variant that are valid for this program."""
+        valid = other.ledger.transfer(relation, other.evidence, self.evidence.system, spurious)
+        is_interrupted = self.is_interrupted or other.is_interrupted
+        ledger, real = self.ledger.fill(valid), self.real | other.real
+        return replace(self, ledger=ledger, is_interrupted=is_interrupted, real=real)
+
+    def list_spurious(self, variant: Variant) -> list[int]:
+        """Return the properties of this variant whose traces may be impossible in the original."""
+
+        def is_spurious(number: int) -> bool:
+            entry = self.ledger.entries[number]
+            source: Source = self.evidence
+            if isinstance(entry, Transferred):
+                source, number = entry.source, entry.number
+            trace = None if source in self.real else source.find_trace(number)
+            return trace is not None and variant.is_spurious(trace, source.find_artefacts(number))
+
+        return list(filter(is_spurious, self.ledger.decided))
+
+    @property
+    def has_counterexample(self) -> bool:
+        """Whether a run violates some property."""
+        properties = self.evidence.system.properties
+        return not all(is_witness(properties[number]) for number in self.ledger.with_run)
+
+    def select(self, numbers: Collection[int]) -> Decision:
+        """Keep the entries of some properties."""
+        return replace(self, ledger=self.ledger.select(numbers))
+
+    def remark(self, *remarks: str) -> Decision:
+        """Add remarks."""
+        return replace(self, remarks=(*self.remarks, *remarks))
+
+    def report_as(self, other: Decision) -> Decision:
+        """Show the statistics and notes of the variant that decided the last properties."""
+        return replace(self, reported=other.reported, notes=other.notes)
+
+
+Plan: TypeAlias = Generator[Variant, Checked, Decision]
+
+
+def blame_limit(ledger: Ledger, stopped: str) -> Ledger:
+    """Name a limit as the reason for the properties that unbounded channels have left open."""
+    unbounded = {
+        n: e for n, e in ledger.open.items() if cause_of(e.note) is Cause.UNBOUNDED_CHANNEL
+    }
+    return ledger.fill(Ledger({n: replace(entry, note=stopped) for n, entry in unbounded.items()}))

@@ -1,0 +1,223 @@
+"""Decides programs in which messages with a delay bound pile up.
+
+Time waits for such messages, so they cannot be duplicated freely. Their copies are capped instead (see
+`docs/design/periodic-traffic.md`).
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Generator
+from typing import NamedTuple
+
+from dsmc.base.frozen import replace
+from dsmc.checker.ledger import (
+    Ledger,
+    Relation,
+    Skipped,
+    match_properties,
+)
+from dsmc.checker.plan.variants.approximations import list_duplicable
+from dsmc.checker.plan.variants.decisions import (
+    MERGED_REMARK,
+    Checked,
+    Decision,
+    Plan,
+    Variant,
+    blame_limit,
+)
+from dsmc.checker.plan.variants.refinement import check_variant, plan_side_check
+from dsmc.engine.stop import FIRST_FOUND, RESUMABLE, Cause
+from dsmc.ir.access import find_observed_channels
+from dsmc.ir.faults import CASCADE
+from dsmc.ir.protocol import Program
+from dsmc.ir.system import APART, Law, NoError, Property, Scenario, System, Temporal
+from dsmc.ir.temporal import has_next
+
+#: The caps on identical messages in periodic traffic, in the order in which they are tried.
+CAPS = (2, 4, 8, 16)
+#: The limits of a brief search for real runs in periodic traffic: on states, and on one bag or queue.
+STATES_UNMERGED, MOST_IN_FLIGHT = 500_000, 256
+
+
+def decide_periodic(original: Variant, decision: Decision) -> Plan:
+    """Decide a program in which messages pile up and some have a delay bound.
+
+    A capped program proves properties. If it has a run instead, the program itself is searched for one.
+    What is then still open gets the ordinary search, which only the user's limits end.
+    """
+    plan = _Periodic(original, decision)
+    if may_cap(original.program, decision.evidence.system):
+        yield from plan.try_caps(is_liveness=False)
+        yield from plan.try_caps(is_liveness=True)
+    yield from plan.search_briefly(plan.list_open())
+    yield from plan.search_to_limits(plan.list_open())
+    return plan.conclude()
+
+
+def may_cap(program: Program, system: System) -> bool:
+    """Return whether nothing counts the messages in flight, or merges them already."""
+    counts = find_observed_channels(system) or any(f.name == CASCADE for f in program.faults)
+    return not (counts or list_duplicable(program))
+
+
+def is_provable_with_cap(prop: Property, is_liveness: bool) -> bool:
+    """Return whether the capped program for safety, or that for liveness, can prove a property."""
+    if is_liveness:
+        return isinstance(prop, Temporal) and not has_next(prop.formula)
+    return not isinstance(prop, APART)
+
+
+class _Hits(NamedTuple):
+    """The properties with a run in a capped program, and those whose run takes from no full entry."""
+
+    all: frozenset[int]
+    unmerged: frozenset[int]
+
+
+class _Periodic:
+    """The decision on one program with periodic traffic, while its variants are checked."""
+
+    def __init__(self, original: Variant, decision: Decision) -> None:
+        self._original, self._decision = original, decision
+        self._system, self._own = decision.evidence.system, decision.reported
+        #: The properties for which the program itself was searched again: briefly, and to the limits.
+        self._searched = self._finished = frozenset[int]()
+        #: The last capped program that decided a property, and one whose search could not finish.
+        self._deciding: Decision | None = None
+        self._stopped: Decision | None = None
+        #: The last ordinary search, or the search during which the time ran out.
+        self._last: Decision | None = None
+
+    def list_open(self) -> frozenset[int]:
+        """Return the properties that are still to be decided."""
+        decision = self._decision
+        if decision.is_interrupted or (self._own.stops_at_first and decision.has_counterexample):
+            return frozenset()
+        if self._last and _is_out_of_time(self._last):
+            return frozenset()
+        return frozenset(decision.ledger.open) - self._list_skipped()
+
+    def _list_skipped(self) -> frozenset[int]:
+        """Return `no_range_error` if only that is open, and the ordinary search would have ended."""
+        left = frozenset(self._decision.ledger.open)
+        is_last = all(isinstance(self._system.properties[number], NoError) for number in left)
+        return left if is_last and self._decision.evidence.may_skip_errors else frozenset()
+
+    def _adopt(self, other: Decision, relation: Relation, spurious: Collection[int] = ()) -> None:
+        self._decision = self._decision.adopt(other, relation, spurious)
+        if _is_out_of_time(other):
+            self._last = other
+
+    def try_caps(self, *, is_liveness: bool) -> Generator[Variant, Checked, None]:
+        """Raise the cap while it leaves runs that the program itself may lack."""
+        properties = enumerate(self._system.properties)
+        numbers = frozenset(n for n, prop in properties if is_provable_with_cap(prop, is_liveness))
+        for cap in CAPS:
+            untried, suspects = (numbers & self.list_open()) - self._finished, frozenset[int]()
+            while untried and not self._stopped:
+                hit, unmerged = yield from self._check_capped(untried, cap, is_liveness)
+                yield from self.search_briefly(hit)
+                yield from self.search_to_limits(unmerged)  # no higher cap would remove these runs
+                suspects |= hit - unmerged
+                if not hit or any(isinstance(self._system.properties[n], NoError) for n in hit):
+                    break  # a range error cuts off runs, so nothing can be proved
+                untried = (untried - hit) & self.list_open()
+            if not suspects & self.list_open():
+                return
+
+    def _check_capped(
+        self, numbers: frozenset[int], cap: int, is_liveness: bool
+    ) -> Generator[Variant, Checked, _Hits]:
+        """Adopt the valid verdicts of a capped program. Return the properties with other runs."""
+        selected = self._select(numbers, Relation.OVER_APPROXIMATION)
+        variant = replace(
+            selected,
+            program=replace(selected.program, most_copies=cap, counts_merges=is_liveness),
+            label=f"more than {cap} identical messages merged",
+            only_proves=not is_liveness,
+        )
+        other = yield from check_variant(variant)
+        merged = other.list_spurious(variant)
+        discarded = frozenset(merged) if is_liveness else other.ledger.with_run
+        matches = match_properties(other.evidence.system.properties, self._system.properties)
+        asked = {n for n, same in matches.items() if same in numbers}
+        # Its search for range errors may have ended because of runs that are not real.
+        asked -= {n for n, entry in other.ledger.entries.items() if isinstance(entry, Skipped)}
+        before = self._decision.ledger.decided
+        self._adopt(other.select(asked), variant.relation, discarded)
+        if self._decision.ledger.decided != before:
+            self._deciding = other
+        if other.evidence.statistics.cause in (*RESUMABLE, Cause.UNBOUNDED_CHANNEL):
+            self._stopped = other
+        hit = frozenset(matches[n] for n in discarded & asked)
+        return _Hits(hit, hit - {matches.get(n) for n in merged})
+
+    def search_briefly(self, numbers: frozenset[int]) -> Generator[Variant, Checked, None]:
+        """Search the program itself for runs, beyond the depth at which its growth was found."""
+        if not (numbers := (numbers & self.list_open()) - self._searched):
+            return
+        self._searched |= numbers
+        selected = self._select(numbers, Relation.UNDER_APPROXIMATION)
+        variant = replace(
+            selected,
+            program=replace(selected.program, most_in_flight=MOST_IN_FLIGHT),
+            label=f"at most {MOST_IN_FLIGHT} messages in each channel",
+            states=min(STATES_UNMERGED, selected.states or STATES_UNMERGED),
+            analyses_faults=self._original.analyses_faults,
+        )
+        self._adopt((yield from plan_side_check(variant)), variant.relation)
+
+    def search_to_limits(self, numbers: frozenset[int]) -> Generator[Variant, Checked, None]:
+        """Give some properties the ordinary search, however many messages pile up."""
+        left, original = (numbers & self.list_open()) - self._finished, self._original
+        if all(isinstance(self._system.properties[n], Law | Scenario) for n in left):
+            return
+        self._finished |= left
+        variant = replace(
+            self._select(left, original.relation),
+            label="messages piling up",
+            note=self._own.growth,
+            parent=original.parent,
+            analyses_faults=original.analyses_faults,
+            deadline=original.deadline,
+            ignores_piles=True,
+        )
+        self._last = other = yield from plan_side_check(variant)
+        matches = match_properties(other.evidence.system.properties, self._system.properties)
+        is_all = not self.list_open() - left  # only then may it skip the search for range errors
+        asked = {n for n, same in matches.items() if is_all or same in left}
+        self._adopt(other.select(asked | other.ledger.with_run), Relation.REFINEMENT)
+
+    def _select(self, numbers: frozenset[int], relation: Relation) -> Variant:
+        names = frozenset(self._system.properties[number].name for number in numbers)
+        original = self._original
+        program = original.program.select_properties(names)
+        return Variant(
+            program, states=original.states, relation=relation, parent=original, wanted=names
+        )
+
+    def conclude(self) -> Decision:
+        """Return the decision, with the statistics and notes of the search that explains it."""
+        skipped = Ledger(dict.fromkeys(self._list_skipped(), Skipped()))
+        decision = replace(self._decision, ledger=self._decision.ledger.fill(skipped))
+        if self._deciding:
+            decision = decision.remark(MERGED_REMARK)
+        if not decision.ledger.open:
+            return decision.report_as(self._deciding or self._last or decision)
+        if self._own.stops_at_first and decision.has_counterexample:
+            return replace(decision, ledger=blame_limit(decision.ledger, FIRST_FOUND))
+        decision = decision.report_as(self._last or decision)
+        if self._last and _is_out_of_time(self._last):
+            stopped = self._last.evidence.statistics.stopped
+            decision = replace(decision, ledger=blame_limit(decision.ledger, stopped))
+        # The growth that merging leaves is the one to remove.
+        growth = (self._stopped and self._stopped.reported.growth) or self._own.growth
+        notes = (note for note in decision.notes if note != decision.reported.growth)
+        decision = replace(decision, notes=tuple(filter(None, (growth, *notes))))
+        if not self._stopped:
+            return decision
+        return decision.remark("the search with identical messages merged did not finish either")
+
+
+def _is_out_of_time(decision: Decision) -> bool:
+    return decision.evidence.statistics.cause is Cause.TIME_LIMIT

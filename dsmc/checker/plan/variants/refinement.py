@@ -1,0 +1,78 @@
+"""Checks a variant, and again with a finer program while merged messages leave a property in doubt.
+
+Under unlimited duplication, a message that is sent again merges with its copy in flight. Fewer messages
+then arrive, and a step that only sends changes nothing. If the validator finds that a counterexample
+depends on this, or if a fair run may have been missed, the property is open with a doubt. The finer
+program distinguishes more identical messages, or counts merged sends as steps.
+"""
+
+from __future__ import annotations
+
+from dsmc.base.frozen import replace
+from dsmc.checker.ledger import (
+    Ledger,
+    Open,
+    Relation,
+)
+from dsmc.checker.plan.variants.decisions import (
+    Decision,
+    Plan,
+    Variant,
+)
+from dsmc.engine.doubts import DoubtKind
+from dsmc.frontend.lower.merged_sends import may_miss_runs
+from dsmc.ir.system import Temporal
+
+#: Each refinement distinguishes twice as many identical messages, up to this number.
+MOST_ALIKE = 16
+_DOUBTED_PROOF = Open(
+    "it may hold only because identical messages are merged", doubt=DoubtKind.MERGED_STEP
+)
+
+
+def plan_side_check(variant: Variant) -> Plan:
+    """Check a variant, and refine it where necessary."""
+    return (yield from refine(variant, (yield from check_variant(variant))))
+
+
+def check_variant(variant: Variant) -> Plan:
+    """Check one variant, and withdraw the liveness proofs that may be due to merged messages."""
+    checked = yield variant
+    entries, system = dict(checked.ledger.entries), checked.evidence.system
+    if not variant.program.counts_merges and variant.relation is not Relation.UNDER_APPROXIMATION:
+        for number in checked.ledger.proved:
+            prop = system.properties[number]
+            if isinstance(prop, Temporal) and may_miss_runs(system, prop):
+                entries[number] = _DOUBTED_PROOF
+    decision = Decision(Ledger(entries), checked.evidence, checked, checked.notes)
+    return replace(decision, is_interrupted=checked.is_interrupted, real=checked.real)
+
+
+def refine(variant: Variant, decision: Decision) -> Plan:
+    """Check again, with a finer program, while merged identical messages leave a property in doubt.
+
+    Each round counts merged sends as steps, or else doubles the copies that are distinguished.
+    """
+    program, system, note = variant.program, decision.evidence.system, ""
+    refined: dict[str, None] = {}
+    while doubts := {n: entry.doubt for n, entry in decision.ledger.open.items() if entry.doubt}:
+        misses_step = DoubtKind.MERGED_STEP in doubts.values()
+        if decision.is_interrupted or not (misses_step or program.alike < MOST_ALIKE):
+            return decision
+        if misses_step:
+            assert not program.counts_merges
+            events = "merged sends" if system.enough else "throws"
+            program, label = replace(program, counts_merges=True), f"{events} counted as steps"
+        else:
+            program = replace(program, alike=2 * program.alike)
+            label = f"up to {program.alike} identical messages distinguished"
+        # The note names the doubted counterexamples before the doubted proofs.
+        numbers = sorted(doubts, key=lambda n: decision.ledger.entries[n] is _DOUBTED_PROOF)
+        refined |= dict.fromkeys(system.properties[number].name for number in numbers)
+        finer = yield from check_variant(
+            replace(variant, program=program, label=label, system=None)
+        )
+        decision = decision.adopt(finer, Relation.REFINEMENT)
+        states = finer.evidence.statistics.states
+        note = f"{', '.join(refined)}: checked again with {label}, {states:,} states"
+    return replace(decision, notes=(*decision.notes, note)) if note else decision
