@@ -183,6 +183,8 @@ def test_a_saturated_search_proves_or_is_given_up(proof, is_proved):
     else:
         again = plan.send(proof)
         assert (again.properties, again.part.applied) == ({0, 1}, part.applied)
+        (reanalyser,) = (s for s in attempt.supervisors if isinstance(s, Reanalyser))
+        assert reanalyser in again.supervisors  # it knows what has been analysed
 
 
 def test_an_interrupted_preparation_keeps_earlier_results():
