@@ -46,6 +46,13 @@ SENDER = "role B { on start { send M to A } }\n"
             "network fifo delay at most 1",
             {2, 3},
         ),
+        # A handler with a mutable local and an early exit still receives a due message in time.
+        (
+            "start { send M to A }; process { sleep 1 };"
+            " on M { finish(); var n = left; n -= 1; if n > 2 { throw }; open := true }",
+            "network unordered delay at most 1",
+            {0, 1},
+        ),
         # A step that is blocked does not hold time back.
         ("process { sleep 1; await left == 2; finish() }", "", {3}),
         ("process { sleep 1; atomic { var n = left; n += 1; require n == 3 }; finish() }", "", {3}),

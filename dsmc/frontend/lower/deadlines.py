@@ -18,6 +18,7 @@ from dsmc.frontend.lower.enabled import Precondition
 from dsmc.frontend.lower.network.wire import told_kind
 from dsmc.frontend.lower.procs import append_to_exits
 from dsmc.frontend.lower.scheduling import starting_of
+from dsmc.frontend.lower.scratch import list_outer_statements
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
@@ -90,7 +91,8 @@ def find_urgent(program: Program) -> Iterator[Urgent]:
         if action.origin.holds_time:
             yield Urgent(complete_guard(action, numbers), x.TRUE)
             continue
-        kind = next(filter(None, (told_kind(st, "receive") for st in action.body)), "")
+        outer = list_outer_statements(action.body)
+        kind = next(filter(None, (told_kind(st, "receive") for st in outer)), "")
         if action.name in program.deadlines:
             due: x.Expr = x.TRUE
         elif kind in timed and action.origin.kind.is_work:

@@ -29,6 +29,14 @@ def scratch(program: Program) -> Program:
     return replace(program, actions=actions, init=init, variables=variables)
 
 
+def list_outer_statements(body: s.Block) -> s.Block:
+    """Return the outermost statements of a step, also if `scratch` has put them in a scope."""
+    match body:
+        case (s.Scoped(name, inner), *_) if name == SCRATCH:
+            return inner
+    return body
+
+
 def _find_node(action: Action) -> x.Local | None:
     bound = {p.name: p.type for p in action.params} | {name: e.type for name, e in action.names}
     of = bound.get(action.origin.node)

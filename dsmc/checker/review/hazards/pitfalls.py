@@ -17,6 +17,7 @@ from dsmc.checker.review.hazards.sample import Sample, is_true, is_undefined
 from dsmc.checker.review.hazards.searches import Searches
 from dsmc.engine.outcome import Verdict
 from dsmc.frontend.lower.network.wire import told_kind
+from dsmc.frontend.lower.scratch import list_outer_statements
 from dsmc.frontend.pitfalls.suspect import Competition, Condition, Repeat, Suspect
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
@@ -85,7 +86,7 @@ def _list_receiving(system: y.System, span: Span) -> list[y.Action]:
         for action in system.actions
         if action.origin.span == span
         and action.origin.kind is y.Kind.HANDLER
-        and any(told_kind(statement, "receive") for statement in action.body)
+        and any(told_kind(statement, "receive") for statement in list_outer_statements(action.body))
     ]
 
 
