@@ -10,6 +10,8 @@ from click.testing import CliRunner
 from dsmc.checker.api import Options, check, load, program_of
 from dsmc.cli import main
 from dsmc.frontend.lower.topology import find_topology
+from tests.support.meaning.compare import compare
+from tests.support.meaning.sample import open_text
 
 # ---------------------------------------------------------------- against the definition
 
@@ -146,6 +148,16 @@ def test_a_second_request_is_a_range_error(spec, kind, engine):
     report = check(*load(spec(text)), Options(engine=engine))
     assert report.result("available").word != "holds"
     assert "before its last one has ended" in report.result("no_range_error").trace.reasons[0]
+
+
+def test_the_interpreter_rejects_a_second_operation_too():
+    text = """history reg: register<0..1> = 0
+role A { process { begin reg.read; begin reg.read; end reg.read -> 0 } }
+guarantee available(reg)
+"""
+    with open_text(text) as sample:
+        outcome = compare(sample)
+    assert outcome.agrees, str(outcome)
 
 
 @pytest.mark.parametrize(

@@ -89,6 +89,18 @@ def report_misuse(recorder, record, text):
     return record
 
 
+def report_overlap(recorder, record):
+    """Report a second `begin`. If the history has only liveness guarantees, `available` rejects it."""
+    report_misuse(recorder, record, "an operation is already pending")
+    words = [
+        list_words(code.node)[0]
+        for code in recorder.spec.properties
+        if isinstance(code.node, _GUARANTEE) and histories.find_recorder(code) is recorder
+    ]
+    if "available" in words and all(is_liveness(recorder, word) for word in words):
+        raise RangeError("an operation is already pending")
+
+
 def list_correct(recorder, state, variants):
     is_forgiven = "recovered" in variants or recorder.kind == "replicas"
     crashed = frozenset() if is_forgiven else recorder.get(state).crashed

@@ -297,7 +297,7 @@ def record_operation(run, node, context):
     pending, context = dict(record.pending).get(client), context._replace(is_code=False)
     run.note(Event("operation", *client))
     if node.kind == "begin" and pending:
-        guarantees.report_misuse(recorder, record, "an operation is already pending")
+        guarantees.report_overlap(recorder, record)
     elif node.kind == "begin":
         call = recorder.make_call(name, node.arguments, context)
         recorder.update(run, record._replace(pending=record.pending | {(client, call)}))
