@@ -109,3 +109,15 @@ def test_a_delay_that_names_a_zero_leaves_the_bound_of_the_network(spec):
     report = check(*load(spec(f"spec s\n{text}const LAG = 0\nnetwork unordered delay at most 1")))
     assert "D840" not in [warning.code for warning in report.warnings]
     assert "DELAY" not in report.configuration.network
+
+
+def test_a_wildcard_does_not_compare_with_a_parameter_of_serve():
+    text = """import "std/rpc.dsm"
+use rpc: RemoteCall<B, A, 0..1, 0..1>
+message In(v: 0..1)
+role A { on rpc.serve(_, v) { receive { In(_) {} }; return v } }
+role B { process { let got = rpc.call_and_wait(A.1, 1) }; on start { send In(1) to A.1 } }
+"""
+    with open_text(text) as sample:
+        outcome = compare(sample)
+    assert outcome.agrees, str(outcome)

@@ -140,6 +140,8 @@ def find_form(arm, scope):
 
 
 def is_new_name(name, context):
+    if name == "_":  # also where a parameter is called so
+        return True
     if name in context.locals or not (name[0].islower() or name[0] == "_"):
         return False
     found = context.scope.find(name, context.role)
