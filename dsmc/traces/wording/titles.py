@@ -175,7 +175,7 @@ def place(span: Span, own: str) -> str:
         return f"line {span.line}"
     path = PurePath(name)
     same = path.name == PurePath(own).name
-    return f"{PurePath(*path.parts[-2:]) if same else path.name}:{span.line}"
+    return f"{PurePath(*path.parts[-2:]).as_posix() if same else path.name}:{span.line}"
 
 
 # ---------------------------------------------------------------- the network's doing
