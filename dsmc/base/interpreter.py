@@ -84,6 +84,19 @@ def reserve_stack(function: Callable[P, T]) -> Callable[P, T]:
     return functools.wraps(function)(call)
 
 
+def start_with_stack(thread: threading.Thread, size: int) -> bool:
+    """Start a thread with a stack of `size` bytes, and return whether the process had room for it."""
+    with _lock:
+        usual_size = threading.stack_size(size)
+        try:
+            thread.start()
+        except RuntimeError:
+            return False
+        finally:
+            threading.stack_size(usual_size)
+    return True
+
+
 def call_on_large_stack(function: Callable[[], T]) -> T:
     """Call a function in a thread whose stack has room for the full recursion limit, and set that limit.
 
@@ -102,13 +115,9 @@ def call_on_large_stack(function: Callable[[], T]) -> T:
             done.set()
 
     sys.setrecursionlimit(max(sys.getrecursionlimit(), _NESTING))
-    usual_size = threading.stack_size(_LARGE_STACK_BYTES)
-    try:
-        threading.Thread(target=call, name="large stack", daemon=True).start()
-    except RuntimeError as error:  # no room for its stack
-        raise MemoryError from error
-    finally:
-        threading.stack_size(usual_size)
+    thread = threading.Thread(target=call, name="large stack", daemon=True)
+    if not start_with_stack(thread, _LARGE_STACK_BYTES):
+        raise MemoryError
     while not done.wait(0.05):  # on Windows, a signal does not end a wait
         pass
     if errors:

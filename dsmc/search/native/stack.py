@@ -9,6 +9,7 @@ from collections.abc import Callable
 from concurrent.futures import Future, wait
 from graphlib import CycleError, TopologicalSorter
 
+from dsmc.base.interpreter import start_with_stack
 from dsmc.ir.evaluate import MAX_DEPTH
 
 _MIB = 1 << 20
@@ -27,9 +28,6 @@ _FUNCTION = re.compile(
 _ARRAY = re.compile(r"\bu64 \w+\[(\d+)\](?:\[(\d+)\])?")
 #: The name in C of a function of the spec. Only these can recurse deeply.
 _SPEC_FUNCTION = re.compile(r"\bf_\w+")
-
-#: `threading.stack_size` is a setting of the whole process.
-_starting = threading.Lock()
 
 
 def bound_stack_use(model: str) -> int:
@@ -72,7 +70,7 @@ class Stack:
             except BaseException as error:  # noqa: BLE001 - raised in the calling thread
                 result.set_exception(error)
 
-        if not self._start(threading.Thread(target=run, name="model")):
+        if not start_with_stack(threading.Thread(target=run, name="model"), self.size):
             return function(*arguments)  # the bound is seldom reached
         try:
             while not wait([result], 0.05).done:  # Windows handles no signal during a wait
@@ -80,15 +78,3 @@ class Stack:
         finally:
             wait([result])  # C must have returned before its memory is freed
         return result.result()
-
-    def _start(self, thread: threading.Thread) -> bool:
-        """Start a thread with this stack, and return whether the process had room for it."""
-        with _starting:
-            before = threading.stack_size(self.size)
-            try:
-                thread.start()
-            except RuntimeError:
-                return False
-            finally:
-                threading.stack_size(before)
-        return True

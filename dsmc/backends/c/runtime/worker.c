@@ -4,7 +4,7 @@
 
 /* ---- lists */
 
-OWN_FRAME static int commit_list(list *l, u64 count)
+static int commit_list(list *l, u64 count)
 {
 	u64 room = count + COMMIT < l->reserved ? count + COMMIT : l->reserved;
 	if (count > room || !commit_pages(l->at + l->room, (room - l->room) * sizeof(u64)))
@@ -13,10 +13,8 @@ OWN_FRAME static int commit_list(list *l, u64 count)
 	return 1;
 }
 
-int list_reserve(list *l, u64 count)
+OWN_FRAME static int grow_list(list *l, u64 count)
 {
-	if (count <= l->room)
-		return 1;
 	if (l->lent)
 		return commit_list(l, count);
 	u64 room = count + l->room / 2 + 64;
@@ -26,6 +24,11 @@ int list_reserve(list *l, u64 count)
 	l->at = at;
 	l->room = room;
 	return 1;
+}
+
+int list_reserve(list *l, u64 count)
+{
+	return LIKELY(count <= l->room) || grow_list(l, count);
 }
 
 int list_add(list *l, u64 v)
