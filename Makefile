@@ -16,7 +16,7 @@ MADE := $(VENV)/stamp-made
 RUN := $(VENV)/stamp-run
 DEV := $(VENV)/stamp-dev
 
-.PHONY: help demo test test-slow durations check format golden bench bench-all bench-cluster bench-postgres bench-lineage docs fuzz test-many test-minimums wheel clean
+.PHONY: help demo test test-slow durations check format golden bench bench-all bench-cluster bench-postgres bench-lineage docs fuzz test-many test-minimums test-platforms wheel clean
 
 help:
 	@echo "make demo            find a bug in a leader election and draw it in out/"
@@ -30,6 +30,7 @@ help:
 	@echo "make fuzz            test reductions, lowering and the laws on generated specs [SECONDS=300 SEED=n SPECS=n PROCESSES=n]"
 	@echo "make test-many       run every test, with many random examples (hours)"
 	@echo "make test-minimums   run a few tests with the lowest declared version of every dependency"
+	@echo "make test-platforms  compare with ARM64 under qemu and Windows under Wine, and compile for macOS"
 	@echo "make bench           run the benchmarks and update bench/RESULTS.md (over an hour)"
 	@echo "make bench-all       run the benchmarks at every size (hours)"
 	@echo "make bench-cluster   measure the distributed search, on a private Ray"
@@ -141,6 +142,10 @@ test-minimums:
 	$(OLD)/bin/ruff check .
 	$(OLD)/bin/mypy --cache-dir $(OLD)/mypy --follow-imports skip dsmc/base/escaping.py
 	$(OLD)/bin/lint-imports
+
+test-platforms: $(DEV)
+	$(BIN)/python -m tests.platforms.tools
+	$(BIN)/python -m pytest --tier all tests/platforms
 
 wheel: $(DEV)
 	$(BIN)/python -m pip wheel --quiet --no-deps --wheel-dir dist .

@@ -34,7 +34,8 @@ pytest.register_assert_rewrite(
     "tests.support.agreement", "tests.support.liveness_c", "tests.support.reduced"
 )
 
-collect_ignore = ["data"]  # stored files include models that are meant to fail
+# Stored files include models that are meant to fail. `make test-platforms` names its own folder.
+collect_ignore = ["data", "platforms"]
 
 os.environ["DSMC_STRICT_REDUCTIONS"] = "1"  # no fallback may hide a defect, in any process
 os.environ["DSMC_PROGRESS"] = "0"  # output must not depend on the load
