@@ -14,6 +14,21 @@ reader, writer = os.pipe()
 os.close(reader)
 print(subprocess.run([sys.executable, "-m", "dsmc", *sys.argv[1:]], stdout=writer).returncode)
 """
+#: Runs the command line with a search that reads from address 0.
+CRASHING = """
+from dsmc.cli import entry
+from dsmc.search.native.binding import Search
+Search.begin = lambda search: search._c.dsmc_begin(None)
+entry()
+"""
+
+
+def test_a_crash_in_c_is_an_internal_error(windows):
+    done = windows.run_python(
+        "-c", CRASHING, "check", SPECS / "overflow.dsm", *UNREDUCED, "--no-cache"
+    )
+    assert done.returncode == 4
+    assert "the C engine crashed" in done.stderr
 
 
 def test_a_checkpoint_on_another_drive_resumes(windows, second_drive):

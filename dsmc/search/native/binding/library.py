@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import ctypes
+import os
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Sequence
 from typing import Literal, Self, cast
@@ -32,7 +33,8 @@ class Library:
             raise AttributeError(name)
         if name not in self._functions:
             prototype = ctypes.CFUNCTYPE(*SIGNATURES[name])  # type: ignore[arg-type]
-            self._functions[name] = prototype(self._code.address(name))
+            function = prototype(self._code.address(name))
+            self._functions[name] = _report_crashes(function) if os.name == "nt" else function
         return self._functions[name]
 
     def upgrade(self) -> bool:
@@ -41,6 +43,18 @@ class Library:
         if has_arrived:
             self._functions.clear()
         return has_arrived
+
+
+def _report_crashes(function: Callable[..., int]) -> Callable[..., int]:
+    """On Windows, ctypes turns a crash into an `OSError`, which callers would take for a file error."""
+
+    def call(*arguments: object) -> int:
+        try:
+            return function(*arguments)
+        except OSError as error:
+            raise SystemError(f"the C engine crashed ({error})") from error
+
+    return call
 
 
 class Resource(ABC):
