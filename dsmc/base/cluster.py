@@ -144,6 +144,8 @@ def _hold_connection(address: str, workers: int) -> Iterator[Cluster]:
     if _open:
         yield _open[0]
         return
+    if address == LOCAL and os.name == "nt":  # it could neither lock its folder nor end Ray
+        raise _make_error("D760", "--cluster local does not work on Windows", "use --jobs, or WSL")
     if importlib.util.find_spec("ray") is None:
         help = "run pip install '.[ray]' in a checkout of dsmc"
         raise _make_error("D732", "--cluster needs Ray", help)
@@ -201,8 +203,6 @@ def _refuse_ray(need: str) -> Mistakes:
 @contextmanager
 def start_private(cpus: Sequence[int]) -> Iterator[PrivateInstance]:
     """Run Ray on loopback with a node for each CPU count. It ends even if this process is killed."""
-    if os.name == "nt":  # it could neither lock its folder nor end Ray's processes
-        raise _make_error("D760", "--cluster local does not work on Windows", "use --jobs, or WSL")
     if _get_ray_version() != _PRIVATE_RAY:
         raise _refuse_ray("--cluster local is tested only with Ray {}.{}".format(*_PRIVATE_RAY))
     with _make_folder() as folder, _use_new_token():

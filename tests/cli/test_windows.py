@@ -12,6 +12,8 @@ from types import SimpleNamespace
 import pytest
 from click.testing import CliRunner
 
+from dsmc.base import cluster
+from dsmc.base.diagnostics import Mistakes
 from dsmc.base.interpreter import call_on_large_stack
 from dsmc.cli import main
 from dsmc.cli.commands import history
@@ -59,7 +61,6 @@ class ResolvedPath(PureWindowsPath):
 
 
 def test_histories_on_several_drives_get_separate_folders(monkeypatch):
-
     files = [ResolvedPath(rf"{drive}\runs\h.jsonl") for drive in ("C:", "D:", r"\\host\share")]
     out = PureWindowsPath("out")
     monkeypatch.setattr(history, "os", SimpleNamespace(path=ntpath))
@@ -86,6 +87,13 @@ def test_an_invalid_argument_on_a_pipe_means_that_it_is_closed(monkeypatch, tmp_
         output = pipe if is_pipe else file
         assert output._is_closed_windows_pipe(OSError(errno.EINVAL, "")) == is_pipe
         assert not output._is_closed_windows_pipe(OSError(errno.ENOSPC, ""))
+
+
+def test_a_local_cluster_is_refused_before_ray_is_asked_for(monkeypatch):
+    monkeypatch.setattr(cluster, "os", SimpleNamespace(name="nt"))
+    monkeypatch.setattr(cluster.importlib.util, "find_spec", lambda _: None)
+    with pytest.raises(Mistakes, match="does not work on Windows"), cluster.connect("local"):
+        pass
 
 
 def test_a_large_stack_holds_the_deepest_recursion():
