@@ -170,9 +170,13 @@ def _run_compiler(command: list[str], seconds: float | None) -> None:
     signal.signal(signal.SIGCHLD, signal.SIG_DFL)  # if ignored, there is no exit status
     try:
         done = subprocess.run(  # noqa: S603 - the user's own compiler
-            command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
-            timeout=seconds, check=False,
-        )  # fmt: skip
+            command,
+            stdin=subprocess.DEVNULL,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
+            timeout=seconds,
+            check=False,
+        )
     except subprocess.TimeoutExpired:
         _report(Outcome(Status.HUNG))
         os.killpg(os.getpid(), signal.SIGKILL)  # this process, and all that the compiler started

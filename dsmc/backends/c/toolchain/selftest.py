@@ -113,10 +113,9 @@ def build_child_command() -> list[str]:
     if not sys.executable or getattr(sys, "frozen", False):
         raise SelfTestError("there is no Python executable to run the compiler's self-test")
     folders = [str(folder) for folder in sys.path if Path(folder).is_absolute()]
-    package_root = str(
-        Path(__file__).absolute().parents[__name__.count(".")]
-    )  # of an editable install
-    return [sys.executable, "-S", "-c", _CHILD, *folders, package_root]
+    # An editable installation is not on `sys.path`.
+    package_root = Path(__file__).absolute().parents[__name__.count(".")]
+    return [sys.executable, "-S", "-c", _CHILD, *folders, str(package_root)]
 
 
 def _read_outcome(output: str, exit_code: int) -> Outcome:
@@ -204,9 +203,13 @@ def _run_child(request: Request) -> subprocess.CompletedProcess[bytes]:
     with open(writer, "wb", buffering=0) as pipe:  # noqa: PTH123
         try:
             child = subprocess.Popen(  # noqa: S603
-                command, stdin=reader, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
-                start_new_session=True, creationflags=getattr(subprocess, "CREATE_NO_WINDOW", 0),
-            )  # fmt: skip
+                command,
+                stdin=reader,
+                stdout=subprocess.PIPE,
+                stderr=subprocess.STDOUT,
+                start_new_session=True,
+                creationflags=getattr(subprocess, "CREATE_NO_WINDOW", 0),
+            )
         finally:
             os.close(reader)
         with child:
