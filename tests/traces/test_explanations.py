@@ -452,3 +452,12 @@ def test_instances_with_equal_state_keep_their_names(explain):
         """
     )
     assert [one.text for one in describe_state(trace, final=False)] == ["a: n = 0", "b: n = 0"]
+
+
+def test_a_map_comprehension_inside_enabled_is_explained(explained):
+    """The comprehension is a fold whose own type is a map."""
+    report = explained("""var box: map<0..1, bool>
+    var done: bool = false
+    action finish when box == [k: false for k in 0..1] { done := true }
+    invariant stuck { not enabled(finish) }""")
+    assert "stuck is violated" in report.result("stuck").trace.render("text")

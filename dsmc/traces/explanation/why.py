@@ -252,7 +252,7 @@ class Why:
 
 def _find_map(e: x.Fold) -> x.Expr | None:
     """Return the partial map whose keys a set holds, if the spec has written only the map."""
-    inside = (one for one in x.walk(e) if isinstance(one.type, Map))
+    inside = (one for one in x.walk(e) if one is not e and isinstance(one.type, Map))
     return next((one for one in inside if one.span == e.span), None)
 
 
