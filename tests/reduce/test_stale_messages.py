@@ -171,6 +171,29 @@ def test_stale_answers(text, is_discarded):
     assert is_first_answer_discarded(part) == is_discarded
 
 
+def test_a_request_number_may_overflow():
+    text = """spec overflowing
+message Ask(id: 0..2)
+message Answer(id: 0..2)
+role Server[2] { on Ask(id) { reply Answer(id) } }
+role Client {
+  var rid: 0..2 = 0
+  process {
+    loop {
+      rid += 1
+      broadcast Ask(rid) to Server
+      var heard = false
+      while not heard { receive { Answer(id) { if id == rid { heard := true } } } }
+    }
+  }
+}
+invariant small { Client.1.rid <= 2 }
+"""
+    counts = compare(system_of(text))
+    assert counts["smaller"]
+    assert counts["unreplayed"] == counts["spurious"] == 0
+
+
 def test_replay_takes_a_stale_answer_from_its_queue():
     counts = compare(system_of(numbered(rest="network fifo")))
     assert all(counts[key] for key in ("detours", "smaller", "replayed"))

@@ -30,7 +30,7 @@ State: TypeAlias = tuple[int, tuple[tuple[x.Expr, x.Expr], ...]]
 
 #: With more states of a process, the condition would cost more than it saves.
 _MAX_STATES = 1_000
-#: The value of a field of an option that is `none`.
+#: The value of a field of an option that is `none`, and of a computation with a range error.
 _ABSENT = x.Lit((), t.Tuple(()))
 
 
@@ -142,7 +142,9 @@ def _run(block: s.Block, before: Mapping[x.Expr, x.Expr]) -> Values:
         if isinstance(st, s.Let):
             names[st.name] = compute(st.value)
         elif isinstance(st, s.Assign) and values.keys() & (leaves := [*_split(st.place.value)]):
-            assigned = zip(leaves, map(compute, _split(compute(st.value))), strict=True)
+            whole = compute(st.value)
+            parts = [_ABSENT] * len(leaves) if whole == _ABSENT else map(compute, _split(whole))
+            assigned = zip(leaves, parts, strict=True)
             values |= {leaf: value for leaf, value in assigned if leaf in values}
     return {e: value for e, value in values.items() if isinstance(value, x.Lit)}
 
