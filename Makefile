@@ -20,7 +20,7 @@ DEV := $(VENV)/stamp-dev
 
 help:
 	@echo "make demo            find a bug in a leader election and draw it in out/"
-	@echo "make test            run the quick tests (about 3 minutes)"
+	@echo "make test            run the quick tests (3 to 5 minutes)"
 	@echo "make test-slow       run the other tests and models"
 	@echo "make durations       measure the quick tests, and defer those that take too long"
 	@echo "make check           check formatting, lint, types and import contracts"
