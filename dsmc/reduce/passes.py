@@ -62,8 +62,11 @@ def _add_monitors(part: Reduced, goal: Goal) -> Reduced:
     from dsmc.reduce.monitors.rewrite import add_monitors
 
     source, wanted = part.system, goal.undecided
-    if goal.allowed.keep_lengths:  # a monitor replaces an observer only for both of its properties
-        wanted = wanted.union(*(o.properties for o in source.observers if wanted & {*o.properties}))
+    if goal.allowed.keep_lengths:
+        # A monitor replaces an observer only for both of its properties. The invariant must end the
+        # search: after a violation the observer stops changing, so only it knows the quiescent states.
+        safety = wanted & list_names(p for p in source.properties if isinstance(p, y.Invariant))
+        wanted = wanted.union(*(o.properties for o in source.observers if safety & {*o.properties}))
     names = [prop.name for prop in source.properties]
     numbers = [number for number, name in enumerate(names) if name in wanted]
     monitored = add_monitors(source, numbers, [names.index(name) for name in goal.false_alarms])

@@ -125,6 +125,26 @@ def test_a_malformed_history_is_still_an_error(reduced):
     assert {r.name: r.word for r in report.results}["no_range_error"] == "violated"
 
 
+def test_a_run_comes_to_rest_as_soon_as_a_violated_observer_does(spec):
+    """After the violation `close` changes nothing, although it would change a monitor."""
+    text = """enum Step { pay, ship }
+message Ask
+message Place(n: 0..2)
+history h: saga<Step>
+role Runner[2] {
+  stable place: 0..2 = 0
+  fair action go when place < 2 { place += 1; h.step(if place == 1 then pay else ship) }
+  fair action close { h.end }
+  on Ask { reply Place(place) }
+}
+guarantee all_or_compensated(h)
+"""
+    (job,) = load(spec(text))
+    options = Options(reductions=at_once(Reductions()), minimise=False, handler_coverage=False)
+    result = check(job, options).result("all_or_compensated_at_rest")
+    assert (result.steps, result.shortest) == (5, True)
+
+
 def test_a_trace_duplicates_only_what_it_needs(reduced):
     text = """spec s
 message Go
