@@ -40,7 +40,7 @@ CASES = [
     (
         "register<0..1> = 0",
         "monotonic_reads",
-        f"if {ME} == 0 {{ {READ} }}",
+        f"if {ME} == 0 {{ {WRITE}; {READ} }}",
         "no read follows another",
     ),
     (
@@ -61,6 +61,15 @@ CASES = [
         f"if {ME} == 0 {{ {READ}; {WRITE} }}",
         "no read follows a write",
     ),
+    ("register<0..1> = 0", "read_your_writes", READ, "no write begins (record it with"),
+    ("register<0..1> = 0", "monotonic_reads", READ, "no write begins"),
+    ("register<0..1> = 0", "writes_follow_reads", READ, "no write begins"),
+    (
+        "register<0..1> = 0",
+        "monotonic_writes",
+        f"{READ}; {NEVER} {{ {WRITE} }}",
+        "no write begins (no run reaches",
+    ),
     ("register<0..1> = 0", "available", READ, ""),
     ("register<0..1> = 0", "available", f"{NEVER} {{ {READ} }}", "no operation begins"),
     ("register<0..1> = 0", "convergent", READ, "no fair run keeps reading"),
@@ -75,6 +84,10 @@ CASES = [
     (TX, "serializable", "h.begin; h.commit", "no transaction reads or writes"),
     (TX, "no lost_update", "h.begin; h.write(0, 1); h.commit", "no transaction reads"),
     (TX, "no lost_update", "h.begin; h.read(0, 0); h.commit", "no transaction writes"),
+    *(
+        (TX, f"no {anomaly}", "h.begin; h.read(0, 0); h.commit", "no transaction writes")
+        for anomaly in ("non_repeatable_read", "read_skew", "g2_item", "g2")
+    ),
     (TX, "read_uncommitted", "h.begin; h.write(0, 1); h.commit", ""),
     (TX, "no phantom", "h.begin; h.read(0, 0); h.commit", "no transaction reads a predicate"),
     (BROADCAST, "fifo_order", f"h.deliver({ME})", "no message is sent"),

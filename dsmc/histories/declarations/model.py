@@ -64,7 +64,7 @@ class Declaration(Frozen):
     source: str
     #: The titles of the next weaker guarantees of the same subject.
     implies: tuple[str, ...] = ()
-    #: Without any one of these, the guarantee cannot be violated.
+    #: Without any one of these, the guarantee has nothing to relate, and holds vacuously if it holds.
     needs: tuple[Need, ...] = ()
     #: Without any one of these, one clause of it cannot be violated.
     partly_needs: tuple[Need, ...] = ()

@@ -23,8 +23,9 @@ _level = partial(
     partly_needs=(_READ,),
 )
 _further_level = partial(_level, is_for_recordings=True)
-_anomaly = partial(Declaration, Subject.TRANSACTIONS, Family.ANOMALY, needs=(_COMMIT, _READ))
-_read_write_anomaly = partial(_anomaly, needs=(_COMMIT, _READ, _WRITE))
+_anomaly = partial(
+    Declaration, Subject.TRANSACTIONS, Family.ANOMALY, needs=(_COMMIT, _READ, _WRITE)
+)
 
 _availability = partial(
     Declaration,
@@ -214,24 +215,22 @@ DECLARATIONS = (
         synonyms=("g0",),
         needs=(_COMMIT, _WRITE),
     ),
-    _read_write_anomaly("dirty_read", "G1a or G1b: an aborted read or an intermediate read", _ADYA),
-    _read_write_anomaly(
-        "aborted_read", "G1a: a read from an aborted transaction", _ADYA, synonyms=("g1a",)
-    ),
-    _read_write_anomaly(
+    _anomaly("dirty_read", "G1a or G1b: an aborted read or an intermediate read", _ADYA),
+    _anomaly("aborted_read", "G1a: a read from an aborted transaction", _ADYA, synonyms=("g1a",)),
+    _anomaly(
         "intermediate_read",
         "G1b: a read of a value that its writer later overwrote",
         _ADYA,
         synonyms=("g1b",),
     ),
-    _read_write_anomaly(
+    _anomaly(
         "circular_information_flow",
         "G1c: a cycle of read and write dependencies",
         _ADYA,
         synonyms=("g1c",),
     ),
     _anomaly("non_repeatable_read", "A transaction read two versions of a key", _ADYA),
-    _read_write_anomaly(
+    _anomaly(
         "lost_update",
         "P4: two transactions read the same version of a key, and both wrote the key",
         _ADYA,
@@ -243,12 +242,12 @@ DECLARATIONS = (
         _ADYA,
         synonyms=("g_single",),
     ),
-    _read_write_anomaly(
+    _anomaly(
         "write_skew",
         "Each of two transactions overwrote a different key that the other read",
         _ADYA,
     ),
-    _read_write_anomaly(
+    _anomaly(
         "long_fork", "Two readers observed writes to different keys in opposite orders", _SOVRAN
     ),
     _anomaly("g2_item", "A cycle with an item anti-dependency", _ADYA),
@@ -257,7 +256,7 @@ DECLARATIONS = (
         "A cycle with a predicate anti-dependency",
         _ADYA,
         synonyms=("phantom_read",),
-        needs=(_COMMIT, _PREDICATE),
+        needs=(_COMMIT, _PREDICATE, _WRITE),
     ),
     _anomaly("g2", "A cycle with an item or predicate anti-dependency", _ADYA),
 )
