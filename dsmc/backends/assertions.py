@@ -21,6 +21,14 @@ def instrument_init(system: y.System) -> s.Block:
     return append_to_exits(system.init, checks) if checks else system.init
 
 
+def is_initial_check(number: int) -> bool:
+    """Return whether an assertion tests a property's condition on initial states.
+
+    Like any condition of a property, it counts as false where it is undefined, and is no range error.
+    """
+    return number < 0
+
+
 def _list_initial_checks(system: y.System) -> tuple[s.Assert, ...]:
     """These have negative numbers, unlike the assertions of the spec."""
     return tuple(

@@ -128,6 +128,32 @@ def test_initial_states_stuttering_and_ranges(
     assert steps is None or reason in result.trace.render()
 
 
+@pytest.mark.parametrize("engine", ["python", "c"])
+@pytest.mark.parametrize("start", ["= 0", "in 0..1"])
+def test_a_mapping_that_is_undefined_at_the_start_cuts_off_no_run(spec, engine, start):
+    path = spec(
+        f"var y: 0..2 {start}\naction up when y < 2 {{ y += 1 }}\ninvariant small {{ y < 2 }}\n"
+        'invariant natural { y >= 0 }\nrefines r of "zero.dsm" { x = 1 div y - 1 div y }'
+    )
+    path.with_name("zero.dsm").write_text("var x: 0..3 = 0")
+    (job,) = load(path)
+    report = check(job, Options(engine=engine, threads=1))
+    words = {result.name: result.word for result in report.results}
+    assert words == {"small": "violated", "natural": "holds", "r": "violated"}
+    assert "the mapping gives `x` no valid value" in report.result("r").trace.render()
+
+
+def test_selected_range_errors_include_those_of_a_mapping(spec):
+    path = spec(
+        "var y: 0..1 = 1\naction down when y > 0 { y -= 1 }\n"
+        'refines r of "one.dsm" { x = 1 div y; hide z }'
+    )
+    path.with_name("one.dsm").write_text("var x: 0..3 = 1\nvar z: bool")
+    (job,) = load(path)
+    (result,) = check(job, Options(properties=("no_range_error",))).results
+    assert (result.name, result.word, result.steps) == ("no_range_error", "violated", 1)
+
+
 @either_way
 @pytest.mark.parametrize("last", [1, 2, 3])
 def test_only_symmetries_of_both_specs_are_used(write, extra, hide, last):

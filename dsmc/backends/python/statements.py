@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 
+from dsmc.backends.assertions import is_initial_check
 from dsmc.backends.limits import MAX_ROUNDS
 from dsmc.backends.python.assignments import Assignments
 from dsmc.backends.python.expressions import Expressions
@@ -168,7 +169,18 @@ class Statements(Assignments):
     def _assert(self, condition: x.Expr, number: int) -> None:
         self._reading(condition)
         note = f"('assert', (), (), '{number}')" if self._traced else self._assertions[number]
-        self.inside(f"if not {self.e.test(condition)}:", lambda: self.line(f"ev += ({note},)"))
+
+        def fail() -> None:
+            self.line(f"ev += ({note},)")
+
+        def test() -> None:
+            self.inside(f"if not {self.e.test(condition)}:", fail)
+
+        if is_initial_check(number):
+            self.inside("try:", test)
+            self.inside("except RangeError:", fail)
+        else:
+            test()
 
     def _mark(self, kind: str, args: tuple[x.Expr, ...], text: str) -> None:
         if self._traced:

@@ -4,10 +4,14 @@ A step is progress if it changes the state, and the state includes what the decl
 their histories. An unselected guarantee is dropped unless a selected property could tell the difference.
 Nothing else that exists only for a property can make a step count: ghost variables always stay, and the
 observer of a `refines` changes only together with the variables that it maps.
+
+A selected `no_range_error` covers the observers of all properties: a history may be ill-formed, and the
+mapping of a `refines` undefined.
 """
 
 from __future__ import annotations
 
+import functools
 from collections.abc import Callable
 
 from dsmc.base.frozen import replace
@@ -17,10 +21,13 @@ from dsmc.ir import system as y
 from dsmc.ir.history import Promise
 from dsmc.ir.protocol import Program
 from dsmc.ir.temporal import has_next
+from dsmc.ir.total import total
 
 
 def lower_selection(program: Program, run_passes: Callable[[Program], Program]) -> Program:
     """Lower a program, with the variables of the unselected guarantees that matter."""
+    if program.unselected.keeps_errors:
+        run_passes = functools.partial(_lower_with_mappings, run_passes=run_passes)
     unselected = program.unselected.promises
     if not (unselected and _may_need_guarantees(program)):
         return run_passes(program)
@@ -56,6 +63,27 @@ def _lower_with(
     names = {name for promise in added for name in promise.list_names()}
     names -= {prop.name for prop in program.properties}
     return replace(lowered, properties=tuple(p for p in lowered.properties if p.name not in names))
+
+
+def _lower_with_mappings(program: Program, run_passes: Callable[[Program], Program]) -> Program:
+    """Lower a program with the observer of each unselected `refines` that may cause a range error."""
+
+    def lower_with(names: set[str]) -> Program:
+        added = (prop for prop in program.unselected.properties if prop.name in names)
+        lowered = run_passes(replace(program, properties=(*program.properties, *added)))
+        kept = tuple(prop for prop in lowered.properties if prop.name not in names)
+        return replace(lowered, properties=kept)
+
+    unselected = {one.property for one in program.abstractions}
+    unselected -= {prop.name for prop in program.properties}
+    complete = lower_with(unselected)
+    functions = {function.name: function for function in complete.functions}
+    needed = unselected & {
+        observer.promise.property
+        for observer in complete.observers
+        if observer.refines and not all(total(e, functions) for e in observer.refines.values)
+    }
+    return complete if needed == unselected else lower_with(needed)
 
 
 def _is_needed(promise: Promise, lowered: Program) -> bool:

@@ -46,6 +46,15 @@ class Deciders:
         e = self._expressions()
         return self.condition("within", e, e.test(self._system.within), 0)
 
+    def starts(self) -> list[str]:
+        """Return a function for each condition on initial states. It is false where it is undefined."""
+        lines: list[str] = []
+        for number, prop in enumerate(self._system.properties):
+            if isinstance(prop, Transition) and prop.initial != x.TRUE:
+                e = self._expressions()
+                lines += self.condition(f"initially_{number}", e, e.test(prop.initial), 0)
+        return lines
+
     def steps(self) -> list[str]:
         """Does a step break a property?"""
         lines: list[str] = []

@@ -4,6 +4,7 @@ body is run again for each way, so nothing needs to be remembered but the choice
 
 from __future__ import annotations
 
+from dsmc.backends.assertions import is_initial_check
 from dsmc.backends.c.codegen.access import Access
 from dsmc.backends.c.codegen.deciders import bound, failed
 from dsmc.backends.c.codegen.emitter import Emitter
@@ -210,7 +211,8 @@ class Statements:
 
     def _assert(self, condition: x.Expr, number: int) -> None:
         prop = self._assertions[number]
-        self.w.line(f"if (!{self.e.test(condition)}) ev[{prop >> 6}] |= {1 << (prop & 63):#x}ull;")
+        test = f"initially_{prop}(c, p)" if is_initial_check(number) else self.e.test(condition)
+        self.w.line(f"if (!{test}) ev[{prop >> 6}] |= {1 << (prop & 63):#x}ull;")
 
     # ------------------------------------------------------------ assignment
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dsmc.backends.acting import actor, labels, named
 from dsmc.backends.assertions import instrument_init, list_assertions
-from dsmc.backends.c.codegen.deciders import failed, used
+from dsmc.backends.c.codegen.deciders import Deciders, failed, used
 from dsmc.backends.c.codegen.emitter import Emitter
 from dsmc.backends.c.codegen.ends import Ends, Tags
 from dsmc.backends.c.codegen.expressions import Expressions
@@ -60,7 +60,8 @@ class Steps:
         init = narrow(instrument_init(self._system), self._system)
         self._run(e, init, "begun(c, p); out = c->out;")
         failure = ["\tc->broken = 0;", "\tc->failed = 1;", *self._forget_calls()]
-        head = ["static void initial(ctx *c)", "{", "\tu64 *out = c->out;"]
+        conditions = Deciders(self._system, self._layout, self._pool).starts()
+        head = [*conditions, "static void initial(ctx *c)", "{", "\tu64 *out = c->out;"]
         return [*self._ends.begun(), *head, *e.w.lines, "\treturn;", *failed(e, failure), "}", ""]
 
     def _start(self, e: Expressions) -> None:
