@@ -206,6 +206,26 @@ model m { explore while x < 2; explore by fingerprints; expect all hold }"""
     assert "not used: `expect all hold`" in output
 
 
+@pytest.mark.parametrize(
+    ("block", "condition"), [("", "LIMIT <= 15"), ("{ const CALLS = 15 }", "LIMIT <= rpc.CALLS")]
+)
+def test_a_condition_names_a_library_constant_only_if_the_user_sets_it(spec, block, condition):
+    path = spec(f"""import "std/rpc.dsm"
+const LIMIT = 1
+use rpc: RemoteCall<Client, Server, bool, bool> {block}
+role Client {{ process {{ rpc.call(Server, true) }} }}
+role Server {{
+  var used: 0..40 = 0
+  on rpc.serve(client, request) {{ used := LIMIT + 5; return true }}
+}}
+invariant fits {{ Server.used <= 20 }}
+""")
+    options = Options(properties=("fits",))
+    table = solved(path, "LIMIT", options=options, ranges={"LIMIT": range(15, 17)})
+    assert table.rows[0].combination.numbers["rpc.CALLS"] == 15
+    assert conditions(table)["fits"] == condition
+
+
 # ---------------------------------------------------------------- the command
 
 

@@ -10,7 +10,7 @@ from contextlib import suppress
 from functools import partial
 from itertools import pairwise
 
-from dsmc.analyses.solve.sweep import Combination, combinations, related
+from dsmc.analyses.solve.sweep import Combination, combinations, list_own_constants, related
 from dsmc.base.diagnostics import Diagnostic, Mistakes
 from dsmc.base.executor import WorkerLost
 from dsmc.base.frozen import Frozen, replace
@@ -220,12 +220,15 @@ def _told(watch: Watcher | None, number: int, of: int) -> Watcher | None:
 
 
 def _spoken(job: Job, names: Sequence[str], rows: Sequence[Row]) -> tuple[Name, ...]:
-    """The constants that a condition may speak of: those that every combination has."""
-    near = related(job, names)
+    """The constants that a condition may speak of: those of the user that every combination has.
+
+    A library's default would enter a condition only because it happens to equal the boundary.
+    """
+    near, own = related(job, names), list_own_constants(job)
     every = [row.combination.numbers for row in rows if row.report is not None]
     common = [name for name in every[0] if all(name in numbers for numbers in every)]
     found = []
-    for name in (*names, *(name for name in common if name not in names)):
+    for name in (*names, *(name for name in common if name in own and name not in names)):
         values = {numbers[name] for numbers in every}
         value = values.pop() if len(values) == 1 else None
         found.append(Name(name, _NEAR if name in near or value is None else _FAR, value))

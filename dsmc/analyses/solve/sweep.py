@@ -47,6 +47,12 @@ def related(job: Job, names: Sequence[str]) -> frozenset[str]:
     return frozenset[str]().union(*map(_numbers(job).needs, names))
 
 
+def list_own_constants(job: Job) -> frozenset[str]:
+    """Return the constants that the user declares or sets."""
+    numbers = _numbers(job)
+    return frozenset(filter(numbers.is_own, numbers.names))
+
+
 def _given(
     job: Job, names: Sequence[str], ranges: Mapping[str, range], values: dict[str, int]
 ) -> Iterator[dict[str, int]]:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from dsmc.base.diagnostics import Problems
+from dsmc.frontend.prelude.library import is_prelude
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.parser import Parsed
 from dsmc.frontend.typecheck import constants, protocol, types
@@ -39,6 +40,13 @@ class Numbers:
         """Has a constant a value that is no whole number?"""
         of = constants.constant(self._scope, name).type
         return not isinstance(of, t.Int | t.Unknown)
+
+    def is_own(self, name: str) -> bool:
+        """Return whether the user declares a constant or gives its value, unlike a library's default."""
+        node = self._scope.declared[name].node
+        assert isinstance(node, ast.Const)
+        written = filter(None, (node, node.value))
+        return name in self._scope.overrides or not all(is_prelude(n.span.source) for n in written)
 
     def type(self, name: str) -> t.Type | None:
         """The type that a constant is declared with; None without one."""
