@@ -144,6 +144,34 @@ def test_a_crash_in_a_synchronous_handler_does_not_end_quiescence(spec):
     assert (profile.smallest, profile.exceptions) == (((0,),), ())
 
 
+def test_a_scenario_needs_the_loss_that_its_trace_omits(spec):
+    text = """message M
+    role A { on start { send M to B.1 } }
+    role B { var got: bool; on M { got := true } }
+    scenario after_loss impossible { A.start; ...; lose M from A to B; B on M }
+    """
+    profile = compare_with_every_point(spec(text), "lose at most 1; duplicate")["after_loss"]
+    assert profile.smallest == ((1, 1),)
+
+
+#: In each, the fault causes a range error that hides the counterexample without faults.
+HIDDEN_RUNS = {
+    "fail work at most 1": """role A {
+      var x: 0..1; var bad: bool
+      action go(v in 0..1) { if v == 0 { try { work: skip } catch { x += 2 } } else { bad := true } }
+    }
+    invariant good { not A.bad }""",
+    "crash A at most 1": """role A { stable x: 0..1; on crash { x += 2 } }
+    quiescent good { A.x == 1 }""",
+}
+
+
+@pytest.mark.parametrize("faults", HIDDEN_RUNS)
+def test_no_run_is_inferred_where_a_range_error_hides_it(spec, faults):
+    profile = compare_with_every_point(spec(HIDDEN_RUNS[faults]), faults)["good"]
+    assert (profile.smallest, profile.unknown) == (((0,),), ((1,),))
+
+
 def test_drift_replaces_the_joint_tick(spec):
     text = """role W[2] { clock now: 0..2 }
     transition one_by_one { exists w in W: w.now == old(w.now) }

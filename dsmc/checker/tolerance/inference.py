@@ -29,7 +29,8 @@ def list_implied(lattice: Lattice, point: Point, result: Result) -> Iterator[Poi
     if result.verdict is Verdict.UNKNOWN:
         return iter([point])
     has_run = (result.verdict is Verdict.HOLDS) == is_witness(result.prop)
-    used = _count_used(lattice, point, result.trace) if result.trace else point
+    trace = None if _may_omit_loss(result.prop) else result.trace
+    used = _count_used(lattice, point, trace) if trace else point
     ranges = []
     for axis, level, least in zip(lattice.axes, point, used, strict=True):
         lowest, highest = _find_comparable(result.prop, axis, level)
@@ -37,6 +38,26 @@ def list_implied(lattice: Lattice, point: Point, result: Result) -> Iterator[Poi
             range(max(lowest, least), highest + 1) if has_run else range(lowest, level + 1)
         )
     return product(*ranges)
+
+
+def may_cut_off(lattice: Lattice, prop: y.Property, point: Point, implied: Point) -> bool:
+    """Return whether a further fault at an implied point could hide a run that was found at a point.
+
+    A range error skips the remaining choices of its action, or of the initialisation. So a fault that
+    is one of those choices can remove steps in which it does not occur. And a run cannot end in a
+    state where any step has a range error.
+    """
+    may_end = isinstance(prop, (*y.AT_REST, y.Temporal))
+    return any(
+        level > checked and (may_end or axis.is_branch or axis.is_initial)
+        for axis, checked, level in zip(lattice.axes, point, implied, strict=True)
+    )
+
+
+def _may_omit_loss(prop: y.Property) -> bool:
+    """Return whether a trace may lack a loss: that of a copy, which a scenario's line can strike."""
+    lines = prop.steps if isinstance(prop, y.Scenario) else ()
+    return any(isinstance(st, y.Take) and (st.sort, st.name) == ("fault", "lose") for st in lines)
 
 
 def _count_used(lattice: Lattice, point: Point, trace: Trace) -> Point:

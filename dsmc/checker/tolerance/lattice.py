@@ -19,7 +19,7 @@ from dsmc.frontend.syntax import ast
 from dsmc.frontend.variants import JobVariant, derive, set_budget
 from dsmc.ir import stmt as s
 from dsmc.ir.access import of_property, uses_enabled
-from dsmc.ir.faults import FAULTS, MISCONFIGURE, REPLAYING, STOPPING, THROWING
+from dsmc.ir.faults import FAULTS, FROM_START, MISCONFIGURE, REPLAYING, STOPPING, THROWING
 from dsmc.ir.fresh import code_of
 from dsmc.ir.protocol import Fault, NetworkKind, Program
 from dsmc.ir.system import Fairness, Kind, Storage, System
@@ -48,6 +48,11 @@ class Axis(Frozen):
     def kind(self) -> str:
         """The name of the fault."""
         return self.faults[0].name
+
+    @property
+    def is_initial(self) -> bool:
+        """Whether the fault is a choice of the initialisation."""
+        return FROM_START in self.faults[0].flags
 
     @property
     def top(self) -> int:

@@ -6,11 +6,13 @@ from dsmc.base.caching import cached_property
 from dsmc.base.frozen import Frozen
 from dsmc.checker.ledger import is_witness
 from dsmc.checker.results import Result, Surprise
-from dsmc.checker.tolerance.inference import list_implied
+from dsmc.checker.tolerance.inference import list_implied, may_cut_off
 from dsmc.checker.tolerance.lattice import Lattice, Point, is_within
 from dsmc.engine.outcome import Verdict
+from dsmc.engine.stop import CUT_OFF
 from dsmc.frontend.project import Job
 from dsmc.ir.system import Property, System
+from dsmc.traces.scenarios.enact import CUT_SHORT
 
 
 class Evidence(Frozen):
@@ -20,20 +22,40 @@ class Evidence(Frozen):
     checked_at: Point | None
 
 
+def _is_stopped(result: Result) -> bool:
+    """Return whether a property is undecided for another reason than a range error, such as a limit."""
+    return result.verdict is Verdict.UNKNOWN and result.note not in (CUT_OFF, CUT_SHORT)
+
+
 class Profile:
     """The verdicts of one property. Its boundary may be read only after the last `record`."""
 
     def __init__(self, lattice: Lattice, prop: Property) -> None:
         self.lattice, self.prop = lattice, prop
         self.evidence: dict[Point, Evidence] = {}
+        #: The runs for larger budgets, at which a range error may keep a check from finding them.
+        self._unconfirmed: dict[Point, Evidence] = {}
+        self._is_limited = False
 
     def record(self, point: Point, result: Result) -> None:
-        """Add the result of a check, and all that follows from it."""
+        """Add the result of a check, and all that follows from it.
+
+        A budget at which a range error may hide the run gets its own check, unless checks reach limits.
+        """
         evidence = Evidence(result, point)
         for implied in list_implied(self.lattice, point, result):
             known = self.evidence.get(implied)
-            if known is None or known.result.verdict is Verdict.UNKNOWN:
+            if may_cut_off(self.lattice, self.prop, point, implied):
+                self._unconfirmed.setdefault(implied, evidence)
+            elif known is None or known.result.verdict is Verdict.UNKNOWN:
                 self.evidence[implied] = evidence
+        self._is_limited |= _is_stopped(result)
+        if self._is_limited:
+            for implied, unconfirmed in self._unconfirmed.items():
+                known = self.evidence.get(implied)
+                if known is None or _is_stopped(known.result):
+                    self.evidence[implied] = unconfirmed
+            self._unconfirmed.clear()
 
     @cached_property
     def largest(self) -> tuple[Point, ...]:

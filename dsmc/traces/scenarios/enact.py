@@ -19,7 +19,7 @@ from dsmc.ir.ops import RangeError
 from dsmc.ir.stmt import assigned
 from dsmc.traces.scenarios.matching import Remainder, can_be_copied, continue_step, find_matches
 
-_CUT_SHORT = "a range error ends some runs that might follow the scenario"
+CUT_SHORT = "a range error ends some runs that might follow the scenario"
 
 
 class Enacted(Frozen):
@@ -41,7 +41,7 @@ class Enacted(Frozen):
     @property
     def is_cut_short(self) -> bool:
         """Did a range error remove an initial state or a step that the script might need?"""
-        return _CUT_SHORT in self.undefined
+        return CUT_SHORT in self.undefined
 
 
 class _Position(NamedTuple):
@@ -101,7 +101,7 @@ class _Play:
     def enact(self, scenario: y.Scenario) -> Enacted:
         initial, violated = self._machine.initial()
         if not initial:
-            return Enacted((), (), 0, complete=True, undefined=(_CUT_SHORT,), vacuous=True)
+            return Enacted((), (), 0, complete=True, undefined=(CUT_SHORT,), vacuous=True)
         self._has_error = self._machine.error in violated
         stages = [_Stage({start: (start, None) for start in map(_Position, initial)}, {})]
         for number, line in enumerate(scenario.steps):
@@ -123,7 +123,7 @@ class _Play:
                 steps.append(self._machine.list_steps_between(position.state, after)[0])
             position, taken = stage.came_from[position]
             steps += [taken] if taken else []
-        undefined = (*self._undefined, _CUT_SHORT) if self._has_error else self._undefined
+        undefined = (*self._undefined, CUT_SHORT) if self._has_error else self._undefined
         is_open = self._vacuous or self._has_error
         return Enacted(
             position.state, tuple(reversed(steps)), stuck, self._complete, undefined, is_open
