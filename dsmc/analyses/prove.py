@@ -32,7 +32,6 @@ from dsmc.checker.verdicts import SAFETY_REFINEMENT
 from dsmc.engine.judge import expand, is_within
 from dsmc.engine.machine import State
 from dsmc.engine.outcome import Limits, Run, Statistics, Verdict
-from dsmc.engine.progress import Watcher
 from dsmc.engine.sampling import list_nearest
 from dsmc.engine.stop import INTERRUPTED, stop_of
 from dsmc.engine.time_left import TimeLeft
@@ -113,7 +112,7 @@ def _compare(proof: Proof, of_pins: tuple[Surprise, ...]) -> Proof:
     return replace(proof, surprises=tuple(surprises), decided=tuple(decided))
 
 
-def _prove_variant(most: int, variant: JobVariant, options: Options, _: Watcher | None) -> Report:
+def _prove_variant(most: int, variant: JobVariant, options: Options, *_: object) -> Report:
     """Stand in for the check of one fault budget of a `tolerates` expectation."""
     return _as_report(_prove_system(variant.job, variant.system, most, options.limits.seconds))
 

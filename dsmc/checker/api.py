@@ -28,6 +28,8 @@ from dsmc.checker.expectations import (
 )
 from dsmc.checker.known import KnownResults
 from dsmc.checker.limited import enforce_limits, limited
+from dsmc.checker.nested import Check, run_nested
+from dsmc.checker.nested.purposes import Purpose
 from dsmc.checker.options import Options, Report, SmallerInstance, apply_settings, within
 from dsmc.checker.plan.variants import MOST_ALIKE, Variant
 from dsmc.checker.results import LogEntry, Surprise, refuse_no_start
@@ -38,7 +40,7 @@ from dsmc.checker.review.warnings import add_basis, find_warnings
 from dsmc.checker.run.announcing import Listener
 from dsmc.checker.run.runner import Runner
 from dsmc.checker.smaller.schedule import Schedule
-from dsmc.checker.strategies.explicit import Check, decide
+from dsmc.checker.strategies.explicit import ProgramVariant, decide
 from dsmc.checker.verdicts import judge_run
 from dsmc.engine.outcome import Limits, Verdict
 from dsmc.engine.progress import Watcher
@@ -179,7 +181,9 @@ def _dispatch(
             if context.job is not job:
                 program, system = _compile(context.job, options.properties)
         known.begin(system)
-        report = _decide(context, program, system, analyses_faults=True)
+        refuse_unknown(context.job, system, options.properties)
+        variant = Variant(program, system=system, analyses_faults=True)
+        report = _compare_expectations(decide(context, variant, find_vacuous_guarantees), system)
     except (KeyboardInterrupt, MemoryError) as error:
         runner.notice(stop_of(error))
         if schedule:  # `limited` reports the runs that this adds to the known results
@@ -192,27 +196,30 @@ def _dispatch(
     except (KeyboardInterrupt, MemoryError) as error:
         runner.notice(stop_of(error))
     if not runner.interrupted:
-        report = _add_coverage(context, report)
-    return replace(_add_log(report, runner), interrupted=runner.interrupted)
+        report = _add_coverage(replace(context, statistics=report.statistics), report)
+    return replace(runner.add_log(report), interrupted=runner.interrupted)
 
 
-def check_variant(variant: JobVariant, options: Options, watch: Watcher | None = None) -> Report:
+def check_variant(
+    variant: JobVariant,
+    options: Options,
+    watch: Watcher | None = None,
+    purpose: Purpose = Purpose.ANALYSIS,
+) -> Report:
     """Check the properties that a variant selects, without fault analysis. Raises `Mistakes`.
 
     Read the verdicts with `find_result`, which has one for every property.
     """
     options = replace(options, properties=variant.properties or ())
-    return _check_variant(variant.job, variant, options, watch)
+    return _check_variant(variant.job, variant, options, watch, purpose)
 
 
 @limited
 def _check_variant(
-    job: Job, variant: JobVariant, options: Options, watch: Watcher | None
+    job: Job, variant: JobVariant, options: Options, watch: Watcher | None, purpose: Purpose
 ) -> Report:
-    runner = Runner(options.limits, watch)
-    context = Check(job, options, runner)
-    report = _decide(context, variant.program, variant.system, analyses_faults=False)
-    return _add_log(report, runner)
+    compiled = ProgramVariant.compile(variant, find_vacuous_guarantees)
+    return _check_alone(compiled, options, watch, purpose)
 
 
 @limited
@@ -220,15 +227,19 @@ def check_program(
     job: Job, program: Program, options: Options, watch: Watcher | None = None
 ) -> Report:
     """Check a program in place of the job's own, without fault analysis. Raises `Mistakes`."""
-    runner = Runner(options.limits, watch)
-    report = _decide(Check(job, options, runner), program, lower(program), analyses_faults=False)
-    return _add_log(report, runner)
-
-
-def _add_log(report: Report, runner: Runner) -> Report:
-    return replace(
-        report, attempts=tuple(runner.log), warnings=(*report.warnings, *runner.warnings)
+    variant = ProgramVariant(
+        job, program, lower(program), options.properties, find_vacuous_guarantees
     )
+    return _check_alone(variant, options, watch, Purpose.ANALYSIS)
+
+
+def _check_alone(
+    variant: ProgramVariant, options: Options, watch: Watcher | None, purpose: Purpose
+) -> Report:
+    """Run a nested check whose parent is a command, and compare its expectations."""
+    refuse_unknown(variant.job, variant.system, variant.properties)
+    parent = Check(variant.job, options, Runner(options.limits, watch))
+    return _compare_expectations(run_nested(parent, variant, purpose), variant.system)
 
 
 @phase("compiling the spec")
@@ -244,13 +255,10 @@ def _compile(job: Job, properties: tuple[str, ...]) -> tuple[Program, System]:
     return selected.program, selected.system
 
 
-def _decide(check: Check, program: Program, system: System, *, analyses_faults: bool) -> Report:
-    refuse_unknown(check.job, system, check.options.properties)
-    variant = Variant(program, system=system, analyses_faults=analyses_faults)
-    report = decide(check, variant, find_vacuous_guarantees)
+def _compare_expectations(report: Report, system: System) -> Report:
     skipped = {result.name for result in report.omitted if result.verdict is Verdict.UNKNOWN}
     names = tuple(p.name for p in system.properties if p.name not in skipped)
-    surprises = surprises_in(check.job, report.results, report.statistics, names)
+    surprises = surprises_in(report.job, report.results, report.statistics, names)
     return replace(report, surprises=(*surprises, *report.surprises))
 
 

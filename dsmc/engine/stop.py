@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import enum
-from typing import Any, Self
+from typing import Any, NoReturn, Self
 
 from dsmc.base.limits import LimitReached
 
@@ -121,6 +121,16 @@ def stop_of(error: KeyboardInterrupt | MemoryError) -> Stop:
         cause = Cause.TIME_LIMIT if error.resource == "time" else Cause.MEMORY_LIMIT
         return Stop(cause, error.limit)
     return Stop(Cause.OUT_OF_MEMORY if isinstance(error, MemoryError) else Cause.INTERRUPTED)
+
+
+def raise_stop(stop: str) -> NoReturn:
+    """Raise a recorded stop again, as the exception from which `stop_of` derives it."""
+    assert isinstance(stop, Stop), stop
+    if stop.cause is Cause.INTERRUPTED:
+        raise KeyboardInterrupt
+    if stop.cause in (Cause.TIME_LIMIT, Cause.MEMORY_LIMIT):
+        raise LimitReached("time" if stop.cause is Cause.TIME_LIMIT else "memory", stop.limit)
+    raise Stopped(stop)
 
 
 def _format_size(size: int) -> str:

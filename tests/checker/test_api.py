@@ -84,7 +84,7 @@ def test_a_partial_search_for_handlers_is_not_certain(spec, monkeypatch):
     text += "var n: 0..999 = 0\naction count { n := (n + 1) mod 1000 }\n"
     (job,) = load(spec(text))
     assert unused_lines(check(job)) == ([9], True)
-    monkeypatch.setattr("dsmc.checker.review.covering.HANDLER_STATES", 50)
+    monkeypatch.setattr("dsmc.checker.nested.purposes.REVIEW_STATES", 50)
     assert unused_lines(check(job)) == ([9, 10], False)
 
 

@@ -14,9 +14,9 @@ from dsmc.backends.python.machine import PythonMachine
 from dsmc.checker.api import Options, check, load
 from dsmc.checker.coverage.count import Coverage, coverage
 from dsmc.checker.coverage.points import Sort
+from dsmc.checker.nested import Check
 from dsmc.checker.review.covering import find_uncovered
 from dsmc.checker.run.runner import Runner
-from dsmc.checker.strategies.explicit import Check
 from dsmc.cli import main
 from dsmc.engine.outcome import Limits
 from dsmc.frontend.project import Job

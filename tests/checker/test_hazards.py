@@ -345,8 +345,8 @@ def test_an_absence_is_the_claim_and_not_its_antecedent(checked, network, claim,
 
 
 def test_a_safe_form_is_checked_once_for_all_its_suspects(codes, monkeypatch):
-    checked, decide = [], searches.decide
-    monkeypatch.setattr(searches, "decide", lambda *args: checked.append(args) or decide(*args))
+    checked, decide = [], searches.run_nested
+    monkeypatch.setattr(searches, "run_nested", lambda *args: checked.append(args) or decide(*args))
     twice = "process { receive 2 of M { n += 1 }; receive 2 of M { n += 1 } }"
     assert "D811" in codes(CODES["D811"].wrong.replace("on 2 of M { n += 1 }", twice))
     assert len(checked) == 1

@@ -12,6 +12,7 @@ from click.testing import CliRunner
 
 from dsmc.checker.api import Options, Report, check, load
 from dsmc.checker.cache.store import Cache, Store
+from dsmc.checker.nested import purposes
 from dsmc.checker.strategies import explicit as checking
 from dsmc.cli import main
 from dsmc.engine.outcome import Verdict
@@ -211,7 +212,7 @@ def test_each_line_is_left_out(spec: Write) -> None:
 
 
 def test_what_took_too_long_is_not_known(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(checking, "STATES", 2)
+    monkeypatch.setattr(purposes, "FAULT_STATES", 2)
     (need,) = trace_of(FORGETFUL, "agreement", RESTARTS).needs
     assert need.verdict == Verdict.UNKNOWN.value
     assert "it is unknown whether agreement holds without restarts" in need.text
@@ -239,7 +240,8 @@ def test_a_large_search_without_the_fault_is_reduced_and_audited(spec):
 
 
 def test_a_search_that_runs_out_of_work_names_no_limit_of_the_user(spec, monkeypatch):
-    monkeypatch.setattr(checking, "WORK", 0.001)
+    policy = purposes.POLICIES[purposes.Purpose.FAULTS]._replace(work=0.001)
+    monkeypatch.setitem(purposes.POLICIES, purposes.Purpose.FAULTS, policy)
     report = check(*load(spec(SYMMETRIC)), Options(engine="python"))
     (need,) = report.result("intact").trace.needs
     assert need.text.endswith("(the fault analysis has used up its budget)")

@@ -229,7 +229,7 @@ def test_a_range_error_gets_a_profile(spec):
 def test_nothing_follows_from_unknown_and_a_timeout_is_retried(spec, is_time):
     stops = {3, 1}
 
-    def give_up_once(variant, options, watch):
+    def give_up_once(variant, options, *_):
         report = check_variant(variant, options)
         losses = sum(fault.limit for fault in variant.program.faults)
         if losses not in stops:
@@ -246,7 +246,7 @@ def test_nothing_follows_from_unknown_and_a_timeout_is_retried(spec, is_time):
 
 
 def test_an_interrupt_keeps_the_verdicts_so_far(spec):
-    def interrupt_below_the_top(variant, options, watch):
+    def interrupt_below_the_top(variant, options, *_):
         if sum(fault.limit for fault in variant.program.faults) < 3:
             raise KeyboardInterrupt
         return check_variant(variant, options)

@@ -38,9 +38,7 @@ Answer: TypeAlias = dict[str, Result]
 Ask: TypeAlias = Callable[[JobVariant], Answer]
 #: Traces by the names of their properties.
 Traces: TypeAlias = Mapping[str, Trace]
-#: The work (see `base.work`) and the states of each search with fewer faults.
-WORK, STATES = 3.0, 3_000_000
-#: All searches together get the states of so many, and as many more as the check has visited.
+#: All searches together get the budgets of so many, and as many more as the check has visited.
 QUESTIONS = 2
 
 

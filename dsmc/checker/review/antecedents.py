@@ -8,20 +8,20 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from dsmc.base.frozen import replace
 from dsmc.checker.expectations import vacuous
+from dsmc.checker.nested import Check, run_nested
+from dsmc.checker.nested.probes import Probes
+from dsmc.checker.nested.purposes import Purpose
 from dsmc.checker.options import Report
-from dsmc.checker.plan.requests import Query
 from dsmc.checker.results import Surprise
-from dsmc.checker.strategies.explicit import Check
 from dsmc.checker.subject import subject
 from dsmc.checker.verdicts import add_vacuity
-from dsmc.engine.outcome import Limits, Verdict
+from dsmc.engine.outcome import Verdict
 
 
 def confirm_antecedents(check: Check, report: Report) -> Iterator[Surprise]:
     """Yield each property that the report does not call vacuous, but that is or may be."""
-    target, options = subject(check.job, report.system), check.options
+    target = subject(check.job, report.system)
     probed, names = target.probed, [prop.name for prop in report.system.properties]
     held = {
         names.index(r.name): r
@@ -32,10 +32,7 @@ def confirm_antecedents(check: Check, report: Report) -> Iterator[Surprise]:
     probes = probed.probes.intersection(one.probe for claim in claims for one in claim)
     if not probes:
         return
-    config = replace(options.config, depth_first=False, fingerprints=False)
-    limits = Limits(options.limits.states)
-    query = Query(probes, target.machine.error, config, options.reductions, limits, shorten=False)
-    found = check.runner.decide(target.machine, query, "vacuity")
+    found = run_nested(check, Probes(target.machine, probes, lifts_runs=True), Purpose.ANTECEDENTS)
     unreached = probes.difference(found.ledger.runs)
     for number, result in held.items():
         vacuity = probed.vacuity(number, found.ledger.proved.__contains__)

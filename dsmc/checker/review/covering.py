@@ -6,7 +6,6 @@ main search. Passing a point violates an assertion there, and every reduction pr
 
 from __future__ import annotations
 
-from collections.abc import Iterable
 from functools import partial
 from itertools import islice
 
@@ -15,14 +14,13 @@ from dsmc.base.frozen import replace
 from dsmc.checker.coverage.count import REQUIRED, Passed
 from dsmc.checker.coverage.instrument import instrument_points, instrumented
 from dsmc.checker.coverage.points import Point, marked
-from dsmc.checker.findings import Outcome
-from dsmc.checker.options import Options, Report
-from dsmc.checker.plan.requests import Query
-from dsmc.checker.strategies.explicit import Check
+from dsmc.checker.nested import Check, run_nested
+from dsmc.checker.nested.probes import Probes
+from dsmc.checker.nested.purposes import Purpose
+from dsmc.checker.options import Report
 from dsmc.engine.growing import some_of
 from dsmc.engine.judge import expand, is_within, judge_states
 from dsmc.engine.machine import State
-from dsmc.engine.outcome import Limits, Statistics
 from dsmc.engine.sampling import walk
 from dsmc.engine.splitmix import SplitMix
 from dsmc.engine.stop import Cause, cause_of
@@ -30,10 +28,7 @@ from dsmc.frontend.lower import lower
 from dsmc.frontend.variants import derive
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
-from dsmc.reduce.plan import NO_REDUCTIONS
 
-#: The search for handlers that never run visits at most this many states.
-HANDLER_STATES = 1_000_000
 #: Random walks come first, and usually pass every handler: their steps in all, and in one walk.
 RANDOM_STEPS, _WALK_LENGTH = 10_000, 200
 #: Half of the walks postpone no step of these kinds.
@@ -48,10 +43,7 @@ def find_uncovered(check: Check) -> Passed:
     properties = tuple(p for p in made.system.properties if not isinstance(p, y.Reachable))
     machine = PythonMachine(replace(made.system, properties=properties))
     points = {n: point for point, n in made.points if point.sort in REQUIRED}
-    options = replace(check.options, reductions=NO_REDUCTIONS)
-    return _search(
-        replace(check, options=options), machine, points, set(points), options.limits.states
-    )
+    return _search(check, machine, points, set(points), Purpose.COVERED)
 
 
 def find_unused_handlers(check: Check, report: Report) -> Passed | None:
@@ -61,7 +53,6 @@ def find_unused_handlers(check: Check, report: Report) -> Passed | None:
     if not spans:
         return None
     marks = marked(program)
-    states = min(check.options.limits.states or HANDLER_STATES, HANDLER_STATES)
     if check.cache:
         from dsmc.checker.cache.key import key_of
 
@@ -78,8 +69,7 @@ def find_unused_handlers(check: Check, report: Report) -> Passed | None:
     points = {n: point for n, point in points.items() if n in missed}
     found = Passed(tuple(points.values()), certain=True)
     if sought := missed and missed & list_possible(made.system):
-        check = replace(check, options=skip_small_attempts(check.options, report.statistics))
-        found = _search(check, PythonMachine(made.system), points, sought, states)
+        found = _search(check, PythonMachine(made.system), points, sought, Purpose.HANDLERS)
     if check.cache and cause_of(found.why) in (None, Cause.STATE_LIMIT, Cause.UNBOUNDED_CHANNEL):
         numbers = [marks.points.index(point) for point in found.never]
         check.cache.answers.put(key, {"never": numbers, "certain": found.certain, "why": found.why})
@@ -92,17 +82,6 @@ def list_possible(system: y.System) -> set[int]:
 
     code = (system.init, *(step.body for step in Network(system).steps))
     return {st.number for block in code for st in s.walk(block) if isinstance(st, s.Assert)}
-
-
-def skip_small_attempts(options: Options, statistics: Statistics) -> Options:
-    """Return the options for a system about as large as the one reported: its search begins with the
-    engine and the reductions that the check turned out to need.
-    """
-    if statistics.engine.name == "c":
-        options = replace(options, engine="c")
-    if statistics.applied:
-        options = replace(options, reductions=replace(options.reductions, after=0))
-    return options
 
 
 def list_undecided_by_walks(system: y.System, numbers: set[int], steps: int) -> set[int]:
@@ -153,22 +132,10 @@ def _search(
     machine: PythonMachine,
     points: dict[int, Point],
     sought: set[int],
-    states: int | None,
+    purpose: Purpose,
 ) -> Passed:
     """The `points` that are not `sought` are known never to be passed."""
-    found = search_assertions(check, machine, sought, states)
+    found = run_nested(check, Probes(machine, frozenset(sought)), purpose)
     passed = {point.span for n, point in points.items() if n in found.ledger.runs}
     never = tuple(point for point in points.values() if point.span not in passed)
     return Passed(never, sought <= found.ledger.decided, found.statistics.stopped)
-
-
-def search_assertions(
-    check: Check, machine: PythonMachine, numbers: Iterable[int], states: int | None
-) -> Outcome:
-    """Search until each of the assertions is violated. No runs are built."""
-    options = check.options
-    limits, every = Limits(states), frozenset(range(len(machine.system.properties)))
-    config = replace(options.config, depth_first=False, fingerprints=False)
-    reductions = options.reductions.without(("partial_order", "saturation"))
-    query = Query(frozenset(numbers), machine.error, config, reductions, limits, untraced=every)
-    return check.runner.decide(machine, query, "coverage")

@@ -14,24 +14,17 @@ from dsmc.base.limits import no_overtime, overtime
 from dsmc.base.phases import phase
 from dsmc.checker.coverage.vacuity import Vacuity
 from dsmc.checker.ledger import is_witness
-from dsmc.checker.options import Options
-from dsmc.checker.plan.variants import Variant
-from dsmc.checker.results import Result, Surprise
-from dsmc.checker.review.covering import (
-    HANDLER_STATES,
-    RANDOM_STEPS,
-    list_undecided_by_walks,
-    skip_small_attempts,
-)
-from dsmc.checker.run.runner import Runner
-from dsmc.checker.strategies.explicit import Check, Decided, VacuityReview, decide
+from dsmc.checker.nested import Check, run_nested
+from dsmc.checker.nested.purposes import Purpose
+from dsmc.checker.results import Surprise
+from dsmc.checker.review.covering import RANDOM_STEPS, list_undecided_by_walks
+from dsmc.checker.strategies.explicit import Decided, ProgramVariant, VacuityReview
 from dsmc.engine.outcome import Verdict
 from dsmc.engine.stop import stop_of
 from dsmc.frontend.guarantees import find_history, find_parts, is_instance, list_methods
-from dsmc.frontend.lower import lower
 from dsmc.frontend.lower.convergent import ENDS
 from dsmc.frontend.lower.occurrences import Occurrence
-from dsmc.frontend.variants import derive
+from dsmc.frontend.variants import JobVariant, derive
 from dsmc.histories.declarations import Declaration, Need
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
@@ -150,8 +143,7 @@ class _Search:
             return
         try:
             with phase("vacuity of guarantees"), no_overtime():
-                if self._check.runner.interrupted:
-                    raise KeyboardInterrupt
+                self._check.runner.raise_if_stopped()
                 self._recall_or_search(questions)
         except (KeyboardInterrupt, MemoryError) as error:
             self.stopped = stop_of(error)
@@ -178,21 +170,22 @@ class _Search:
         named = {f"need {number}": one for number, one in enumerate(questions)}
         finite = [name for name, one in named.items() if not one.need.recurs]
         if finite:
-            system = lower(self._build_program(named, finite))
+            system = self._derive(named, finite).system
             names = {n: prop.name for n, prop in enumerate(system.properties) if prop.name in named}
             steps = min(max(self._decided.statistics.transitions, _FEWEST_STEPS), RANDOM_STEPS)
             missed = list_undecided_by_walks(system, set(names), steps)
             self._answers |= {named[name]: True for n, name in names.items() if n not in missed}
         if left := [name for name, one in named.items() if one not in self._answers]:
-            for result in self._decide(self._build_program(named, left)):
+            variant = ProgramVariant.compile(self._derive(named, left))
+            for result in run_nested(self._check, variant, Purpose.VACUITY).results:
                 if result.name in named and result.verdict is Verdict.UNKNOWN:
                     self.stopped = result.note
                 elif result.name in named:
                     holds = result.verdict is Verdict.HOLDS
                     self._answers[named[result.name]] = holds == is_witness(result.prop)
 
-    def _build_program(self, named: dict[str, _Question], names: Collection[str]) -> Program:
-        """Return the program whose only properties are some of the questions."""
+    def _derive(self, named: dict[str, _Question], names: Collection[str]) -> JobVariant:
+        """Return the variant whose only properties are some of the questions."""
         promises: list[Promise] = []
         for name in names:
             one, asker = named[name], self._askers[named[name]]
@@ -209,29 +202,7 @@ class _Search:
                         until_quiescence=one.until_quiescence,
                     )
                 )
-        return derive(self._check.job, properties=(), guarantees=promises).program
-
-    def _decide(self, program: Program) -> tuple[Result, ...]:
-        """Check the questions with a runner of their own, which saves no checkpoint."""
-        own, runner = self._check.options, self._check.runner
-        statistics = self._decided.statistics
-        states = own.limits.states or max(HANDLER_STATES, 2 * statistics.states)
-        options = Options(
-            properties=tuple(promise.property for promise in program.promises),
-            limits=runner.restrict(replace(own.limits, states=states, enough=frozenset())),
-            engine=own.engine,
-            threads=own.threads,
-            compiler=own.compiler,
-            reductions=own.reductions,
-            fair=own.fair,
-            hunt=own.hunt,
-            minimise=False,
-        )
-        options = skip_small_attempts(options, statistics)
-        check = Check(self._check.job, options, Runner(options.limits, runner.watch))
-        report = decide(check, Variant(program, "vacuity"))
-        runner.interrupted |= report.interrupted
-        return report.results
+        return derive(self._check.job, properties=(), guarantees=promises)
 
 
 def _describe(question: _Question, *, is_recorded: bool) -> str:

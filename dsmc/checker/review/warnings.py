@@ -13,10 +13,12 @@ from dsmc.base.phases import phase
 from dsmc.checker.cache.store import Cache
 from dsmc.checker.configuration import evaluate_configuration, read_configuration
 from dsmc.checker.limited import enforce_limits
+from dsmc.checker.nested import Check
 from dsmc.checker.options import Options, Report
 from dsmc.checker.results import Result
-from dsmc.checker.review.covering import skip_small_attempts
 from dsmc.checker.review.hazards.endless import examine_rest
+from dsmc.checker.run.runner import Runner
+from dsmc.engine.outcome import Limits
 from dsmc.engine.stop import Cause, stop_of
 from dsmc.frontend.compile import unchosen
 from dsmc.frontend.hints import warn_of_comments
@@ -45,11 +47,10 @@ def find_warnings(
 def _generate(
     job: Job,
     results: tuple[Result, ...],
-    options: Options | None = None,
-    cache: Cache | None = None,
+    check: Check | None = None,
     variants: Iterable[System] = (),
 ) -> Iterator[Diagnostic]:
-    """The cheap ones come first. `options` are given if the results are of the job's own program."""
+    """The cheap ones come first. The `check` is given if the results are of the job's own program."""
     from dsmc.checker.review.hazards.examination import (
         examine_lassos,
         examine_program,
@@ -58,14 +59,16 @@ def _generate(
     from dsmc.checker.review.hazards.searches import Searches
 
     yield from warnings_of(job.files, job.instance)
-    searches = Searches(job, options or Options())
+    searches = Searches(check or Check(job, Options(), Runner(Limits())))
     with suppress(Mistakes):  # the command reports the errors of a model itself
         program = unchosen(job)
         yield from warn_of_comments(job.files, job.instance)
         yield from warn_of_interference(job.files, job.instance)
-        yield from _advise(job, program, results if options else ())
-        yield from examine_lassos(program, results, searches if options else None)
-        yield from examine_program(program, results if options else (), searches, cache)
+        yield from _advise(job, program, results if check else ())
+        yield from examine_lassos(program, results, searches if check else None)
+        yield from examine_program(
+            program, results if check else (), searches, check.cache if check else None
+        )
         for system in variants:
             yield from examine_variant(program, system)
 
@@ -107,7 +110,8 @@ def _has_assumptions(report: Report) -> bool:
 def add_basis(report: Report, options: Options, cache: Cache | None) -> Report:
     """Record the configuration, and add the model's warnings to those of the check."""
     configuration, found = None, list(report.warnings)
-    options = skip_small_attempts(options, report.statistics)
+    runner = Runner(Limits())  # the time and memory limits are enforced below
+    check = Check(report.job, options, runner, cache, statistics=report.statistics)
     try:
         if not report.interrupted:
             with enforce_limits(options.limits):
@@ -115,7 +119,7 @@ def add_basis(report: Report, options: Options, cache: Cache | None) -> Report:
                 if configuration.constants or _has_assumptions(report):
                     configuration = evaluate_configuration(report.job)
                 with overtime(SHORT_OVERTIME):  # `extend` keeps the warnings that precede a limit
-                    found.extend(_generate(report.job, report.results, options, cache))
+                    found.extend(_generate(report.job, report.results, check))
                     rest = examine_rest(
                         report.job, report.results, report.system, fair=options.fair, cache=cache
                     )
@@ -129,7 +133,7 @@ def add_basis(report: Report, options: Options, cache: Cache | None) -> Report:
         with hurry():
             configuration = read_configuration(report.job)
     return replace(
-        report,
-        warnings=_sort(found),
+        runner.add_log(report),
+        warnings=_sort((*found, *runner.warnings)),
         configuration=replace(configuration, fair=options.fair),
     )

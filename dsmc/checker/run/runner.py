@@ -23,6 +23,7 @@ from dsmc.checker.ledger import (
     record_search,
     record_temporal,
 )
+from dsmc.checker.options import Report
 from dsmc.checker.plan.placement import find_obstacle, note_obstacle
 from dsmc.checker.plan.requests import (
     Announcement,
@@ -49,7 +50,16 @@ from dsmc.checker.run.preparing import Preparer
 from dsmc.engine.doubts import Doubt, DoubtKind, ReductionError
 from dsmc.engine.outcome import Engine, Limits, Statistics
 from dsmc.engine.progress import Progress, Watcher, list_milestones
-from dsmc.engine.stop import RESUMABLE, Abandoned, Cause, Stop, cause_of, stop_of
+from dsmc.engine.stop import (
+    INTERRUPTED,
+    RESUMABLE,
+    Abandoned,
+    Cause,
+    Stop,
+    cause_of,
+    raise_stop,
+    stop_of,
+)
 from dsmc.engine.time_left import TimeLeft
 from dsmc.ir.system import System
 from dsmc.reduce.declined import Declined, collect_declined
@@ -78,8 +88,8 @@ class Runner:
         self.log: list[LogEntry] = []
         #: About the reductions that failed, each once.
         self.warnings: dict[Diagnostic, None] = {}
-        #: Whether Ctrl-C was pressed. Nothing new is started after that.
-        self.interrupted = False
+        #: Why the whole check must end, if it must. Nothing new is started after that.
+        self.stopped = ""
         #: The work of the transitions of all searches, up to their last milestones.
         self.searched = 0.0
         #: Saves the queries whose configuration names a checkpoint.
@@ -110,9 +120,29 @@ class Runner:
         given = self._limits.given or self._limits.seconds
         return replace(limits, seconds=self.seconds_left(), given=given, memory=self._limits.memory)
 
+    def add_log(self, report: Report) -> Report:
+        """Return the report with the attempts, and the warnings about reductions that failed."""
+        warnings = (*report.warnings, *self.warnings)
+        return replace(report, attempts=(*report.attempts, *self.log), warnings=warnings)
+
     def notice(self, *stops: str) -> None:
-        """Remember if a phase was ended by Ctrl-C."""
-        self.interrupted |= Cause.INTERRUPTED in map(cause_of, stops)
+        """End the whole check if a phase was ended by Ctrl-C."""
+        if Cause.INTERRUPTED in map(cause_of, stops):
+            self.stopped = INTERRUPTED
+
+    def abandon(self) -> None:
+        """End the whole check because its budget is used up. It keeps what it has found."""
+        self.stopped = self.stopped or Stop(Cause.ABANDONED)
+
+    @property
+    def interrupted(self) -> bool:
+        """Whether Ctrl-C was pressed."""
+        return cause_of(self.stopped) is Cause.INTERRUPTED
+
+    def raise_if_stopped(self) -> None:
+        """Raise the stop that has ended the whole check, if there is one."""
+        if self.stopped:
+            raise_stop(self.stopped)
 
 
 class _Execution:
@@ -187,7 +217,7 @@ class _Execution:
             return self._check_quiescence(request) if is_restated else self._explore(request)
         began = time.perf_counter()
         try:
-            self._check_interrupted()
+            self._runner.raise_if_stopped()
             with collect_declined() as declined:
                 result = self._preparer.prepare(request)
         except (KeyboardInterrupt, MemoryError) as error:
@@ -225,10 +255,6 @@ class _Execution:
         )
         self._runner.log.append(entry)
 
-    def _check_interrupted(self) -> None:
-        if self._runner.interrupted:
-            raise KeyboardInterrupt
-
     # ------------------------------------------------------------ searches
 
     def _explore(self, attempt: Attempt) -> Outcome:
@@ -236,7 +262,7 @@ class _Execution:
         if (obstacle := find_obstacle(attempt)) and not obstacle.on_worker:
             attempt = replace(attempt, config=replace(attempt.config, cluster=""))
         try:
-            self._check_interrupted()
+            self._runner.raise_if_stopped()
             is_remote = obstacle and obstacle.on_worker
             found = self._search_remotely(attempt) if is_remote else self._search(attempt)
         except (KeyboardInterrupt, MemoryError) as error:
@@ -303,7 +329,7 @@ class _Execution:
                 map(abandons_at, (now,) if attempt.config.cluster else list_milestones(now))
             )
             self._paused += time.perf_counter() - began
-            self._check_interrupted()
+            self._runner.raise_if_stopped()
             if abandons:
                 raise Abandoned
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import NamedTuple
 
+from dsmc.checker.nested.purposes import LABELS
 from dsmc.checker.results import LogEntry
 from dsmc.engine.outcome import Statistics
 
@@ -39,6 +40,7 @@ def compare_sizes(small: Size, large: Size) -> Factor | None:
 
 def _list_searches(size: Size) -> dict[tuple[str, str], Statistics]:
     """Return the largest search of each variant, without reductions and at each stage of them."""
-    searches = [(e.variant, e.reason, e.statistics) for e in size.attempts if e.statistics]
+    deciding = (e for e in size.attempts if not e.variant.startswith(LABELS))
+    searches = [(e.variant, e.reason, e.statistics) for e in deciding if e.statistics]
     searches.sort(key=lambda search: search[2].states)
     return {(variant, reason if s.applied else ""): s for variant, reason, s in searches}

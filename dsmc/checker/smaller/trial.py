@@ -11,19 +11,20 @@ from dsmc.base.phases import phase
 from dsmc.base.work import measure_work
 from dsmc.checker.configuration import format_flags
 from dsmc.checker.ledger import Ledger
-from dsmc.checker.options import Options, SmallerInstance
+from dsmc.checker.nested import Check, run_nested
+from dsmc.checker.nested.purposes import Policy, Purpose
+from dsmc.checker.options import Options, Report, SmallerInstance
 from dsmc.checker.plan.requests import Snapshot
-from dsmc.checker.plan.variants import Variant
 from dsmc.checker.results import Result
 from dsmc.checker.review.needs import find_vacuous_guarantees
 from dsmc.checker.run.costs import estimate_overhead
 from dsmc.checker.run.runner import Runner
 from dsmc.checker.smaller.sizes import Size
-from dsmc.checker.strategies.explicit import Check, decide
+from dsmc.checker.strategies.explicit import ProgramVariant
 from dsmc.checker.verdicts import Evidence
 from dsmc.engine.outcome import Run, Statistics
 from dsmc.engine.progress import Progress, Watcher
-from dsmc.engine.stop import INTERRUPTED, Cause, Stop, cause_of
+from dsmc.engine.stop import Cause, cause_of
 from dsmc.frontend.project import Job, Overrides
 from dsmc.frontend.variants import derive
 from dsmc.smt.workspace import new_workspace
@@ -45,19 +46,16 @@ class Trial:
         faults = None if overrides.faults is None else [overrides.faults]
         selected = options.properties or None
         smaller = derive(job, constants=overrides.constants, faults=faults, properties=selected)
-        self._job, self._system = smaller.job, smaller.system
-        self._options = replace(
-            options, hunt=False, minimise=False, checkpoint="", resume=False, cluster=""
-        )
-        self._variant = Variant(smaller.program, system=self._system)
-        self._runner = Runner(options.limits, self._show, self)
+        self._variant = ProgramVariant.compile(smaller, find_vacuous_guarantees)
+        self.traits = self._variant.traits
+        self._runner = Runner(options.limits, self._show)
+        self._parent = Check(job, options, self._runner)
         self._searched, self._most, self._metered = 0.0, 0.0, measure_work()
-        self._is_out_of_work = False
 
     @property
     def work(self) -> float:
         """The work so far."""
-        overhead = estimate_overhead(self._system, self._runner.log)
+        overhead = estimate_overhead(self._variant.system, self._runner.log)
         return self._searched + overhead + measure_work() - self._metered
 
     @phase("checking a smaller instance")
@@ -65,25 +63,26 @@ class Trial:
     def run(self, work: float) -> tuple[SmallerInstance, Size]:
         """Check the instance until its work runs out. Ctrl-C raises `KeyboardInterrupt`."""
         self._most, began = work, time.perf_counter()
-        check = Check(self._job, self._options, self._runner)
-        report = decide(check, self._variant, find_vacuous_guarantees)
-        s = replace(report.statistics, seconds=time.perf_counter() - began)
+        report = run_nested(self._parent, self, Purpose.SMALLER)
+        self._parent.runner.raise_if_stopped()
+        stopped = self._runner.stopped or report.statistics.stopped
+        s = replace(report.statistics, seconds=time.perf_counter() - began, stopped=stopped)
         results = tuple(map(self._label, report.results))
-        if self._is_out_of_work:
-            s = replace(s, stopped=Stop(Cause.ABANDONED))
-        elif report.interrupted:
-            raise KeyboardInterrupt
         causes = {cause_of(result.note) for result in results} - {None, Cause.FIRST_FOUND}
         is_cheap = not causes and self._searched <= _CHEAP * work
         size = Size(self._runner.log, not causes, bool(causes & _TEMPORARY), is_cheap)
-        return SmallerInstance(self._flags, self._job, results, s), size
+        return SmallerInstance(self._flags, report.job, results, s), size
+
+    def decide(self, check: Check, policy: Policy) -> Report:
+        """See `NestedVariant`."""
+        self._runner, check.runner.companion = check.runner, self
+        return self._variant.decide(check, policy)
 
     def advance(self, work: float, now: Snapshot | None) -> float:
-        """See `Companion`. Only an interrupt ends a whole check and keeps its results."""
+        """See `Companion`."""
         self._searched += work
         if self.work > self._most:
-            self._is_out_of_work = True
-            self._runner.notice(INTERRUPTED)
+            self._runner.abandon()
         return 0.0
 
     def replay(self, machine: PythonMachine, numbers: Collection[int]) -> dict[int, Run]:
@@ -95,9 +94,7 @@ class Trial:
         return ledger
 
     def _label(self, result: Result) -> Result:
-        """Name the instance in a trace, and call a result that ran out of work abandoned."""
-        if cause_of(result.note) is Cause.INTERRUPTED:
-            return replace(result, note=Stop(Cause.ABANDONED))
+        """Name the instance in the traces of a result."""
         trace, faultless = (one and self._name(one) for one in (result.trace, result.faultless))
         return replace(result, trace=trace, faultless=faultless)
 

@@ -16,10 +16,9 @@ from dsmc.base.diagnostics import Mistakes
 from dsmc.base.frozen import Frozen, replace
 from dsmc.base.limits import LimitReached, no_overtime, overtime
 from dsmc.base.phases import phase
-from dsmc.checker.cache.store import Cache
 from dsmc.checker.coverage.vacuity import Vacuity
 from dsmc.checker.fault_analysis import explain, minimise, violations
-from dsmc.checker.fault_analysis.needs import QUESTIONS, STATES, WORK, Answer
+from dsmc.checker.fault_analysis.needs import QUESTIONS, Answer
 from dsmc.checker.findings import Findings, Outcome, skip_search
 from dsmc.checker.ledger import (
     Ledger,
@@ -28,13 +27,15 @@ from dsmc.checker.ledger import (
     record_runs,
     record_stop,
 )
+from dsmc.checker.nested import Check, run_nested
+from dsmc.checker.nested.purposes import FAULT_STATES, Policy, Purpose, Traits
 from dsmc.checker.options import Options, Report
 from dsmc.checker.plan import variants
 from dsmc.checker.plan.requests import Query, follow
 from dsmc.checker.plan.supervisors import Deadline
 from dsmc.checker.plan.variants import Checked, Decision, Variant, plan_side_check, plan_variants
 from dsmc.checker.results import Result, Surprise, refuse_no_start
-from dsmc.checker.run.announcing import Announcer, Listener
+from dsmc.checker.run.announcing import Announcer
 from dsmc.checker.run.hunts import count_most_faults
 from dsmc.checker.run.runner import Runner
 from dsmc.checker.run.unordered_audit import audit_unordered
@@ -54,12 +55,12 @@ from dsmc.engine.liveness.properties import list_temporal
 from dsmc.engine.outcome import Run, Statistics, Verdict
 from dsmc.engine.stop import FIRST_FOUND, Cause, cause_of, stop_of, time_limit
 from dsmc.frontend.lower import lower
+from dsmc.frontend.pitfalls.liveness import checks_liveness
 from dsmc.frontend.project import Job
 from dsmc.frontend.typecheck.models import ExpectCount, ExpectProperty
 from dsmc.frontend.variants import JobVariant
 from dsmc.ir import system as y
 from dsmc.ir.protocol import Program
-from dsmc.reduce.plan import SWITCHES
 from dsmc.traces.minimal.budget import SPENT
 from dsmc.traces.runs.steps import ReplayError
 from dsmc.traces.wording import growth
@@ -68,18 +69,6 @@ T = TypeVar("T")
 #: Minimisation gets its budget once more for each so many states, up to a factor.
 _STATES_PER_EFFORT, _MOST_EFFORT = 100_000, 10
 _NO_BUDGET = "the fault analysis has used up its budget"
-
-
-class Check(Frozen):
-    """What all phases of a check share."""
-
-    job: Job
-    options: Options
-    runner: Runner
-    cache: Cache | None = None
-    #: Whether the check only adds detail to a verdict that is already known.
-    optional: bool = False
-    announce: Listener | None = None
 
 
 class Decided(Frozen):
@@ -123,6 +112,34 @@ def decide(check: Check, variant: Variant, reviewer: Reviewer | None = None) -> 
             check.runner.folder = None
 
 
+class ProgramVariant(NamedTuple):
+    """A program for `run_nested`, which returns its report. Expectations are not compared."""
+
+    job: Job
+    program: Program
+    system: y.System
+    properties: tuple[str, ...]
+    reviewer: Reviewer | None = None
+
+    @staticmethod
+    def compile(variant: JobVariant, reviewer: Reviewer | None = None) -> ProgramVariant:
+        """Compile a variant of a job. Raises `Mistakes`."""
+        selected = variant.properties or ()
+        return ProgramVariant(variant.job, variant.program, variant.system, selected, reviewer)
+
+    @property
+    def traits(self) -> Traits:
+        """See `NestedVariant`."""
+        return Traits(self.job, self.properties, checks_liveness=checks_liveness(self.program))
+
+    def decide(self, check: Check, policy: Policy) -> Report:
+        """See `NestedVariant`."""
+        states = check.options.limits.states if policy.is_optional else None
+        deadline = None if policy.work is None else Deadline(policy.work)
+        variant = Variant(self.program, policy.label, self.system, states, deadline=deadline)
+        return check.runner.add_log(decide(check, variant, self.reviewer))
+
+
 class _Done(NamedTuple):
     """A variant that was checked, with what it takes to explain its runs."""
 
@@ -134,12 +151,54 @@ class _Done(NamedTuple):
     may_keep: bool
 
 
+class _PlanStep(NamedTuple):
+    """A variant that the plan of a check asks for. `decide_side` decides its side checks."""
+
+    parent: Check
+    variant: Variant
+    decide_side: Callable[[Variant], Decision]
+
+    @property
+    def purpose(self) -> Purpose:
+        variant = self.variant
+        is_original = not variant.label or (variant.ignores_piles and not variant.is_side_check)
+        return Purpose.ORIGINAL if is_original else Purpose.PLANNED
+
+    @property
+    def has_side_checks(self) -> bool:
+        """Side checks are hunts, so they serve no search with a budget and no expected length."""
+        options, variant = self.parent.options, self.variant
+        may_hunt = options.hunt and options.engine != "python" and options.order == "breadth"
+        is_exempt = variant.states or variant.is_side_check or _is_counted(self.parent.job)
+        return may_hunt and not is_exempt
+
+    @property
+    def traits(self) -> Traits:
+        variant, job = self.variant, self.parent.job
+        is_capped = variant.program.most_copies > 0
+        # Any run ends the search of a capped program, so a hunt saves time even if its run is spurious.
+        has_useful_runs = is_capped or variant.relation is not Relation.OVER_APPROXIMATION
+        return Traits(
+            job if self.purpose is Purpose.ORIGINAL else replace(job, expectations=()),
+            states=variant.states,
+            may_hunt=has_useful_runs and self.has_side_checks,
+            only_proves=variant.only_proves,
+            pauses_search=variant.is_side_check and not self.parent.optional,
+            caps_copies=is_capped,
+            bounds_channels=bool(variant.program.most_in_flight),
+        )
+
+    def decide(self, check: Check, policy: Policy) -> _Done:
+        return _check_variant(check, self)
+
+
 def _follow_plan(check: Check, original: Variant, reviewer: Reviewer | None) -> Report:
     """Check the variants that the plan asks for, and report on the ledger with which it ends."""
     done: list[_Done] = []
 
     def run(variant: Variant) -> Checked:
-        done.append(_check_variant(check, variant, lambda v: follow(plan_side_check(v), run)))
+        step = _PlanStep(check, variant, lambda side: follow(plan_side_check(side), run))
+        done.append(run_nested(check, step, step.purpose))
         return done[-1].checked
 
     confirm = functools.partial(audit_unordered, check.runner, check.options.audit_length)
@@ -159,7 +218,9 @@ def _follow_plan(check: Check, original: Variant, reviewer: Reviewer | None) -> 
     if check.options.first and (settled := end_at_first(results)) != results:
         results, statistics = settled, replace(statistics, stopped=FIRST_FOUND)
     decided = Decided(original.program, own.system, results, statistics)
-    review = reviewer(check, decided) if reviewer else VacuityReview()
+    review = (
+        reviewer(replace(check, statistics=statistics), decided) if reviewer else VacuityReview()
+    )
     return Report(
         check.job,
         own.system,
@@ -187,7 +248,7 @@ def _explain(check: Check, cited: Sequence[_Done]) -> list[str]:
     runner, notes = check.runner, list[str]()
     cached = sum(one.checked.evidence.statistics.states for one in cited if one.checked.is_cached)
     visited = _count_states(runner) + cached
-    last = 2 * visited + QUESTIONS * STATES
+    last = 2 * visited + QUESTIONS * FAULT_STATES
     effort = min(1 + visited // _STATES_PER_EFFORT, _MOST_EFFORT)
     for variant, checked, target, memory, may_keep in cited:
         evidence, found = checked.evidence, checked.evidence.findings
@@ -212,7 +273,7 @@ def _try_to_explain(
     check: Check, found: Findings, improve: Callable[..., Findings], *arguments: object
 ) -> tuple[Findings, str]:
     """Return the findings as a function improves them, or else unchanged and with the reason."""
-    if check.runner.interrupted:
+    if check.runner.stopped:
         return found, ""
     try:
         with phase("minimising counterexamples"), no_overtime():
@@ -230,7 +291,7 @@ def _may_cache(runner: Runner, cut_short: str) -> bool:
     """The cache would lose the warnings, and keep what more time or memory would improve."""
     causes = {entry.statistics.cause for entry in runner.log if entry.statistics}
     is_limited = runner.seconds_left() == 0 or causes & {Cause.MEMORY_LIMIT, Cause.OUT_OF_MEMORY}
-    return not (cut_short or runner.interrupted or is_limited or runner.warnings)
+    return not (cut_short or runner.stopped or is_limited or runner.warnings)
 
 
 @phase("replaying counterexamples")
@@ -275,20 +336,13 @@ def decide_with_fewer_faults(
         return give_up(time_limit(check.options.limits.all_seconds))
     if _count_states(check.runner) >= last:
         return give_up(_NO_BUDGET)
-    options = replace(
-        check.options, properties=names, to_the_end=False, first=False, minimise=False, cluster=""
-    )
-    check = replace(check, job=fewer.job, options=options, cache=None, optional=True)
     try:
-        variant = Variant(fewer.program, "fault analysis", fewer.system, STATES)
-        report = decide(check, replace(variant, deadline=Deadline(WORK)))
+        report = run_nested(check, ProgramVariant.compile(fewer), Purpose.FAULTS)
     except Mistakes as mistakes:
         return give_up(mistakes.diagnostics[0].message)
-    if report.interrupted:
-        raise KeyboardInterrupt
     results = {prop.name: find_result(report, prop) for prop in asked}
     own_limits = {Cause.ABANDONED}
-    if (options.limits.states or math.inf) > STATES:
+    if (check.options.limits.states or math.inf) > FAULT_STATES:
         own_limits.add(Cause.STATE_LIMIT)
     return {
         name: replace(result, note=_NO_BUDGET) if cause_of(result.note) in own_limits else result
@@ -296,13 +350,9 @@ def decide_with_fewer_faults(
     }
 
 
-def _check_variant(
-    check: Check, variant: Variant, decide_side: Callable[[Variant], Decision]
-) -> _Done:
+def _check_variant(check: Check, step: _PlanStep) -> _Done:
     """Gather the evidence about one variant, from the cache or by searching."""
-    has_side_checks = _has_side_checks(check, variant)
-    check = _adapt(check, variant)
-    options, runner = check.options, check.runner
+    options, runner, variant = check.options, check.runner, step.variant
     has_results = bool(runner.log) and not check.optional
     with overtime() if has_results else no_overtime():
         system = variant.system or lower(variant.program)
@@ -324,8 +374,8 @@ def _check_variant(
     query = _make_query(target, options)
     unwanted = _list_unwanted(target.system, variant)
     query = replace(query, wanted=query.wanted - unwanted, stop_at_any=query.stop_at_any - unwanted)
-    side = SideChecks(variant, target.system, query, decide_side)
-    query = replace(query, guest=side if has_side_checks else None)
+    side = SideChecks(variant, target.system, query, step.decide_side)
+    query = replace(query, guest=side if step.has_side_checks else None)
     searched = _search(check, target, variant, query, previous, announcer)
     if announcer:
         announcer.announce_proofs(searched)
@@ -355,41 +405,6 @@ def _list_unwanted(system: y.System, variant: Variant) -> frozenset[int]:
         for number, prop in enumerate(system.properties)
         if variant.wanted and isinstance(prop, y.Assertion) and prop.name not in variant.wanted
     )
-
-
-def _has_side_checks(check: Check, variant: Variant) -> bool:
-    """Side checks are hunts, so they serve no search with a budget and no expected length."""
-    options = check.options
-    may_hunt = options.hunt and options.engine != "python" and options.order == "breadth"
-    return may_hunt and not (variant.states or variant.is_side_check or _is_counted(check.job))
-
-
-def _adapt(check: Check, variant: Variant) -> Check:
-    """Return the check with the options for a variant. Only the original program has expectations."""
-    limits = check.options.limits
-    limits = replace(
-        limits, states=min(filter(None, (limits.states, variant.states)), default=None)
-    )
-    options = replace(check.options, limits=limits)
-    if not variant.label or (variant.ignores_piles and not variant.is_side_check):
-        return replace(check, options=options)
-    # Any run ends the search of a capped program, so a hunt saves time even if its run is spurious.
-    may_hunt = (
-        variant.relation is not Relation.OVER_APPROXIMATION or variant.program.most_copies > 0
-    )
-    options = replace(options, hunt=may_hunt and _has_side_checks(check, variant))
-    if variant.only_proves:
-        options = replace(options, first=True, minimise=False)
-    if variant.program.most_copies:  # the others assume that a receipt removes its message
-        others = [name for name in SWITCHES if name not in ("symmetry", "dead_values")]
-        options = replace(options, reductions=options.reductions.without(others))
-    if variant.program.most_in_flight:
-        options = replace(options, reductions=replace(options.reductions, keep_lengths=True))
-    if variant.is_side_check and not check.optional:  # the paused search has shown it to be large
-        options = replace(options, reductions=replace(options.reductions, after=0), cluster="")
-    announce = None if variant.only_proves or check.optional else check.announce
-    job = replace(check.job, expectations=())
-    return replace(check, job=job, options=options, announce=announce)
 
 
 def _search(
@@ -472,7 +487,7 @@ def _validate(check: Check, target: Subject, found: Findings, note: str = "") ->
             tuple(filter(None, notes)),
             growth.kinds(target.machine, pump) if pump else frozenset(),
             grows,
-            is_interrupted=check.runner.interrupted,
+            is_interrupted=bool(check.runner.stopped),
             stops_at_first=check.options.first,
         )
 

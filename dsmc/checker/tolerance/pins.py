@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import time
 from collections import Counter
 from collections.abc import Iterable
 from itertools import chain
@@ -11,8 +12,9 @@ from dsmc.base.frozen import replace
 from dsmc.checker.expectations import list_pins, refuse_unknown
 from dsmc.checker.ledger import is_witness
 from dsmc.checker.limited import enforce_limits
+from dsmc.checker.nested.purposes import Purpose
 from dsmc.checker.options import Options, Report
-from dsmc.checker.results import Result, Surprise
+from dsmc.checker.results import LogEntry, Result, Surprise
 from dsmc.checker.tolerance.lattice import Lattice, Point, build_lattice, is_within
 from dsmc.checker.tolerance.results import Evidence, Profile, Tolerance
 from dsmc.checker.tolerance.search import Checker, find_tolerance
@@ -32,13 +34,16 @@ def add_pins(report: Report, options: Options, check: Checker, watch: Watcher | 
     names = tuple(pin.name for pin in list_pins(report.job) if pin.name in known)
     if not names:
         return report
-    engine = "auto" if options.engine == "z3" else options.engine
-    options = replace(options, properties=names, engine=engine, minimise=False)
+    options, began = replace(options, properties=names), time.perf_counter()
     try:
         if report.interrupted:
             raise KeyboardInterrupt
         with enforce_limits(options.limits):
-            found = compare_pins(find_tolerance(report.job, options, check, watch), names)
+            found = find_tolerance(report.job, options, check, watch, Purpose.EXPECTED_TOLERANCE)
+            found = compare_pins(found, names)
+        seconds, done = time.perf_counter() - began, f"{found.states:,} states"
+        entry = LogEntry("tolerance", "all fault budgets", "tolerance", seconds, prepared=done)
+        report = replace(report, attempts=(*report.attempts, entry))
         unmet, interrupted = found.surprises, found.interrupted
     except (KeyboardInterrupt, MemoryError) as error:
         stop = stop_of(error)

@@ -16,6 +16,7 @@ from dsmc.base.diagnostics import Mistakes
 from dsmc.base.executor import Executor, WorkerLost, open_executor
 from dsmc.base.frozen import Frozen, replace
 from dsmc.base.limits import no_overtime, overtime
+from dsmc.checker.nested.purposes import Purpose
 from dsmc.checker.options import Options, Report
 from dsmc.checker.parallel import is_parallel, share_machine
 from dsmc.checker.results import Result
@@ -33,7 +34,7 @@ from dsmc.frontend.variants import JobVariant, derive
 from dsmc.ir import system as y
 
 #: `checker.api.check_variant`, which is above this module.
-Checker: TypeAlias = Callable[[JobVariant, Options, Watcher | None], Report]
+Checker: TypeAlias = Callable[[JobVariant, Options, Watcher | None, Purpose], Report]
 #: A shorter share of the time limit would be spent on compilation.
 _LEAST_SECONDS = 2.0
 
@@ -57,7 +58,11 @@ class _Answer(Frozen):
 
 
 def find_tolerance(
-    job: Job, options: Options, check: Checker, watch: Watcher | None = None
+    job: Job,
+    options: Options,
+    check: Checker,
+    watch: Watcher | None = None,
+    purpose: Purpose = Purpose.TOLERANCE,
 ) -> Tolerance:
     """Decide the properties at every budget up to the job's faults. Raises `Mistakes`.
 
@@ -68,7 +73,7 @@ def find_tolerance(
             options, memory = share_machine(options, executor.workers)
             limits = replace(options.limits, memory=options.limits.memory or memory)
             options, watch = replace(options, limits=limits), None
-        search = _Search(job, options, partial(_check_point, check, watch), executor)
+        search = _Search(job, options, partial(_check_point, check, watch, purpose), executor)
         reason = time_limit(options.limits.all_seconds)
         try:
             with no_overtime():
@@ -78,9 +83,9 @@ def find_tolerance(
         return search.finish(reason)
 
 
-def _check_point(check: Checker, watch: Watcher | None, task: _Task) -> _Answer:
+def _check_point(check: Checker, watch: Watcher | None, purpose: Purpose, task: _Task) -> _Answer:
     try:
-        report = check(task.variant, task.options, watch)
+        report = check(task.variant, task.options, watch, purpose)
     except Mistakes as mistakes:
         if task.is_largest:
             raise
@@ -99,9 +104,7 @@ class _Search:
         self, job: Job, options: Options, check: Callable[[_Task], _Answer], executor: Executor
     ) -> None:
         self._seconds_left = TimeLeft(options.limits.seconds)
-        self._job, self._executor = job, executor
-        self._options = replace(options, first=False, to_the_end=False, checkpoint="", resume=False)
-        self._check = check
+        self._job, self._options, self._check, self._executor = job, options, check, executor
         largest = derive(job, properties=options.properties or None)
         self._system = largest.system
         refuse_unknown_names(largest.program, self._system, options.properties)

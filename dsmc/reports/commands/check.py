@@ -16,6 +16,7 @@ from dsmc.base.source import COMMAND_LINE, Span
 from dsmc.checker.api import Report, within
 from dsmc.checker.coverage.annotate import Row, never_received, pages
 from dsmc.checker.expectations import is_ruled_out, list_unmentioned
+from dsmc.checker.nested.purposes import LABELS
 from dsmc.checker.results import LogEntry, Result, Surprise
 from dsmc.checker.unused import describe_unused
 from dsmc.engine.outcome import Engine, ReductionList, Verdict
@@ -55,8 +56,6 @@ _FAIRNESS = "help: a plain `action` never has to run; if it must, write `fair ac
 _NOTICEABLE = 5.0
 #: A longer list of reductions gets several lines.
 _WIDTH = 110
-#: The variants that search changed programs, and decide no property of the report.
-_OTHER_PROGRAMS = ("coverage", "fault analysis")
 
 __getattr__ = forward(
     __name__, "dsmc.reports.document", "brief", "outcome", progress="dsmc.cli.process.progress"
@@ -354,7 +353,7 @@ def _row(row: Row) -> str:
 
 def reductions_text(report: Report) -> str:
     """Why reductions were declined, and every attempt with its cost."""
-    deciding = (e for e in report.attempts if not e.variant.startswith(_OTHER_PROGRAMS))
+    deciding = (e for e in report.attempts if not e.variant.startswith(LABELS))
     declined = dict.fromkeys(one for entry in deciding for one in entry.declined)
     causes = [
         (r.sentence, r.span.source.name, r.span.line) for r in explain_asymmetry(report.system)

@@ -11,12 +11,13 @@ from dsmc.base.limits import LimitReached, no_overtime, overtime
 from dsmc.base.source import NOWHERE
 from dsmc.checker.expectations import compare_sampled, refuse_unknown
 from dsmc.checker.fault_analysis.needs import Answer, needs
+from dsmc.checker.nested import Check
 from dsmc.checker.options import Options, Report
 from dsmc.checker.plan.variants import MOST_ALIKE
 from dsmc.checker.results import Result, Surprise, refuse_no_start
 from dsmc.checker.run.announcing import Listener
 from dsmc.checker.run.runner import Runner
-from dsmc.checker.strategies.explicit import Check, decide_with_fewer_faults
+from dsmc.checker.strategies.explicit import decide_with_fewer_faults
 from dsmc.checker.strategies.lineage.judging import is_judged
 from dsmc.checker.strategies.lineage.schedule import Schedule
 from dsmc.checker.strategies.lineage.search import Found, Search
@@ -204,7 +205,8 @@ class _Checking:
 
     def _without(self, variant: JobVariant) -> Answer:
         """What a search of all states finds of the job with fewer faults, within a budget."""
-        check = Check(self._job, Options(), self._runner)
+        options = replace(self._options, limits=replace(self._options.limits, states=None))
+        check = Check(self._job, options, self._runner)
         return decide_with_fewer_faults(check, self._machine.system, variant)
 
 

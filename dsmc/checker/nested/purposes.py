@@ -1,0 +1,231 @@
+"""Why one check runs another, and the table of what the nested check gets for each purpose."""
+
+from __future__ import annotations
+
+import enum
+from collections.abc import Mapping
+from typing import NamedTuple
+
+from dsmc.base.frozen import replace
+from dsmc.checker.options import Options
+from dsmc.engine.outcome import Limits, Statistics
+from dsmc.frontend.project import Job
+from dsmc.reduce.plan import NO_REDUCTIONS, SWITCHES, Reductions
+
+#: The budgets in states. Warnings get the lower one for liveness and with the Python engine.
+FAULT_STATES, REVIEW_STATES = 3_000_000, 1_000_000
+WARNING_STATES, SLOW_WARNING_STATES = 200_000, 10_000
+
+
+class Purpose(enum.Enum):
+    """What a nested check is for."""
+
+    ORIGINAL = "the search plan checks the program itself"
+    PLANNED = "the search plan checks an approximation, a refinement or fewer properties"
+    ANALYSIS = "a command such as `cap` or `mutate` checks a variant of the job"
+    TOLERANCE = "`tolerate` checks one fault budget"
+    EXPECTED_TOLERANCE = "a `tolerates` expectation checks one fault budget"
+    SMALLER = "a smaller instance explains an unknown result"
+    FAULTS = "the fault analysis asks whether a violation needs a fault"
+    VACUITY = "do the events that a guarantee needs occur?"
+    ANTECEDENTS = "are the antecedents of the properties reachable?"
+    COVERED = "is all code reached, as `expect covered` says?"
+    HANDLERS = "does every handler run?"
+    PITFALLS = "does the safe form of a pitfall change a verdict?"
+    IMPOSSIBLE_FAULTS = "can every declared fault happen?"
+
+
+class Log(enum.Enum):
+    """Where the searches of a nested check are recorded."""
+
+    SHARED = "the parent's runner runs them, so they also count as its work"
+    COPIED = "they have their own runner, whose log is then added to the parent's"
+    OWN = "they have their own runner, and the caller reports them"
+
+
+class Policy(NamedTuple):
+    """How a nested check runs. `label` names its searches in the log."""
+
+    label: str
+    log: Log
+    #: Whether it uses the parent's cache of findings, and announces verdicts to the parent's listener.
+    uses_cache: bool = False
+    announces: bool = False
+    #: Whether it only adds detail to known verdicts, so that a stop discards its result.
+    is_optional: bool = False
+    #: The budget of each of its searches, in counted work.
+    work: float | None = None
+
+
+class Traits(NamedTuple):
+    """What the table needs to know about a variant. With None, the parent's value stays."""
+
+    job: Job | None = None
+    properties: tuple[str, ...] | None = None
+    states: int | None = None
+    checks_liveness: bool = False
+    #: The others describe the variants of the search plan (see `plan.variants.Variant`).
+    may_hunt: bool = True
+    only_proves: bool = False
+    pauses_search: bool = False
+    caps_copies: bool = False
+    bounds_channels: bool = False
+
+
+class Request(NamedTuple):
+    """The parent's options, the statistics of its search if that has ended, and the variant."""
+
+    options: Options
+    statistics: Statistics | None
+    traits: Traits
+
+
+def _choose_engine(request: Request) -> str:
+    """Keep the user's engine, except bounded model checking, which decides too little.
+
+    If the choice is open and the parent needed C, a system of about its size begins with C.
+    """
+    if request.options.engine not in ("auto", "z3"):
+        return request.options.engine
+    return "c" if request.statistics and request.statistics.engine.name == "c" else "auto"
+
+
+def _select_properties(request: Request) -> tuple[str, ...]:
+    selected = request.traits.properties
+    return request.options.properties if selected is None else selected
+
+
+def _limit_planned(request: Request) -> Limits:
+    limits = request.options.limits
+    states = min(filter(None, (limits.states, request.traits.states)), default=None)
+    return replace(limits, states=states)
+
+
+def _limit(request: Request, budget: int | None) -> Limits:
+    """Return the lower of a budget and the user's state limit. The runner adds time and memory."""
+    given = max(0, request.options.limits.states or 0)
+    return Limits(min(filter(None, (given, budget)), default=None))
+
+
+def _limit_vacuity(request: Request) -> Limits:
+    budget = max(REVIEW_STATES, 2 * request.statistics.states if request.statistics else 0)
+    return _limit(request, request.options.limits.states or budget)
+
+
+def _limit_warning(request: Request) -> Limits:
+    is_slow = request.traits.checks_liveness or request.options.engine == "python"
+    return _limit(request, SLOW_WARNING_STATES if is_slow else WARNING_STATES)
+
+
+def _keep_simple(reductions: Reductions) -> Reductions:
+    """Keep the reductions that need no solver, and that leave out no fault and no message."""
+    return reductions.without(name for name in SWITCHES if name not in ("symmetry", "dead_values"))
+
+
+def _reduce_planned(request: Request) -> Reductions:
+    reductions, traits = request.options.reductions, request.traits
+    if traits.caps_copies:  # the others assume that a receipt removes its message
+        reductions = _keep_simple(reductions)
+    if traits.bounds_channels:
+        reductions = replace(reductions, keep_lengths=True)
+    return replace(reductions, after=0) if traits.pauses_search else reductions
+
+
+def _reduce_like_parent(request: Request) -> Reductions:
+    """Skip the unreduced attempt if the parent's system was too large for it."""
+    is_large = request.statistics and request.statistics.applied
+    return replace(request.options.reductions, after=0) if is_large else request.options.reductions
+
+
+def _set(value: object, *purposes: Purpose) -> dict[Purpose, object]:
+    return dict.fromkeys(purposes, value)
+
+
+POLICIES: Mapping[Purpose, Policy] = {
+    Purpose.ORIGINAL: Policy("", Log.SHARED, uses_cache=True, announces=True),
+    Purpose.PLANNED: Policy("", Log.SHARED, uses_cache=True, announces=True),
+    Purpose.ANALYSIS: Policy("", Log.OWN),
+    Purpose.TOLERANCE: Policy("", Log.OWN),
+    Purpose.EXPECTED_TOLERANCE: Policy("", Log.OWN),
+    Purpose.SMALLER: Policy("", Log.OWN),
+    Purpose.FAULTS: Policy("fault analysis", Log.SHARED, is_optional=True, work=3.0),
+    Purpose.VACUITY: Policy("vacuity", Log.COPIED),
+    Purpose.ANTECEDENTS: Policy("vacuity", Log.SHARED),
+    Purpose.COVERED: Policy("coverage", Log.SHARED),
+    Purpose.HANDLERS: Policy("coverage", Log.SHARED),
+    Purpose.PITFALLS: Policy("warnings", Log.COPIED, is_optional=True),
+    Purpose.IMPOSSIBLE_FAULTS: Policy("warnings", Log.COPIED, is_optional=True),
+}
+#: The labels of the searches that decide no property of the parent.
+LABELS = tuple(dict.fromkeys(policy.label for policy in POLICIES.values() if policy.label))
+
+_WARNINGS = (Purpose.PITFALLS, Purpose.IMPOSSIBLE_FAULTS)
+_PROBES = (Purpose.ANTECEDENTS, Purpose.COVERED, Purpose.HANDLERS)
+_REVIEWS = (Purpose.VACUITY, *_PROBES, *_WARNINGS)
+_EXPLANATIONS = (Purpose.FAULTS, *_REVIEWS)
+_TOLERANCES = (Purpose.TOLERANCE, Purpose.EXPECTED_TOLERANCE)
+
+#: A row for each field of `Options`: the value for a purpose, or a function of the `Request` that
+#: returns it. A purpose that a row does not name inherits the parent's value.
+OPTIONS: Mapping[str, Mapping[Purpose, object]] = {
+    "engine": _set(_choose_engine, *Purpose),
+    "properties": _set(_select_properties, *Purpose),
+    "limits": {
+        **_set(_limit_planned, Purpose.ORIGINAL, Purpose.PLANNED),
+        Purpose.FAULTS: lambda request: _limit(request, FAULT_STATES),
+        Purpose.VACUITY: _limit_vacuity,
+        **_set(lambda request: _limit(request, None), Purpose.ANTECEDENTS, Purpose.COVERED),
+        Purpose.HANDLERS: lambda request: _limit(request, REVIEW_STATES),
+        **_set(_limit_warning, *_WARNINGS),
+    },
+    "reductions": {
+        Purpose.PLANNED: _reduce_planned,
+        Purpose.VACUITY: _reduce_like_parent,
+        Purpose.HANDLERS: lambda r: _reduce_like_parent(r).without(("partial_order", "saturation")),
+        Purpose.IMPOSSIBLE_FAULTS: lambda request: _keep_simple(request.options.reductions),
+        **_set(NO_REDUCTIONS, Purpose.COVERED, Purpose.PITFALLS),
+    },
+    "first": {
+        Purpose.PLANNED: lambda request: request.options.first or request.traits.only_proves,
+        **_set(False, *_TOLERANCES, *_EXPLANATIONS),
+    },
+    "minimise": {
+        Purpose.PLANNED: lambda r: r.options.minimise and not r.traits.only_proves,
+        **_set(False, Purpose.EXPECTED_TOLERANCE, Purpose.SMALLER, *_EXPLANATIONS),
+    },
+    "hunt": {
+        Purpose.PLANNED: lambda request: request.options.hunt and request.traits.may_hunt,
+        **_set(False, Purpose.SMALLER, Purpose.FAULTS, *_PROBES, *_WARNINGS),
+    },
+    "cluster": {
+        Purpose.PLANNED: lambda r: "" if r.traits.pauses_search else r.options.cluster,
+        **_set("", Purpose.SMALLER, *_EXPLANATIONS),
+    },
+    "workers": _set(0, *_REVIEWS),
+    "threads": _set(1, *_WARNINGS),
+    "to_the_end": _set(False, *_TOLERANCES, *_EXPLANATIONS),
+    "checkpoint": _set("", *_TOLERANCES, Purpose.SMALLER, *_EXPLANATIONS),
+    "resume": _set(False, *_TOLERANCES, Purpose.SMALLER, *_EXPLANATIONS),
+    "store": _set("exact", *_REVIEWS),
+    "order": _set("breadth", *_REVIEWS),
+    "audit_length": {Purpose.VACUITY: 1, **_set(0, *_PROBES, *_WARNINGS)},
+    "strict": _set(False, *_REVIEWS),
+    "fair": {},
+    "narrow": {},
+    "compiler": {},
+    # Only the outermost check reads the rest. Reviews reset them, as they would vary a cache key.
+    "strategy": _set("states", *_REVIEWS),
+    "depth": _set(Options.depth, *_REVIEWS),
+    "rounds": _set(Options.rounds, *_REVIEWS),
+    "fault_rounds": _set(Options.fault_rounds, *_REVIEWS),
+    "coverage": _set(False, *_REVIEWS),
+    "handler_coverage": _set(False, *_REVIEWS),
+    "explicit": _set(frozenset(), *_REVIEWS),
+}
+
+
+def choose_options(request: Request, purpose: Purpose) -> Options:
+    """Return the options of a nested check."""
+    cells = {name: row[purpose] for name, row in OPTIONS.items() if purpose in row}
+    values = {name: cell(request) if callable(cell) else cell for name, cell in cells.items()}
+    return replace(request.options, **values)
