@@ -16,7 +16,7 @@ from dsmc.checker.options import Options
 from dsmc.checker.parallel import share_machine
 from dsmc.engine.progress import Progress, Watcher
 from dsmc.engine.simulate import Bounds, Plan, Simulated
-from dsmc.engine.stop import Cause, cause_of, stop_of, time_limit
+from dsmc.engine.stop import Cause, catch_stop, cause_of, time_limit
 from dsmc.ir.system import System
 from dsmc.search.api import choose_walker, walk
 from dsmc.search.native.simulation import count_distinct
@@ -42,29 +42,27 @@ def walk_on_workers(
     if not (is_divisible or options.cluster):
         return walk(machine, wanted, plan, options.engine, watch)
     engine, bounds, total = choose_walker(plan, options.engine), Bounds(plan), _NOTHING
-    try:
-        with (
-            overtime(),
-            open_executor(options.workers, options.cluster) as executor,
-            count_distinct() as add_hashes,
-        ):
-            size = min(-(-plan.runs // executor.workers), _TASK_STEPS[engine] // plan.depth or 1)
-            tasks = _divide(plan, size if is_divisible else plan.runs, bounds)
-            memory = options.limits.memory or share_machine(options, executor.workers)[1]
-            run_task = partial(_walk_task, machine.system, wanted, engine, memory)
-            with closing(executor.map(run_task, tasks)) as replies:
-                for reply in replies:
-                    part = _receive(machine, reply)
-                    total = _merge(total, part, add_hashes(part.hashes))
-                    if part.stopped and cause_of(part.stopped) is not Cause.TIME_LIMIT:
-                        return replace(total, stopped=part.stopped, seconds=bounds.seconds)
-                    if not (part.initial or part.stopped):
-                        return total
-                    if watch:
-                        watch(Progress(total.states, total.steps, plan.depth, 0, bounds.seconds))
-        stopped = time_limit(plan.seconds or 0) if total.runs < plan.runs else ""
-    except (KeyboardInterrupt, MemoryError) as error:
-        stopped = stop_of(error)
+    with (
+        catch_stop() as caught,
+        overtime(),
+        open_executor(options.workers, options.cluster) as executor,
+        count_distinct() as add_hashes,
+    ):
+        size = min(-(-plan.runs // executor.workers), _TASK_STEPS[engine] // plan.depth or 1)
+        tasks = _divide(plan, size if is_divisible else plan.runs, bounds)
+        memory = options.limits.memory or share_machine(options, executor.workers)[1]
+        run_task = partial(_walk_task, machine.system, wanted, engine, memory)
+        with closing(executor.map(run_task, tasks)) as replies:
+            for reply in replies:
+                part = _receive(machine, reply)
+                total = _merge(total, part, add_hashes(part.hashes))
+                if part.stopped and cause_of(part.stopped) is not Cause.TIME_LIMIT:
+                    return replace(total, stopped=part.stopped, seconds=bounds.seconds)
+                if not (part.initial or part.stopped):
+                    return total
+                if watch:
+                    watch(Progress(total.states, total.steps, plan.depth, 0, bounds.seconds))
+    stopped = caught.reason or (time_limit(plan.seconds or 0) if total.runs < plan.runs else "")
     return replace(total, stopped=stopped, seconds=bounds.seconds)
 
 
@@ -80,11 +78,10 @@ def _walk_task(
     system: System, wanted: frozenset[int], engine: str, memory: int | None, plan: Plan
 ) -> tuple[Simulated, Renumbering]:
     machine = PythonMachine(system)
-    try:
-        with enforce(plan.seconds, memory):
-            part = walk(machine, wanted, plan, engine)
-    except (KeyboardInterrupt, MemoryError) as error:
-        part = replace(_NOTHING, stopped=stop_of(error))
+    with catch_stop() as caught, enforce(plan.seconds, memory):
+        part = walk(machine, wanted, plan, engine)
+    if caught.reason:
+        part = replace(_NOTHING, stopped=caught.reason)
     return part, Renumbering(machine, part.decided.values())
 
 

@@ -33,7 +33,7 @@ from dsmc.engine.judge import expand, is_within
 from dsmc.engine.machine import State
 from dsmc.engine.outcome import Limits, Run, Statistics, Verdict
 from dsmc.engine.sampling import list_nearest
-from dsmc.engine.stop import INTERRUPTED, stop_of
+from dsmc.engine.stop import INTERRUPTED, catch_stop
 from dsmc.engine.time_left import TimeLeft
 from dsmc.frontend.project import Job
 from dsmc.frontend.typecheck.models import ExpectAll, Expectation, ExpectProperty
@@ -134,10 +134,10 @@ def _prove_system(job: Job, whole: System, most: int, seconds: float | None) -> 
     guesses, left_out = _guessed(machine, sample)
     prover = Prover(system, wanted, guesses, clock)
     if wanted:
-        try:
+        with catch_stop() as caught:
             prover.prove(most)
-        except (KeyboardInterrupt, MemoryError) as error:  # finished proofs stay valid
-            prover.stopped = stop_of(error)
+        if caught.reason:  # finished proofs stay valid
+            prover.stopped = caught.reason
         started = prover.base.started or prover.base.depth < 0
         refuse_no_start(started, dict.fromkeys(prover.base.found, Run(())))
     audit = _Auditor(machine, prover, len(sample) + len(guesses))
@@ -175,7 +175,7 @@ class _Auditor:
         if machine.error not in prover.proved:
             return
         steps = scale_effort(system) + prover.k * work
-        try:
+        with catch_stop() as caught:
             with overtime():  # the proofs would be lost without it
                 if most_choices(system) > _MOST_CHOICES:
                     self.machine = PythonMachine(narrow_choices(system))
@@ -187,8 +187,8 @@ class _Auditor:
                     undecided=frozenset(prover.open_),
                 )
             self.runs, self.failure = audit.runs, audit.failure
-        except (KeyboardInterrupt, MemoryError) as error:
-            prover.stopped, prover.proved = stop_of(error), {}
+        if caught.reason:
+            prover.stopped, prover.proved = caught.reason, {}
 
 
 def _warn(failure: str) -> tuple[Diagnostic, ...]:

@@ -25,7 +25,7 @@ from dsmc.checker.unused import TIME_AND_MEMORY, list_unused
 from dsmc.engine.outcome import Limits, Run, Verdict
 from dsmc.engine.progress import Watcher
 from dsmc.engine.simulate import Plan, Simulated
-from dsmc.engine.stop import INTERRUPTED, stop_of
+from dsmc.engine.stop import INTERRUPTED, catch_stop, stop_of
 from dsmc.frontend.project import Job
 from dsmc.frontend.typecheck.models import ExpectAll, ExpectProperty
 from dsmc.ir import system as y
@@ -104,11 +104,11 @@ def simulate(
         refuse_no_start(simulated.initial, simulated.decided)
     smaller: dict[int, Minimal] = {}
     if minimise and simulated.stopped != INTERRUPTED:
-        try:
+        with catch_stop() as caught:
             for number, run in simulated.decided.items():
                 smaller[number] = _smaller(machine, number, run)
-        except (KeyboardInterrupt, MemoryError) as error:
-            simulated = replace(simulated, stopped=stop_of(error))
+        if caught.reason:
+            simulated = replace(simulated, stopped=caught.reason)
         minimised = {number: one.run for number, one in smaller.items()}
         simulated = replace(simulated, decided=simulated.decided | minimised)
     notes = {number: SPENT for number, one in smaller.items() if one.spent}

@@ -1,7 +1,7 @@
 """Time limits, memory limits, Ctrl-C and SIGTERM, by polled cancellation.
 
 Inside `enforce`, long-running code calls `poll`, which raises `LimitReached` or `KeyboardInterrupt`.
-The first is a subclass of the second, so one `except` clause keeps a partial result in all four cases.
+The first is a subclass of the second, and `engine.stop.catch_stop` keeps a partial result in all cases.
 A timer thread only marks when the next poll should look at the clock. Native calls run inside
 `Interrupts`, which cancels them. Work that does neither is killed by `cli.process.supervisor`.
 """

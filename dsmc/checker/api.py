@@ -44,7 +44,7 @@ from dsmc.checker.strategies.explicit import ProgramVariant, decide
 from dsmc.checker.verdicts import judge_run
 from dsmc.engine.outcome import Limits, Verdict
 from dsmc.engine.progress import Watcher
-from dsmc.engine.stop import stop_of
+from dsmc.engine.stop import catch_stop, raise_stop
 from dsmc.engine.time_left import TimeLeft
 from dsmc.frontend.compile import compile_job, program_of, refuse_unknown_names
 from dsmc.frontend.lower import lower
@@ -122,13 +122,9 @@ def check(
     if report.statistics.stopped:
         from dsmc.checker.review.explosion import explain_explosion
 
-        try:
-            with enforce(_EXPLAIN_SECONDS, options.limits.memory):
-                report = replace(report, explosion=explain_explosion(report))
-        except (LimitReached, MemoryError):
-            pass
-        except KeyboardInterrupt:
-            report = replace(report, interrupted=True)
+        with catch_stop() as caught, enforce(_EXPLAIN_SECONDS, options.limits.memory):
+            report = replace(report, explosion=explain_explosion(report))
+        report = replace(report, interrupted=report.interrupted or caught.is_interrupt)
     return report
 
 
@@ -172,7 +168,7 @@ def _dispatch(
         with phase("lineage-driven search"):
             return lineage.check(job, options, known.add, known.begin)
     context = Check(job, options, runner, cache, announce=known.add if announces_early else None)
-    try:
+    with catch_stop(runner.notice) as caught:
         program, system = _compile(job, options.properties)
         if options.checkpoint and options.resume:
             from dsmc.checker.run.checkpointing import restore_library
@@ -184,17 +180,14 @@ def _dispatch(
         refuse_unknown(context.job, system, options.properties)
         variant = Variant(program, system=system, analyses_faults=True)
         report = _compare_expectations(decide(context, variant, find_vacuous_guarantees), system)
-    except (KeyboardInterrupt, MemoryError) as error:
-        runner.notice(stop_of(error))
+    if caught.reason:
         if schedule:  # `limited` reports the runs that this adds to the known results
             schedule.proceed_after_limit()
-        raise
+        raise_stop(caught.reason)
     runner.companion = None
-    try:
+    with catch_stop(runner.notice):
         for result in () if runner.interrupted else report.results:
             known.add(result)
-    except (KeyboardInterrupt, MemoryError) as error:
-        runner.notice(stop_of(error))
     if not runner.interrupted:
         report = _add_coverage(replace(context, statistics=report.statistics), report)
     return replace(runner.add_log(report), interrupted=runner.interrupted)
@@ -269,31 +262,24 @@ def _add_coverage(check: Check, report: Report) -> Report:
     if options.strict:
         report = replace(report, surprises=(*report.surprises, *vacuous(report.results)))
     if options.strict or any(isinstance(e, ExpectCovered) for e in check.job.expectations):
-        try:
-            with no_overtime():
-                unmet = tuple(confirm_antecedents(check, report) if options.strict else ())
-                unmet += tuple(uncovered(find_uncovered(check)))
-        except (KeyboardInterrupt, MemoryError) as error:
-            runner.notice(stop_of(error))
-            unmet = (Surprise("covered", stop_of(error), unknown=True),)
+        with catch_stop(runner.notice) as caught, no_overtime():
+            unmet = tuple(confirm_antecedents(check, report) if options.strict else ())
+            unmet += tuple(uncovered(find_uncovered(check)))
+        if caught.reason:
+            unmet = (Surprise("covered", caught.reason, unknown=True),)
         report = replace(report, surprises=(*report.surprises, *unmet))
     elif options.handler_coverage and all(r.verdict is Verdict.HOLDS for r in report.results):
-        try:
-            with no_overtime():
-                unused = find_unused_handlers(check, report)
-            report = replace(report, unused_handlers=unused)
-        except (KeyboardInterrupt, MemoryError) as error:
-            runner.notice(stop_of(error))
-            note = f"the search for handlers that never run stopped: {stop_of(error)}"
+        with catch_stop(runner.notice) as caught, no_overtime():
+            report = replace(report, unused_handlers=find_unused_handlers(check, report))
+        if caught.reason:
+            note = f"the search for handlers that never run stopped: {caught.reason}"
             report = replace(report, notes=(*report.notes, note))
     if options.coverage and not runner.interrupted:
         bare = derive(check.job, properties=()).program
-        try:
-            with no_overtime():
-                counted = coverage(bare, runner.restrict(options.limits), runner.watch)
-        except (KeyboardInterrupt, MemoryError) as error:
-            runner.notice(stop_of(error))
-            return replace(report, notes=(*report.notes, f"coverage stopped: {stop_of(error)}"))
+        with catch_stop(runner.notice) as caught, no_overtime():
+            counted = coverage(bare, runner.restrict(options.limits), runner.watch)
+        if caught.reason:
+            return replace(report, notes=(*report.notes, f"coverage stopped: {caught.reason}"))
         s = counted.statistics
         runner.notice(s.stopped)
         runner.log.append(LogEntry("coverage", "count steps by line", "coverage", s.seconds, s))

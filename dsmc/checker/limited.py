@@ -17,7 +17,7 @@ from dsmc.checker.options import Options, Report
 from dsmc.checker.results import Result, Surprise
 from dsmc.checker.verdicts import has_counterexample
 from dsmc.engine.outcome import Limits, Statistics, Verdict
-from dsmc.engine.stop import FIRST_FOUND, Cause, cause_of, stop_of
+from dsmc.engine.stop import FIRST_FOUND, Cause, catch_stop, cause_of
 from dsmc.frontend.project import Job
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck.expansion import list_items
@@ -56,19 +56,15 @@ def limited(check: Callable[P, Report]) -> Callable[P, Report]:
         given = signature.bind(*args, **kwargs).arguments
         job, options = given["job"], given.get("options") or Options()
         began, report = time.perf_counter(), None
-        try:
-            with enforce_limits(options.limits):
-                report = check(*args, **kwargs)
-        except (KeyboardInterrupt, MemoryError) as error:
-            stop = stop_of(error)
-        else:
-            return report
-        if report is not None:  # Ctrl-C came after the last poll
-            return replace(report, interrupted=True)
+        with catch_stop() as caught, enforce_limits(options.limits):
+            report = check(*args, **kwargs)
+        if report is not None:  # Ctrl-C may have come after the last poll
+            return replace(report, interrupted=True) if caught.reason else report
+        stop = caught.reason
         seconds, known = time.perf_counter() - began, given.get("known")
         if known and known.decided:
             is_enough = options.first and has_counterexample(known.decided.values())
-            if is_enough and stop.cause is not Cause.INTERRUPTED:
+            if is_enough and not caught.is_interrupt:
                 stop = FIRST_FOUND
             return _report_known(job, known.system, known.decided, stop, seconds)
         return report_unknown(job, options, stop, given.get("program"), seconds)

@@ -12,7 +12,7 @@ from dsmc.base.frozen import replace
 from dsmc.base.resources import cores, most_bytes
 from dsmc.checker.options import Options, apply_settings
 from dsmc.engine.progress import Progress, Watcher
-from dsmc.engine.stop import INTERRUPTED, stop_of, time_limit
+from dsmc.engine.stop import INTERRUPTED, catch_stop, time_limit
 from dsmc.engine.time_left import TimeLeft
 from dsmc.frontend.project import Job
 
@@ -71,17 +71,17 @@ def run_checks(
                 watch = None
             yield task, replace(own, limits=own.limits.with_left(share)), watch
 
-    try:
-        with (
-            open_executor(min(options.workers, len(tasks)), options.cluster) as executor,
-            closing(executor.map(partial(_apply, check), schedule(executor.workers))) as replies,
-        ):
-            for reply in replies:
-                results.append(reply)
-                if not isinstance(reply, WorkerLost) and interrupted(reply):
-                    return results, INTERRUPTED if len(results) < len(tasks) else ""
-    except (KeyboardInterrupt, MemoryError) as error:
-        return results, stop_of(error)
+    with (
+        catch_stop() as caught,
+        open_executor(min(options.workers, len(tasks)), options.cluster) as executor,
+        closing(executor.map(partial(_apply, check), schedule(executor.workers))) as replies,
+    ):
+        for reply in replies:
+            results.append(reply)
+            if not isinstance(reply, WorkerLost) and interrupted(reply):
+                return results, INTERRUPTED if len(results) < len(tasks) else ""
+    if caught.reason:
+        return results, caught.reason
     return results, time_limit(limits.all_seconds) if len(results) < len(tasks) else ""
 
 

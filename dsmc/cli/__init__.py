@@ -42,6 +42,7 @@ from dsmc.cli.process.encoding import tolerate_encoding
 from dsmc.cli.process.streams import flush_output, guard_streams
 from dsmc.cli.process.supervisor import supervise
 from dsmc.cli.writing import INCOMPLETE
+from dsmc.engine.stop import catch_stop
 
 # Importing the module by its old path would otherwise replace the command of the same name.
 sys.modules[f"{__name__}.history"] = sys.modules[f"{__name__}.commands.history"]
@@ -143,21 +144,19 @@ def entry() -> None:
     tolerate_encoding()
     code = BUG
     try:
-        if sys.argv[1:] and sys.argv[1] in _SUPERVISED and supervise():
-            # It runs last. Freeing the modules would copy the pages shared with the supervisor.
-            atexit.register(lambda: _exit_at_once(code))
-        if sys.platform == "win32" and _SERVERS.isdisjoint(sys.argv[1:2]):
-            from dsmc.cli.process.unsupervised import run_unsupervised
+        with catch_stop() as caught:
+            if sys.argv[1:] and sys.argv[1] in _SUPERVISED and supervise():
+                # It runs last. Freeing the modules would copy the pages shared with the supervisor.
+                atexit.register(lambda: _exit_at_once(code))
+            if sys.platform == "win32" and _SERVERS.isdisjoint(sys.argv[1:2]):
+                from dsmc.cli.process.unsupervised import run_unsupervised
 
-            code = run_unsupervised(_exit_code)
-        else:
-            code = _exit_code()
-        flush_output()
+                code = run_unsupervised(_exit_code)
+            else:
+                code = _exit_code()
+            flush_output()
     except BrokenPipeError:
         code = CLOSED_PIPE
-    except (KeyboardInterrupt, MemoryError) as error:
-        click.echo(describe_stop(error), err=True)
-        code = LIMIT
     except OSError as error:
         click.echo(describe_os_error(error), err=True)
         code = MISTAKE
@@ -166,6 +165,9 @@ def entry() -> None:
 
         click.echo(report_bug(error), err=True)
         code = BUG
+    if caught.reason:
+        click.echo(describe_stop(caught.reason), err=True)
+        code = LIMIT
     sys.exit(code)
 
 

@@ -20,7 +20,7 @@ from dsmc.base.limits import enforce
 from dsmc.cli.process.encoding import use_utf8
 from dsmc.cli.process.facts import keep
 from dsmc.cli.viewing import Page
-from dsmc.engine.stop import Cause, stop_of
+from dsmc.engine.stop import INTERRUPTED, catch_stop
 from dsmc.reduce.plan import FLAGS, RETIRED, Reductions, at_once
 
 if TYPE_CHECKING:
@@ -312,20 +312,16 @@ def enforce_limits(models: int = 1) -> AbstractContextManager[None]:
     return enforce(seconds and seconds * models, memory, context.meta.pop(_PARSE_SECONDS, 0.0))
 
 
-def describe_stop(error: KeyboardInterrupt | MemoryError) -> str:
+def describe_stop(stop: str) -> str:
     """Return the message for work that was stopped before it had a result."""
-    error.__traceback__ = None  # frees the memory of the abandoned work
-    stop = stop_of(error)
-    return (
-        stop if stop.cause is Cause.INTERRUPTED else f"unknown: stopped without a result ({stop})"
-    )
+    return stop if stop == INTERRUPTED else f"unknown: stopped without a result ({stop})"
 
 
-def stop_as_data(file: Path, error: KeyboardInterrupt | MemoryError) -> dict[str, Any]:
+def stop_as_data(file: Path, stop: str) -> dict[str, Any]:
     """Return the JSON entry that stands in for the report of such work."""
     from dsmc.reports.json import FORMAT
 
-    return {"format": FORMAT, "file": str(file), "as_expected": False, "stopped": stop_of(error)}
+    return {"format": FORMAT, "file": str(file), "as_expected": False, "stopped": stop}
 
 
 def worst(codes: Collection[int]) -> int:
@@ -374,7 +370,7 @@ def or_mistakes(action: Callable[[], T], models: int = 1) -> T:
 
     given, page = click.get_current_context().params, Page()
     try:
-        with enforce_limits(models):
+        with catch_stop() as caught, enforce_limits(models):
             return action()
     except Mistakes as mistakes:
         from dsmc.reports.json import mistakes_as_data
@@ -383,11 +379,11 @@ def or_mistakes(action: Callable[[], T], models: int = 1) -> T:
         if page.wanted:
             page.add_errors(given["file"], mistakes)
         code, as_data = MISTAKE, functools.partial(mistakes_as_data, mistakes=mistakes)
-    except (KeyboardInterrupt, MemoryError) as error:
-        click.echo(describe_stop(error), err=True)
+    if caught.reason:
+        click.echo(describe_stop(caught.reason), err=True)
         if page.wanted:
-            page.add_stop(given["file"], error)
-        code, as_data = LIMIT, functools.partial(stop_as_data, error=error)
+            page.add_stop(given["file"], caught.reason)
+        code, as_data = LIMIT, functools.partial(stop_as_data, stop=caught.reason)
     if given.get("as_json"):
         click.echo(json.dumps([as_data(given["file"])], indent=1, ensure_ascii=False))
     page.write()

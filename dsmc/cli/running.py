@@ -30,6 +30,7 @@ from dsmc.cli.pictures import Pictures
 from dsmc.cli.process.facts import forget_verdicts, keep
 from dsmc.cli.viewing import Page, get_scenario_folder, save_scenarios
 from dsmc.cli.writing import within_memory, write_all
+from dsmc.engine.stop import stop_of
 
 if TYPE_CHECKING:
     from dsmc.analyses.prove import Proof
@@ -103,10 +104,10 @@ class Reporter(Generic[A]):
         self._keep(mistakes_as_data(file, errors))
         self._page.add_errors(file, errors)
 
-    def add_stop(self, file: Path, error: KeyboardInterrupt | MemoryError) -> None:
+    def add_stop(self, file: Path, stop: str) -> None:
         """Record the limit that left a file without results."""
-        self._keep(stop_as_data(file, error))
-        self._page.add_stop(file, error)
+        self._keep(stop_as_data(file, stop))
+        self._page.add_stop(file, stop)
 
     def _keep(self, entry: dict[str, Any]) -> None:
         if self._is_json:
@@ -151,9 +152,10 @@ class _Asked(Generic[A]):
             with enforce_limits():
                 return question()
         except (LimitReached, MemoryError) as error:
-            click.echo(f"{file}: {describe_stop(error)}", err=True)
+            stop = stop_of(error.with_traceback(None))  # frees the memory of the abandoned work
+            click.echo(f"{file}: {describe_stop(stop)}", err=True)
             self.codes.append(LIMIT)
-            self._reporter.add_stop(file, error)
+            self._reporter.add_stop(file, stop)
             return None
         except Mistakes as mistakes:
             self.codes.append(MISTAKE)

@@ -10,7 +10,6 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from dsmc.cli.writing import within_memory
-from dsmc.engine.stop import stop_of
 
 if TYPE_CHECKING:
     from dsmc.base.diagnostics import Mistakes
@@ -88,9 +87,9 @@ class Page:
 
         self.add_failure(str(file), render_all(errors.diagnostics), "violated")
 
-    def add_stop(self, file: Path, error: KeyboardInterrupt | MemoryError) -> None:
+    def add_stop(self, file: Path, stop: str) -> None:
         """Show the limit that left a file without results."""
-        self.add_failure(str(file), f"stopped without a result ({stop_of(error)})", "unknown")
+        self.add_failure(str(file), f"stopped without a result ({stop})", "unknown")
 
     def add_failure(self, title: str, text: str, status: str) -> None:
         """Show why there are no results."""

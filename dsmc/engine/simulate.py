@@ -22,7 +22,7 @@ from dsmc.engine.machine import Machine, State
 from dsmc.engine.outcome import Engine, Run
 from dsmc.engine.progress import Progress, Watcher
 from dsmc.engine.splitmix import SplitMix, scrambled
-from dsmc.engine.stop import stop_of, time_limit
+from dsmc.engine.stop import catch_stop, time_limit
 
 #: How often the PCT scheduler changes its mind in a run.
 CHANGES = 3
@@ -113,11 +113,11 @@ def simulate(
     """Take the runs; those so far when Ctrl-C is pressed."""
     runs = _Runs(machine, wanted, plan, watch)
     try:
-        runs.all()
-    except (KeyboardInterrupt, MemoryError) as error:
-        runs.stopped = stop_of(error)
+        with catch_stop() as caught:
+            runs.all()
     except EnoughError:
         pass  # a bound was met within a step
+    runs.stopped = caught.reason or runs.stopped
     return runs.result()
 
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import enum
+from collections.abc import Callable
 from typing import Any, NoReturn, Self
 
 from dsmc.base.limits import LimitReached
@@ -123,11 +124,46 @@ def stop_of(error: KeyboardInterrupt | MemoryError) -> Stop:
     return Stop(Cause.OUT_OF_MEMORY if isinstance(error, MemoryError) else Cause.INTERRUPTED)
 
 
+class CaughtStop:
+    """The context manager of `catch_stop`. `reason` is empty unless a stop has ended its block."""
+
+    def __init__(self, notice: Callable[[Stop], object] | None) -> None:
+        self._notice = notice
+        self.reason = ""
+
+    @property
+    def is_interrupt(self) -> bool:
+        """Whether Ctrl-C ended the block."""
+        return cause_of(self.reason) is Cause.INTERRUPTED
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, _kind: object, error: BaseException | None, _traceback: object) -> bool:
+        if not isinstance(error, (KeyboardInterrupt, MemoryError)):
+            return False
+        error.__traceback__ = None  # frees the memory of the abandoned work
+        self.reason = stop = stop_of(error)
+        if self._notice:
+            self._notice(stop)
+        return True
+
+
+def catch_stop(notice: Callable[[Stop], object] | None = None) -> CaughtStop:
+    """End a `with` block quietly at a limit, Ctrl-C or lack of memory, and record why.
+
+    `notice` receives the stop, if there is one.
+    """
+    return CaughtStop(notice)
+
+
 def raise_stop(stop: str) -> NoReturn:
     """Raise a recorded stop again, as the exception from which `stop_of` derives it."""
     assert isinstance(stop, Stop), stop
     if stop.cause is Cause.INTERRUPTED:
         raise KeyboardInterrupt
+    if stop.cause is Cause.OUT_OF_MEMORY:
+        raise MemoryError
     if stop.cause in (Cause.TIME_LIMIT, Cause.MEMORY_LIMIT):
         raise LimitReached("time" if stop.cause is Cause.TIME_LIMIT else "memory", stop.limit)
     raise Stopped(stop)

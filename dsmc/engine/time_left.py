@@ -7,7 +7,7 @@ from collections.abc import Callable, Sequence
 from typing import TypeVar
 
 from dsmc.engine.outcome import Limits
-from dsmc.engine.stop import INTERRUPTED, stop_of, time_limit
+from dsmc.engine.stop import INTERRUPTED, catch_stop, time_limit
 
 T = TypeVar("T")
 U = TypeVar("U")
@@ -36,7 +36,7 @@ def ask_all(
     """
     seconds_left = TimeLeft(limits.seconds)
     found: list[U] = []
-    try:
+    with catch_stop() as caught:
         for one in of:
             seconds = seconds_left(len(of) - len(found))
             if found and seconds == 0:
@@ -44,6 +44,4 @@ def ask_all(
             found.append(ask(one, limits.with_left(seconds)))
             if ended(found[-1]):
                 break
-    except (KeyboardInterrupt, MemoryError) as error:
-        return tuple(found), stop_of(error)
-    return tuple(found), INTERRUPTED if len(found) < len(of) else ""
+    return tuple(found), caught.reason or (INTERRUPTED if len(found) < len(of) else "")

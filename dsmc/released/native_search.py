@@ -9,7 +9,7 @@ from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
 from dsmc.engine.outcome import Limits, SearchConfig, Statistics
 from dsmc.engine.progress import Watcher
-from dsmc.engine.stop import stop_of
+from dsmc.engine.stop import catch_stop
 from dsmc.reduce.symmetry.permute import Symmetric
 from dsmc.released.search import Explored, convert_result, make_goal
 from dsmc.search import loop
@@ -39,9 +39,9 @@ def explore(
             provenance=checkpoint.provenance,
         )
     requested = time.perf_counter() if asked is None else asked
-    try:
+    with catch_stop() as caught:
         space = NativeSpace(machine, goal, config, limits, symmetric, requested)
-    except (KeyboardInterrupt, MemoryError) as error:
-        return Explored({}, Statistics(0, 0, 0, 0, 0, stopped=stop_of(error)))
+    if caught.reason:
+        return Explored({}, Statistics(0, 0, 0, 0, 0, stopped=caught.reason))
     with closing(space):
         return convert_result(loop.explore(space, goal, limits, watch))

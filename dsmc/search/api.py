@@ -16,6 +16,7 @@ from dsmc.base.frozen import replace
 from dsmc.engine.outcome import Limits, SearchConfig
 from dsmc.engine.progress import Watcher
 from dsmc.engine.simulate import Plan, Simulated, simulate
+from dsmc.engine.stop import catch_stop, raise_stop
 from dsmc.reduce.symmetry.permute import Symmetric
 from dsmc.search.goal import Goal
 from dsmc.search.loop import explore
@@ -60,12 +61,13 @@ def open_space(
 
             check_actions(machine.system)
             try:
-                compiled = _open_compiled(machine, goal, config, limits, symmetric, requested)
-                space = stack.enter_context(compiled)
+                with catch_stop() as caught:
+                    compiled = _open_compiled(machine, goal, config, limits, symmetric, requested)
+                    space = stack.enter_context(compiled)
             except CompileError as error:
                 note = _describe_fallback(error, config)
-            except (KeyboardInterrupt, MemoryError) as error:
-                space = _AbortedSpace(machine, goal, requested, error)
+            if caught.reason:
+                space = _AbortedSpace(machine, goal, requested, caught.reason)
         if space is None:
             machine.prepare()
             space = PythonSpace(machine, goal, forms(machine, symmetric), requested, note)
@@ -93,15 +95,13 @@ def _open_compiled(
 class _AbortedSpace(PythonSpace):
     """Stands in for a space whose compilation was interrupted, so that its search ends at once."""
 
-    def __init__(
-        self, machine: PythonMachine, goal: Goal, requested: float, error: BaseException
-    ) -> None:
+    def __init__(self, machine: PythonMachine, goal: Goal, requested: float, stop: str) -> None:
         super().__init__(machine, goal, requested=requested)
-        self._interruption = error
+        self._stop = stop
 
     def begin(self, control: Control) -> Event:
         """Raise the interruption again, inside the loop."""
-        raise self._interruption
+        raise_stop(self._stop)
 
 
 def _describe_fallback(error: Exception, config: SearchConfig = SearchConfig()) -> str:  # noqa: B008

@@ -25,9 +25,9 @@ from dsmc.engine.stop import (
     RESUMABLE,
     Cause,
     Stop,
+    catch_stop,
     memory_limit,
     states_limit,
-    stop_of,
     time_limit,
 )
 from dsmc.search.goal import Goal
@@ -43,10 +43,10 @@ def explore(
     The space must have been opened for the same goal and limits.
     """
     loop = _Loop(space, goal, limits, watch)
-    try:
+    with catch_stop() as caught:
         end = loop.search()
-    except (KeyboardInterrupt, MemoryError) as error:
-        end = Unfinished(stop_of(error), is_aborted=True)
+    if caught.reason:
+        end = Unfinished(caught.reason, is_aborted=True)
     with overtime():
         return loop.build_result(end)
 
@@ -218,15 +218,14 @@ class _Loop(Control):
         """Find the run to each hit, as far as the limits allow."""
         runs: dict[int, Run] = {}
         hits = self._space.list_hits()
-        try:
-            with overtime(SHORT_OVERTIME):
-                for prop in hits:
-                    with suppress(LostTraceError):
-                        runs[prop] = self._find_run(prop)
-                lost = frozenset(hits) - runs.keys()
-                recovered = self._space.recover_runs(lost) if lost else Recovered({})
-        except (KeyboardInterrupt, MemoryError) as error:
-            return Recovered(runs, stopped=stop_of(error))
+        with catch_stop() as caught, overtime(SHORT_OVERTIME):
+            for prop in hits:
+                with suppress(LostTraceError):
+                    runs[prop] = self._find_run(prop)
+            lost = frozenset(hits) - runs.keys()
+            recovered = self._space.recover_runs(lost) if lost else Recovered({})
+        if caught.reason:
+            return Recovered(runs, stopped=caught.reason)
         return recovered._replace(runs=runs | recovered.runs)
 
     def _find_run(self, prop: int) -> Run:

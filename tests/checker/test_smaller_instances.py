@@ -282,6 +282,8 @@ def test_an_instance_stops_when_its_work_runs_out(spec):
     found, size = one.run(0.0)
     assert (found.is_decided, size.needs_work) == (False, True)
     assert found.statistics.states < 5_000
+    stops = {entry.statistics.stopped for entry in size.attempts if entry.statistics}
+    assert stops == {found.statistics.stopped} == {"the plan moved on"}
 
 
 def test_what_can_be_lowered(spec):

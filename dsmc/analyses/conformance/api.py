@@ -24,7 +24,7 @@ from dsmc.base.interpreter import raised_limits
 from dsmc.base.limits import LimitReached, enforce
 from dsmc.base.source import NOWHERE
 from dsmc.engine.outcome import Limits
-from dsmc.engine.stop import Cause, Stop, cause_of, stop_of
+from dsmc.engine.stop import Cause, Stop, catch_stop, cause_of, stop_of
 from dsmc.frontend.compile import load
 from dsmc.frontend.project import Job
 
@@ -113,11 +113,11 @@ class LogChecker:
         """Return the report for one order of the rotated files."""
         report = self._check_orders(logs, skew, max_states)
         if report.unexplained and not isinstance(report.reason, Stop):
-            try:
+            with catch_stop() as caught:
                 restored = self._restore_batches(logs, skew, max_states)
                 report = restored or self._try_other_mappings(report, logs, max_states)
-            except (KeyboardInterrupt, MemoryError) as error:
-                report = report.retract(stop_of(error))
+            if caught.reason:
+                report = report.retract(caught.reason)
         return report
 
     def _add_sharing(self, error: Diagnostic) -> Diagnostic:
@@ -142,7 +142,7 @@ class LogChecker:
         doubt = "the logs may fit if the files of one node interleave differently; " + (
             "give --skew" if skew is None else "lower --skew, or give each replica its own node"
         )
-        try:
+        with catch_stop() as caught:
             for number, order in enumerate(islice(product(*each), 1, None), 1):
                 if number == _MOST_ORDERS:
                     return first.retract(doubt)
@@ -152,8 +152,8 @@ class LogChecker:
                     return other
                 if other.verdict is not LogVerdict.DIVERGES:
                     first = first.retract(doubt)
-        except (KeyboardInterrupt, MemoryError) as error:
-            return first.retract(stop_of(error))
+        if caught.reason:
+            return first.retract(caught.reason)
         return first
 
     def _restore_batches(

@@ -28,7 +28,7 @@ from dsmc.base.frozen import replace
 from dsmc.base.limits import LimitReached, overtime
 from dsmc.base.source import NOWHERE
 from dsmc.checker.results import refuse_no_start
-from dsmc.engine.stop import Cause, Stop, Stopped, cause_of, stop_of
+from dsmc.engine.stop import Cause, Stop, Stopped, catch_stop, cause_of
 from dsmc.frontend.compile import unchosen
 from dsmc.frontend.lower import lower
 from dsmc.frontend.project import Job
@@ -131,10 +131,9 @@ class SystemChecker:
         """Add the verdict. It is unknown if the clocks or a late start may be the only obstacle."""
         report, run, _ = self.decide(report, timeline, max_states)
         if run and report.conforms and self.complete and self.finish:
-            try:
+            with catch_stop() as caught:
                 return self.finish(self, report, timeline, run)
-            except (KeyboardInterrupt, MemoryError) as error:
-                return report.retract(stop_of(error))
+            return report.retract(caught.reason)
         if timeline.skew is not None and not (report.conforms or isinstance(report.reason, Stop)):
             with suppress(LimitReached, Stopped, MemoryError):
                 if self.find_run(timeline.ignore_clocks()):
@@ -144,13 +143,13 @@ class SystemChecker:
             and not self.complete
             and cause_of(report.reason) in (None, Cause.STATE_LIMIT)
         ):
-            try:
+            with catch_stop() as caught:
                 if reason := explain_late_start(
                     self.machine, self.offer(timeline), report, self.names
                 ):
                     return report.retract(reason)
-            except (KeyboardInterrupt, MemoryError) as error:
-                return report.retract(stop_of(error))
+            if caught.reason:
+                return report.retract(caught.reason)
         return report
 
     def find_lost_lines(self, logs: Logs, skew: float | None) -> list[tuple[Entry, Entry]]:
@@ -189,7 +188,7 @@ class SystemChecker:
     ) -> Result:
         """Add the verdict to a report. Unless it `draws`, it has no traces, reasons or assumptions."""
         decider, run, ends_early = self._make_decider(self.offer(timeline), most), None, False
-        try:
+        with catch_stop() as caught:
             outcome = decider.decide(self.advise(self, timeline))
             if not (outcome.run or self.choices.is_exact):
                 self.choices.offer_all()
@@ -202,10 +201,10 @@ class SystemChecker:
                 report = self._describe_failure(report, timeline, decider, outcome, draws=draws)
                 report = report.retract(cuts) if cuts else report
                 ends_early = outcome.finding is Finding.ENDS_EARLY
-        except (KeyboardInterrupt, MemoryError) as error:
+        if caught.reason:
             stuck = self._list_stuck(timeline, decider.fronts)
             report = replace(
-                report.retract(stop_of(error)), unexplained=tuple(map(self._cite, stuck))
+                report.retract(caught.reason), unexplained=tuple(map(self._cite, stuck))
             )
         return Result(replace(report, states=decider.states), run, ends_early)
 

@@ -24,7 +24,7 @@ from dsmc.checker.unused import list_unused
 from dsmc.checker.verdicts import find_result
 from dsmc.engine.outcome import Verdict
 from dsmc.engine.progress import Watcher
-from dsmc.engine.stop import INTERRUPTED
+from dsmc.engine.stop import INTERRUPTED, raise_stop
 from dsmc.frontend.prelude.assertions import is_selected
 from dsmc.frontend.project import Job
 from dsmc.frontend.variants import derive
@@ -143,7 +143,9 @@ def solve(
     )
     left = len(every) - len(rows)
     if all(row.mistakes for row in rows):
-        raise Mistakes(rows[0].mistakes) if rows and stopped != INTERRUPTED else KeyboardInterrupt
+        if rows and stopped != INTERRUPTED:
+            raise Mistakes(rows[0].mistakes)
+        raise_stop(stopped)
     properties = _list_properties([row.report for row in rows if row.report], options.properties)
     rows = tuple(_add_results(row, properties) for row in rows)
     spoken = _spoken(job, names, rows)

@@ -20,7 +20,7 @@ from dsmc.checker.results import Surprise
 from dsmc.checker.review.covering import RANDOM_STEPS, list_undecided_by_walks
 from dsmc.checker.strategies.explicit import Decided, ProgramVariant, VacuityReview
 from dsmc.engine.outcome import Verdict
-from dsmc.engine.stop import stop_of
+from dsmc.engine.stop import catch_stop
 from dsmc.frontend.guarantees import find_history, find_parts, is_instance, list_methods
 from dsmc.frontend.lower.convergent import ENDS
 from dsmc.frontend.lower.occurrences import Occurrence
@@ -141,13 +141,14 @@ class _Search:
         questions = [one for one in self._askers if one in wanted and one not in self._answers]
         if not questions:
             return
-        try:
-            with phase("vacuity of guarantees"), no_overtime():
-                self._check.runner.raise_if_stopped()
-                self._recall_or_search(questions)
-        except (KeyboardInterrupt, MemoryError) as error:
-            self.stopped = stop_of(error)
-            self._check.runner.notice(self.stopped)
+        with (
+            catch_stop(self._check.runner.notice) as caught,
+            phase("vacuity of guarantees"),
+            no_overtime(),
+        ):
+            self._check.runner.raise_if_stopped()
+            self._recall_or_search(questions)
+        self.stopped = caught.reason or self.stopped
 
     def _recall_or_search(self, questions: list[_Question]) -> None:
         cache = self._check.cache

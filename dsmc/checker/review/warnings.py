@@ -19,7 +19,7 @@ from dsmc.checker.results import Result
 from dsmc.checker.review.hazards.endless import examine_rest
 from dsmc.checker.run.runner import Runner
 from dsmc.engine.outcome import Limits
-from dsmc.engine.stop import Cause, stop_of
+from dsmc.engine.stop import catch_stop
 from dsmc.frontend.compile import unchosen
 from dsmc.frontend.hints import warn_of_comments
 from dsmc.frontend.lower.flow.punctual import list_punctual_threads
@@ -112,7 +112,7 @@ def add_basis(report: Report, options: Options, cache: Cache | None) -> Report:
     configuration, found = None, list(report.warnings)
     runner = Runner(Limits())  # the time and memory limits are enforced below
     check = Check(report.job, options, runner, cache, statistics=report.statistics)
-    try:
+    with catch_stop() as caught:
         if not report.interrupted:
             with enforce_limits(options.limits):
                 configuration = read_configuration(report.job)
@@ -125,10 +125,9 @@ def add_basis(report: Report, options: Options, cache: Cache | None) -> Report:
                     )
                     found += rest.warnings
                     report = replace(report, notes=(*report.notes, *rest.notes))
-    except (KeyboardInterrupt, MemoryError) as error:
-        stop = stop_of(error)
-        notes = (*report.notes, f"not checked for warnings ({stop})")
-        report = replace(report, notes=notes, interrupted=stop.cause is Cause.INTERRUPTED)
+    if caught.reason:
+        notes = (*report.notes, f"not checked for warnings ({caught.reason})")
+        report = replace(report, notes=notes, interrupted=caught.is_interrupt)
     if configuration is None:
         with hurry():
             configuration = read_configuration(report.job)

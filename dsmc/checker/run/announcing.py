@@ -7,8 +7,8 @@ are built from a ledger in the same way as those of the report.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
-from contextlib import contextmanager, suppress
+from collections.abc import Callable
+from contextlib import suppress
 from typing import TypeAlias
 
 from dsmc.base.frozen import replace
@@ -22,7 +22,7 @@ from dsmc.checker.subject import Subject
 from dsmc.checker.verdicts import Evidence, build_results
 from dsmc.engine.outcome import NOT_TOLD, Run
 from dsmc.engine.progress import Progress
-from dsmc.engine.stop import stop_of
+from dsmc.engine.stop import catch_stop
 from dsmc.ir import system as y
 from dsmc.traces.minimal import minimal
 from dsmc.traces.runs.steps import ReplayError
@@ -76,7 +76,7 @@ class Announcer:
     def announce_runs(self) -> None:
         """Announce the runs that were recorded since the last call."""
         machine = self._target.machine
-        with self._absorb_stop():
+        with catch_stop(self._notice):  # a stop must not discard the results of the plan
             for number in sorted(self._pending):
                 run = self._pending.pop(number)
                 if number in self.announced.entries or number >= len(self._properties):
@@ -92,7 +92,7 @@ class Announcer:
         found = found.add(self._ledger)
         if self._is_side_check and self._target.machine.error not in found.ledger.proved:
             return
-        with self._absorb_stop():
+        with catch_stop(self._notice):
             for number, prop in enumerate(self._properties):
                 if number in found.ledger.proved and not isinstance(prop, y.Temporal):
                     self._announce(found, number)
@@ -107,11 +107,3 @@ class Announcer:
             entry = ledger.transfer(Relation.REFINEMENT, evidence, evidence.system)
             self.announced = Ledger({**self.announced.entries, **entry.entries})
             self._listener(replace(result, shortest=number not in ledger.runs))
-
-    @contextmanager
-    def _absorb_stop(self) -> Iterator[None]:
-        """A stop must not discard the results of the plan, which notices it by itself."""
-        try:
-            yield
-        except (KeyboardInterrupt, MemoryError) as error:
-            self._notice(stop_of(error))

@@ -25,7 +25,7 @@ from dsmc.checker.findings import Outcome, skip_search
 from dsmc.checker.limited import enforce_limits
 from dsmc.checker.plan.requests import Attempt, Query
 from dsmc.engine.progress import Progress, Watcher
-from dsmc.engine.stop import Cause, Stop, Stopped, stop_of
+from dsmc.engine.stop import Cause, Stop, Stopped, catch_stop, stop_of
 from dsmc.engine.time_left import TimeLeft
 from dsmc.ir.system import System
 
@@ -152,9 +152,8 @@ def _search_task(
     search: Search, system: System, query: Query, attempt: Attempt, watch: Watcher
 ) -> tuple[Outcome, Renumbering]:
     machine = PythonMachine(system)
-    try:
-        with enforce_limits(query.limits):
-            found = search(machine, query, attempt, watch)
-    except (KeyboardInterrupt, MemoryError) as error:
-        found = skip_search(stop_of(error))
+    with catch_stop() as caught, enforce_limits(query.limits):
+        found = search(machine, query, attempt, watch)
+    if caught.reason:
+        found = skip_search(caught.reason)
     return found, Renumbering(machine, found.list_runs())

@@ -56,9 +56,9 @@ from dsmc.engine.stop import (
     Abandoned,
     Cause,
     Stop,
+    catch_stop,
     cause_of,
     raise_stop,
-    stop_of,
 )
 from dsmc.engine.time_left import TimeLeft
 from dsmc.ir.system import System
@@ -217,14 +217,15 @@ class _Execution:
             return self._check_quiescence(request) if is_restated else self._explore(request)
         began = time.perf_counter()
         try:
-            self._runner.raise_if_stopped()
-            with collect_declined() as declined:
-                result = self._preparer.prepare(request)
-        except (KeyboardInterrupt, MemoryError) as error:
-            result, declined = Prepared((), stopped=stop_of(error)), []
+            with catch_stop() as caught:
+                self._runner.raise_if_stopped()
+                with collect_declined() as declined:
+                    result = self._preparer.prepare(request)
         except ReductionError as error:
             self._log(request.reason, time.perf_counter() - began, None, _describe_failure(error))
             return Prepared((), doubts=(error.doubt,))
+        if caught.reason:
+            result, declined = Prepared((), stopped=caught.reason), []
         self._runner.notice(result.stopped)
         if request.reason is Reason.SLICES and not result.stopped:
             return result
@@ -262,14 +263,15 @@ class _Execution:
         if (obstacle := find_obstacle(attempt)) and not obstacle.on_worker:
             attempt = replace(attempt, config=replace(attempt.config, cluster=""))
         try:
-            self._runner.raise_if_stopped()
-            is_remote = obstacle and obstacle.on_worker
-            found = self._search_remotely(attempt) if is_remote else self._search(attempt)
-        except (KeyboardInterrupt, MemoryError) as error:
-            found = skip_search(stop_of(error))
+            with catch_stop() as caught:
+                self._runner.raise_if_stopped()
+                is_remote = obstacle and obstacle.on_worker
+                found = self._search_remotely(attempt) if is_remote else self._search(attempt)
         except ReductionError as error:
             self._log(attempt.reason, time.perf_counter() - began, None, _describe_failure(error))
             return skip_search(doubts=(error.doubt,))
+        if caught.reason:
+            found = skip_search(caught.reason)
         found = note_obstacle(found, obstacle) if obstacle else found
         found = pacer.add_runs(found) if (pacer := self._make_pacer(attempt)) else found
         s, paused = found.statistics, self._paused - paused
@@ -417,15 +419,15 @@ class _Execution:
         label = ", ".join(filter(None, (self._variant, attempt.reason.value)))
         decide = functools.partial(self._runner.decide, variant=label, note=self._note)
         try:
-            found = check_quiescence(self._machine, self._query, attempt, decide)
-        except (KeyboardInterrupt, MemoryError) as error:
-            found = skip_search(stop_of(error))
-            self._runner.notice(found.statistics.stopped)
+            with catch_stop(self._runner.notice) as caught:
+                found = check_quiescence(self._machine, self._query, attempt, decide)
         except ReductionError as error:
             if error.doubt.suspects != ("quiescence",):
                 raise  # the nested plan has already dealt with it
             self._log(attempt.reason, 0.0, None, _describe_failure(error))
             found = skip_search(doubts=(error.doubt,))
+        if caught.reason:
+            found = skip_search(caught.reason)
         self.searched_until = time.perf_counter()
         return found
 
@@ -433,13 +435,14 @@ class _Execution:
     def _audit(self, request: Auditing) -> Outcome:
         began = time.perf_counter()
         try:
-            claims, seed = self._preparer.claims, next(self._audits)
-            found, outcome = run_audit(self._machine, request, claims, seed)
-        except (KeyboardInterrupt, MemoryError) as error:
-            found, outcome = skip_search(stop_of(error)), stop_of(error)
+            with catch_stop() as caught:
+                claims, seed = self._preparer.claims, next(self._audits)
+                found, outcome = run_audit(self._machine, request, claims, seed)
         except ReductionError as error:
             found = skip_search(doubts=(error.doubt,))
             outcome = _describe_failure(error)
+        if caught.reason:
+            found, outcome = skip_search(caught.reason), caught.reason
         self._runner.notice(found.statistics.stopped)
         self._log(Reason.AUDIT, time.perf_counter() - began, None, outcome)
         return found
@@ -484,13 +487,9 @@ class _Execution:
             )._explore(attempt)
         runs = found.ledger.select(hunt.properties).runs
         for number, run in runs.items():
-            if not is_witness(self._machine.system.properties[number]):
-                try:
-                    runs[number] = (
-                        minimal(self._machine, number, run).run if query.minimise else run
-                    )
-                except KeyboardInterrupt as error:
-                    self._runner.notice(stop_of(error))
+            if query.minimise and not is_witness(self._machine.system.properties[number]):
+                with catch_stop(self._runner.notice):
+                    runs[number] = minimal(self._machine, number, run).run
         return replace(found, ledger=record_runs(runs))
 
     def _search_with_fewer_faults(self, query: Query, hunt: Hunt) -> Outcome:

@@ -10,7 +10,7 @@ from dsmc.checker.results import LogEntry
 from dsmc.checker.run.incidents import warn
 from dsmc.checker.run.runner import Runner
 from dsmc.engine.doubts import ReductionError
-from dsmc.engine.stop import stop_of
+from dsmc.engine.stop import catch_stop
 from dsmc.frontend.lower import lower
 from dsmc.ir import system as y
 from dsmc.ir.protocol import Program
@@ -26,13 +26,13 @@ def audit_unordered(runner: Runner, length: int, source: y.System, program: Prog
     proves = list_names(prop for prop in source.properties if isinstance(prop, PRESERVED))
     record = Applied(("quorums",), source, ByEvents(), proves, exact=none, shortest=none)
     try:
-        part = Reduced(lower(program), (record,))
-        tested = audit_reductions([part], length * scale_effort(source))
-        doubt = tested.doubt
+        with catch_stop(runner.notice) as caught:
+            part = Reduced(lower(program), (record,))
+            tested = audit_reductions([part], length * scale_effort(source))
+            doubt = tested.doubt
     except ReductionError as error:
         doubt = error.doubt
-    except (KeyboardInterrupt, MemoryError) as error:
-        runner.notice(stop_of(error))
+    if caught.reason:
         return False
     if doubt:
         runner.warnings[warn(doubt)] = None

@@ -23,7 +23,7 @@ from dsmc.checker.run.costs import estimate_overhead
 from dsmc.checker.run.runner import Runner
 from dsmc.checker.verdicts import Evidence, build_results
 from dsmc.engine.outcome import Run, Statistics
-from dsmc.engine.stop import RESUMABLE, cause_of, stop_of
+from dsmc.engine.stop import RESUMABLE, catch_stop, cause_of
 from dsmc.engine.time_left import TimeLeft
 from dsmc.frontend.project import Job
 
@@ -112,13 +112,10 @@ class Schedule:
         is_late = runner.interrupted or (left is not None and left < late)
         seconds = late if is_late else left and max(late, left / 2)
         allowance = max(self._allowance, _FINAL_WORK)
-        try:
-            with enforce_instead(seconds, limits.memory):
-                for result in list_decided():
-                    self._known.add(result)
-                runner.notice(self._load().proceed(allowance, TimeLeft(seconds), needs_one=is_late))
-        except (KeyboardInterrupt, MemoryError) as error:
-            runner.notice(stop_of(error))
+        with catch_stop(runner.notice), enforce_instead(seconds, limits.memory):
+            for result in list_decided():
+                self._known.add(result)
+            runner.notice(self._load().proceed(allowance, TimeLeft(seconds), needs_one=is_late))
 
     def explain(self, report: Report) -> Report:
         """Add what the instances say about the properties that are unknown."""

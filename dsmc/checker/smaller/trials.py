@@ -20,7 +20,7 @@ from dsmc.checker.smaller.sizes import Size, compare_sizes
 from dsmc.checker.smaller.trial import Trial
 from dsmc.engine.outcome import Verdict
 from dsmc.engine.progress import Watcher
-from dsmc.engine.stop import Cause, Stopped, cause_of, stop_of, time_limit
+from dsmc.engine.stop import Cause, Stopped, catch_stop, cause_of, time_limit
 from dsmc.frontend.project import Job, Overrides, apply_overrides
 from dsmc.frontend.typecheck.program import check_spec
 
@@ -67,25 +67,24 @@ class Trials:
         if not is_due():
             return ""
         try:
-            thresholds = [n for n, one in enumerate(self._dimensions) if one.is_threshold]
-            faults = [n for n, one in enumerate(self._dimensions) if one.fault]
-            plan = plan_trials(self._top, self._is_valid, thresholds, faults)
-            trial = next(plan)
-            while True:
-                if trial in self._sizes:
-                    trial = plan.send(self._sizes[trial])
-                    continue
-                self._due = self.spent + min(self._last, _COVERED * trial[1])
-                if not is_due():
-                    break
-                self._check(*trial, seconds_left())
+            with catch_stop() as caught:
+                thresholds = [n for n, one in enumerate(self._dimensions) if one.is_threshold]
+                faults = [n for n, one in enumerate(self._dimensions) if one.fault]
+                plan = plan_trials(self._top, self._is_valid, thresholds, faults)
+                trial = next(plan)
+                while True:
+                    if trial in self._sizes:
+                        trial = plan.send(self._sizes[trial])
+                        continue
+                    self._due = self.spent + min(self._last, _COVERED * trial[1])
+                    if not is_due():
+                        break
+                    self._check(*trial, seconds_left())
         except StopIteration:
             self._due = math.inf
-        except (KeyboardInterrupt, MemoryError) as error:
-            if stop_of(error).cause not in (Cause.INTERRUPTED, Cause.TIME_LIMIT):
-                self._due = max(self._due, 2 * allowance)  # the paused search may need the memory
-            return stop_of(error)
-        return ""
+        if cause_of(caught.reason) not in (None, Cause.INTERRUPTED, Cause.TIME_LIMIT):
+            self._due = max(self._due, 2 * allowance)  # the paused search may need the memory
+        return caught.reason
 
     def explain(self, report: Report) -> Report:
         """Add the attempts, and the smaller instances if a property is unknown."""

@@ -10,7 +10,7 @@ from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.limits import no_overtime
 from dsmc.checker.findings import Findings, Outcome
 from dsmc.checker.ledger import Entry, Ledger, Open, record_law, record_scenario
-from dsmc.engine.stop import INTERRUPTED, Cause, stop_of
+from dsmc.engine.stop import INTERRUPTED, Cause, catch_stop
 from dsmc.ir import system as y
 from dsmc.ir import types as t
 from dsmc.ir.ops import RangeError
@@ -51,17 +51,15 @@ class Apart:
         return left is None or left > 0
 
     def _check_one(self, number: int, prop: y.Law | y.Scenario) -> Entry:
-        try:
-            with no_overtime():
-                if isinstance(prop, y.Law):
-                    cases = Cases(self._machine.system, prop)
-                    return self._solve_law(prop, cases) or self._enumerate_law(prop, cases)
-                self._enacted[number] = enact(
-                    self._machine, prop, within=lambda n: n <= self._states and self._has_time()
-                )
-                return record_scenario(prop, self._enacted[number])
-        except (KeyboardInterrupt, MemoryError) as error:
-            return Open(stop_of(error))
+        with catch_stop() as caught, no_overtime():
+            if isinstance(prop, y.Law):
+                cases = Cases(self._machine.system, prop)
+                return self._solve_law(prop, cases) or self._enumerate_law(prop, cases)
+            self._enacted[number] = enact(
+                self._machine, prop, within=lambda n: n <= self._states and self._has_time()
+            )
+            return record_scenario(prop, self._enacted[number])
+        return Open(caught.reason)
 
     def _enumerate_law(self, law: y.Law, cases: Cases) -> Entry:
         try:

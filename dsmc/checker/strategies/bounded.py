@@ -16,7 +16,7 @@ from dsmc.checker.run.announcing import Listener
 from dsmc.checker.unused import TIME_AND_MEMORY, describe_unused, list_unused
 from dsmc.checker.verdicts import judge_run
 from dsmc.engine.outcome import Engine, Run, Statistics, Verdict
-from dsmc.engine.stop import CUT_OFF, Cause, stop_of
+from dsmc.engine.stop import CUT_OFF, Cause, catch_stop
 from dsmc.frontend.compile import compile_job
 from dsmc.frontend.project import Job
 from dsmc.frontend.typecheck.models import ExpectCovered
@@ -135,16 +135,15 @@ def refusal(system: System, prop: Property) -> str:
 def deepened(search: Bounded, depth: int, after_level: Callable[[], None] = lambda: None) -> str:
     """Look at runs of up to so many steps, as long as something is open; why it ended before."""
     try:
-        while search.depth < depth and search.open_:
-            search.go_on()
-            after_level()
+        with catch_stop() as caught:
+            while search.depth < depth and search.open_:
+                search.go_on()
+                after_level()
     except Unsupported as error:
         return f"the SMT encoding does not support {error.what}"
     except GaveUp as error:
         return error.why
-    except (KeyboardInterrupt, MemoryError) as error:
-        return stop_of(error)
-    return ""
+    return caught.reason
 
 
 def follower(machine: PythonMachine, found: Found) -> PythonMachine:

@@ -53,7 +53,14 @@ from dsmc.checker.verdicts import (
 )
 from dsmc.engine.liveness.properties import list_temporal
 from dsmc.engine.outcome import Run, Statistics, Verdict
-from dsmc.engine.stop import FIRST_FOUND, Cause, cause_of, stop_of, time_limit
+from dsmc.engine.stop import (
+    FIRST_FOUND,
+    Cause,
+    catch_stop,
+    cause_of,
+    stop_of,
+    time_limit,
+)
 from dsmc.frontend.lower import lower
 from dsmc.frontend.pitfalls.liveness import checks_liveness
 from dsmc.frontend.project import Job
@@ -273,14 +280,12 @@ def _try_to_explain(
     check: Check, found: Findings, improve: Callable[..., Findings], *arguments: object
 ) -> tuple[Findings, str]:
     """Return the findings as a function improves them, or else unchanged and with the reason."""
-    if check.runner.stopped:
+    runner = check.runner
+    if runner.stopped:
         return found, ""
-    try:
-        with phase("minimising counterexamples"), no_overtime():
-            return improve(found, *arguments), ""
-    except (KeyboardInterrupt, MemoryError) as error:
-        check.runner.notice(stop_of(error))
-        return found, f"minimisation stopped: {stop_of(error)}"
+    with catch_stop(runner.notice) as caught, phase("minimising counterexamples"), no_overtime():
+        return improve(found, *arguments), ""
+    return found, f"minimisation stopped: {caught.reason}"
 
 
 def _count_states(runner: Runner) -> int:

@@ -20,7 +20,7 @@ from dsmc.checker.tolerance.results import Evidence, Profile, Tolerance
 from dsmc.checker.tolerance.search import Checker, find_tolerance
 from dsmc.engine.outcome import Verdict
 from dsmc.engine.progress import Watcher
-from dsmc.engine.stop import Cause, stop_of
+from dsmc.engine.stop import catch_stop
 from dsmc.frontend.project import Job
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck.models import ExpectTolerance
@@ -35,7 +35,7 @@ def add_pins(report: Report, options: Options, check: Checker, watch: Watcher | 
     if not names:
         return report
     options, began = replace(options, properties=names), time.perf_counter()
-    try:
+    with catch_stop() as caught:
         if report.interrupted:
             raise KeyboardInterrupt
         with enforce_limits(options.limits):
@@ -45,10 +45,9 @@ def add_pins(report: Report, options: Options, check: Checker, watch: Watcher | 
         entry = LogEntry("tolerance", "all fault budgets", "tolerance", seconds, prepared=done)
         report = replace(report, attempts=(*report.attempts, entry))
         unmet, interrupted = found.surprises, found.interrupted
-    except (KeyboardInterrupt, MemoryError) as error:
-        stop = stop_of(error)
+    if caught.reason:
+        stop, interrupted = caught.reason, caught.is_interrupt
         unmet = tuple(Surprise(f"the tolerance of {n} is decided", stop, n, True) for n in names)
-        interrupted = stop.cause is Cause.INTERRUPTED
     return replace(report, surprises=(*report.surprises, *unmet), interrupted=interrupted)
 
 

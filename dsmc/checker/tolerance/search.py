@@ -25,7 +25,7 @@ from dsmc.checker.tolerance.results import Evidence, Profile, Tolerance
 from dsmc.checker.verdicts import find_result
 from dsmc.engine.outcome import Verdict
 from dsmc.engine.progress import Watcher
-from dsmc.engine.stop import Cause, cause_of, stop_of, time_limit
+from dsmc.engine.stop import Cause, catch_stop, cause_of, time_limit
 from dsmc.engine.time_left import TimeLeft
 from dsmc.frontend.compile import refuse_unknown_names
 from dsmc.frontend.prelude.assertions import is_selected
@@ -74,13 +74,9 @@ def find_tolerance(
             limits = replace(options.limits, memory=options.limits.memory or memory)
             options, watch = replace(options, limits=limits), None
         search = _Search(job, options, partial(_check_point, check, watch, purpose), executor)
-        reason = time_limit(options.limits.all_seconds)
-        try:
-            with no_overtime():
-                search.run()
-        except (KeyboardInterrupt, MemoryError) as error:
-            reason = stop_of(error)
-        return search.finish(reason)
+        with catch_stop() as caught, no_overtime():
+            search.run()
+        return search.finish(caught.reason or time_limit(options.limits.all_seconds))
 
 
 def _check_point(check: Checker, watch: Watcher | None, purpose: Purpose, task: _Task) -> _Answer:

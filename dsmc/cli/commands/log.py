@@ -27,6 +27,7 @@ from dsmc.cli.pictures import TRACE_FORMAT, Pictures, write_traces
 from dsmc.cli.process.facts import keep
 from dsmc.cli.viewing import Page, page_options
 from dsmc.cli.writing import write_all
+from dsmc.engine.stop import catch_stop, raise_stop
 
 if TYPE_CHECKING:
     from dsmc.analyses.conformance.report import LogReport
@@ -127,13 +128,17 @@ def check(
 
     def run() -> None:
         try:
-            job = take_only(jobs)
-            basis = Basis(evaluate_configuration(job))
-            checker = LogChecker(job, complete=complete)
-            results.append((checker.check(logs, rules, skew, max_states), basis))
-        except (Mistakes, KeyboardInterrupt, MemoryError) as error:
-            write_junit(junit, jobs[0], error)
+            with catch_stop() as caught:
+                job = take_only(jobs)
+                basis = Basis(evaluate_configuration(job))
+                checker = LogChecker(job, complete=complete)
+                results.append((checker.check(logs, rules, skew, max_states), basis))
+        except Mistakes as mistakes:
+            write_junit(junit, jobs[0], mistakes)
             raise
+        if caught.reason:
+            write_junit(junit, jobs[0], caught.reason)
+            raise_stop(caught.reason)
 
     keep(rules=rules)
     or_mistakes(run)

@@ -27,6 +27,7 @@ from dsmc.base.limits import LimitReached, enforce
 from dsmc.cli.options import describe_stop
 from dsmc.cli.viewer.workspace import Workspace, check_model
 from dsmc.cli.viewing import open_browser
+from dsmc.engine.stop import stop_of
 from dsmc.reports.json import report_bug
 from dsmc.traces.page.document import Data, render_page
 
@@ -122,6 +123,6 @@ def _answer(method: Callable[[], Data]) -> Data:
     except Mistakes as errors:
         return {"errors": render_all(errors.diagnostics)}
     except (LimitReached, MemoryError) as error:
-        return {"errors": describe_stop(error)}
+        return {"errors": describe_stop(stop_of(error.with_traceback(None)))}
     except Exception as error:  # noqa: BLE001 - reported in the page, and the server keeps running
         return {"errors": report_bug(error)}

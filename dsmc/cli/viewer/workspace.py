@@ -12,6 +12,7 @@ from dsmc.base.diagnostics.render import render_all
 from dsmc.checker.api import Options, check
 from dsmc.cli.options import describe_stop, known_answers
 from dsmc.engine.outcome import Limits
+from dsmc.engine.stop import catch_stop
 from dsmc.frontend.compile import load
 from dsmc.frontend.project import Job, Overrides
 from dsmc.reports.basis import get_basis
@@ -77,15 +78,15 @@ class Workspace:
 def check_model(file: Path, model: str, overrides: Overrides, seconds: float) -> Data:
     """Check a model, in a worker process. Each view has the path from which to branch."""
     try:
-        job = Workspace(file, model, overrides).find_job(model)
-        options = Options(limits=Limits(seconds=seconds))
-        report = check(job, options, cache=known_answers(), on_smaller=None)
-        document = build_check_document(report)
-        return pack_sections([render_section(document, get_basis(report), _view_with_path)])
+        with catch_stop() as caught:
+            job = Workspace(file, model, overrides).find_job(model)
+            options = Options(limits=Limits(seconds=seconds))
+            report = check(job, options, cache=known_answers(), on_smaller=None)
+            document = build_check_document(report)
+            return pack_sections([render_section(document, get_basis(report), _view_with_path)])
     except Mistakes as errors:
         return {"errors": render_all(errors.diagnostics)}
-    except (KeyboardInterrupt, MemoryError) as error:
-        return {"errors": str(describe_stop(error))}
+    return {"errors": str(describe_stop(caught.reason))}
 
 
 def _view_with_path(trace: Trace) -> Data:

@@ -10,7 +10,6 @@ from dsmc.base.diagnostics import Mistakes
 from dsmc.base.escaping import show_controls
 from dsmc.base.files import format_json, write_named_file
 from dsmc.base.source import NOWHERE
-from dsmc.engine.stop import stop_of
 from dsmc.frontend.project import Job
 from dsmc.reports.basis import Basis
 from dsmc.traces.page.document import Cell, Section
@@ -35,10 +34,8 @@ def render_report(job: Job, report: LogReport, basis: Basis, *, as_json: bool) -
     )
 
 
-def write_junit(
-    path: Path | None, job: Job, result: LogReport | Mistakes | KeyboardInterrupt | MemoryError
-) -> None:
-    """Write one test case. Divergence is a failure; an unknown verdict or bad input is an error."""
+def write_junit(path: Path | None, job: Job, result: LogReport | Mistakes | str) -> None:
+    """Write one test case. Divergence is a failure; an unknown verdict, bad input or a stop is an error."""
     if path is None:
         return
     from dsmc.reports.cases import UNDECIDED, Case, Finding, Status
@@ -57,8 +54,8 @@ def write_junit(
         findings = tuple(Finding(one.code, one.message, one.span) for one in result.diagnostics)
         case = Case(job.path, job.name, Status.ERROR, findings, result.diagnostics)
     else:
-        finding = Finding(UNDECIDED, f"unknown: {stop_of(result)}", NOWHERE)
-        case = Case(job.path, job.name, Status.UNKNOWN, (finding,), stopped=stop_of(result))
+        finding = Finding(UNDECIDED, f"unknown: {result}", NOWHERE)
+        case = Case(job.path, job.name, Status.UNKNOWN, (finding,), stopped=result)
     path.parent.mkdir(parents=True, exist_ok=True)
     write_named_file(path, render_junit([case]))
 

@@ -22,7 +22,7 @@ from dsmc.engine.machine import State
 from dsmc.engine.outcome import Engine, Run
 from dsmc.engine.progress import Progress, SliceProgress, Watcher, find_next_milestone
 from dsmc.engine.simulate import Bounds, Plan, Simulated
-from dsmc.engine.stop import stop_of
+from dsmc.engine.stop import catch_stop
 from dsmc.search.native.binding import HashSet, Walk, WalkCounts
 from dsmc.search.native.code import NativeCode
 
@@ -39,11 +39,11 @@ def simulate(
     """Take the random runs of a plan, and evaluate the `wanted` properties. Raises `CompileError`."""
     with closing(_Simulation(machine, wanted, plan, watch)) as simulation:
         try:
-            simulation.run()
-        except (KeyboardInterrupt, MemoryError) as error:
-            simulation.stopped = stop_of(error)
+            with catch_stop() as caught:
+                simulation.run()
         except EnoughError:
             pass  # a limit was reached among the initial states
+        simulation.stopped = caught.reason or simulation.stopped
         with overtime():
             return simulation.build_result()
 

@@ -15,7 +15,7 @@ from dsmc.engine.liveness.ltl import negate
 from dsmc.engine.liveness.properties import list_predicates, list_temporal
 from dsmc.engine.outcome import Limits, Verdict
 from dsmc.engine.progress import Watcher
-from dsmc.engine.stop import CUT_OFF, is_over, stop_of
+from dsmc.engine.stop import CUT_OFF, catch_stop, is_over, stop_of
 from dsmc.ir.system import System, Temporal
 from dsmc.reduce.interface import Hints
 from dsmc.search.result import Exhausted, SearchResult, Unfinished
@@ -125,13 +125,13 @@ def _check_all(
 ) -> dict[int, TemporalResult]:
     """Check each temporal property. None holds if a range error has hidden some initial states."""
     properties, found = list_temporal(system), dict[int, TemporalResult]()
-    try:
+    with catch_stop() as caught:
         for number, prop in properties:
             result = check_property(graph, end, system, prop, monitor.check)
             is_unfounded = result.proof is not None and lacks_initial
             found[number] = TemporalResult(Verdict.UNKNOWN, CUT_OFF) if is_unfounded else result
-    except (KeyboardInterrupt, MemoryError) as error:
-        return {n: TemporalResult(Verdict.UNKNOWN, stop_of(error)) for n, _ in properties} | found
+    if caught.reason:
+        return {n: TemporalResult(Verdict.UNKNOWN, caught.reason) for n, _ in properties} | found
     return found
 
 

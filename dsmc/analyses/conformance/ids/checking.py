@@ -29,7 +29,7 @@ from dsmc.base.caching import cached_property
 from dsmc.base.escaping import show_controls
 from dsmc.base.frozen import replace
 from dsmc.base.limits import LimitReached, overtime, poll
-from dsmc.engine.stop import Cause, Stop, Stopped, cause_of, stop_of
+from dsmc.engine.stop import Cause, Stop, Stopped, catch_stop, cause_of
 from dsmc.frontend.project import Job
 from dsmc.frontend.typecheck.program import check_spec
 from dsmc.ir import types as t
@@ -139,12 +139,12 @@ class _Check:
         is_cluster = isinstance(spec.type, t.Role) and len(ids) <= spec.declared <= _CLUSTER
         if is_cluster or self._split.has_open_ids:
             return self._check_as_declared(ids)
-        try:
+        with catch_stop() as caught:
             report = self._check_alone()
-        except (KeyboardInterrupt, MemoryError) as error:
-            report = self._report.retract(stop_of(error))
+        if caught.reason:
+            report = self._report.retract(caught.reason)
             diverging = [one for one in self._failures.values() if one.diverges]
-            if diverging and self._has_verdicts and stop_of(error).cause is not Cause.INTERRUPTED:
+            if diverging and self._has_verdicts and not caught.is_interrupt:
                 with overtime():
                     report = self._describe(min(diverging, key=lambda one: one.rank))
         names = report.ids.names if report.ids else {}

@@ -96,6 +96,7 @@ class Checked(Frozen):
     #: The entries whose verdicts were announced during its searches.
     announced: Ledger = Ledger()
     is_cached: bool = False
+    #: Whether the whole check must end (see `Runner.stopped`).
     is_interrupted: bool = False
     #: Whether one violation ends the check.
     stops_at_first: bool = False

@@ -24,7 +24,7 @@ from dsmc.checker.strategies.lineage.search import Found, Search
 from dsmc.checker.unused import TIME_AND_MEMORY, describe_unused, list_unused
 from dsmc.checker.verdicts import judge_run
 from dsmc.engine.outcome import Engine, Rounds, Run, Statistics, Verdict
-from dsmc.engine.stop import Cause, stop_of
+from dsmc.engine.stop import Cause, catch_stop
 from dsmc.frontend.compile import compile_job
 from dsmc.frontend.project import Job
 from dsmc.frontend.typecheck.models import ExpectAll, ExpectProperty, ExpectTolerance
@@ -155,12 +155,12 @@ class _Checking:
             return Result(prop, Verdict.UNKNOWN, note=self._stopped)
         result = None
         try:
-            result = self._looked(number)
-            announce(result)
+            with catch_stop() as caught:
+                result = self._looked(number)
+                announce(result)
         except GaveUp as error:
             self._stopped = error.why
-        except (KeyboardInterrupt, MemoryError) as error:
-            self._stopped = stop_of(error)
+        self._stopped = self._stopped or caught.reason
         return result or Result(prop, Verdict.UNKNOWN, note=self._stopped)
 
     def _looked(self, number: int) -> Result:
