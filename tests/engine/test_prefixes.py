@@ -4,6 +4,7 @@ runs of both engines.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator
 from contextlib import contextmanager
 from unittest import mock
@@ -21,12 +22,14 @@ from dsmc.engine.liveness.prefixes import (
 )
 from dsmc.engine.liveness.state_graph import Graph
 from dsmc.engine.outcome import Verdict
+from dsmc.engine.stop import time_limit
 from dsmc.frontend.project import Job
 from dsmc.ir.system import System
 from dsmc.search.temporal.api import check_temporal_in_python
+from dsmc.search.temporal.native_builder import GraphBuilder
 from tests.support.common import compile_once, system_of
 from tests.support.liveness import JOBS, live_specs
-from tests.support.liveness_c import assert_c_agrees, in_c
+from tests.support.liveness_c import assert_c_agrees, check_in_c, in_c
 
 
 @contextmanager
@@ -84,6 +87,24 @@ def test_the_rest_is_not_looked_at() -> None:
     assert found.found[0].verdict is Verdict.VIOLATED
     assert "63,021 states and" in found.note
     assert "that matter" in found.note
+
+
+@pytest.mark.parametrize("has_time", [False, True])
+def test_a_limit_is_not_reported_as_a_graph_without_steps(has_time, monkeypatch):
+    system = system_of("""var at: 0..99999
+    fair action go { at := (at + 1) mod 100000 }
+    always eventually home { at == 0 }""")
+
+    def stop(_, advance):
+        if has_time:
+            advance(60)
+        return time_limit(1)
+
+    monkeypatch.setattr(GraphBuilder, "run_in_slices", stop)
+    _, checked = check_in_c(system, most=50_000)
+    assert checked.found[0].verdict is Verdict.UNKNOWN
+    expected = r"home: checked on only [1-9][\d,]* of the steps between [\d,]+ states in C, .*"
+    assert re.fullmatch(expected if has_time else "", checked.note)
 
 
 @pytest.mark.slow

@@ -35,7 +35,7 @@ class LivenessGraph(Protocol):
         """Look for a fair lasso that matches a pattern. Raises `LimitError` or `MemoryError`."""
 
     def describe_size(self) -> str:
-        """Say how many states and steps were examined so far."""
+        """Say how many states and steps were examined so far, or nothing if a limit allowed none."""
 
 
 def find_violation(

@@ -168,9 +168,11 @@ def _describe_check(
     *,
     fair: bool,
 ) -> str:
-    """Return the report's note on the graph on which the user's properties were checked."""
+    """Return the report's note on the graph on which the user's properties were checked, if any were."""
+    if not (size := graph.describe_size()):
+        return ""
     # The properties without a `form` are internal probes for vacuity.
     names = {number: prop.name for number, prop in list_temporal(system) if prop.form}
     verb = "checked" if all(found[n].verdict is Verdict.UNKNOWN for n in names) else "decided"
-    note = f"{', '.join(names.values())}: {verb} on {graph.describe_size()} {method}"
+    note = f"{', '.join(names.values())}: {verb} on {size} {method}"
     return note if fair else f"{note}, without fairness"

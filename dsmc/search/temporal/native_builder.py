@@ -27,6 +27,8 @@ class BuiltGraph(NamedTuple):
 
     native: binding.Graph
     view: Graph
+    #: Whether a limit came before the edges of all its nodes were added.
+    is_truncated: bool = False
 
 
 class GraphBuilder(Frozen):
@@ -65,7 +67,8 @@ class GraphBuilder(Frozen):
         """
         with ExitStack() as cleanup:
             cleanup.enter_context(native)
-            if stopped := self.run_in_slices(native.grow):
+            stopped = self.run_in_slices(native.grow)
+            if is_truncated := bool(stopped):
                 native.truncate()
             elif isinstance(self.end, Unfinished):
                 stopped = self.end.reason
@@ -80,7 +83,7 @@ class GraphBuilder(Frozen):
             if hints.relaxed and is_cyclic and native.has_cycle():
                 native.drop_fairness([group in hints.relaxed for group, *_ in view.constraints])
             cleanup.pop_all()
-        return BuiltGraph(native, view)
+        return BuiltGraph(native, view, is_truncated)
 
     def _unfold_symmetry(self, native: binding.Graph) -> None:
         """Replace the cycles of a quotient graph by concrete ones, on which fairness can be judged."""

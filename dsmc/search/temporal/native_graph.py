@@ -27,6 +27,7 @@ class NativeGraph:
         self._builder = builder
         self._states = builder.search.counts().states
         self._full: BuiltGraph | None = None
+        self._needs_full = False
         self._prefixes: dict[int, BuiltGraph] = {}
         #: The number of steps that successful shortcuts have examined.
         self._shortcut_steps = 0
@@ -45,18 +46,23 @@ class NativeGraph:
 
     def _get_full(self) -> BuiltGraph:
         """Return the full graph, building it on first use."""
+        self._needs_full = True
         self._full = self._full or self._builder.build_full()
         return self._full
 
     def describe_size(self) -> str:
-        """Say how large the graph is.
+        """Say how large the graph is, or nothing if a limit came before any step was examined.
 
         Without a full graph, count all stored states, and the steps that shortcuts and prefixes used.
         """
-        if self._full:
+        if self._full and not self._full.is_truncated:
             return self._full.view.describe_size()
+        states = many(self._states, "state")
         steps = self._shortcut_steps + sum(len(p.view.targets) for p in self._prefixes.values())
-        return f"{many(self._states, 'state')} and {many(steps, 'step')} that matter"
+        if not self._needs_full:
+            return f"{states} and {many(steps, 'step')} that matter"
+        steps = max(steps, len(self._full.view.targets) if self._full else 0)
+        return f"only {steps:,} of the steps between {states}" if steps else ""
 
     def search_pattern(self, pattern: ViolationPattern) -> CycleResult:
         """Look for a fair lasso that matches a pattern, in the full graph only as a last resort."""
