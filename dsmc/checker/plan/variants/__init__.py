@@ -3,6 +3,7 @@
 Like the search plan, this is pure: it yields variants and receives their ledgers. Doubts about merged
 messages lead to a `refinement`, and unbounded channels to `approximations` or to the caps of `periodic`.
 If a search on FIFO links turns out large, the unordered network is tried first (see `plan.unordered`).
+After a range error, `cut_off` checks the open properties without the observers of the others.
 The pauses of a long search are used to check further variants (`strategies.side_checks`).
 """
 
@@ -16,6 +17,7 @@ from dsmc.base.frozen import replace
 from dsmc.checker.ledger import Relation
 from dsmc.checker.plan import unordered
 from dsmc.checker.plan.variants.approximations import approximate, with_copies, without_losses
+from dsmc.checker.plan.variants.cut_off import decide_cut_off
 from dsmc.checker.plan.variants.decisions import (
     MERGED_REMARK,
     Checked,
@@ -56,8 +58,10 @@ def plan_variants(original: Variant, *, confirm: Confirm | None = None) -> Plan:
     The unordered network is tried only if there is a way to `confirm` it.
     """
     if confirm and unordered.collects_from_queues(original.program):
-        return (yield from _decide_on_queues(original, confirm))
-    return (yield from _decide(original))
+        decision = yield from _decide_on_queues(original, confirm)
+    else:
+        decision = yield from _decide(original)
+    return (yield from decide_cut_off(original, decision, _decide))
 
 
 def _decide(variant: Variant, first: Decision | None = None) -> Plan:

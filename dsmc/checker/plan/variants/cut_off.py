@@ -1,0 +1,78 @@
+"""Decides the properties whose runs were cut off by a range error in another property's observer.
+
+An ill-formed history or an undefined mapping ends a run only for the observer that fails. `--property`
+leaves that observer out, so a check of all properties tries the same. The range error already fails the
+check, and the system may be far larger beyond it, so these checks share a small budget.
+"""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Callable
+
+from dsmc.base.frozen import replace
+from dsmc.checker.ledger import Relation
+from dsmc.checker.plan.supervisors import Deadline
+from dsmc.checker.plan.variants.decisions import Decision, Plan, Variant
+from dsmc.engine.stop import Cause, cause_of
+from dsmc.frontend.lower import lower
+from dsmc.ir.system import NoError
+
+#: The counted work of all these checks together.
+WORK = 10.0
+_NOTE = "checked without the observers of the other properties"
+
+
+def decide_cut_off(
+    original: Variant, decision: Decision, decide: Callable[[Variant], Plan]
+) -> Plan:
+    """After a range error, `decide` the open properties with fewer observers, where that is possible."""
+    observers, deadline = decision.evidence.system.observers, Deadline(WORK)
+    if not (observers and _has_range_error(decision)) or decision.reported.stops_at_first:
+        return decision
+    observed = [observer.properties for observer in observers]
+    others = tuple(n for n in _list_cut_off(decision) if not any(n in own for own in observed))
+    groups = deque(dict.fromkeys((others, *observed)))
+    while groups and not decision.is_interrupted:
+        group = groups.popleft()
+        names = [name for name in _list_cut_off(decision) if name in group]
+        if not names:
+            continue
+        variant = replace(original.select(names), label=f"{', '.join(names)} alone")
+        system = lower(variant.program)
+        if system.observers and group == others and len(names) > 1:
+            groups.extendleft((name,) for name in reversed(names))  # not all may need an observer
+        if len(system.observers) == len(observers):
+            continue
+        other = yield from _limit_work(decide(replace(variant, system=system)), deadline)
+        before = decision.ledger.decided
+        decision = decision.adopt(other.select(other.ledger.decided), Relation.REFINEMENT)
+        properties = decision.evidence.system.properties
+        if found := [properties[n].name for n in sorted(decision.ledger.decided - before)]:
+            decision = decision.remark(f"{', '.join(found)}: {_NOTE}")
+        if other.reported.evidence.statistics.cause is Cause.ABANDONED:
+            return decision.remark("--property may decide more, because it leaves out observers")
+    return decision
+
+
+def _has_range_error(decision: Decision) -> bool:
+    properties = decision.evidence.system.properties
+    return any(isinstance(properties[number], NoError) for number in decision.ledger.with_run)
+
+
+def _list_cut_off(decision: Decision) -> list[str]:
+    """Return the names of the open properties, except those whose search was stopped."""
+    properties = decision.evidence.system.properties
+    entries = sorted(decision.ledger.open.items())
+    return [properties[number].name for number, entry in entries if not cause_of(entry.note)]
+
+
+def _limit_work(plan: Plan, deadline: Deadline) -> Plan:
+    """Follow a plan, with a deadline for every variant that it asks for."""
+    try:
+        variant = next(plan)
+        while True:
+            variant = plan.send((yield replace(variant, deadline=deadline)))
+    except StopIteration as end:
+        decision: Decision = end.value
+        return decision
