@@ -17,6 +17,8 @@ _STATUS, _MEMINFO = Path("/proc/self/status"), Path("/proc/meminfo")
 #: Linux control groups, which `psutil` does not cover.
 _CGROUP_ROOT = Path("/sys/fs/cgroup")
 _CGROUP_MEMBERSHIP = Path("/proc/self/cgroup")
+#: Above `memory.high` a process is not killed, but throttled so much that a search stalls.
+_MEMORY_QUOTAS = ("memory.max", "memory.high", "memory.limit_in_bytes")
 
 
 def resident_bytes() -> int:
@@ -41,18 +43,20 @@ def most_bytes() -> int:
     own = resident_bytes()
     available = _measure_available() + own
     for folder in _list_cgroups():
-        for quota in _read_quota(folder, "memory.max") + _read_quota(
-            folder, "memory.limit_in_bytes"
-        ):
-            used_by_others = max(0, _measure_anonymous(folder) - own)
+        for quota in (one for name in _MEMORY_QUOTAS for one in _read_quota(folder, name)):
+            used_by_others = max(0, _measure_unreclaimable(folder) - own)
             available = min(available, quota - used_by_others)
     return int(_SHARE * available)
 
 
-def _measure_anonymous(cgroup: Path) -> int:
-    """Return the memory of a cgroup's processes, without the file cache that the kernel can free."""
-    row = re.search(r"^(?:anon|total_rss) (\d+)$", _read_text(cgroup / "memory.stat"), re.MULTILINE)
-    return int(row[1]) if row else 0
+def _measure_unreclaimable(cgroup: Path) -> int:
+    """Return the memory of a cgroup that the kernel cannot free without swap.
+
+    That is anonymous and shared memory, including files in a tmpfs, but not the rest of the file cache.
+    """
+    rows = dict(re.findall(r"^(\w+) (\d+)$", _read_text(cgroup / "memory.stat"), re.MULTILINE))
+    names = ("total_rss", "total_shmem") if "total_rss" in rows else ("anon", "shmem")
+    return sum(int(rows.get(name, 0)) for name in names)
 
 
 def cores() -> int:

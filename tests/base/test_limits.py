@@ -198,6 +198,31 @@ def test_other_processes_use_up_a_quota(tmp_path, monkeypatch, quota, row, used,
     assert resources.most_bytes() == limit
 
 
+@pytest.mark.parametrize(
+    ("files", "limit"),
+    [
+        ({"memory.max": "1000", "memory.stat": "anon 100\nfile 700\nshmem 600\nshmem_thp 2"}, 360),
+        (
+            {
+                "memory.limit_in_bytes": "1000",
+                "memory.stat": "rss 50\nshmem 200\ntotal_rss 100\ntotal_shmem 600",
+            },
+            360,
+        ),
+        ({"memory.max": "1000", "memory.high": "500"}, 450),
+        ({"memory.max": "max", "memory.high": "500"}, 450),
+        ({"memory.max": "1000", "memory.high": "max"}, 900),
+    ],
+)
+def test_shared_memory_and_throttling_lower_the_limit(tmp_path, monkeypatch, files, limit):
+    for name, text in {"self": "0::/", **files}.items():
+        (tmp_path / name).write_text(f"{text}\n")
+    monkeypatch.setattr(resources, "_CGROUP_ROOT", tmp_path)
+    monkeypatch.setattr(resources, "_CGROUP_MEMBERSHIP", tmp_path / "self")
+    monkeypatch.setattr(resources, "resident_bytes", lambda: 100)
+    assert resources.most_bytes() == limit
+
+
 @pytest.mark.parametrize("has_proc", [True, False])
 def test_memory_is_measured_with_and_without_proc(has_proc, tmp_path, monkeypatch):
     monkeypatch.setattr(resources, "_CGROUP_MEMBERSHIP", tmp_path / "missing")
