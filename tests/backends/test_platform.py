@@ -1,6 +1,7 @@
 """The runtime reaches the system only through its platform layer, and brings its own stack."""
 
 import re
+import shutil
 import subprocess
 import sys
 
@@ -63,6 +64,14 @@ def test_no_other_file_depends_on_the_system():
     pattern = rf"\b(?:{functions})\(|pthread_|_WIN32|__APPLE__|__linux__|#include <|\blong\b"
     for name in CODE.keys() - {"compiler.h", *IMPLEMENTATIONS}:
         assert not re.findall(pattern, CODE[name].replace("long long", "")), name
+
+
+@pytest.mark.skipif(sys.platform != "linux" or not shutil.which("cc"), reason="needs Linux and cc")
+def test_spilling_needs_neither_advice_nor_huge_writes(tmp_path):
+    program = tmp_path / "spill"
+    source = ROOT / "tests/data/c/spill.c"
+    subprocess.run(["cc", "-pthread", f"-I{RUNTIME}", source, "-o", program], check=True)
+    assert subprocess.run([program], check=False).returncode == 0
 
 
 def generate_model(text):

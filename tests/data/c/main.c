@@ -56,7 +56,7 @@ static void *must(void *p)
 static void go_on(search *s, int event)
 {
 	u64 limit = 12, numbers[10];
-	FILE *file = must(tmpfile());
+	FILE *file = must(tmpfile()); /* stays open, because a trace reads it */
 	while (event == PAUSED || event == DECIDED || event == LOADED) {
 		if (event == LOADED)
 			dsmc_load_limit(s, limit *= 2, 0);
@@ -65,7 +65,6 @@ static void go_on(search *s, int event)
 		if (!dsmc_cool(s, fileno(file)))
 			exit(5);
 	}
-	fclose(file);
 	if (event == NO_MEMORY)
 		exit(3);
 }

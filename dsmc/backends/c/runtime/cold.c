@@ -69,5 +69,5 @@ int dsmc_cool(search *s, i64 file)
 void release_block(const search *s, u64 block)
 {
 	if ((block + 1) * BLOCK <= s->cold)
-		evict_pages(s->states.at + block * BLOCK, BLOCK * sizeof(u64));
+		evict_pages(&s->state_addresses, block * BLOCK * sizeof(u64), BLOCK * sizeof(u64));
 }

@@ -30,6 +30,7 @@ typedef struct reservation {
 	void *at;
 	u64 bytes;
 	u64 in_file; /* so many bytes at the start are a read-only view of a file */
+	i64 file;    /* that file, which must stay open */
 } reservation;
 
 static inline int reserve_addresses(reservation *r, u64 bytes);
@@ -38,13 +39,13 @@ static inline void release_addresses(reservation *r);
 
 /* ---- files, given by a descriptor or a Windows handle */
 
-/* Write some bytes at an offset, and return how many; 0 on failure. */
+/* Write some bytes at the end of a file, which is at `offset`, and return how many; 0 on failure. */
 static inline u64 write_file(i64 file, const void *from, u64 bytes, u64 offset);
 /* Replace the first `bytes` (whole pages) of a reservation by the same bytes of a file. The array may move:
  * then only its first `used` bytes are kept and committed. On failure it stays as it is. */
 static inline int map_file(reservation *r, i64 file, u64 bytes, u64 used);
-/* Give back the memory of pages that show a file. They can be read again. */
-static inline void evict_pages(void *at, u64 bytes);
+/* Give back the memory of a part (whole pages) of the view. It can be read again, even meanwhile. */
+static inline void evict_pages(const reservation *r, u64 offset, u64 bytes);
 
 /* ---- a clock that never goes back */
 

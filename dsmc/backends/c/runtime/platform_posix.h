@@ -9,9 +9,8 @@ void *realloc(void *, size_t);
 void free(void *);
 void *mmap(void *, size_t, int, int, int, long);
 int munmap(void *, size_t);
-int madvise(void *, size_t, int);
 long pwrite(int, const void *, size_t, long);
-enum { PROT_READ = 1, PROT_WRITE = 2, MAP_PRIVATE = 2, MAP_FIXED = 0x10, MADV_DONTNEED = 4 };
+enum { PROT_READ = 1, PROT_WRITE = 2, MAP_PRIVATE = 2, MAP_FIXED = 0x10 };
 #ifdef __APPLE__
 enum { MAP_ANONYMOUS = 0x1000, MAP_NORESERVE = 0x40, CLOCK_MONOTONIC = 6 };
 #else
@@ -91,20 +90,31 @@ static inline void release_addresses(reservation *r)
 
 static inline u64 write_file(i64 file, const void *from, u64 bytes, u64 offset)
 {
-	i64 done = pwrite((int)file, from, bytes, (i64)offset);
+	u64 most = 1u << 30; /* macOS refuses more than INT_MAX bytes at once */
+	i64 done = pwrite((int)file, from, bytes < most ? bytes : most, (i64)offset);
 	return done > 0 ? (u64)done : 0;
 }
 
-static inline void evict_pages(void *at, u64 bytes) { madvise(at, bytes, MADV_DONTNEED); }
+static inline int map_part(const reservation *r, i64 file, u64 offset, u64 bytes)
+{
+	void *at = (char *)r->at + offset;
+	return mmap(at, bytes, PROT_READ, MAP_PRIVATE | MAP_FIXED, (int)file, (i64)offset) == at;
+}
 
+/* A new mapping has no resident pages. MADV_DONTNEED would be only a hint: macOS keeps the pages. */
+static inline void evict_pages(const reservation *r, u64 offset, u64 bytes)
+{
+	map_part(r, r->file, offset, bytes);
+}
+
+/* Mapping the earlier part again also evicts what was read there, but not in order. */
 static inline int map_file(reservation *r, i64 file, u64 bytes, u64 used)
 {
 	(void)used;
-	void *from = (char *)r->at + r->in_file;
-	if (mmap(from, bytes - r->in_file, PROT_READ, MAP_PRIVATE | MAP_FIXED, (int)file, (i64)r->in_file) != from)
+	if (!map_part(r, file, 0, bytes))
 		return 0;
-	evict_pages(r->at, r->in_file); /* what was read, but not in order */
 	r->in_file = bytes;
+	r->file = file;
 	return 1;
 }
 

@@ -8,11 +8,9 @@ void *realloc(void *, size_t);
 void free(void *);
 int _setjmp(void *, void *frame);
 void longjmp(void *, int);
-typedef struct overlapped { u64 status, count, offset, event; } overlapped;
 void *VirtualAlloc(void *, size_t, u32 how, u32 protection);
 int VirtualFree(void *, size_t, u32 how);
 int VirtualUnlock(void *, size_t);
-int WriteFile(i64 file, const void *, u32 bytes, u32 *done, overlapped *);
 u64 CreateFileMappingW(i64 file, void *security, u32 protection, u32 high, u32 low, void *name);
 void *MapViewOfFileEx(u64 mapping, u32 access, u32 high, u32 low, size_t, void *at);
 int UnmapViewOfFile(void *);
@@ -26,7 +24,7 @@ void ReleaseSRWLockExclusive(mutex *);
 void WakeAllConditionVariable(condition *);
 int SleepConditionVariableSRW(condition *, mutex *, u32 milliseconds, u32 flags);
 enum { MEM_COMMIT = 0x1000, MEM_RESERVE = 0x2000, MEM_RELEASE = 0x8000 };
-enum { PAGE_NOACCESS = 1, PAGE_READONLY = 2, PAGE_READWRITE = 4, FILE_MAP_READ = 4 };
+enum { PAGE_NOACCESS = 1, PAGE_READONLY = 2, PAGE_READWRITE = 4, FILE_MAP_WRITE = 2, FILE_MAP_READ = 4 };
 enum { STACK_SIZE_PARAM_IS_A_RESERVATION = 0x10000 };
 #define INFINITE 0xffffffffu
 
@@ -71,15 +69,29 @@ static inline void release_addresses(reservation *r)
 
 /* ---- files */
 
+/* Windows keeps the views of a file coherent with each other, but not with WriteFile. So this writes through
+ * a view, which is small because it counts as resident. Creating the mapping extends the file, or fails. */
 static inline u64 write_file(i64 file, const void *from, u64 bytes, u64 offset)
 {
-	overlapped where = {0, 0, offset, 0};
-	u32 done, most = 1u << 30;
-	return WriteFile(file, from, bytes < most ? (u32)bytes : most, &done, &where) ? done : 0;
+	u64 most = 4u << 20, count = bytes < most ? bytes : most, end = offset + count;
+	u64 start = offset & ~0xffffull; /* a view begins at a multiple of 64 KiB */
+	u64 mapping = CreateFileMappingW(file, NULL, PAGE_READWRITE, (u32)(end >> 32), (u32)end, NULL);
+	if (!mapping)
+		return 0;
+	char *view = MapViewOfFileEx(mapping, FILE_MAP_WRITE, (u32)(start >> 32), (u32)start, end - start, NULL);
+	CloseHandle(mapping); /* the view keeps it open */
+	if (!view)
+		return 0;
+	memcpy(view + (offset - start), from, count);
+	UnmapViewOfFile(view);
+	return count;
 }
 
 /* Pages that are not locked leave the working set. */
-static inline void evict_pages(void *at, u64 bytes) { VirtualUnlock(at, bytes); }
+static inline void evict_pages(const reservation *r, u64 offset, u64 bytes)
+{
+	VirtualUnlock((char *)r->at + offset, bytes);
+}
 
 /* Find free addresses, and put a view and then a reservation there. False: another thread was faster. */
 static inline int place_view(reservation *r, u64 mapping, u64 in_file, u64 bytes)
@@ -119,6 +131,7 @@ static inline int map_file(reservation *r, i64 file, u64 bytes, u64 used)
 	memcpy((char *)moved.at + bytes, (char *)r->at + bytes, used - bytes);
 	release_addresses(r);
 	*r = moved;
+	r->file = file;
 	return 1;
 }
 

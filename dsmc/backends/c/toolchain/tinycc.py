@@ -61,12 +61,12 @@ class InMemory:
 #: Python runs with.
 _MEMORY = "malloc calloc realloc free memcpy memmove memset"
 _POSIX: dict[str | None, str] = {
-    None: f"{_MEMORY} mmap munmap madvise pwrite clock_gettime _setjmp _longjmp"
+    None: f"{_MEMORY} mmap munmap pwrite clock_gettime _setjmp _longjmp"
 }
 _WINDOWS: dict[str | None, str] = {
     "msvcrt": f"{_MEMORY} _setjmp longjmp",
     "kernel32": """
-        VirtualAlloc VirtualFree VirtualUnlock WriteFile CreateFileMappingW MapViewOfFileEx
+        VirtualAlloc VirtualFree VirtualUnlock CreateFileMappingW MapViewOfFileEx
         UnmapViewOfFile CloseHandle QueryPerformanceCounter QueryPerformanceFrequency CreateThread
         WaitForSingleObject AcquireSRWLockExclusive ReleaseSRWLockExclusive
         WakeAllConditionVariable SleepConditionVariableSRW
