@@ -90,6 +90,27 @@ def test_strict_itf_has_types_and_only_strings_in_the_metadata_of_states():
         assert {type(value) for key, value in state.meta.items() if key != "index"} == {str}
 
 
+def test_itf_types_and_values_name_fields_and_tags_by_the_same_identifiers():
+    Path("link.dsm").write_text("message Hello\nrole C { on Hello { } }", encoding="utf-8")
+    text = """spec s
+import "link.dsm" as link
+message Ping(due_: bool) delay at most 1
+message link_Hello
+var last: option<message> = none
+role A { on start { send Ping(true) to B.1; last := some(link.Hello) } }
+role B { var got: bool = false; on Ping(_) { got := true } }
+invariant i { not B.1.got }
+"""
+    for content in write("itf,itf-py,itf-strict", text=text).values():
+        data = json.loads(content)
+        types = " ".join(data["#meta"]["varTypes"].values())
+        assert re.fullmatch(r"(\w|->|<<|>>|[(){}|,: ])*", types)
+        values = json.dumps([state[name] for state in data["states"] for name in data["vars"]])
+        used = {*re.findall(r'"(?!#)([^"]+)":', values), *re.findall(r'"tag": "([^"]+)"', values)}
+        assert used - {"tag", "value"} <= set(re.findall(r"\w+", types))
+        assert {"due_", "due__2", "link_Hello_2"} <= used or {"due", "linkHello"} <= used
+
+
 def test_a_dependency_cycle_falls_back_to_dot_without_graphviz(monkeypatch):
     monkeypatch.setenv("PATH", "")
     files = write("svg", text=SKEW)

@@ -89,7 +89,7 @@ def _describe_step(trace: TraceData, number: int) -> dict[str, Any]:
 
 
 def _assign_identifiers(names: dict[str, str]) -> dict[str, str]:
-    """Give each variable a distinct identifier. A name that is already one is unchanged."""
+    """Give each name a distinct identifier. A name that is already one is unchanged."""
     preferred = {name: make_identifier(text) for name, text in names.items()}
     assigned: dict[str, str] = {}
     for name in sorted(names, key=lambda name: preferred[name] != name):
@@ -146,7 +146,10 @@ def _list_cases(
 
     def rename(pairs: Sequence[tuple[str, Any]]) -> list[tuple[str, Any]]:
         names = [name for name, _ in pairs]
-        names = _rename_for_python(names) if for_python else names
+        if for_python:
+            names = _rename_for_python(names)
+        else:  # Apalache's types can name only identifiers, which `link.Hello` is not
+            names = [*map(_assign_identifiers({name: name for name in names}).__getitem__, names)]
         return [(name, part) for name, (_, part) in zip(names, pairs, strict=True)]
 
     return [(tag, rename(fields)) for tag, fields in rename(t.cases(type))]
