@@ -135,12 +135,16 @@ def get_scenario_folder() -> Path | None:
 def save_scenarios(report: Report, folder: Path) -> None:
     """Write a file for each counterexample, never replacing one with other contents."""
     from dsmc.base.files import relate_path, write_new_file
-    from dsmc.traces.scenarios.export import export_scenario, reproduces
+    from dsmc.traces.scenarios.export import UNIMPORTABLE, can_import, export_scenario, reproduces
 
     spec = relate_path(Path(report.system.file), folder).as_posix()
     for trace in (r.shown for r in report.results if r.shown and r.shown.verdict == "violated"):
         if trace.loop is not None and not report.configuration.fair:
             message = "a model cannot ignore fairness, so its test could pass"
+            click.echo(f"warning: {trace.name} was not saved: {message}", err=True)
+            continue
+        if not can_import(spec):
+            message = f"{UNIMPORTABLE}; rename the spec or its folder"
             click.echo(f"warning: {trace.name} was not saved: {message}", err=True)
             continue
         text = export_scenario(report.job, trace, spec)

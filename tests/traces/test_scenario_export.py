@@ -1,15 +1,16 @@
 """An exported scenario fails while the bug is there and passes once it is fixed."""
 
 import random
+import sys
 
 import pytest
 from click.testing import CliRunner
 
 from dsmc.analyses.explorer.session import Session
-from dsmc.checker.api import load
+from dsmc.checker.api import check, load
 from dsmc.cli import main
 from dsmc.frontend.project import Overrides
-from dsmc.traces.scenarios.export import reproduces
+from dsmc.traces.scenarios.export import export_scenario, reproduces
 from tests.support.common import ROOT, words
 
 COMMIT = (ROOT / "specs" / "forgetful_commit.dsm").read_text("utf-8")
@@ -134,3 +135,18 @@ def test_the_saved_model_keeps_the_settings_of_the_original(spec, tmp_path):
     run("check", spec(text), "--save-scenarios", tmp_path / "saved")
     ((saved,), (original,)) = load(next((tmp_path / "saved").iterdir())), load(spec(text))
     assert (saved.instance, saved.settings) == (original.instance, original.settings)
+
+
+@pytest.mark.skipif(sys.platform == "win32", reason="Windows has no such file names")
+@pytest.mark.parametrize("name", ['a"b.dsm', 'a"b/s.dsm', "a\nb.dsm"])
+def test_a_path_that_no_import_can_name_is_given_as_the_reason(tmp_path, name):
+    path = tmp_path / name
+    path.parent.mkdir(exist_ok=True)
+    path.write_text(COUNTER + "invariant zero { n == 0 }")
+    result = run("check", path, "--save-scenarios", tmp_path / "saved")
+    assert "zero was not saved: an import cannot name a path with a quotation" in result.output
+    assert not (tmp_path / "saved").exists()
+    (job,) = load(path)
+    exported = export_scenario(job, check(job).result("zero").shown, name)
+    assert exported.startswith("# Rename the spec")
+    assert reproduces(job, exported)

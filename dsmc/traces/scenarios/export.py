@@ -6,6 +6,7 @@ matches the step, because not every value has a literal. `expect` lines resolve 
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable, Iterator
 from itertools import takewhile
 from typing import NamedTuple
@@ -37,6 +38,9 @@ _REVIEW = (
     "# A correct protocol may take the same steps, so the property itself guards the fix.",
     "# If the fix does rule them out, enable the next line too.",
 )
+#: Why `can_import` is false.
+UNIMPORTABLE = "an import cannot name a path with a quotation mark, a line break or invalid UTF-8"
+_RENAME = f"# Rename the spec and import it here:\n# {UNIMPORTABLE}."
 
 #: Steps that a scenario calls by their title.
 _STEP_WORDS = {*list_faults(Trait.SCRIPTED), *REACTIONS} - {*STOPPING}
@@ -51,6 +55,11 @@ class _Line(NamedTuple):
 
 
 _ANY_STEPS = _Line("...", is_vague=True)
+
+
+def can_import(path: str) -> bool:
+    """Return whether an `import` can name a path. The language's strings have no escapes."""
+    return not re.search(r'["\r\n\ud800-\udfff]', path)
 
 
 def export_scenario(job: Job, trace: TraceData, spec_path: str) -> str:
@@ -79,13 +88,14 @@ def export_scenario(job: Job, trace: TraceData, spec_path: str) -> str:
         *_write_expectations(job, trace, name),
         "}\n",
     ]
-    return f'import "{spec_path}"\n\n' + format_source(name, "\n".join(lines))
+    header = f'import "{spec_path}"' if can_import(spec_path) else _RENAME
+    return f"{header}\n\n" + format_source(name, "\n".join(lines))
 
 
 def reproduces(job: Job, exported: str) -> bool:
     """Can the job's system, as it is now, follow an exported scenario to its end?"""
     parsed = parse(Source("scenario", exported))
-    if parsed.problems:  # an import cannot name a path that contains a quotation mark
+    if parsed.problems:
         return False
     (name,) = (item.name.text for item in parsed.file.items if isinstance(item, ast.Scenario))
     system = compile_job(replace(job, files=(parsed, *job.files)), (name,))
