@@ -111,6 +111,20 @@ class Specification(Frozen):
         is_so = one.result is PENDING or function.means(one.result) == answer
         return after if is_so else ILLEGAL
 
+    def has_open_result(self, one: Operation) -> bool:
+        """Return whether an operation is pending, and its function can choose among results."""
+        choice = self.functions[one.f].choice
+        is_pending = one.result is PENDING and one.status is not Status.FAIL
+        return is_pending and choice is not None and bool(choice.answers)
+
+    def list_next_states(self, state: Value, one: Operation) -> list[Value]:
+        """Return the states that an operation can lead to: several if its result is open."""
+        if one.result is PENDING and self.has_open_result(one):
+            outcomes = self.functions[one.f].outcomes(state, one.arg)
+            return list(dict.fromkeys(after for after, _ in outcomes))
+        after = self.step(state, one)
+        return [] if after is ILLEGAL else [after]
+
     def answers(self, state: Value, one: Operation) -> tuple[Value, ...]:
         """What the operation would be answered: nothing, if it cannot happen."""
         return tuple(answer for _, answer in self.functions[one.f].outcomes(state, one.arg))

@@ -23,7 +23,7 @@ from dsmc.histories.model import PENDING, Operation, Operations, Status
 from dsmc.histories.objects import SPECIFICATIONS
 from dsmc.histories.observing.linearizability import Linearizable
 from dsmc.histories.observing.observers import VIOLATED
-from dsmc.histories.verdict import Holds, Undecided, Violated
+from dsmc.histories.verdict import Holds, Violated
 from dsmc.ir import types as t
 from dsmc.ir.history import History
 from tests.support import agreement, histories
@@ -189,13 +189,25 @@ def test_several_answers(name: str) -> None:
     assert len(seen) == 4
 
 
-def test_too_many_ways_are_no_verdict() -> None:
-    text = "object dice { var last: 0..99\n  fun roll -> n: 0..99 = n }\nhistory h: dice"
+def test_many_pending_results_are_decided() -> None:
+    text = """object dice { var last: 0..99
+  fun roll -> n: 0..98 = n
+  fun look -> n: 0..99 when n == last = last }
+history h: dice"""
     rolls = [(n, "roll", None, PENDING, n, None) for n in range(4)]
-    spec = specification(history_of(text))
-    verdict = choices.decide(guarantee("sequential"), histories.history(*rolls), spec, Budget())
-    assert isinstance(verdict, Undecided)
-    assert "20,000 combinations" in verdict.why
+    declared = history_of(text)
+    spec = specification(declared)
+
+    def decide(name, *seen):
+        looks = [(9, "look", None, v, 10 + 2 * n, 11 + 2 * n) for n, v in enumerate(seen)]
+        operations = told(declared, histories.history(*rolls, *looks).operations)
+        return choices.decide(guarantee(name), Operations(operations), spec, Budget())
+
+    assert isinstance(decide("sequential", 0), Holds)
+    assert isinstance(decide("linearizable", 0), Holds)
+    assert isinstance(decide("sequential", 7, 42), Holds)
+    assert isinstance(decide("sequential", 99), Violated)
+    assert "20,000 combinations" in decide("linearizable", 7).why
 
 
 # ---------------------------------------------------------------- in specs

@@ -12,7 +12,7 @@ from typing import NamedTuple, TypeVar
 from dsmc.histories.budget import Budget
 from dsmc.histories.consistency.sessions import Lane
 from dsmc.histories.model import Operation, Status, Value
-from dsmc.histories.objects import ILLEGAL, Specification
+from dsmc.histories.objects import Specification
 
 T = TypeVar("T")
 _Config = tuple[tuple[int, ...], tuple[Value, ...]]
@@ -90,16 +90,12 @@ class _Search:
         found: list[tuple[Operation, _Config]] = []
         for number, one in self._next(config[0]):
             place = self._objects[one.object]
-            state = self._spec.step(config[1][place], one)
-            if state is ILLEGAL:
-                continue
-            after = (
-                _with(config[0], number, config[0][number] + 1),
-                _with(config[1], place, state),
-            )
-            if self._spec.observes(one):
-                return iter(((one, after),))
-            found.append((one, after))
+            at = _with(config[0], number, config[0][number] + 1)
+            states = self._spec.list_next_states(config[1][place], one)
+            steps = [(one, (at, _with(config[1], place, state))) for state in states]
+            if steps and self._spec.observes(one):
+                return iter(steps)
+            found += steps
         return iter(found)
 
     def _next(self, at: tuple[int, ...]) -> Iterator[tuple[int, Operation]]:

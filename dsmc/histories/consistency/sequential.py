@@ -33,6 +33,11 @@ def sequential(history: Operations, spec: Specification, budget: Budget) -> Verd
     by_time = _by_time(history, spec, budget)
     if by_time is not None:
         return Holds(by_time)
+    return search_interleavings(history, spec, budget)
+
+
+def search_interleavings(history: Operations, spec: Specification, budget: Budget) -> Verdict:
+    """Decide sequential consistency by search alone, which also chooses open results."""
     try:
         order = interleaved(spec, lanes(history.operations), budget)
     except Exhausted as limit:

@@ -1,7 +1,6 @@
-"""What came out of an operation that nobody answered and that can come out in several ways.
+"""Checks a history in which a pending operation can have several results, as a fresh id can.
 
-The guarantees say that there is an explanation of what was seen, and this is part of it: a history
-keeps one if it does for some answers.
+A guarantee holds if it holds for some choice of these results. The operation may also have had no effect.
 """
 
 from __future__ import annotations
@@ -13,20 +12,27 @@ from itertools import product
 from dsmc.base.frozen import replace
 from dsmc.histories.budget import Budget
 from dsmc.histories.check import Guarantee
-from dsmc.histories.model import PENDING, Operation, Operations, Status, Value
+from dsmc.histories.consistency.sequential import search_interleavings
+from dsmc.histories.model import Operation, Operations, Value
 from dsmc.histories.objects import Specification
-from dsmc.histories.verdict import Undecided, Verdict, for_some
+from dsmc.histories.verdict import Holds, Undecided, Verdict, for_some
 
-#: So many choices are tried at most.
+#: For linearizability, so many choices are tried at most. Its observer does not depend on this.
 MOST = 20_000
 _OF_ANY_OBJECT = ("linearizable", "sequential")  # the others are decided for registers
 
 
 def decide(one: Guarantee, history: Operations, spec: Specification, budget: Budget) -> Verdict:
-    """The verdict on a history that may not tell everything."""
-    ways = [_answers(o, spec) for o in history.operations]
-    if one.name not in _OF_ANY_OBJECT or all(len(found) == 1 for found in ways):
+    """Return the verdict on a history whose pending operations may have open results."""
+    closed = tuple(o for o in history.operations if not spec.has_open_result(o))
+    if one.name not in _OF_ANY_OBJECT or len(closed) == len(history.operations):
         return one.decide(history, spec, budget)
+    without = one.decide(Operations(closed), spec, budget)
+    if isinstance(without, Holds):
+        return without
+    if one.name == "sequential":
+        return search_interleavings(history, spec, budget)
+    ways = [_answers(o, spec) for o in history.operations]
     if math.prod(map(len, ways)) > MOST:
         return Undecided(f"the pending operations have more than {MOST:,} combinations of results")
     return for_some(one.decide(choice, spec, budget) for choice in _answered(history, ways))
@@ -34,8 +40,7 @@ def decide(one: Guarantee, history: Operations, spec: Specification, budget: Bud
 
 def _answers(one: Operation, spec: Specification) -> tuple[Value, ...]:
     choice = spec.functions[one.f].choice
-    is_open = one.result is PENDING and one.status is not Status.FAIL
-    return choice.answers if choice is not None and is_open else (one.result,)
+    return choice.answers if choice and spec.has_open_result(one) else (one.result,)
 
 
 def _answered(history: Operations, ways: list[tuple[Value, ...]]) -> Iterator[Operations]:
