@@ -19,6 +19,7 @@ from dsmc.histories.fitting import normalise, specification
 from dsmc.histories.formats.mistakes import refuse, refuse_all
 from dsmc.histories.formats.reading import (
     Calls,
+    Origin,
     Record,
     as_operations,
     as_transactions,
@@ -34,7 +35,7 @@ from dsmc.histories.isolation.reading import read_history
 from dsmc.histories.model import Operations, Status, Transactions
 from dsmc.histories.naming.recorded import explain_operations, explain_transactions
 from dsmc.histories.objects import Specification
-from dsmc.histories.verdict import Holds, Undecided, Violated
+from dsmc.histories.verdict import Holds, Undecided, Verdict, Violated
 
 _OPTIONS = _OBJECT, _INITIAL, _KEYED = "--object", "--initial", "--keyed"
 #: Elle's and Maelstrom's workload names: as --object, they select transactions.
@@ -44,6 +45,25 @@ _WITHOUT_SESSIONS = {"serializable": "pl_3", "snapshot_isolation": "generalized_
 _HINT_SECONDS = 5.0
 #: The time for finding the other keys that fail.
 _KEYS_SECONDS = 20.0
+_NOTHING_SUCCEEDED = Undecided("no operation succeeded")
+
+
+def decide(history: Transactions, level: str, budget: float | None = 60.0) -> Verdict:
+    """Check an isolation level, or the absence of an anomaly, as `dsmc history check` does.
+
+    `budget` is in seconds. Raises `Mistakes` if the name is unknown, or if the verdict depends on which
+    of a file's conflicting event orders is right.
+    """
+    named(level)  # rejects `all` too, which has no single verdict
+    if not history.transactions:
+        return _NOTHING_SUCCEEDED
+    origin = history.origin
+    path, record = (
+        (origin.path, origin.calls) if isinstance(origin, Origin) else (Path("history"), history)
+    )
+    # The workload's name makes `causal` mean the isolation level.
+    (finding,) = Recorded(path, object="rw_register", record=record).judged(level, budget)
+    return finding.verdict
 
 
 def _refuse_vain(message: str, options: Sequence[str]) -> None:
@@ -138,7 +158,7 @@ class Recorded:
         is_vacuous = not self.has_success(word) and not self._is_trivially_linearizable(word)
         for finding in self._check(word, seconds):
             if is_vacuous:
-                finding = Finding(finding.guarantee, Undecided("no operation succeeded"))
+                finding = Finding(finding.guarantee, _NOTHING_SUCCEEDED)
             for order, findings in others.items():
                 finding = self._reconcile(finding, findings[finding.guarantee], order)
             yield self._explain(finding, word, seconds)

@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Hashable
 from enum import Enum
 from math import inf
-from typing import Final
+from typing import Any, Final
 
 from dsmc.base.frozen import Frozen, Node
 
@@ -187,6 +187,22 @@ class Transactions(Frozen):
     transactions: tuple[Transaction, ...]
     versions: tuple[tuple[Value, tuple[Value, ...]], ...] | None = None
     first: Value = None
+
+    def keep_origin(self, origin: object) -> Transactions:
+        """Remember the file that a new history was read from.
+
+        Like a node's span, the origin takes no part in equality. An edited history does not have it.
+        """
+        object.__setattr__(self, "_origin", origin)
+        return self
+
+    @property
+    def origin(self) -> object:
+        """What `keep_origin` was given, or None."""
+        return getattr(self, "_origin", None)
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return *super().__reduce__(), None if self.origin is None else {"_origin": self.origin}
 
 
 class Broadcasts(Frozen):

@@ -5,10 +5,9 @@ from typing import NamedTuple
 
 import pytest
 
-from dsmc.histories.isolation.levels import decide
 from dsmc.histories.model import Read, Status, Transaction, Transactions, Write
 from tests.support.common import is_evening
-from tests.support.definitions.driving import Driver, Tally, read_verdict
+from tests.support.definitions.driving import Driver, Tally, decide, read_verdict
 from tests.support.definitions.transactions import (
     ANOMALIES,
     BRACKETS,
@@ -52,7 +51,15 @@ SERIAL = (
     "a wx1, a c, a wx2, a c, b wx1, b rx1, b c",
     "a wx1, b wx1, a rx1, b a, a c",
 )
-OWN_WRITE_MISSED = "a wx1, a rx0, a c"
+#: The reader has written the key, and gets another value.
+OWN_WRITE_MISSED = (
+    "a wx1, a rx0, a c",
+    "a wx1, a wx2, a rx1, a c",
+    "a wx1, b wx2, a rx2, a c, b a",
+    "a wx1, b wx2, a rx2, b wx3, b c, a c",
+    "a wx1, b wx2, b c, a rx2, a c",
+    "c wx2, c c, a wx1, b wx2, a rx2, b a, a c",
+)
 PHANTOM = "a px0, b py0, a wy1, b wx1, a c, b c"
 
 
@@ -139,7 +146,7 @@ def record(txs):
 
 def list_runs(reads):
     rng = random.Random(reads)
-    known = [*TEXTBOOK.values(), *SERIAL, OWN_WRITE_MISSED, *([PHANTOM] if "p" in reads else [])]
+    known = [*TEXTBOOK.values(), *SERIAL, *OWN_WRITE_MISSED, *([PHANTOM] if "p" in reads else [])]
     return [*map(parse, known), *(draw_events(rng, reads) for _ in range(HISTORIES))]
 
 

@@ -14,7 +14,6 @@ from dsmc.base.frozen import replace
 from dsmc.histories.budget import Budget
 from dsmc.histories.consistency.workloads import counter_bounds
 from dsmc.histories.isolation import deciders
-from dsmc.histories.isolation.levels import decide
 from dsmc.histories.judging import Recorded
 from dsmc.histories.linearization.blocks import IMPOSSIBLE
 from dsmc.histories.linearization.lazily import found_at_once
@@ -30,6 +29,7 @@ from dsmc.histories.objects import (
     unordered_queue,
 )
 from dsmc.histories.verdict import Holds, Violated
+from tests.support.definitions.driving import decide
 
 SEEDS = 600
 

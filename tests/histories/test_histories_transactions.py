@@ -4,14 +4,20 @@ from __future__ import annotations
 
 import csv
 import json
+import pickle
 import xml.etree.ElementTree as ET
 from pathlib import Path
 
 import pytest
 from click.testing import CliRunner, Result
 
+from dsmc.base.diagnostics import Mistakes
+from dsmc.base.frozen import replace
 from dsmc.cli import main
+from dsmc.histories.formats.reading import read_transactions
 from dsmc.histories.guarantees import KNOWN
+from dsmc.histories.judging import decide
+from dsmc.histories.verdict import Holds, Undecided, Violated
 from tests.support.geometry import find_collisions
 from tests.support.histories import recorded
 from tests.support.pages import read_page
@@ -165,3 +171,64 @@ def test_trace_format_selects_the_files(tmp_path):
     }
     assert "not one of text, svg, html" in run(path, "--out", out, "--trace-format", "itf").output
     assert "needs --out" in run(path, "--trace-format", "svg").output
+
+
+ABORTED = "{:process 0, :type :fail, :f :txn, :value [[:append :x 1]]}"
+#: The read overlaps the append by :time, and follows it by :index.
+TWO_ORDERS = """
+{:index 0, :time 10, :type :invoke, :process 0, :f :txn, :value [[:append :x 1]]}
+{:index 1, :time 40, :type :ok, :process 0, :f :txn, :value [[:append :x 1]]}
+{:index 2, :time 20, :type :invoke, :process 1, :f :txn, :value [[:r :x nil]]}
+{:index 3, :time 50, :type :ok, :process 1, :f :txn, :value [[:r :x nil]]}
+"""
+
+
+@pytest.mark.parametrize(
+    ("text", "name", "expected"),
+    [
+        (ABORTED, "strict_serializable", Undecided),
+        (ABORTED, "g1a", Undecided),
+        (TWO_ORDERS, "strict_serializable", Mistakes),
+        (TWO_ORDERS, "serializable", Holds),
+        (LOST, "Snapshot-Isolation", Violated),
+        (LOST, "no_lost_update", Violated),
+        (LOST, "PL-2", Holds),
+        (LOST, "causal", Holds),
+        (LOST, "serialisible", Mistakes),
+    ],
+)
+def test_python_gives_the_verdict_of_the_command(tmp_path, text, name, expected):
+    path = tmp_path / "history.edn"
+    path.write_text(text)
+    result = run(path, "-g", name)
+    assert result.exit_code == {Holds: 0, Violated: 1, Mistakes: 2, Undecided: 3}[expected]
+    history = read_transactions(path)
+    for one in (history, pickle.loads(pickle.dumps(history))):
+        if expected is Mistakes:
+            with pytest.raises(Mistakes) as raised:
+                decide(one, name)
+            assert raised.value.diagnostics[0].message in result.output
+        else:
+            assert isinstance(decide(one, name), expected)
+
+
+def test_python_checks_an_edited_history_and_not_its_file(tmp_path):
+    path = tmp_path / "history.edn"
+    path.write_text(LOST)
+    history = read_transactions(path)
+    for count, expected in enumerate((Undecided, Holds, Violated)):
+        edited = replace(history, transactions=history.transactions[:count])
+        assert isinstance(decide(edited, "serializable"), expected)
+
+
+@pytest.mark.parametrize(
+    ("process", "message"),
+    [
+        (":process 0", "process 0 invokes an operation while its previous operation is pending"),
+        ("", "an operation is invoked while another is pending"),
+    ],
+)
+def test_overlapping_operations_without_names_are_described(tmp_path, process, message):
+    path = tmp_path / "history.edn"
+    path.write_text(f"{{{process} :type :invoke, :value [[:append :x 1]]}}\n" * 2)
+    assert message in run(path).output

@@ -10,7 +10,7 @@ from hypothesis import assume, given
 from hypothesis import strategies as st
 
 from dsmc.histories.isolation.anomalies import ANOMALIES
-from dsmc.histories.isolation.levels import LEVELS, decide
+from dsmc.histories.isolation.levels import LEVELS
 from dsmc.histories.model import (
     Read,
     ReadWhere,
@@ -20,6 +20,7 @@ from dsmc.histories.model import (
     Write,
 )
 from dsmc.histories.verdict import Holds, Violated
+from tests.support.definitions.driving import decide
 from tests.support.isolation_oracle import acyclic, closure
 from tests.support.transactions import history
 

@@ -9,7 +9,6 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from dsmc.histories.isolation.levels import decide
 from dsmc.histories.model import (
     Access,
     Append,
@@ -21,6 +20,7 @@ from dsmc.histories.model import (
     Write,
 )
 from dsmc.histories.verdict import Holds, Violated
+from tests.support.definitions.driving import decide
 from tests.support.transactions import history
 
 Store = dict[object, object]

@@ -14,7 +14,7 @@ from bench.histories.stores import by_session, history
 from dsmc.base.frozen import replace
 from dsmc.histories.findings import strongest
 from dsmc.histories.isolation.dependencies import WHOLE, Orders, known_edges
-from dsmc.histories.isolation.levels import LEVELS, check_all, decide, implied, named
+from dsmc.histories.isolation.levels import LEVELS, check_all, implied, named
 from dsmc.histories.isolation.reading import read_history
 from dsmc.histories.model import (
     Access,
@@ -27,6 +27,7 @@ from dsmc.histories.model import (
     Write,
 )
 from dsmc.histories.verdict import Holds, Undecided, Violated
+from tests.support.definitions.driving import decide
 from tests.support.isolation_oracle import ORACLE, Small, acyclic, adya, at_most_one, sources
 
 Plan = list[tuple[int, list[tuple[str, bool]], int, int]]

@@ -7,6 +7,7 @@ from dsmc.frontend.syntax import ast
 from dsmc.histories import check, model, objects
 from dsmc.histories.budget import Budget
 from dsmc.histories.isolation import levels
+from dsmc.histories.isolation.reading import read_history
 from dsmc.histories.verdict import Holds, Violated
 from dsmc.ir.ops import RangeError
 from tests.reference import datatypes, histories, liveness, scopes
@@ -464,7 +465,9 @@ def check_log(log, initial, word):
     verdicts = set()
     for choice in product(*sources.values()):
         history = make_transactions(log, initial, dict(zip(sources, choice, strict=True)))
-        verdicts.add(read_verdict(levels.decide(history, word.removeprefix("no_"), None)))
+        verdicts.add(
+            read_verdict(levels.named(read_history(history), word.removeprefix("no_"), None))
+        )
         if True in verdicts:
             return True
     return None if None in verdicts else False

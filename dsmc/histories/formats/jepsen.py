@@ -144,10 +144,12 @@ def _completed(source: Source, call: Call, event: Event, position: int) -> Call:
 
 def _refuse_second(source: Source, first: Event, second: Event) -> NoReturn:
     """Which of two open calls is answered, would be a guess."""
+    new = f"`{second.f}`" if second.f else "an operation"
     if first.process is None:
-        message = f"`{second.f}` is invoked while `{first.f}` is pending"
+        message = f"{new} is invoked while {f'`{first.f}`' if first.f else 'another'} is pending"
         refuse(source, second.at, message, "identify each event's client with :process or :client")
-    message = f"process {words.value(first.process)} invokes `{second.f}` while its `{first.f}` is pending"
+    pending = f"`{first.f}`" if first.f else "previous operation"
+    message = f"process {words.value(first.process)} invokes {new} while its {pending} is pending"
     help = "a process runs one operation at a time; complete a timed-out operation with :info"
     refuse(source, second.at, message, help)
 

@@ -48,6 +48,13 @@ class Calls(Frozen):
     alternatives: tuple[Calls, ...] = ()
 
 
+class Origin(Frozen):
+    """The events that transactions were built from. They may allow more than one order."""
+
+    path: Path
+    calls: Calls
+
+
 Record = Calls | Operations | Transactions
 Reader = Callable[[Path, bytes, Skip], Record]
 
@@ -234,4 +241,6 @@ def read_operations(path: Path, name: str | None = None, *, keyed: bool = False)
 
 def read_transactions(path: Path, name: str | None = None) -> Transactions:
     """The transactions that a file records. Raises `Mistakes`."""
-    return as_transactions(path, read_record(path, name))
+    record = read_record(path, name)
+    history = as_transactions(path, record)
+    return history.keep_origin(Origin(path, record)) if isinstance(record, Calls) else history

@@ -119,7 +119,7 @@ def _missed_update(facts: Facts) -> Violated | None:
     """Of two that both read a version and wrote its key, one missed what the other wrote, or else the version
     came after it, and information flows in a circle.
     """
-    return lost_update(facts) if flows(known_edges(facts, WHOLE, NONE)) else None
+    return lost_update(facts, dirty=False) if flows(known_edges(facts, WHOLE, NONE)) else None
 
 
 def _read_skew(facts: Facts, _: Budget) -> Violated | None:

@@ -56,8 +56,9 @@ def _first_reads(facts: Facts, reader: int) -> dict[int, int]:
     """Where in a transaction each writer was read from first."""
     first: dict[int, int] = {}
     for at, seen in enumerate(facts.reads[reader]):
-        if seen.writer != INITIAL:
-            first.setdefault(seen.writer, at)
+        for writer in facts.list_writers(seen):
+            if writer != INITIAL:
+                first.setdefault(writer, at)
     return first
 
 
@@ -75,7 +76,7 @@ def read_atomic(facts: Facts, _: Graph) -> Iterator[Forced]:
         sources: dict[Value, list[int]] = {}
         for seen in reads:
             sources.setdefault(seen.key, []).append(seen.writer)
-        for writer in {seen.writer for seen in reads} - {INITIAL}:
+        for writer in {one for seen in reads for one in facts.list_writers(seen)} - {INITIAL}:
             for key in facts.writes[writer].keys() & sources.keys():
                 yield from _all_before(writer, sources[key], key, reader)
         for key, writer in before[reader].items():
@@ -105,8 +106,8 @@ BLOCK = 8192
 
 
 def causal(facts: Facts, graph: Graph) -> Iterator[Forced]:
-    """All of the causal past is visible. There is none if causality itself has a cycle."""
-    order = topological(graph.only({edges.WR, edges.SESSION, edges.INITIAL}))
+    """All of the causal past is visible. Nothing is forced if the graph already has a cycle."""
+    order = topological(graph)
     if len(order) == len(graph.out):
         for start in range(0, len(order), BLOCK):
             yield from _causal_block(facts, graph, order, order[start : start + BLOCK])
@@ -116,7 +117,7 @@ def _causal_block(
     facts: Facts, graph: Graph, order: list[int], block: list[int]
 ) -> Iterator[Forced]:
     bit = {node: 1 << at for at, node in enumerate(block)}
-    past = _pasts(graph, order, bit)
+    past = _pasts(facts, graph, order, bit)
     writers: dict[Value, int] = {}
     for node in block:
         for key in facts.writes[node]:
@@ -131,10 +132,18 @@ def _causal_block(
                 stale &= ~(past[newest] | bit[newest])
 
 
-def _pasts(graph: Graph, order: list[int], bit: dict[int, int]) -> list[int]:
+def _pasts(facts: Facts, graph: Graph, order: list[int], bit: dict[int, int]) -> list[int]:
     """For each node, which of the numbered ones are in its causal past."""
     past = [0] * len(graph.out)
+    # For each key and place in its version order: the writers up to there, with their pasts.
+    prefixes: dict[Value, list[int]] = {}
     for node in order:
+        for seen in facts.reads[node]:
+            if seen.earlier and seen.place > 0:
+                known = prefixes.setdefault(seen.key, [0])
+                for writer in facts.chain[seen.key][len(known) : seen.place + 1]:
+                    known.append(known[-1] | past[writer] | bit.get(writer, 0))
+                past[node] |= known[seen.place]
         own = past[node] | bit.get(node, 0)
         if own:
             for target, kind, _ in graph.out[node]:

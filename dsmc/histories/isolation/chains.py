@@ -105,7 +105,11 @@ def find_chains(facts: Facts, numbering: Numbering) -> None:
         _add_chain(facts, numbering, key, versions)
     for node, written in enumerate(facts.writes):
         for key, last in written.items():
-            if (key, last) not in facts.place and node not in facts.aborted:
+            if (key, last) in facts.place or node in facts.aborted:
+                continue
+            if facts.chain_of(key)[-1] == node:  # only its earlier appends were read
+                _append(facts, key, node, last)
+            else:
                 facts.loose.setdefault(key, []).append(node)
     for key, loose in list(facts.loose.items()):
         if len(loose) == 1:

@@ -61,6 +61,10 @@ def known_edges(facts: Facts, form: Form, orders: Orders) -> Graph:
     _add_nodes(facts, form, graph)
     _add_reads(facts, form, graph)
     _add_chains(facts, form, graph)
+    if (
+        facts.problems
+    ):  # otherwise each list is a prefix of the version order, which implies these edges
+        add_earlier_elements(facts, form, graph)
     add_predicates(facts, form.start, form.commit, graph)
     if orders.sessions:
         _add_sessions(facts, form, graph)
@@ -84,6 +88,15 @@ def _add_reads(facts: Facts, form: Form, graph: Graph) -> None:
             next_ = facts.overwriter(seen)
             if next_ not in {None, node}:
                 graph.add(form.start(node), form.commit(next_), edges.RW, seen.key)
+
+
+def add_earlier_elements(facts: Facts, form: Form, graph: Graph) -> None:
+    """Add the read dependencies on the elements of a list before its last one."""
+    for node, reads in enumerate(facts.reads):
+        for seen in reads:
+            for writer in facts.list_writers(seen)[:-1]:
+                if writer != node:
+                    graph.add(form.commit(writer), form.start(node), edges.WR, seen.key)
 
 
 def add_open(facts: Facts, form: Form, graph: Graph, *, updates: bool = True) -> None:

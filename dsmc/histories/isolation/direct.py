@@ -15,10 +15,15 @@ def from_problem(problem: Problem) -> Violated:
     return Violated(problem.anomaly, (f"{problem.sentence}.",), (), problem.involved)
 
 
-def lost_update(facts: Facts) -> Violated | None:
-    """Two transactions read the same version of a key, and both wrote the key (P4)."""
+def lost_update(facts: Facts, *, dirty: bool = True) -> Violated | None:
+    """Two transactions read the same version of a key, and both wrote the key (P4).
+
+    With `dirty`, the version may be an aborted or intermediate write.
+    """
     first: dict[tuple[Value, int, Value], int] = {}
     for node, seen in _overwritten(facts):
+        if not (dirty or seen.place >= 0 or facts.is_version(seen)):
+            continue
         other = first.setdefault((seen.key, seen.writer, seen.value), node)
         if other != node:
             return _lost(facts, seen, other, node)
@@ -36,7 +41,7 @@ def _lost(facts: Facts, seen: Seen, one: int, other: int) -> Violated:
     a, b = facts.names[one], facts.names[other]
     what, key = facts.shown(seen.key, seen.value), words.key(seen.key)
     sentence = (
-        f"{a} and {b} both read {what} from {key} and then wrote to it:"
+        f"{a} and {b} both read {what} from {key} and wrote to it:"
         " whichever came first, its update was lost."
     )
     reasons = tuple(

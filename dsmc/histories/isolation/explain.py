@@ -6,7 +6,7 @@ from collections.abc import Sequence
 
 from dsmc.histories import words
 from dsmc.histories.isolation import graph as edges
-from dsmc.histories.isolation.dependencies import Form
+from dsmc.histories.isolation.dependencies import Form, add_earlier_elements
 from dsmc.histories.isolation.facts import INITIAL, Facts
 from dsmc.histories.isolation.graph import Graph, Step
 from dsmc.histories.model import Value
@@ -60,6 +60,7 @@ def _reason(facts: Facts, form: Form, graph: Graph, step: Step) -> Reason:
     detour: list[Step] = []
     if kind == edges.WW and shown is not None and form.width == 1:
         seen = graph.only({edges.WR, edges.SESSION})
+        add_earlier_elements(facts, form, seen)
         if way := edges.path(seen, source, shown, lambda _: True, len(facts.names)):
             detour = [*way, (shown, source, edges.RW, key)]
     through = tuple(_reason(facts, form, graph, one) for one in detour)
@@ -72,7 +73,8 @@ def _because(facts: Facts, step: Step, shown: int | None) -> str:
     before, after, name = facts.names[source], facts.names[target], words.key(key)
     match kind:
         case edges.WR:
-            if not any(s.key == key and s.writer == source for s in facts.reads[target]):
+            reads = (seen for seen in facts.reads[target] if seen.key == key)
+            if not any(source in facts.list_writers(seen) for seen in reads):
                 return f"{before}'s write to {name} changed the result of {after}'s predicate read"
             return f"{after} read {_shown(facts, target, source, key)} from {name}, which {before} wrote"
         case edges.RW:
@@ -111,6 +113,10 @@ def _shown(
     for seen in facts.reads[reader]:
         if seen.key == key and writer in {None, seen.writer} and seen.writer != missed:
             return facts.shown(key, seen.value)
+    for seen in facts.reads[reader]:
+        for value in seen.earlier:
+            if seen.key == key and facts.appender[key, value] == writer:
+                return facts.shown(key, value)
     return "a value"
 
 

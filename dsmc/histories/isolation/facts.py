@@ -42,13 +42,15 @@ class Problem(Frozen):
 class Seen(Frozen):
     """A read of another's write: `writer` wrote it, at `place` in the known order of its key.
 
-    `place` is -1 where the order of the key does not contain the write.
+    `place` is -1 where the order of the key does not contain the write. For a list, `value` is the last
+    element that the reader had not appended itself, and `earlier` has those before it.
     """
 
     key: Value
     writer: int
     place: int
     value: Value
+    earlier: tuple[Value, ...] = ()
 
 
 class Facts:
@@ -67,6 +69,8 @@ class Facts:
         #: The nodes that wrote a key, and of which it is only known that they follow the chain.
         self.loose: dict[Value, list[int]] = {}
         self.place: dict[Version, int] = {}
+        #: The node that appended each element in `Seen.earlier`.
+        self.appender: dict[Version, int] = {}
         #: The nodes that stand for an aborted write that was read. It is no version of its key.
         self.aborted: set[int] = set()
         self.predicates: list[tuple[int, ReadWhere]] = []
@@ -130,6 +134,10 @@ class Facts:
         """Return whether a read is of the final write of a transaction that did not abort."""
         is_final = self.writes[seen.writer].get(seen.key) == seen.value
         return is_final and seen.writer not in self.aborted
+
+    def list_writers(self, seen: Seen) -> list[int]:
+        """Return the writers that a read observed. For a list, those are the writers of all elements."""
+        return [*(self.appender[seen.key, value] for value in seen.earlier), seen.writer]
 
     def overwriter(self, seen: Seen) -> int | None:
         """Who wrote the next version after the one seen, if that is known."""

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from functools import partial
 
+from dsmc.base.aliases import forward
 from dsmc.base.frozen import Frozen
 from dsmc.histories.budget import Budget, run_limited
 from dsmc.histories.declarations import (
@@ -28,10 +29,10 @@ from dsmc.histories.isolation.dependencies import (
     Orders,
 )
 from dsmc.histories.isolation.facts import Facts
-from dsmc.histories.isolation.reading import read_history
 from dsmc.histories.isolation.sources import for_some_source
-from dsmc.histories.model import Transactions
 from dsmc.histories.verdict import Holds, Undecided, Verdict, Violated
+
+__getattr__ = forward(__name__, "dsmc.histories.judging", "decide")
 
 Decider = Callable[[Facts, Budget], Verdict]
 
@@ -131,13 +132,11 @@ def implied(level: str) -> tuple[str, ...]:
     return list_implied(Subject.TRANSACTIONS, level)
 
 
-def decide(history: Transactions, level: str, budget: float | None = 60.0) -> Verdict:
-    """Does a history keep a level, or have no anomaly of a name? `budget` is in seconds."""
-    return named(read_history(history), level, budget)
-
-
 def named(facts: Facts, name: str, budget: float | None = 60.0) -> Verdict:
-    """The same, of facts that were read before."""
+    """Check a level or an anomaly, by its declared name, on a prefix of a model's run.
+
+    Recordings go through `judging.decide`, which also tests whether they can support a verdict.
+    """
     anomaly = anomalies.SYNONYMS.get(name, name)
     if anomaly in anomalies.ANOMALIES:
         return anomalies.decide_anomaly(facts, anomaly, Budget(budget))

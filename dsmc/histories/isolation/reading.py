@@ -7,9 +7,11 @@ do not see one's own writes (the axiom INT of Cerone, Bernardi and Gotsman, CONC
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+
 from dsmc.base.frozen import replace
 from dsmc.histories import words
-from dsmc.histories.isolation.chains import Numbering, appended_twice, appends_of, find_chains
+from dsmc.histories.isolation.chains import Numbering, appended_twice, find_chains
 from dsmc.histories.isolation.facts import (
     INITIAL,
     Facts,
@@ -80,55 +82,79 @@ class _Reader:
         self._facts = facts
         self._writers = writers
         self._numbering = numbering
-        self._checked: set[Version] = set()
 
     def transaction(self, node: int) -> None:
         """Note what a transaction has seen of others."""
         transaction = self._facts.nodes[node]
         assert transaction is not None
-        own: dict[Value, Value] = {}
-        for at, access in enumerate(transaction.accesses):
+        own: dict[Value, list[Value]] = {}
+        for access in transaction.accesses:
             match access:
                 case Write() | Append():
-                    own[access.key] = identity(access)
+                    own.setdefault(access.key, []).append(identity(access))
                 case Read():
-                    self._register(node, access, own)
+                    self._register(node, access, own.get(access.key, ()))
                 case ReadList():
-                    self._list(node, access, transaction.accesses[:at] if own else ())
+                    self._list(node, access, tuple(own.get(access.key, ())))
                 case ReadWhere(_, seen, _, passed):
                     self._facts.predicates.append((node, access))
                     for key, value in seen:
-                        self._register(node, Read(key, value), own)
+                        self._register(node, Read(key, value), own.get(key, ()))
                     for version in passed:
-                        self._passed(node, version, own)
+                        self._passed(node, version, own.get(version[0], ()))
 
-    def _register(self, node: int, read: Read, own: dict[Value, Value]) -> None:
-        nothing = read.value is None and read.write is None
-        seen = None if nothing else identity(read)
-        if read.key in own:
-            if own[read.key] != seen:
-                self._own(node, read.key, seen, own[read.key])
-        else:
-            self._external(node, read.key, None if nothing else (read.key, seen))
+    def _register(self, node: int, read: Read, own: Sequence[Value]) -> None:
+        """Record a read. `own` has the reader's earlier writes of the key."""
+        seen = identity(read)
+        self._check_own(node, (read.key, seen), own)
+        if seen not in own:
+            self._external(node, read.key, None if seen is None else (read.key, seen))
 
-    def _passed(self, node: int, version: Version, own: dict[Value, Value]) -> None:
+    def _passed(self, node: int, version: Version, own: Sequence[Value]) -> None:
         """Whose version was passed over is looked at; it is not overwritten by whatever follows."""
-        key, value = version
-        if key in own:
-            if own[key] != value:
-                self._own(node, key, value, own[key])
-        elif value is not None:
+        self._check_own(node, version, own)
+        if version[1] is not None and version[1] not in own:
             self._source(node, version)
 
-    def _list(self, node: int, read: ReadList, before: tuple[object, ...]) -> None:
-        own = appends_of(before, read.key)
-        others = read.values[: len(read.values) - len(own)]
+    def _list(self, node: int, read: ReadList, own: tuple[Value, ...]) -> None:
+        """Record a read of a list, which observes every element. `own` has the reader's earlier appends."""
+        key, others = read.key, read.values[: len(read.values) - len(own)]
         if read.values[len(others) :] != own:
-            self._internal(node, read.key, words.value(read.values), words.value(own))
+            self._internal(node, key, words.value(read.values), words.value(own))
+            others = tuple(value for value in read.values if value not in own)
+        if not others:
+            self._external(node, key, None)
             return
         for value in others[:-1]:
-            self._check_aborted(node, (read.key, value))
-        self._external(node, read.key, (read.key, others[-1]) if others else None)
+            self._check_element(node, (key, value), others)
+        writer = self._source(node, (key, others[-1]))
+        if writer != node:
+            place = self._find_place(node, key, others)
+            self._facts.reads[node].append(Seen(key, writer, place, others[-1], others[:-1]))
+        else:  # the reader appends the last element later, but has still observed the others
+            self._list(node, ReadList(key, others[:-1]), ())
+
+    def _check_element(self, node: int, version: Version, values: tuple[Value, ...]) -> None:
+        """Check an element before the last: it must be committed, and come with its writer's last append."""
+        facts, key = self._facts, version[0]
+        writer = facts.appender.get(version)
+        if writer is None:
+            writer = facts.appender[version] = self._numbering.of(version)
+            if facts.nodes[writer] is None:
+                self._unexplained(node, version)
+        last = facts.writes[writer][key]
+        if last != version[1] and writer != node and last not in values:
+            name = facts.names[writer]
+            why = f"but not {facts.shown(key, last)}, which {name} appended later"
+            self._problem("G1b", node, version, why, name)
+
+    def _find_place(self, node: int, key: Value, values: tuple[Value, ...]) -> int:
+        """Return the place of a list in the version order: that of its last element that was not aborted."""
+        for value in reversed(values):
+            writer = self._numbering.of((key, value))
+            if writer not in self._facts.aborted:
+                return -1 if writer == node else self._facts.place.get((key, value), -1)
+        return 0
 
     def _external(self, node: int, key: Value, version: Version | None) -> None:
         if version is None:
@@ -173,16 +199,11 @@ class _Reader:
         else:
             self._problem("garbage read", node, version, "which no transaction wrote")
 
-    def _check_aborted(self, node: int, version: Version) -> None:
-        """An element in the midst of a list that was read."""
-        if version not in self._checked:
-            self._checked.add(version)
-            if self._facts.nodes[self._numbering.of(version)] is None:
-                self._unexplained(node, version)
-
-    def _own(self, node: int, key: Value, seen: Value, expected: Value) -> None:
-        shown = self._facts.shown
-        self._internal(node, key, shown(key, seen), shown(key, expected))
+    def _check_own(self, node: int, version: Version, own: Sequence[Value]) -> None:
+        """Check that a read returns the reader's last write of the key, if there is one."""
+        key, seen = version
+        if own and own[-1] != seen:
+            self._internal(node, key, self._facts.shown(key, seen), self._facts.shown(key, own[-1]))
 
     def _internal(self, node: int, key: Value, seen: str, expected: str) -> None:
         name = self._facts.names[node]
@@ -202,12 +223,17 @@ def repeats(facts: Facts) -> list[Problem]:
         first: dict[Value, Seen] = {}
         for seen in reads:
             other = first.setdefault(seen.key, seen)
-            if other.writer != seen.writer or other.value != seen.value:
+            if other != seen:
                 found.append(_repeat(facts, facts.names[node], other, seen))
     return found
 
 
 def _repeat(facts: Facts, name: Value, one: Seen, other: Seen) -> Problem:
-    first, second = (facts.shown(s.key, s.value) for s in (one, other))
-    text = f"{name} read {first} and then {second} from {words.key(one.key)} without writing it in between"
+    first, second = (
+        words.value((*s.earlier, s.value)) if s.earlier else facts.shown(s.key, s.value)
+        for s in (one, other)
+    )
+    text = (
+        f"{name} read {first} and then {second} from {words.key(one.key)}, and had written neither"
+    )
     return Problem("non-repeatable read", text, (name,))

@@ -81,14 +81,10 @@ def _plain(transaction: Transaction) -> Iterator[Version]:
 def _reads(history: Transactions, shared: dict[Version, list[int]]) -> Iterator[Place]:
     """The reads that may have seen such a write of another, or one of their own."""
     for number, transaction in enumerate(history.transactions):
-        own: dict[Value, Value] = {}
         for at, access in enumerate(transaction.accesses):
             match access:
-                case Write(key, value):
-                    own[key] = value
                 case Read(key, value, None) if (key, value) in shared:
-                    if own.get(key, value) == value:
-                        yield number, at
+                    yield number, at
 
 
 def _sources(
@@ -101,11 +97,14 @@ def _sources(
     number, at = place
     *before, read = history.transactions[number].accesses[: at + 1]
     assert isinstance(read, Read)
-    if any(isinstance(a, Write) and a.key == read.key for a in before):
+    own = [a.value for a in before if isinstance(a, Write) and a.key == read.key]
+    if own[-1:] == [read.value]:
         return [number]
     writers = [n for n in shared[read.key, read.value] if n != number]
     left = [n for n in writers if last_writes(history.transactions[n])[read.key] == read.value]
     first = [None] if read.value == history.first else []
+    if read.value in own and not left and not first:
+        return [number]
     kept = left if left or first else writers
     earlier = [n for n in reversed(kept) if n < number]
     return [*earlier, *first, *(n for n in kept if n > number)] or [number]

@@ -6,6 +6,8 @@ from collections import Counter
 from functools import cache
 
 from dsmc.backends.python.machine import PythonMachine
+from dsmc.histories.isolation.levels import named
+from dsmc.histories.isolation.reading import read_history
 from dsmc.histories.verdict import Holds, Violated
 from dsmc.ir.history import BROKEN, UNDECIDED
 from dsmc.ir.system import Kind
@@ -92,6 +94,11 @@ class Driver:
         actions = [a for a in machine.system.actions if a.origin.kind is kind]
         (step,) = (one for one in machine.steps_from(state, actions) if one.labels[0][1] == node)
         return step.target
+
+
+def decide(history, name, seconds=60.0):
+    """Run a checker alone. Unlike `judging.decide`, it also decides histories without a commit."""
+    return named(read_history(history), name, seconds)
 
 
 def read_verdict(verdict):

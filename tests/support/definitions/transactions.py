@@ -93,7 +93,7 @@ class Execution:
         self.external = {
             read: write
             for read, write in self.source.items()
-            if not find_last_write(txs[read.tx], read.key, read.time)
+            if not (write and write.tx == read.tx)
         }
         self.items = {
             read: write
@@ -101,9 +101,8 @@ class Execution:
             if read.predicate is None or read.value in read.predicate
         }
         self.is_well_formed = GARBAGE not in self.source.values() and all(
-            write == find_last_write(txs[read.tx], read.key, read.time)
+            find_last_write(txs[read.tx], read.key, read.time) in (None, write)
             for read, write in self.source.items()
-            if read not in self.external
         )
         self.is_clean = self.is_well_formed and all(
             is_version(txs, write) for write in self.external.values()
