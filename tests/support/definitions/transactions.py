@@ -100,11 +100,14 @@ class Execution:
             for read, write in self.external.items()
             if read.predicate is None or read.value in read.predicate
         }
-        self.is_well_formed = GARBAGE not in self.source.values() and all(
-            find_last_write(txs[read.tx], read.key, read.time) in (None, write)
+        malformed = {
+            read.tx
             for read, write in self.source.items()
-        )
-        self.is_clean = self.is_well_formed and all(
+            if write is GARBAGE
+            or find_last_write(txs[read.tx], read.key, read.time) not in (None, write)
+        }
+        self.is_well_formed = not any(txs[n].status == "ok" for n in malformed)
+        self.is_clean = not malformed and all(
             is_version(txs, write) for write in self.external.values()
         )
         ended = [(a, b) for a, b in permutations(self.committed, 2) if txs[a].status == "ok"]
