@@ -18,11 +18,11 @@ from dsmc.base.caching import cached_property
 from dsmc.frontend.compile import compile_job
 from dsmc.histories.budget import Budget
 from dsmc.histories.formats.reading import read_transactions
-from dsmc.histories.isolation.levels import decide
 from dsmc.histories.isolation.solve import choose
 from dsmc.smt import scalar as sc
 from dsmc.smt.translation import get_context
 from dsmc.smt.workspace import new_workspace
+from tests.support.definitions.driving import decide
 
 ROOT = Path(__file__).parents[2]
 BALLOTS = """

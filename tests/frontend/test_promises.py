@@ -15,7 +15,6 @@ from dsmc.base.frozen import replace
 from dsmc.checker.api import Options, Report, check, load
 from dsmc.engine.outcome import Verdict
 from dsmc.frontend.compile import program_of
-from dsmc.histories.isolation.levels import decide
 from dsmc.histories.model import Read, Status, Transaction, Transactions, Write
 from dsmc.histories.observing.commitment import AtomicCommit
 from dsmc.histories.observing.delivery import Broadcast
@@ -36,6 +35,7 @@ from dsmc.histories.observing.transacting import (
 from dsmc.histories.verdict import Holds, Violated
 from tests.support.agreement import assert_agree, assert_c_agrees
 from tests.support.common import system_of
+from tests.support.definitions.driving import decide
 from tests.support.guarantees import GUARANTEES
 from tests.support.isolation_oracle import Small, in_order
 from tests.support.specs import SKEW
