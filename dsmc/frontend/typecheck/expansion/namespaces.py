@@ -14,6 +14,7 @@ from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.parser import Parsed
 from dsmc.frontend.typecheck.expansion.precedence import drop_overridden, list_overridden
 from dsmc.frontend.typecheck.traffic import inside
+from dsmc.ir.names import numbered
 
 Filter = Callable[[Node], bool]
 
@@ -85,7 +86,12 @@ class Namespace:
         prefix = self.member_prefix if is_per_node and node not in self.shared else self.prefix
         prefix += "import." * (id(node) in self.overridden)  # a reserved word names no instance
         entries = self.entries.setdefault(name, [])
-        entries.append(Entry(prefix + name, node, self, inner))
+        # Specs may refer to both a step and a later procedure of a standard component by one name.
+        is_second = isinstance(node, ast.Procedure) and is_prelude(node.span.source)
+        is_second = is_second and any(isinstance(e.node, ast.Action | ast.Timeout) for e in entries)
+        entries.append(
+            Entry(prefix + (numbered(name, 2) if is_second else name), node, self, inner)
+        )
         entries.sort(key=lambda entry: id(entry.node) in self.overridden)
 
     def restore_overridden(self) -> Namespace:
