@@ -11,6 +11,7 @@ from dsmc.base.source import COMMAND_LINE, Span
 from dsmc.frontend.lower.flow.punctual import list_punctual_threads
 from dsmc.frontend.lower.requests import is_majority
 from dsmc.frontend.lower.topology import NodeNames, find_topology
+from dsmc.frontend.prelude.library import is_prelude
 from dsmc.frontend.project import Job, Overrides
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.layout import Layout
@@ -130,7 +131,7 @@ def read_configuration(job: Job, values: Mapping[str, str] | None = None) -> Con
     return Configuration(
         tuple({**constants, **(values or {})}.items()),
         tuple(map(describe_clause, list_fault_clauses(job))),
-        "; ".join(_describe_network(job, items)),
+        "; ".join(_describe_network(job, items, {**constants, **(values or {})})),
         detectors[-1].kind if detectors else "",
         has_roles=any(isinstance(item, ast.Role) for item in items),
     )
@@ -194,25 +195,43 @@ def _list_qualified(node: Node) -> Iterator[tuple[Span, str]]:
                 yield from _list_qualified(child)
 
 
-def _describe_network(job: Job, items: list[ast.Declaration]) -> Iterator[str]:
+def _describe_network(
+    job: Job, items: list[ast.Declaration], constants: Mapping[str, str]
+) -> Iterator[str]:
     """Yield the kind of network, and then the messages that have options of their own."""
     messages = [item for item in items if isinstance(item, ast.Message)]
     if not messages:
         return
     networks = [item for item in (*items, job.instance.network) if isinstance(item, ast.Network)]
     common = networks[-1] if networks else UNORDERED
-    yield f"{common.kind.text} {quote(common.delay)}" if common.delay else common.kind.text
+    yield (
+        f"{common.kind.text} {_describe_delay(common.delay)}" if common.delay else common.kind.text
+    )
     by_options: dict[str, list[str]] = {}
     for message in messages:
         words, delay = [option.text for option in message.options], message.delay
+        if _is_unset(delay, constants):
+            message, delay = replace(message, delay=None), None
         if (own := get_imported_network(message, job.instance.network)) and own != common:
             kind, delay = resolve_network(message, own)
             words += [] if kind in words else [kind]
             if common.delay and not delay and kind != NetworkKind.SYNCHRONOUS.value:
                 words.append("without delay bound")
-        if options := " ".join([*words, quote(delay)] if delay else words):
+        if options := " ".join([*words, _describe_delay(delay)] if delay else words):
             by_options.setdefault(options, []).append(message.name.text)
     yield from (f"{options} for {', '.join(names)}" for options, names in by_options.items())
+
+
+def _describe_delay(delay: ast.Delay) -> str:
+    return quote(delay, dict(_list_qualified(delay.limit)))
+
+
+def _is_unset(delay: ast.Delay | None, constants: Mapping[str, str]) -> bool:
+    """Return whether it is a standard component's bound of 0, which leaves that of the network."""
+    match delay:
+        case ast.Delay(limit=ast.Name(name)) if is_prelude(name.span.source):
+            return constants.get(name.text) == "0"
+    return False
 
 
 def quote(node: Node, changes: Mapping[Span, str] | None = None) -> str:

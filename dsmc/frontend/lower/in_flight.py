@@ -17,7 +17,7 @@ from dsmc.frontend.lower.network.wire import record_of
 from dsmc.frontend.lower.selection import list_step_observers
 from dsmc.ir import expr as x
 from dsmc.ir import types as t
-from dsmc.ir.access import of_property
+from dsmc.ir.access import of_property, variables_in
 from dsmc.ir.build import conj, internal, read
 from dsmc.ir.names import NETWORK, own
 from dsmc.ir.ops import Op
@@ -39,13 +39,20 @@ def in_flight(program: Program) -> Program:
     within = rewriter.rewrite(program.within)
     # Guards only ask whether a message is in flight, so merged copies make no difference to them.
     guards = _Rewriter(replace(program, faults=()))
-    actions = tuple(replace(a, guard=guards.rewrite(a.guard)) for a in program.actions)
+    actions = tuple(
+        replace(a, guard=guards.rewrite(_drop_dead_reads(a.guard))) for a in program.actions
+    )
     rewriter.observed |= guards.observed
     watched = (*program.watched, *sorted(rewriter.observed))  # these may be bounded
     properties = tuple(map_property(prop, rewriter.rewrite) for prop in program.properties)
     channels = tuple(replace(c, observed=c.variable in rewriter.observed) for c in program.channels)
     program = replace(program, properties=properties, within=within, actions=actions)
     return replace(program, channels=channels, watched=watched)
+
+
+def _drop_dead_reads(guard: x.Expr) -> x.Expr:
+    """Remove the uses of `network` that constants turn off, because a channel that is read is not merged."""
+    return simplify(guard) if NETWORK in variables_in([guard]) else guard
 
 
 def is_observed(program: Program, decl: MessageDecl) -> bool:

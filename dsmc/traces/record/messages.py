@@ -88,8 +88,11 @@ class MessageLog:
         sender, receiver, _, content = event.values
         older = self.find_oldest(replace(event, values=(sender, receiver, content)))
         text = Phrase(Shown(event.types[3], content))
+        label = Phrase(Shown(event.types[3], content, is_named=True))
         for number in self._alike(event):
-            self.messages[number] = replace(self.messages[number], renumbered=text)
+            for one in (number, *self._joined.get(number, ())):
+                message = self.messages[one]
+                self.messages[one] = replace(message, renumbered=text, renumbered_label=label)
             if joins and older is not None:
                 self._in_flight.remove(number)
                 self._joined.setdefault(older, []).extend((number, *self._joined.pop(number, ())))

@@ -59,4 +59,5 @@ class DiagramTexts(Texts):
         self._tests = {step.number: describe_test(trace, step) for step in trace.steps}
         for message, simple in zip(trace.messages, self.messages, strict=True):
             if simple is not message:
-                self._labels[find_value(message.label)] = simple.label
+                for label in (message.label, message.last_label):
+                    self._labels[find_value(label)] = simple.label

@@ -97,5 +97,7 @@ def simplify_messages(trace: TraceData) -> tuple[Message, ...]:
         named, plain = (
             one._replace(head=kind, items=one.items[first:]) for one in map(expand, (label, text))
         )
-        messages[m.number] = replace(m, kind=kind, text=Phrase(plain), label=Phrase(named))
+        messages[m.number] = replace(
+            m, kind=kind, text=Phrase(plain), label=Phrase(named), renumbered_label=""
+        )
     return tuple(messages)

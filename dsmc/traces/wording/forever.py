@@ -195,7 +195,7 @@ def _undelivered(machine: PythonMachine, told: ReplayedLasso, round_: States) ->
             sender, receiver = (told.lanes[n].name for n in (message.sender, message.receiver))
             why = _why_not(machine, told, message, round_)
             yield fill(
-                "{} from {} to {} is never delivered: {}", message.label, sender, receiver, why
+                "{} from {} to {} is never delivered: {}", message.last_label, sender, receiver, why
             )
 
 

@@ -207,7 +207,7 @@ def _of_the_network(
 
 def _travelling(lanes: tuple[Lane, ...], message: Message) -> str:
     sender, receiver = lanes[message.sender].name, lanes[message.receiver].name
-    return fill("{} from {} to {}", message.label, sender, receiver)
+    return fill("{} from {} to {}", message.last_label, sender, receiver)
 
 
 def _reordered(lanes: tuple[Lane, ...], event: Event) -> str:
@@ -235,7 +235,7 @@ def _of_a_node(
         return origin
     message = messages[traffic.received[0]]
     verb = "receive" if origin.construct is Construct.RECEIVE else "on"
-    text = fill("{} {} from {}", verb, message.label, lanes[message.sender].name)
+    text = fill("{} {} from {}", verb, message.last_label, lanes[message.sender].name)
     remark = {"duplicate": "a copy stays in flight", BYZANTINE: "who is Byzantine"}.get(
         origin.fault
     )

@@ -54,7 +54,7 @@ def list_refusals(
         ):
             sender, receiver = lanes[message.sender].name, lanes[message.receiver].name
             yield fill(
-                "{} does not accept {} from {}: {}", receiver, message.label, sender, reasons
+                "{} does not accept {} from {}: {}", receiver, message.last_label, sender, reasons
             )
 
 

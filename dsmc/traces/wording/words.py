@@ -80,13 +80,16 @@ def drops(trace: TraceData, step: Step) -> list[str]:
 def drop(trace: TraceData, message: Message) -> str:
     """Why a dropped message ends."""
     if message.sent == message.ended:
-        return fill("{} to {} is undeliverable", message.label, who(trace, message.receiver))
+        return fill("{} to {} is undeliverable", message.last_label, who(trace, message.receiver))
     return Phrase(_way(trace, message), " is dropped")
 
 
 def _way(trace: TraceData, message: Message) -> str:
     return fill(
-        "{} from {} to {}", message.label, who(trace, message.sender), who(trace, message.receiver)
+        "{} from {} to {}",
+        message.last_label,
+        who(trace, message.sender),
+        who(trace, message.receiver),
     )
 
 
