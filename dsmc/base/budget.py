@@ -77,6 +77,22 @@ def count_steps(steps: int) -> Iterator[None]:
 
 
 @contextmanager
+def count_inner_steps(steps: int) -> Iterator[None]:
+    """Like `count_steps`, for a part of a phase. The phase is charged, and fails at its next `spend`."""
+    outer, inner = _local.left, [float(steps)]
+    if outer is None:
+        with count_steps(steps):
+            yield
+        return
+    try:
+        _local.left = inner
+        yield
+    finally:
+        _local.left = outer
+        outer[0] -= steps - max(inner[0], 0)
+
+
+@contextmanager
 def hurry() -> Iterator[None]:
     """Allow work that has to be done after a time limit, but make its budgets small."""
     before, _local.is_hurried = _local.is_hurried, True

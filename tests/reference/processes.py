@@ -326,7 +326,9 @@ def is_step(run, code, results):
         case ast.IfStatement(condition):
             return bool(calls) or not is_constant(run, code, condition)
         case ast.WhileStatement(condition):
-            return condition != ast.Truth(True)
+            if calls or not is_constant(run, code, condition):
+                return True
+            return not evaluate(condition, run.make_context(code.scope))
         case ast.ReturnStatement(None):
             return False
         case ast.Atomic(body):

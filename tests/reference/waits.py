@@ -5,47 +5,96 @@ While a thread waits in such a statement, a "countdown" frame below it has the t
 
 from dsmc.frontend.syntax import ast
 from dsmc.ir.ops import RangeError
-from tests.reference import processes, scopes
+from tests.reference import scopes
 from tests.reference.dispatch import STATEMENTS, Unsupported, list_children, walk
-from tests.reference.expressions import Context, ReadsState, evaluate
+from tests.reference.expressions import Context, evaluate, list_parameters, select_arm
 from tests.reference.state import Event
 
 # ---------------------------------------------------------------- what the text says
 
 
+class Unknown(dict):
+    """The locals, of which those that are not constant have no value."""
+
+    def __getitem__(self, name):
+        if (value := super().__getitem__(name)) is VARIES:
+            raise Unsupported("the local is not constant")
+        return value
+
+    def __or__(self, other):
+        return Unknown({**self, **other})
+
+
+VARIES = object()
+
+
 def compute(node, scope, known):
-    """Return the value of a constant expression, or None. `known` has the constant locals."""
+    """Return the value of a constant expression, or `VARIES`. `known` has the constant locals."""
     if any(isinstance(part, ast.OwnNode | ast.OtherNodes) for part in walk(node)):
-        return None
-    if any(name not in known and not scope.find(name) for name in scopes.list_free_names(node)):
-        return None
+        return VARIES
+    free = (name for name in scopes.list_free_names(node) if not scope.find(name))
     try:
-        return evaluate(node, Context(scope, None, None, known))
-    except (Unsupported, RangeError, ReadsState):
-        return None
+        return evaluate(node, Context(scope, None, None, Unknown.fromkeys(free, VARIES) | known))
+    except (Unsupported, RangeError):
+        return VARIES
 
 
-def decide(node, value_of):
-    """Return True or False if the constant parts of a condition decide it."""
+def decide(node, scope, known, entered=()):
+    """Return True or False if the constant parts of a condition decide it, and otherwise None."""
+
+    def decide_part(part):
+        return decide(part, scope, known, entered)
+
+    if node is None:
+        return True
+    if (value := compute(node, scope, known)) is not VARIES:
+        return value
     match node:
-        case None:
-            return True
         case ast.Negated(inner):
-            return {True: False, False: True}.get(decide(inner, value_of))
+            return {True: False, False: True}.get(decide_part(inner))
+        case ast.Binary(left, "implies", right):
+            return decide_part(ast.Binary(ast.Negated(left), "or", right))
         case ast.Binary(left, "and" | "or" as word, right):
-            values = [decide(left, value_of), decide(right, value_of)]
+            values = [decide_part(left), decide_part(right)]
             if (word == "or") in values:
                 return word == "or"
             return None if None in values else word == "and"
-    return value_of(node)
+        case ast.Conditional(condition, yes, no):
+            branches = {True: [yes], False: [no], None: [yes, no]}[decide_part(condition)]
+            first, *others = map(decide_part, branches)
+            return first if all(other == first for other in others) else None
+        case ast.Quantified("forall" | "exists" as word, binders, body):
+            bound = {name.text: VARIES for binder in binders for name in binder.names}
+            if decide(body, scope, known | bound, entered) is (word == "forall"):
+                return word == "forall"
+        case ast.Call(ast.Name(name), arguments) if name.text not in entered:
+            found = scope.find(name.text)
+            if isinstance(found, scopes.Functions) and len(found) == 1:
+                given = bind_arguments(list_parameters(found[0]), arguments, scope, known)
+                return decide(found[0].node.body, found[0].scope, given, (*entered, name.text))
+    return None
+
+
+def compute_local(node, scope, known):
+    """Return what is known of a local or a parameter with this value."""
+    if (value := compute(node, scope, known)) is not VARIES:
+        return value
+    decided = decide(node, scope, known)
+    return decided if isinstance(decided, bool) else VARIES
+
+
+def bind_arguments(fields, arguments, scope, known):
+    given = fields.name_arguments(arguments)
+    return {
+        one.name.text: compute_local(given[one.name.text], scope, known)
+        if one.name.text in given
+        else compute_local(one.default, fields.scope, {})
+        for one in fields.parameters
+    }
 
 
 def is_punctual(node, scope, role, known):
     """Has some code, or a procedure that it calls, a timed wait that the constants do not turn off?"""
-
-    def value_of(part):
-        return compute(part, scope, known)
-
     parts = list(list_children(node))
     match node:
         case ast.Sleep():
@@ -54,34 +103,30 @@ def is_punctual(node, scope, role, known):
             for item in items:
                 if is_punctual(item, scope, role, known):
                     return True
-                if isinstance(item, ast.Let) and len(item.names) == 1:
-                    known = bind(known, {item.names[0].text: value_of(item.value)})
+                if isinstance(item, ast.Let):
+                    value = compute_local(item.value, scope, known)
+                    is_whole = len(item.names) == 1 or value is VARIES
+                    values = [value] * len(item.names) if is_whole else value
+                    known = known | {n.text: v for n, v in zip(item.names, values, strict=True)}
             return False
         case ast.IfStatement(condition, then, orelse):
-            parts = {True: [then], False: [orelse], None: parts}[decide(condition, value_of)]
+            parts = {True: [then], False: [orelse], None: parts}[decide(condition, scope, known)]
+        case ast.MatchStatement(subject, arms):
+            if (value := compute(subject, scope, known)) is not VARIES:
+                arm, bound = select_arm(arms, value, Context(scope))
+                return is_punctual(arm.body, scope, role, known | bound)
         case ast.TimeoutArm() | ast.MessageArm() | ast.Collect():
-            if decide(node.when, value_of) is False:
+            if decide(node.when, scope, known) is False:
                 return False
             if getattr(node, "after", None):
                 return True
         case ast.Call(function, arguments):
             callee = scope.resolve(function, role)
             if isinstance(callee, scopes.Procedure) and callee.body:
-                given = callee.fields.name_arguments(arguments)
-                values = (
-                    value_of(given[one.name.text])
-                    if one.name.text in given
-                    else compute(one.default, callee.scope, {})
-                    for one in callee.fields.parameters
-                )
-                inner = bind({}, dict(zip(callee.names, values, strict=True)))
+                inner = bind_arguments(callee.fields, arguments, scope, known)
                 if is_punctual(callee.body.node, callee.body.scope, role, inner):
                     return True
     return any(is_punctual(part, scope, role, known) for part in parts if part)
-
-
-def bind(known, values):
-    return known | {name: value for name, value in values.items() if value is not None}
 
 
 def list_punctual(role):
@@ -101,15 +146,12 @@ def list_punctual(role):
 
 def is_off(run, arm, code):
     """Do the constants make the guard of a `timeout after` false?"""
-
-    def value_of(part):
-        names = scopes.list_names(part)
-        may_differ = any(code.scope.find(name) in run.spec.misconfigured for name in names)
-        if may_differ or not processes.is_constant(run, code, part):
-            return None
-        return evaluate(part, run.make_context(code.scope))
-
-    return decide(arm.when, value_of) is False
+    known = {local.name: local.value if local.is_constant else VARIES for local in run.locals}
+    for name in scopes.list_names(arm.when) if arm.when else ():
+        found = code.scope.find(name)
+        if isinstance(found, scopes.Constant) and found in run.spec.misconfigured:
+            known.setdefault(name, VARIES)
+    return decide(arm.when, code.scope, known) is False
 
 
 def list_durations(run, code):

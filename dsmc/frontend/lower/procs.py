@@ -1,15 +1,18 @@
 """Procedures are written into the code that calls them.
 
 Leaves: no `Interruptible`; no `CallProc`, `Return`, `Try` or `Throw` in atomic code (they are jumps out of
-`Scoped` blocks); in processes no `CallProc` (the others are control flow there).
+`Scoped` blocks); in processes no `CallProc` (the others are control flow there). Conditions over constants,
+including constant arguments, are in a form that `simplify` reduces to a literal.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable
+from typing import TypeVar
 
 from dsmc.base.frozen import replace
 from dsmc.base.source import Span
+from dsmc.frontend.conditions import fold_conditions, fold_guard, is_false
 from dsmc.frontend.lower.enabled import is_fault
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
@@ -17,15 +20,16 @@ from dsmc.ir.access import reads_state
 from dsmc.ir.fresh import Fresh, code_of, rename_locals
 from dsmc.ir.names import RESULT, own
 from dsmc.ir.protocol import Handler, Process, Program, QuorumHandler, RoleAction, RoleCode
-from dsmc.ir.simplify import simplify
 
 #: Gives the scope that the throw of an error leaves.
 Catcher = Callable[[str], str]
+_Guarded = TypeVar("_Guarded", Handler, RoleAction)
 
 
 class _Inliner:
     def __init__(self, program: Program) -> None:
         self._procs = {proc.name: proc for proc in program.procs}
+        self._functions = {function.name: function for function in program.functions}
         self._fresh = Fresh(code_of(program))
 
     def inline(self, block: s.Block, interrupts: s.Block = ()) -> s.Block:
@@ -35,7 +39,8 @@ class _Inliner:
     def _statement(self, statement: s.Statement, interrupts: s.Block) -> s.Block:
         match statement:
             case s.Interruptible(body, code):
-                if not any(isinstance(st, s.Require) and _is_false(st.condition) for st in code):
+                required = (st.condition for st in code if isinstance(st, s.Require))
+                if not any(is_false(condition, self._functions) for condition in required):
                     interrupts += (s.Atomic(self.inline(code)).at(statement.span),)
                 return self.inline(body, interrupts)
             case s.CallProc(name) if self._procs[name].is_atomic or self._procs[name].is_hidden:
@@ -72,10 +77,6 @@ class _Inliner:
             body = (s.Try(body, ()).at(call.span),)
         exits = (s.Return, s.Stop) if proc.is_hook else (s.Return,)
         return (*lets, s.Scoped(scope, redirect_returns(body, scope, exits)).at(call.span))
-
-
-def _is_false(condition: x.Expr) -> bool:
-    return simplify(condition) == x.FALSE
 
 
 def _can_interrupt(statement: s.Statement) -> bool:
@@ -183,24 +184,39 @@ def atomic(block: s.Block, catch: Catcher) -> s.Block:
 
 
 def procs(program: Program) -> Program:
+    """Inline all procedures, and evaluate the conditions that depend only on constants."""
+    program = inline_procs(program)
+    functions = {function.name: function for function in program.functions}
+
+    def fold_guards(steps: tuple[_Guarded, ...]) -> tuple[_Guarded, ...]:
+        return tuple(replace(step, when=fold_guard(step.when, functions, {})) for step in steps)
+
+    codes = tuple(
+        replace(code, actions=fold_guards(code.actions), handlers=fold_guards(code.handlers))
+        for code in program.codes
+    )
+    actions = tuple(replace(a, guard=fold_guard(a.guard, functions, {})) for a in program.actions)
+    program = replace(program, codes=codes, actions=actions)
+    return map_all(program, lambda block: fold_conditions(block, functions, {}))
+
+
+def inline_procs(program: Program) -> Program:
     """Inline all procedures."""
-    inliner = _Inliner(program)
-    inline = inliner.inline
+    inline = _Inliner(program).inline
+    functions = {function.name: function for function in program.functions}
     hidden = {instance.span for instance in program.instances}
 
     def prune(code: RoleCode) -> RoleCode:
         """The steps of a component that its constants turn off need no code."""
-        dead = {a.name for a in code.actions if a.span in hidden and _is_false(a.when)}
+        dead = {a.name for a in code.actions if a.span in hidden and is_false(a.when, functions)}
         return replace(
             code, actions=tuple(replace(a, body=()) if a.name in dead else a for a in code.actions)
         )
 
     codes = tuple(_map_code(prune(code), inline, inline, inline) for code in program.codes)
-    actions = tuple(replace(a, body=inliner.inline(a.body)) for a in program.actions)
-    return replace(
-        program, codes=codes, actions=actions, procs=(),
-        starts=tuple(map(inliner.inline, program.starts)),
-    )  # fmt: skip
+    actions = tuple(replace(a, body=inline(a.body)) for a in program.actions)
+    starts = tuple(map(inline, program.starts))
+    return replace(program, codes=codes, actions=actions, procs=(), starts=starts)
 
 
 def jumps(program: Program) -> Program:

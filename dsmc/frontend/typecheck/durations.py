@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dsmc.frontend.conditions import decide
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck import expressions
 from dsmc.frontend.typecheck.scope import Env, Scope
@@ -23,7 +24,9 @@ def check_sleep(scope: Scope, written: ast.Sleep, env: Env) -> s.Statement:
 
 def check_timeout(scope: Scope, written: ast.Expr, guard: x.Expr, env: Env) -> x.Expr:
     """Return the duration of an arm. It gives the spec no timer if the constants switch the arm off."""
-    scope.has_durations |= x.FALSE not in map(simplify, x.conjuncts(guard))
+    # After an error, the guard may have parts without a value.
+    is_off = not scope.problems and decide(guard, scope.functions, {}) is False
+    scope.has_durations |= not is_off
     return _check_duration(scope, written, env)
 
 

@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from dsmc.base.budget import spend
 from dsmc.base.frozen import replace
 from dsmc.base.source import Span
+from dsmc.frontend.conditions import is_false
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.parser import Parsed
 from dsmc.frontend.typecheck import (
@@ -37,7 +38,6 @@ from dsmc.ir.protocol import (
     RoleAction,
     RoleCode,
 )
-from dsmc.ir.simplify import simplify
 from dsmc.ir.stmt import Block
 from dsmc.ir.system import Fairness, Param
 
@@ -120,7 +120,7 @@ def _is_turned_off(scope: Scope, step: ast.Action | ast.Timeout, parsed: Parsed,
     if step.binders or not (isinstance(parsed, Expanded) and step.span in parsed.closed):
         return False
     with scope.unit():
-        return simplify(guard(scope, step.when, env)) == x.FALSE
+        return is_false(guard(scope, step.when, env), scope.functions)
 
 
 def _on_start(scope: Scope, hook: ast.Hook, frame: Frame) -> RoleAction:

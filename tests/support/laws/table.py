@@ -12,6 +12,7 @@ from tests.support.laws import (
     ghosts,
     guarantees,
     rewriting,
+    spellings,
     waits,
 )
 
@@ -25,6 +26,7 @@ _MODULES = (
     ghosts,
     guarantees,
     rewriting,
+    spellings,
     waits,
 )
 LAWS = {law.name: law for module in _MODULES for law in module.LAWS}

@@ -27,6 +27,7 @@ from dsmc.ir.names import is_own, numbered, own
 from dsmc.ir.protocol import Program
 from dsmc.ir.simplify import simplify
 from dsmc.ir.system import Construct, Purpose
+from dsmc.ir.total import Functions
 from dsmc.ir.types import BOOL, Type
 
 
@@ -82,6 +83,7 @@ class Builder:
     def __init__(self, holder: x.Expr, thread: str, program: Program, *, is_task: bool) -> None:
         self.graph = Graph()
         self._program = program
+        self._functions = {function.name: function for function in program.functions}
         self._holder = holder
         self._constants = Constants(thread, program)
         self._count = 0
@@ -176,7 +178,9 @@ class Builder:
                 return self._loop(statement, after, context)
             case s.For():
                 return self._for(statement, after, context)
-            case s.Choose(((s.Receive() as wait,), *rest)) if _is_interrupt(rest) and _lasts(wait):
+            case s.Choose(((s.Receive() as wait,), *rest)) if _is_interrupt(rest) and _lasts(
+                wait, self._functions
+            ):
                 return self._interrupt_wait(statement, after, context)
             case s.Choose(branches):
                 return self._choose(statement, branches, after, context)
@@ -407,9 +411,9 @@ class Builder:
         at = self._point(statement)
         collecting = set()
         point = self.graph.points[at]
-        timers = waits.list_timers(statement)
+        timers = waits.list_timers(statement, self._functions)
         for position, arm in enumerate(statement.arms):
-            if waits.is_switched_off(arm):
+            if waits.is_switched_off(arm, self._functions):
                 continue
             entry = self._block(arm.body, after, context)
             first = next((st for st in arm.body if not isinstance(st, s.Mark)), None)
@@ -438,7 +442,7 @@ class Builder:
         ]
         if not timers:
             return at
-        start = self._one(statement, waits.build_start(statement, at))
+        start = self._one(statement, waits.build_start(statement, at, self._functions))
         point.labels, self._waiting[start] = self.graph.points[start].labels, at
         return start
 
@@ -505,9 +509,10 @@ def _is_interrupt(branches: Sequence[s.Block]) -> bool:
     return any(isinstance(st, s.Throw) and st.is_interrupt for st in ends)
 
 
-def _lasts(wait: s.Receive) -> bool:
+def _lasts(wait: s.Receive, functions: Functions) -> bool:
     """Does it take several steps, to collect a quorum or to start a timer?"""
-    return any(isinstance(arm, s.Collect) for arm in wait.arms) or bool(waits.list_timers(wait))
+    collects = any(isinstance(arm, s.Collect) for arm in wait.arms)
+    return collects or bool(waits.list_timers(wait, functions))
 
 
 def _is_strike(branch: s.Block) -> bool:

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from dsmc.base.frozen import replace
 from dsmc.base.source import NOWHERE
+from dsmc.frontend.conditions import fold_constant
 from dsmc.frontend.lower.faults.tried import may_block
 from dsmc.frontend.lower.in_flight import is_observed
 from dsmc.ir import expr as x
@@ -64,7 +65,9 @@ class Constants:
 
     def _can_fold(self, let: s.Let, rest: s.Block) -> bool:
         return self.is_constant(let.value) and (
-            let.name in local_names(rest) or total(simplify(let.value), self._functions)
+            let.name in local_names(rest)
+            or total(simplify(let.value), self._functions)
+            or fold_constant(let.value, self._functions, {}) is not None
         )
 
     def fold(self, block: s.Block) -> s.Block:

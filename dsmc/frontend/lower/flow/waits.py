@@ -2,30 +2,16 @@
 
 from __future__ import annotations
 
+from dsmc.frontend.conditions import decide
 from dsmc.frontend.lower.build import caption
 from dsmc.frontend.lower.flow.graph import Edge
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
-from dsmc.ir.access import reads_state
 from dsmc.ir.names import numbered, own
-from dsmc.ir.ops import Op
 from dsmc.ir.simplify import simplify
 from dsmc.ir.system import Construct
-
-
-def decide(condition: x.Expr) -> bool | None:
-    """Return the value of a condition if its constant parts decide it, as in `busy and LIMIT > 0`."""
-    match condition:
-        case x.Apply(Op.NOT, (inner,)):
-            return None if (value := decide(inner)) is None else not value
-        case x.Apply(Op.AND | Op.OR as op, parts):
-            values, decisive = set(map(decide, parts)), op is Op.OR
-            return decisive if decisive in values else None if None in values else not decisive
-    if reads_state(condition) or x.free_names(condition):
-        return None
-    known = simplify(condition)
-    return bool(known.value) if isinstance(known, x.Lit) else None
+from dsmc.ir.total import Functions
 
 
 def is_timed(arm: s.Arm | s.Collect) -> bool:
@@ -33,19 +19,19 @@ def is_timed(arm: s.Arm | s.Collect) -> bool:
     return isinstance(arm, s.Arm) and arm.after is not None
 
 
-def is_switched_off(arm: s.Arm | s.Collect) -> bool:
+def is_switched_off(arm: s.Arm | s.Collect, functions: Functions) -> bool:
     """Is it a `timeout after` whose guard the constants make false? Such an arm does not count."""
-    return is_timed(arm) and decide(arm.when) is False
+    return is_timed(arm) and decide(arm.when, functions, {}) is False
 
 
-def list_timers(statement: s.Receive) -> dict[int, tuple[x.Local, x.Expr]]:
+def list_timers(statement: s.Receive, functions: Functions) -> dict[int, tuple[x.Local, x.Expr]]:
     """Return the timer and the duration of each timed arm, by position.
 
     A thread waits in one statement at a time, so statements share the timers of one type.
     """
     found: dict[int, tuple[x.Local, x.Expr]] = {}
     for position, arm in enumerate(statement.arms):
-        if isinstance(arm, s.Arm) and arm.after is not None and not is_switched_off(arm):
+        if isinstance(arm, s.Arm) and arm.after is not None and not is_switched_off(arm, functions):
             known = simplify(arm.after)
             assert isinstance(arm.after.type, t.Int)
             high = known.value if isinstance(known, x.Lit) else arm.after.type.high
@@ -58,9 +44,9 @@ def list_timers(statement: s.Receive) -> dict[int, tuple[x.Local, x.Expr]]:
     return found
 
 
-def build_start(statement: s.Receive, waiting: int) -> Edge:
+def build_start(statement: s.Receive, waiting: int, functions: Functions) -> Edge:
     """Return the step that sets the timers, and leads to the point at which the thread is `waiting`."""
-    sets = tuple((timer.name, ticks) for timer, ticks in list_timers(statement).values())
+    sets = tuple((timer.name, ticks) for timer, ticks in list_timers(statement, functions).values())
     if statement.is_sleep:
         said = caption("sleeps {}", sets[0][1])
         return Edge(waiting, body=(said,), sets=sets, construct=Construct.SLEEP)

@@ -1,0 +1,139 @@
+"""Evaluates conditions over constants, so that the meaning of a spec does not depend on their spelling.
+
+`simplify` knows neither functions nor quantifiers. Code that treats a constant condition specially
+therefore calls this module, or runs after `procs`, which applies `fold_conditions` to all code.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sized
+from contextlib import suppress
+
+from dsmc.base.budget import BudgetError, count_inner_steps
+from dsmc.base.frozen import replace
+from dsmc.ir import expr as x
+from dsmc.ir import stmt as s
+from dsmc.ir import types as t
+from dsmc.ir.access import reads_state
+from dsmc.ir.evaluate import World, evaluate
+from dsmc.ir.ops import Op, RangeError
+from dsmc.ir.simplify import simplify
+from dsmc.ir.total import Functions
+
+#: The values of the locals that are bound to constants.
+Known = Mapping[str, t.Value]
+
+#: The work that folding may spend on one expression. A costlier one is evaluated during the search.
+_FOLDING_STEPS = 50_000
+#: A `let` of a larger collection keeps its expression, which makes shorter code.
+_LARGEST_COLLECTION = 64
+
+
+def evaluate_constant(e: x.Expr, functions: Functions, known: Known) -> x.Lit | None:
+    """Return the value of an expression, unless it can vary or is a range error."""
+    if reads_state(e) or not x.find_usage(e).free <= known.keys():
+        return None
+    try:
+        return x.Lit(evaluate(e, World(functions), known), e.type).at(e.span)
+    except (RangeError, KeyError):  # a function may be one that the type checker will reject
+        return None
+
+
+def fold_constant(e: x.Expr, functions: Functions, known: Known) -> x.Lit | None:
+    """Like `evaluate_constant`, for callers that can leave a costly expression to the search."""
+    with suppress(BudgetError), count_inner_steps(_FOLDING_STEPS):
+        return evaluate_constant(e, functions, known)
+    return None
+
+
+def decide(condition: x.Expr, functions: Functions, known: Known) -> bool | None:
+    """Return the value of a condition if its constant parts decide it, as in `busy and LIMIT > 0`.
+
+    The other parts may still cause a range error, so the condition cannot be replaced by this value.
+    """
+    if constant := evaluate_constant(condition, functions, known):
+        return bool(constant.value)
+
+    def decide_part(part: x.Expr) -> bool | None:
+        return decide(part, functions, known)
+
+    match condition:
+        case x.Apply(Op.NOT, (inner,)):
+            return None if (value := decide_part(inner)) is None else not value
+        case x.Apply(Op.AND | Op.OR as op, parts):
+            values, decisive = set(map(decide_part, parts)), op is Op.OR
+            return decisive if decisive in values else None if None in values else not decisive
+        case x.Apply(Op.IMPLIES, (premise, conclusion)):
+            return decide_part(x.Apply(Op.OR, (x.negation(premise), conclusion), t.BOOL))
+        case x.Cond(test, yes, no):
+            branches = {True: (yes,), False: (no,), None: (yes, no)}[decide_part(test)]
+            values = set(map(decide_part, branches))
+            return values.pop() if len(values) == 1 else None
+        case x.Let(name, bound, body):
+            return decide(body, functions, {**known, **bind(name, bound, functions, known)})
+        case x.Call(name, args) if name in functions:
+            given: dict[str, t.Value] = {}
+            for (parameter, _), arg in zip(functions[name].parameters, args, strict=True):
+                given |= bind(parameter, arg, functions, known)
+            others = {key: function for key, function in functions.items() if key != name}
+            return decide(functions[name].body, others, given)
+        case x.Fold(x.Quantifier.FORALL | x.Quantifier.EXISTS as quantifier, _, body):
+            if_empty = quantifier is x.Quantifier.FORALL
+            return if_empty if decide_part(body) is if_empty else None
+    return None
+
+
+def bind(name: str, value: x.Expr, functions: Functions, known: Known) -> Known:
+    """Return what `decide` may assume of a new local: its value, or nothing."""
+    if value.type == t.BOOL:
+        decided = decide(value, functions, known)
+        return {} if decided is None else {name: decided}
+    constant = evaluate_constant(value, functions, known)
+    return {name: constant.value} if constant else {}
+
+
+def is_false(condition: x.Expr, functions: Functions) -> bool:
+    """Return whether a condition is false in every state, and never a range error."""
+    return simplify(fold_condition(condition, functions, {})) == x.FALSE
+
+
+def fold_condition(e: x.Expr, functions: Functions, known: Known) -> x.Expr:
+    """Replace the constant tests in an expression by their values, unless `simplify` finds those."""
+    if isinstance(e, x.Lit | x.Global):
+        return e
+    if e.type == t.BOOL and (constant := fold_constant(e, functions, known)):
+        return e if isinstance(simplify(e), x.Lit) else constant
+    return x.map_children(lambda part: fold_condition(part, functions, known), e)
+
+
+def fold_guard(guard: x.Expr, functions: Functions, known: Known) -> x.Expr:
+    """Like `fold_condition`, but keep a true guard, because the literal `true` stands for no guard."""
+    folded = fold_condition(guard, functions, known)
+    return guard if folded == x.TRUE else folded
+
+
+def fold_conditions(block: s.Block, functions: Functions, outer: Known) -> s.Block:
+    """Apply `fold_condition` to every condition that selects or blocks a path through some code."""
+    known = dict(outer)
+
+    def fold(statement: s.Statement) -> s.Statement:
+        made = s.map_parts(statement, lambda e: e, lambda b: fold_conditions(b, functions, known))
+        match made:
+            case s.Let(name, value) if constant := fold_constant(value, functions, known):
+                known[name] = constant.value
+                if any(x.bound_in(value)) and _is_small(constant):
+                    return replace(made, value=constant)  # a quantifier would take a step
+            case s.If() | s.While() | s.Require() | s.Await():
+                return replace(made, condition=fold_condition(made.condition, functions, known))
+            case s.Pick():
+                return replace(made, where=fold_condition(made.where, functions, known))
+            case s.Receive(arms):
+                folded = (replace(a, when=fold_guard(a.when, functions, known)) for a in arms)
+                return replace(made, arms=tuple(folded))
+        return made
+
+    return tuple(map(fold, block))
+
+
+def _is_small(constant: x.Lit) -> bool:
+    return not isinstance(constant.value, Sized) or len(constant.value) <= _LARGEST_COLLECTION
