@@ -7,7 +7,7 @@ import networkx as nx
 from dsmc.frontend.syntax import ast
 from dsmc.ir.ops import RangeError
 from tests.reference import expressions, faults, messages, processes, roles, scopes, waits
-from tests.reference.dispatch import Unsupported, walk
+from tests.reference.dispatch import Unsupported, list_children, walk
 from tests.reference.expressions import evaluate
 from tests.reference.state import WORK, Event, Fairness, make_fair_step, make_fault_step
 from tests.reference.values import Map, Some, as_node
@@ -77,12 +77,13 @@ def is_awaited(state, letter):
 
 
 def is_overdue(spec, state, node):
-    """Is the guard of one of the node's deadlines true, or undefined?"""
+    """Is the guard of one of the node's deadlines undefined, or true while its body needs no fault?"""
     for deadline in node.group.list_routines(ast.Deadline):
         context = processes.Run(spec, state, node).make_context(deadline.scope)
         try:
             choices = expressions.bind_all(deadline.node.binders, context)
-            if any(evaluate(deadline.node.when, inner) for inner in choices):
+            is_enabled = any(evaluate(deadline.node.when, inner) for inner in choices)
+            if is_enabled and not emits_fault(deadline.parts):  # otherwise its runs tell
                 return True
         except RangeError:
             return True
@@ -109,14 +110,30 @@ def holds_time(spec, state, node, runs):
             return True
         runs = roles.list_node_runs(spec, state.change(node, has_started=True), node)
     is_pressed = any(
-        run.node is node and run.kind == WORK and (run.is_urgent or is_awaited(state, run.letter))
+        run.is_urgent or is_awaited(state, run.letter)
         for run in runs
+        if run.node is node and run.kind == WORK and not run.emits_fault
     )
     return is_pressed or is_overdue(spec, state, node)
 
 
+def emits_fault(parts):
+    return any(isinstance(p, ast.Describe) and p.word and p.word.text == "fault" for p in parts)
+
+
+def needs_fault(node):
+    """May some code have to emit a fault? It need not in an `either` with another branch."""
+    if isinstance(node, ast.Either):
+        return all(map(needs_fault, list_children(node)))
+    return emits_fault([node]) or any(map(needs_fault, list_children(node)))
+
+
 def can_block(routine):
-    return routine.threads or any(isinstance(p, ast.Require | ast.Pick) for p in routine.parts)
+    waits = any(isinstance(p, ast.Require | ast.Pick) for p in routine.parts)
+    choices = (p for p in routine.parts if isinstance(p, ast.Either) and not needs_fault(p))
+    optional = {id(part) for choice in choices for part in walk(choice)}
+    forced = (part for part in routine.parts if id(part) not in optional)
+    return routine.threads or waits or emits_fault(forced)
 
 
 def awaits_start(spec, state, node, parts):
@@ -125,7 +142,7 @@ def awaits_start(spec, state, node, parts):
     for handler in node.group.list_routines(ast.Handler):
         form = messages.find_form(handler.node, handler.scope)
         tested = (handler.node.when, handler.node.pattern, handler.node.sender)
-        if scopes.list_names(tested) & assigned:
+        if scopes.list_names(tested) & assigned and not emits_fault(handler.node.body.items):
             arrivals = messages.list_arrivals(processes.Run(spec, state, node), {form})
             if any(is_awaited(state, run.letter) for run, _ in arrivals):
                 return True

@@ -14,12 +14,19 @@ from dsmc.base.frozen import Frozen, Node
 from dsmc.checker.configuration import describe_clause, list_fault_clauses
 from dsmc.checker.run.inputs import list_own_files, list_settings, normalise
 from dsmc.frontend.compile import unchosen
+from dsmc.frontend.conditions import decide, fold_conditions
+from dsmc.frontend.lower.flow.punctual import has_duration
+from dsmc.frontend.lower.procs import inline_procs
 from dsmc.frontend.project import Job
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck.program import check_spec
 from dsmc.frontend.typecheck.traffic import inside
+from dsmc.ir import stmt as s
+from dsmc.ir.expr import Lit
 from dsmc.ir.faults import BYZANTINE, CORRUPT, THROWING
+from dsmc.ir.simplify import simplify_block
 from dsmc.ir.system import AT_REST, Construct, NoDeadlock, System, Temporal
+from dsmc.ir.types import BOOL
 
 
 class Correction(Frozen):
@@ -145,6 +152,31 @@ def _may_throw_in_consumer(job: Job, _: System) -> bool:
     return _uses(job, "topic") and (throws or _uses(job, "database") or _has_fault(job, *THROWING))
 
 
+def _may_miss_constant_condition(job: Job, _: System) -> bool:
+    """Earlier versions knew only the conditions that `simplify` reduces to a literal."""
+    program = inline_procs(unchosen(job))
+    functions = {function.name: function for function in program.functions}
+    for code in program.codes:
+        threads = [simplify_block(process.body) for process in code.processes]
+        for body in (*threads, *(simplify_block(action.body) for action in code.actions)):
+            if simplify_block(fold_conditions(body, functions, {})) != body:
+                return True
+        for body in filter(has_duration, threads):
+            tests = (e for e in s.all_exprs(body) if e.type == BOOL and not isinstance(e, Lit))
+            if any(decide(test, functions, {}) is not None for test in tests):
+                return True
+    return False
+
+
+def _may_wait_for_fault(job: Job, system: System) -> bool:
+    """Time has never waited for the faults of the standard components."""
+    if not any(action.origin.construct is Construct.TICK for action in system.actions):
+        return False
+    words = _list_words(job)
+    may_only_throw = _has_fault(job, *THROWING) and not words.isdisjoint({"require", "pick"})
+    return {"emit", "fault"} <= words or may_only_throw
+
+
 CORRECTIONS: tuple[Correction, ...] = (
     Correction(
         "failure-as-progress",
@@ -185,6 +217,16 @@ CORRECTIONS: tuple[Correction, ...] = (
         "revoked-after-throw",
         "a consumer of a `Topic` that threw left its group at once, without running `revoked`",
         _may_throw_in_consumer,
+    ),
+    Correction(
+        "constant-condition",
+        "some conditions over constants took a step, or did not turn off a `sleep` or `timeout after`",
+        _may_miss_constant_condition,
+    ),
+    Correction(
+        "awaited-fault",
+        "time waited for a deadline or a handler that could run only with a fault",
+        _may_wait_for_fault,
     ),
 )
 

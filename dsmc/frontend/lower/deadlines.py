@@ -1,6 +1,6 @@
 """The steps that time waits for: enabled deadlines, deliveries of messages that are due, the quorum
 handlers that such messages complete, and the steps that punctual threads can take. If one of these waits for
-`on start`, so does time.
+`on start`, so does time. Time never waits for a step that can run only with a fault.
 
 A run in which time stops would satisfy timing properties vacuously. So a deadline or a handler must be able
 to run whenever its guard is true, and a deadline must make its own guard false.
@@ -81,7 +81,7 @@ class Urgent(Frozen):
 
 
 def find_urgent(program: Program) -> Iterator[Urgent]:
-    """Yield the actions that can hold time back. Raises `Mistakes` if one of them could stop it."""
+    """Yield the actions that can hold time back. Raises `Mistakes` if it is unknown when one does."""
     timed = {
         m.kind.name: c for c in program.channels for m in c.kinds if any(k.delay for k in c.kinds)
     }
@@ -101,24 +101,39 @@ def find_urgent(program: Program) -> Iterator[Urgent]:
             due = quorums[action.name]
         else:
             continue
-        yield Urgent(_ignore_start(program, action), due)
-        if _may_block(simplify_block(action.body)):
-            message = "time waits for this step, so only its `when` guard may disable it"
-            help = (
-                "move a `require` into the guard, choose with a parameter or `either` in place of"
-                " `pick`, and send no synchronous messages"
-            )
-            raise Mistakes((Diagnostic("D521", message, action.origin.span, "", help),))
+        guarded = complete_guard(action, numbers) if may_need_fault(action) else action
+        yield Urgent(_ignore_start(program, guarded), due)
+
+
+def refuse_blocking(action: Action) -> None:
+    """Raise `Mistakes` if time waits for the guard of this step, but its body could block."""
+    if not action.origin.holds_time and _may_block(simplify_block(action.body)):
+        message = "time waits for this step, so only its `when` guard may disable it"
+        help = (
+            "move a `require` into the guard, choose with a parameter or `either` in place of"
+            " `pick`, and send no synchronous messages"
+        )
+        raise Mistakes((Diagnostic("D521", message, action.origin.span, "", help),))
+
+
+def may_need_fault(action: Action) -> bool:
+    """Return whether the body never blocks, but in some states only because a fault may occur in it."""
+    if not any(map(marks_fault, s.walk(action.body))):
+        return False
+    body = simplify_block(action.body)
+    return _may_block(_block_faults(body)) and not _may_block(body)
 
 
 def complete_guard(action: Action, numbers: Iterator[int]) -> Action:
-    """Return a punctual step whose guard also says that its body can run without a fault."""
+    """Return a step whose guard also says that its body can run without a fault."""
     try:
         passes = Precondition(action.origin.span, numbers).of_body(_block_faults(action.body))
     except Mistakes as error:
         reason = error.diagnostics[0].message.partition(": ")[2]
         message = f"time waits for this step, but dsmc cannot compute when it can run: {reason}"
         help = "wait with one `await` at the start of the step"
+        if not action.origin.holds_time:
+            help = "move the `emit fault` into a step of its own, with a `when` guard"
         raise Mistakes((Diagnostic("D521", message, action.origin.span, "", help),)) from None
     return replace(action, guard=conj(action.guard, passes))
 
@@ -139,10 +154,10 @@ def _ignore_start(program: Program, action: Action) -> Action:
     """The action with a guard that also holds while only `on start` keeps it from running.
 
     Before `on start`, a condition that could be undefined counts as true. So does a handler's condition
-    on what `on start` assigns. Time cannot wait for an `on start` that may block.
+    on what `on start` assigns. Time cannot wait for an `on start` that may block or need a fault.
     """
     start = next((a for a in program.actions if a.name == f"{action.origin.role}.{ON_START}"), None)
-    if start is None or _may_block(simplify_block(start.body)):
+    if start is None or _may_block(simplify_block(start.body)) or may_need_fault(start):
         return action
     role = next(role for role in program.roles if role.name == action.origin.role)
     pending = read(starting_of(role), me(role))

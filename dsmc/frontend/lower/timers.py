@@ -12,7 +12,7 @@ from dsmc.base.diagnostics import Diagnostic, Mistakes
 from dsmc.base.frozen import replace
 from dsmc.frontend.lower.build import Budget, all_nodes, caption, names_of, unique
 from dsmc.frontend.lower.clocks import TICK
-from dsmc.frontend.lower.deadlines import Urgent, find_urgent
+from dsmc.frontend.lower.deadlines import Urgent, find_urgent, may_need_fault, refuse_blocking
 from dsmc.frontend.lower.scratch import scratch
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
@@ -33,8 +33,8 @@ def timers(program: Program) -> Program:
         _check_drift(program)
     if not (program.timers or timed or program.deadlines or program.timely_quorums or has_punctual):
         return program
-    if has_punctual:  # whether such a step can run may depend on its mutable locals
-        program = scratch(program)
+    if has_punctual or any(may_need_fault(a) for a in program.actions if a.origin.kind.is_work):
+        program = scratch(program)  # whether such a step can run may depend on its mutable locals
     time = _Time(program, [v for v in program.variables if v.name in (*program.timers, *timed)])
     actions = [
         a for a in program.actions if a.origin.construct is not Construct.TICK
@@ -60,6 +60,8 @@ class _Time:
     def __init__(self, program: Program, counting: list[Variable]) -> None:
         self._program, self._counting = program, counting
         self._urgent = list(find_urgent(program))
+        for urgent in self._urgent:
+            refuse_blocking(urgent.action)
 
     def ticks(self) -> list[Action]:
         """The ticks of the clocks, extended to everything that counts down."""

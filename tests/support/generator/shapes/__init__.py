@@ -142,6 +142,7 @@ SHAPES = {
     "heartbeats": Shape(timing.write_heartbeats, 2, ("delay", "drift", "pause")),
     "sleepers": Shape(timing.write_sleepers, 3, ("pause", "drift", "slow", "restart"), solver=0.2),
     "piles": Shape(timing.write_piles, 2, ("delay", "pause", "partition", "lose"), solver=0.2),
+    "overflows": Shape(timing.write_overflows, 1, ("delay", "drift", "pause")),
     "timed calls": Shape(
         remote.write_timed_calls, 2, ("pause", "lose", "restart", "partition"), solver=0.2
     ),

@@ -138,3 +138,41 @@ timeout unlock when not open {{ open := true }}
 on Beat(big) when open {{ heard := min(heard + 1, ENOUGH); {answer} }}
 }}
 """
+
+
+def write_overflows(rng):
+    """A component whose handler or deadline has a fault on some or all of its paths."""
+    fault = 'drops += 1; emit fault "overflow"'
+    bodies = (
+        fault,
+        f"if open {{ {fault} }}",
+        f"if not open {{ {fault} }}",
+        f"either {{ skip }} or {{ {fault} }}",
+        f"either {{ require open }} or {{ {fault} }}",
+    )
+    is_on = rng.choice(("DROPS > 0", "DROPS in {2, 3}", "exists n in 1..3: n * 2 == DROPS"))
+    steps = (
+        f"on Job when drops < DROPS {{ {rng.choice(bodies)} }}",
+        f"deadline shed when not shut and drops < DROPS {{ shut := true; {rng.choice(bodies)} }}",
+    )
+    return f"""spec overflows
+network {rng.choice(("unordered", "fifo"))} delay at most 1
+component Inbox {{
+const DROPS = {rng.choice("0112")}
+message Job
+var open: bool = {rng.choice(("true", "false", "false"))}
+var shut: bool = false
+stable drops: 0..2 = 0
+start {{ send Job to self }}
+{rng.choice(("action", "timeout"))} begin_work when not open {{ open := true }}
+on Job when open {{ shut := true }}
+{"; ".join(rng.sample(steps, rng.choice((1, 1, 2))))}
+process {{ if {is_on} {{ sleep 1 }}; shut := open }}
+}}
+role Worker {{
+use inbox: Inbox
+timer limit: 0..2 = 2
+var is_late: bool = false
+timeout notice when limit == 0 and not inbox.shut and not is_late {{ is_late := true }}
+}}
+"""
