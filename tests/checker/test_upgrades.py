@@ -263,6 +263,15 @@ var x: bool
 role P {{ on start {{ feed.publish(0, true) }} }}
 role W {{ on feed.deliver(p, offset, item) {{ {} }}; on feed.revoked(p) {{ x := true }} }}
 """
+STORE = """history h: transactions<bool, bool>
+role A {{ process {{ h.begin; h.write(true, true); h.commit }} }}
+guarantee {}(h)
+"""
+COIN = """object coin {{ var last: bool = false; fun toss -> v: bool {} = v }}
+history h: coin
+role A {{ process {{ begin h.toss; end h.toss -> false }} }}
+guarantee {}(h)
+"""
 WAITING = "message M\nrole A { process { try { here: receive { M { skip } } } or { skip } } }"
 QUORUM = "message M\nrole A[2] {{ process {{ broadcast M to A; {} }} }}"
 
@@ -293,6 +302,11 @@ QUORUM = "message M\nrole A[2] {{ process {{ broadcast M to A; {} }} }}"
             ["failure-as-progress", "revoked-after-throw"],
         ),
         (QUEUE.format(0, "if j { throw }"), []),
+        (STORE.format("no g1a"), ["read-after-own-write"]),
+        (STORE.format("serializable"), []),
+        (COIN.format("", "sequential"), ["pending-results"]),
+        (COIN.format("when v == last", "sequential"), []),
+        (COIN.format("", "linearizable"), []),
         (QUORUM.format("receive { 2 of M { skip } }"), []),
         (QUORUM.format("try { receive { 2 of M { skip } } } or { skip }"), ["interrupted-quorum"]),
     ],

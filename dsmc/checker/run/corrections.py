@@ -21,6 +21,7 @@ from dsmc.frontend.project import Job
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck.program import check_spec
 from dsmc.frontend.typecheck.traffic import inside
+from dsmc.histories.declarations import Family, Subject, list_parts
 from dsmc.ir import stmt as s
 from dsmc.ir.expr import Lit
 from dsmc.ir.faults import BYZANTINE, CORRUPT, THROWING
@@ -177,6 +178,23 @@ def _may_wait_for_fault(job: Job, system: System) -> bool:
     return {"emit", "fault"} <= words or may_only_throw
 
 
+def _observes_anomaly(_: Job, system: System) -> bool:
+    """No isolation level has ever allowed a read that misses its transaction's own write."""
+    promises = (one.promise for one in system.observers if one.history.object == "transactions")
+    parts = (list_parts(Subject.TRANSACTIONS, one.guarantee, one.words)[0] for one in promises)
+    return any(part.family is Family.ANOMALY for part in parts)
+
+
+def _may_choose_pending_results(_: Job, system: System) -> bool:
+    histories = (one.history for one in system.observers if one.promise.guarantee == "sequential")
+    return any(
+        method.answers is not None and rule.answered is None
+        for history in histories
+        if history.definition is not None
+        for method, rule in zip(history.methods, history.definition.rules, strict=True)
+    )
+
+
 CORRECTIONS: tuple[Correction, ...] = (
     Correction(
         "failure-as-progress",
@@ -227,6 +245,18 @@ CORRECTIONS: tuple[Correction, ...] = (
         "awaited-fault",
         "time waited for a deadline or a handler that could run only with a fault",
         _may_wait_for_fault,
+    ),
+    Correction(
+        "read-after-own-write",
+        "a read could hide an isolation anomaly if its transaction had written the key",
+        _observes_anomaly,
+        is_in_system=False,
+    ),
+    Correction(
+        "pending-results",
+        "`sequential` was unknown if pending operations had many possible results",
+        _may_choose_pending_results,
+        is_in_system=False,
     ),
 )
 
