@@ -24,7 +24,7 @@ def test_the_verdicts_of_timed_specs_stay(seed):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", (0, 2))
+@pytest.mark.parametrize("seed", [4, 6])
 def test_the_class_stays(seed):
     spec = read_specs(ROOT / "tests/data/release_d6a2fc16/mirror.dsm")[0]
     outcomes = apply_law(spec, seed)
