@@ -317,6 +317,31 @@ def test_a_correction_applies_only_to_the_specs_that_it_may_affect(spec, text, n
 
 
 @pytest.mark.parametrize(
+    ("mapping", "selected", "names"),
+    [
+        ("x = y; z = false", (), []),
+        ("x = 1 div y; z = false", (), ["undefined-start"]),
+        ("x = 1 div y; hide z", (), []),
+        ("x = 1 div y; hide z", ("no_range_error",), ["unselected-mapping"]),
+    ],
+)
+def test_a_correction_applies_only_to_mappings_that_may_fail(spec, mapping, selected, names):
+    path = spec(f'var y: 0..3 in 0..3\nrefines r of "abstract.dsm" {{ {mapping} }}')
+    path.with_name("abstract.dsm").write_text("var x: 0..1\nvar z: bool")
+    (job,) = load(path)
+    assert [one.name for one in list_corrections(job, compile_job(job, selected))] == names
+
+
+@pytest.mark.parametrize(
+    ("guarantee", "names"), [("no_duplication", []), ("exactly_once", ["rest-after-alarm"])]
+)
+def test_a_correction_applies_only_to_guarantees_with_two_parts(spec, guarantee, names):
+    text = "history h: broadcast<bool>\nrole A { on start { h.send(true); h.deliver(true) } }"
+    (job,) = load(spec(f"{text}\nguarantee {guarantee}(h)"))
+    assert [one.name for one in list_corrections(job, compile_job(job))] == names
+
+
+@pytest.mark.parametrize(
     ("faults", "names"), [(None, []), ("crash A when A.1.at(here)", ["interrupted-quorum"])]
 )
 def test_a_correction_sees_the_faults_of_the_command_line(spec, faults, names):

@@ -9,7 +9,9 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Callable, Collection
+from itertools import product
 
+from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import Frozen, Node
 from dsmc.checker.configuration import describe_clause, list_fault_clauses
 from dsmc.checker.run.inputs import list_own_files, list_settings, normalise
@@ -23,10 +25,12 @@ from dsmc.frontend.typecheck.program import check_spec
 from dsmc.frontend.typecheck.traffic import inside
 from dsmc.histories.declarations import Family, Subject, list_parts
 from dsmc.ir import stmt as s
+from dsmc.ir.evaluate import World, evaluate
 from dsmc.ir.expr import Lit
 from dsmc.ir.faults import BYZANTINE, CORRUPT, THROWING
+from dsmc.ir.ops import RangeError
 from dsmc.ir.simplify import simplify_block
-from dsmc.ir.system import AT_REST, Construct, NoDeadlock, System, Temporal
+from dsmc.ir.system import AT_REST, Construct, NoDeadlock, System, Temporal, Transition
 from dsmc.ir.types import BOOL
 
 
@@ -195,6 +199,30 @@ def _may_choose_pending_results(_: Job, system: System) -> bool:
     )
 
 
+def _has_undefined_start(_: Job, system: System) -> bool:
+    """Return whether the mapping of a `refines` is undefined in some initial state."""
+    conditions = [p.initial for p in system.properties if isinstance(p, Transition) and p.refines]
+    if not conditions:
+        return False
+    machine, functions = PythonMachine(system), {f.name: f for f in system.functions}
+    try:
+        for state, condition in product(machine.starts, conditions):
+            evaluate(condition, World(functions, machine.decode(state)))
+    except RangeError:
+        return True
+    return False
+
+
+def _keeps_unselected_mapping(_: Job, system: System) -> bool:
+    names = {prop.name for prop in system.properties}
+    return any(one.refines and names.isdisjoint(one.properties) for one in system.observers)
+
+
+def _has_two_part_guarantee(_: Job, system: System) -> bool:
+    names = {prop.name for prop in system.properties}
+    return any(names.issuperset(observer.properties) for observer in system.observers)
+
+
 CORRECTIONS: tuple[Correction, ...] = (
     Correction(
         "failure-as-progress",
@@ -257,6 +285,24 @@ CORRECTIONS: tuple[Correction, ...] = (
         "`sequential` was unknown if pending operations had many possible results",
         _may_choose_pending_results,
         is_in_system=False,
+    ),
+    Correction(
+        "undefined-start",
+        "a mapping that is undefined in an initial state was a range error",
+        _has_undefined_start,
+        is_in_system=False,
+    ),
+    Correction(
+        "unselected-mapping",
+        "`no_range_error` did not cover the mapping of an unselected `refines`",
+        _keeps_unselected_mapping,
+    ),
+    Correction(
+        "rest-after-alarm",
+        "a monitor could miss the quiescent states after a violation of its guarantee",
+        _has_two_part_guarantee,
+        is_in_system=False,
+        switches=("monitors",),
     ),
 )
 
