@@ -16,6 +16,7 @@ from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.access import reads_state
 from dsmc.ir.evaluate import World, evaluate
+from dsmc.ir.names import DECIDE
 from dsmc.ir.ops import Op, RangeError
 from dsmc.ir.simplify import simplify
 from dsmc.ir.total import Functions
@@ -33,9 +34,11 @@ def evaluate_constant(e: x.Expr, functions: Functions, known: Known) -> x.Lit | 
     """Return the value of an expression, unless it can vary or is a range error."""
     if reads_state(e) or not x.find_usage(e).free <= known.keys():
         return None
+    if DECIDE in functions:
+        functions = {name: function for name, function in functions.items() if name != DECIDE}
     try:
         return x.Lit(evaluate(e, World(functions), known), e.type).at(e.span)
-    except (RangeError, KeyError):  # a function may be one that the type checker will reject
+    except (RangeError, KeyError):  # it calls `DECIDE`, or a function that is still being checked
         return None
 
 
@@ -71,7 +74,7 @@ def decide(condition: x.Expr, functions: Functions, known: Known) -> bool | None
             return values.pop() if len(values) == 1 else None
         case x.Let(name, bound, body):
             return decide(body, functions, {**known, **bind(name, bound, functions, known)})
-        case x.Call(name, args) if name in functions:
+        case x.Call(name, args) if name in functions and name != DECIDE:
             given: dict[str, t.Value] = {}
             for (parameter, _), arg in zip(functions[name].parameters, args, strict=True):
                 given |= bind(parameter, arg, functions, known)
@@ -97,13 +100,20 @@ def is_false(condition: x.Expr, functions: Functions) -> bool:
     return simplify(fold_condition(condition, functions, {})) == x.FALSE
 
 
-def fold_condition(e: x.Expr, functions: Functions, known: Known) -> x.Expr:
-    """Replace the constant tests in an expression by their values, unless `simplify` finds those."""
-    if isinstance(e, x.Lit | x.Global):
-        return e
-    if e.type == t.BOOL and (constant := fold_constant(e, functions, known)):
-        return e if isinstance(simplify(e), x.Lit) else constant
-    return x.map_children(lambda part: fold_condition(part, functions, known), e)
+def fold_condition(condition: x.Expr, functions: Functions, known: Known) -> x.Expr:
+    """Return a literal if the constants alone give a condition its value, and it is never a range error.
+
+    Any other condition stays as it is written, and so does one that `simplify` reduces anyway.
+    """
+
+    def fold_tests(e: x.Expr) -> x.Expr:
+        constant = fold_constant(e, functions, known) if e.type == t.BOOL else None
+        return constant or x.map_children(fold_tests, e)
+
+    if isinstance(simplify(condition), x.Lit):
+        return condition
+    folded = simplify(fold_tests(condition))
+    return replace(folded).at(condition.span) if isinstance(folded, x.Lit) else condition
 
 
 def fold_guard(guard: x.Expr, functions: Functions, known: Known) -> x.Expr:

@@ -92,6 +92,8 @@ FROM, TO, MESSAGE = own("from"), own("to"), own("message")
 PLACE = own("place")
 #: How the name of what holds messages in flight begins.
 NETWORK = own("network")
+#: The function by which a replay reverses a decision. Its value is not known in advance.
+DECIDE = own("decide")
 #: Before the name of an action: the parameters with which it can run. Only until it is lowered.
 ENABLED = f"{own('enabled')}."
 #: The pairs of nodes between which nothing passes.

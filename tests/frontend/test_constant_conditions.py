@@ -113,6 +113,14 @@ def test_a_condition_that_is_costly_to_evaluate_is_left_to_the_search(lowered):
     assert lowered(text).actions
 
 
+def test_an_explanation_still_names_the_constant_that_decided(explained):
+    text = """const IS_SAFE = false
+    role A { var locked: bool = false; var done: bool = false
+      process { if IS_SAFE { locked := true }; done := true } }
+    invariant guarded { A.done implies A.locked }"""
+    assert "because IS_SAFE is false" in explained(text).result("guarded").trace.render("text")
+
+
 def test_an_undefined_constant_condition_is_still_a_range_error(checked):
     text = """fun half(n: 0..1): 0..4 = 4 div n
     role A { var x: bool = false; process { if half(0) > 1 { x := true } } }"""

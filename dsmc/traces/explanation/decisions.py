@@ -15,14 +15,13 @@ from dsmc.frontend.prelude.library import is_prelude
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
-from dsmc.ir.names import own
+from dsmc.ir.names import DECIDE
 from dsmc.ir.ops import Op
 from dsmc.ir.protocol import Program
 from dsmc.ir.simplify import simplify
 from dsmc.traces.record.code import cut_short, join_lines
 from dsmc.traces.record.phrases import Phrase, fill, join, quote
 
-DECIDE = own("decide")
 _NUMBER = t.Int(0, 1 << 30)
 #: Longer code is abbreviated in a sentence.
 _LONGEST = 70

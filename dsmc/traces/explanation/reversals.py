@@ -17,11 +17,11 @@ from dsmc.frontend.typecheck.program import check_spec
 from dsmc.frontend.variants import derive
 from dsmc.ir import system as y
 from dsmc.ir.access import looked_at
-from dsmc.ir.names import SELF, written
+from dsmc.ir.names import DECIDE, SELF, written
 from dsmc.ir.ops import RangeError
 from dsmc.ir.show import show
 from dsmc.ir.stmt import assigned
-from dsmc.traces.explanation.decisions import DECIDE, Decision, instrument
+from dsmc.traces.explanation.decisions import Decision, instrument
 from dsmc.traces.explanation.replays import Stepper, list_failed, list_routes
 from dsmc.traces.explanation.slicing import list_conditions, list_node_keys
 from dsmc.traces.minimal.budget import Spent
