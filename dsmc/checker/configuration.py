@@ -9,7 +9,7 @@ from itertools import pairwise
 from dsmc.base.frozen import Frozen, Node, replace
 from dsmc.base.source import COMMAND_LINE, Span
 from dsmc.frontend.lower.flow.punctual import list_punctual_threads
-from dsmc.frontend.lower.requests import is_majority
+from dsmc.frontend.lower.requests import Inference, is_majority, list_inferences
 from dsmc.frontend.lower.topology import NodeNames, find_topology
 from dsmc.frontend.prelude.library import is_prelude
 from dsmc.frontend.project import Job, Overrides
@@ -57,6 +57,7 @@ class Configuration(Frozen):
     majorities: tuple[MajorityNodes, ...] = ()
     #: The threads that use `sleep` or `timeout after`: pairs of a role and the name of a process.
     punctual: tuple[tuple[str, str], ...] = ()
+    inferences: tuple[Inference, ...] = ()
 
     def group_assumptions(self) -> dict[str, list[str]]:
         """Return the assumptions of each component instance."""
@@ -75,6 +76,7 @@ class Configuration(Frozen):
             "faults": "; ".join(self.faults) or ("none" if self.has_roles else ""),
             **{f"{', '.join(of)} assume{'s' * (len(of) == 1)}": text for text, of in alike.items()},
             **{one.property: one.nodes.describe() for one in self.majorities},
+            **dict(line for one in self.inferences for line in _describe_inference(one)),
             "punctual": self._describe_punctual(),
             "network": self.network,
             "detector": self.detector,
@@ -99,7 +101,7 @@ class Configuration(Frozen):
 
     def __str__(self) -> str:
         # These are too long for a row of a table.
-        parts = replace(self, assumptions=(), majorities=(), punctual=()).describe()
+        parts = replace(self, assumptions=(), majorities=(), punctual=(), inferences=()).describe()
         return "; ".join(f"{name}: {text}" for name, text in parts.items())
 
 
@@ -110,7 +112,28 @@ def evaluate_configuration(job: Job) -> Configuration:
     found = read_configuration(job, {n: v for n, v in values.items() if len(v) <= _LONGEST_VALUE})
     majorities = tuple(_list_majorities(checked.program)) if checked.program else ()
     punctual = list_punctual_threads(checked.program) if checked.program else ()
+    if checked.program:
+        inferences = list_inferences(checked.program, checked.program.promises)
+        found = replace(found, inferences=inferences)
     return replace(found, assumptions=checked.assumptions, majorities=majorities, punctual=punctual)
+
+
+def _describe_inference(inference: Inference) -> Iterator[tuple[str, str]]:
+    """Yield a heading and a text for the requests and for the refusals of a history, if it has any."""
+    name = inference.history
+
+    def cite(spans: tuple[Span, ...]) -> str:
+        return ", ".join(f"`{quote_span(one)}` ({one.source.name}:{one.line})" for one in spans)
+
+    if inference.requests:
+        advice = f"to state the requests yourself, record `{name}.request`"
+        yield f"inferred requests of {name}", f"{cite(inference.requests)}; {advice}"
+    if inference.refusals:
+        advice = f"to state the reason for an abort, record `{name}.cancel` or `{name}.refuse`"
+        yield (
+            f"inferred refusals of {name}",
+            f"{cite(inference.refusals)} during a partition; {advice}",
+        )
 
 
 def _list_majorities(program: Program) -> Iterator[MajorityNodes]:
@@ -236,10 +259,15 @@ def _is_unset(delay: ast.Delay | None, constants: Mapping[str, str]) -> bool:
 
 def quote(node: Node, changes: Mapping[Span, str] | None = None) -> str:
     """Return the source of a node on one line, without comments, with other text in some places."""
-    source, position, end = node.span
+    return quote_span(node.span, changes)
+
+
+def quote_span(place: Span, changes: Mapping[Span, str] | None = None) -> str:
+    """Like `quote`, for any part of a source."""
+    source, position, end = place
     text = ""
     for span, new in sorted(
-        {**_find_line_ends(node.span), **(changes or {})}.items(), key=lambda change: change[0][1:]
+        {**_find_line_ends(place), **(changes or {})}.items(), key=lambda change: change[0][1:]
     ):
         text, position = text + source.text[position : span.start] + new, span.end
     rows = (text + source.text[position:end]).splitlines()

@@ -2,15 +2,20 @@
 
 from __future__ import annotations
 
-from dsmc.histories.declarations import Declaration, Need, Subject, list_parts
+from dsmc.base.frozen import replace
+from dsmc.histories.declarations import Declaration, Family, Need, Subject, list_parts
 from dsmc.ir import expr as x
-from dsmc.ir.history import History, Method, Promise
+from dsmc.ir.fresh import code_of
+from dsmc.ir.history import CANCEL, REFUSE, REQUEST, History, Method, Promise
 from dsmc.ir.protocol import Program
-from dsmc.ir.stmt import Event
+from dsmc.ir.stmt import Event, walk
 
 _SUBJECTS = {subject.value: subject for subject in Subject}
 #: The operations of built-in objects that change nothing.
 _READS = ("read", "get", "contains")
+#: The events that observers never see, and that are therefore no methods of a history.
+_FOR_AVAILABILITY = {Subject.REPLICAS: (REQUEST,), Subject.TRANSACTIONS: (CANCEL, REFUSE)}
+_REQUEST = Need("no update is requested", "does", (REQUEST,))
 
 
 def find_subject(history: History) -> Subject:
@@ -28,7 +33,11 @@ def find_history(program: Program, promise: Promise) -> History:
 def find_parts(program: Program, promise: Promise) -> tuple[Declaration, ...]:
     """Return the declarations whose conjunction a guarantee is."""
     subject = find_subject(find_history(program, promise))
-    return list_parts(subject, promise.guarantee, promise.words)
+    parts = list_parts(subject, promise.guarantee, promise.words)
+    is_availability = subject is Subject.REPLICAS and parts[0].family is Family.AVAILABILITY
+    if is_availability and has_requests(program, promise.history):
+        return (replace(parts[0], needs=(_REQUEST,)),)
+    return parts
 
 
 def is_temporal(program: Program, promise: Promise) -> bool:
@@ -42,6 +51,23 @@ def has_quiescent_part(program: Program, promise: Promise) -> bool:
 
 
 # ---------------------------------------------------------------- operations and events
+
+
+def list_recordable(history: History) -> list[Method]:
+    """Return all operations or events that a spec can record in a history."""
+    names = _FOR_AVAILABILITY.get(find_subject(history), ())
+    return [*history.methods, *(Method(name, (), None) for name in names)]
+
+
+def is_update_request(event: Event) -> bool:
+    """Return whether an event is the `request` of a history of replicas."""
+    return (event.kind, event.method) == ("does", REQUEST)
+
+
+def has_requests(program: Program, history: str) -> bool:
+    """Return whether a spec records the requests for updates of some replicas."""
+    events = (one for block in code_of(program) for one in walk(block) if isinstance(one, Event))
+    return any(event.history == history and is_update_request(event) for event in events)
 
 
 def list_updates(history: History) -> list[Method]:
@@ -62,7 +88,7 @@ def list_reads(history: History) -> list[Method]:
 
 def list_methods(need: Need, history: History) -> list[str]:
     """Return the names of the methods whose events satisfy a need."""
-    methods = list(history.methods)
+    methods = list_recordable(history)
     if need.methods:
         methods = [method for method in methods if method.name in need.methods]
     elif need.recurs:

@@ -25,6 +25,9 @@ FAULT = "fault"
 ANY_ORDER = "any_order"
 #: The words that restrict an order to the messages of each key, and extend a total order to all nodes.
 PER_KEY, GLOBAL = "per_key", "global"
+#: The events that only `available` tells apart: a request for an update of replicas, an abort that the
+#: client wants, and one that refuses it.
+REQUEST, CANCEL, REFUSE = "request", "cancel", "refuse"
 #: The built-in methods whose last argument has a value type of the history.
 _TAKE_VALUES = ("write", "put", "enqueue", "add", "send", "apply", "show")
 

@@ -171,6 +171,10 @@ RENUMBER = "renumber"
 TAKES_MERGED = "takes merged"
 #: The kind of the mark that makes an `Atomic` an `on commit` block. Its text names the instance, if any.
 ON_COMMIT = "on commit"
+#: The kind of a mark that begins a branch in a process. Its argument must be true for the first step.
+GUARD = "guard"
+#: The kind of a mark in a process that assigns without a step. Its arguments are a map, keys and a value.
+STORE = "store"
 
 
 class Transact(enum.StrEnum):
@@ -205,6 +209,16 @@ def find_commit_mark(statement: object) -> Mark | None:
     """Return the mark of an `on commit` block; None for any other statement."""
     body = statement.body if isinstance(statement, Atomic) else ()
     return next((st for st in body if isinstance(st, Mark) and st.kind == ON_COMMIT), None)
+
+
+def expand_mark(statement: Statement) -> Require | Assign | None:
+    """Return the statement for which a mark of the kind `GUARD` or `STORE` stands, or else None."""
+    match statement:
+        case Mark(kind, (condition,)) if kind == GUARD:
+            return Require(condition)
+        case Mark(kind, (Global() as base, *keys, value)) if kind == STORE:
+            return Assign(Place(base, tuple(map(Key, keys))), value)
+    return None
 
 
 def is_emit(statement: object) -> TypeGuard[Mark]:
@@ -336,6 +350,8 @@ class Event(Node):
     args: tuple[Expr, ...] = ()
     #: It is an abort of a transaction that no partition can force.
     is_voluntary: bool = False
+    #: It is an abort that the spec states to be no response.
+    is_refusal: bool = False
 
 
 # statements that block: only in the code of a process

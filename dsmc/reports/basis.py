@@ -12,11 +12,18 @@ from dsmc.base.budget import hurry
 from dsmc.base.diagnostics import Diagnostic
 from dsmc.base.frozen import Frozen
 from dsmc.base.limits import LimitReached
-from dsmc.checker.configuration import Configuration, evaluate_configuration, read_configuration
+from dsmc.base.source import Span
+from dsmc.checker.configuration import (
+    Configuration,
+    evaluate_configuration,
+    quote_span,
+    read_configuration,
+)
 from dsmc.checker.options import Report
 from dsmc.checker.results import Result
 from dsmc.checker.review.warnings import find_warnings
 from dsmc.engine.stop import stop_of
+from dsmc.frontend.lower.requests import Inference
 from dsmc.frontend.project import Job
 
 _WIDTH = 110
@@ -53,12 +60,23 @@ class Basis(Frozen):
             "faults": list(configuration.faults),
             "component_assumptions": configuration.group_assumptions(),
             "majorities": {one.property: one.nodes.as_data() for one in configuration.majorities},
+            "inferred": {one.history: _describe_inference(one) for one in configuration.inferences},
             "punctual_threads": configuration.list_punctual(),
             "network": configuration.network or None,
             "detector": configuration.detector or None,
             "fairness": "declared" if configuration.fair else "none",
             "warnings": list(map(diagnostic_data, self.warnings)),
         }
+
+
+def _describe_inference(inference: Inference) -> dict[str, list[dict[str, Any]]]:
+    def describe(span: Span) -> dict[str, Any]:
+        return {"statement": quote_span(span), "file": span.source.name, "line": span.line}
+
+    return {
+        "requests": list(map(describe, inference.requests)),
+        "refusals": list(map(describe, inference.refusals)),
+    }
 
 
 def get_basis(report: Report) -> Basis:

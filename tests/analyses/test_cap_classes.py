@@ -178,3 +178,25 @@ def test_a_limit_of_the_model_is_named_as_unused(spec, command):
     path = spec(LAZY + "model m { explore at most 2 states; explore at most 9 seconds }")
     output = CliRunner().invoke(main, [command, str(path)]).output
     assert "not used: `explore at most 2 states`, `explore at most … seconds`" in output
+
+
+#: An edit that states a request or the reason for an abort, if any, and the class.
+STATED = {
+    "token_log": ("await has_token", "c.request; await has_token", "CP"),
+    "op_log_shipping": ("did := true;", "c.request; did := true;", "AP"),
+    "hat_constraint": ("tx.abort", "tx.cancel", "AP"),
+    "versioned_request": ("", "", "CP"),
+    "snapshot_gossip": ("", "", "AP"),
+}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", STATED)
+def test_requests_and_refusals_give_the_textbook_class(spec, monkeypatch, name):
+    monkeypatch.setattr("dsmc.analyses.cap.Family.decide", lambda *_: ())  # for speed
+    old, new, known = STATED[name]
+    data = classify(
+        spec((ROOT / f"tests/data/availability/{name}.dsm").read_text().replace(old, new))
+    )
+    assert data["class"] == known
+    assert [row["without"]["faults"] for row in data["rows"]] == [[]] * len(data["rows"])

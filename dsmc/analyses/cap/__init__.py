@@ -31,6 +31,7 @@ from dsmc.engine.progress import Watcher
 from dsmc.engine.stop import INTERRUPTED
 from dsmc.engine.time_left import TimeLeft
 from dsmc.frontend.guarantees import find_history, find_subject
+from dsmc.frontend.lower.requests import list_inferences
 from dsmc.frontend.lower.topology import Topology, find_topology
 from dsmc.frontend.project import Job
 from dsmc.frontend.syntax.ast import FaultClause
@@ -94,6 +95,7 @@ def cap(job: Job, options: Options, watch: Watcher | None = None) -> Table:
         tuple(shared),
         checker.is_interrupted,
         one_way,
+        list_inferences(program, (one.promise for one in requirements if one.promise)),
     )
 
 

@@ -12,6 +12,7 @@ from dsmc.base.frozen import Frozen
 from dsmc.checker.api import Report
 from dsmc.checker.results import Result
 from dsmc.engine.outcome import Verdict
+from dsmc.frontend.lower.requests import Inference
 from dsmc.frontend.project import Job
 from dsmc.histories.declarations import Subject
 from dsmc.ir.history import Promise
@@ -105,6 +106,8 @@ class Table(Frozen):
     interrupted: bool = False
     #: The broadcasts whose senders do not deliver their own messages.
     one_way: tuple[str, ...] = ()
+    #: The statements that were taken as requests and as refusals.
+    inferences: tuple[Inference, ...] = ()
 
     @property
     def cap_class(self) -> Class | None:

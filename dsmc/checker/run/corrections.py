@@ -17,6 +17,7 @@ from dsmc.checker.configuration import describe_clause, list_fault_clauses
 from dsmc.checker.run.inputs import list_own_files, list_settings, normalise
 from dsmc.frontend.compile import unchosen
 from dsmc.frontend.conditions import decide, fold_conditions
+from dsmc.frontend.guarantees import find_subject
 from dsmc.frontend.lower.flow.punctual import has_duration
 from dsmc.frontend.lower.procs import inline_procs
 from dsmc.frontend.project import Job
@@ -223,6 +224,13 @@ def _has_two_part_guarantee(_: Job, system: System) -> bool:
     return any(names.issuperset(observer.properties) for observer in system.observers)
 
 
+def _infers_availability(job: Job, system: System) -> bool:
+    if not any(isinstance(p, Temporal) and p.form == "available" for p in system.properties):
+        return False
+    kinds = map(find_subject, unchosen(job).histories)
+    return not {Subject.TRANSACTIONS, Subject.REPLICAS}.isdisjoint(kinds)
+
+
 CORRECTIONS: tuple[Correction, ...] = (
     Correction(
         "failure-as-progress",
@@ -303,6 +311,11 @@ CORRECTIONS: tuple[Correction, ...] = (
         _has_two_part_guarantee,
         is_in_system=False,
         switches=("monitors",),
+    ),
+    Correction(
+        "inferred-requests",
+        "`available` took some sends as requests, or aborts as refusals, by how they were written",
+        _infers_availability,
     ),
 )
 

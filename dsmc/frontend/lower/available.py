@@ -1,6 +1,6 @@
 """`available`: each request of a live node gets a response, whatever the partition.
 
-A request is an operation, a transaction, a message that asks for an update of replicas, or a broadcast
+A request is an operation, a transaction, a request for an update of replicas, or a broadcast
 that its sender must deliver. `majority` and `sticky` require a response only while the client can
 reach certain nodes. A refusal is no response.
 """
@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from functools import reduce
 
-from dsmc.frontend.guarantees import find_history, find_subject, is_temporal
+from dsmc.frontend.guarantees import find_history, find_subject, is_temporal, is_update_request
 from dsmc.frontend.lower.build import as_node
 from dsmc.frontend.lower.clients import Clients, is_completion, is_invocation, said
 from dsmc.histories.declarations import Subject
@@ -41,7 +41,7 @@ class Availability:
         clients = Clients(program, promise.history)
         self._addresses_sender = clients.addresses_sender
         self._clients, self._node, self._threads = clients.roles, clients.node, clients.threads
-        self._remote = [role for role in clients.roles if not clients.has_events(role)]
+        self._remote = clients.list_remote()
         self._cut = next((v for v in program.variables if v.name == CUT), None)
         name, flags = f"{promise.history}.{promise.property}", clients.each(t.BOOL)
         self._open = internal(f"{name}.open", flags)
@@ -83,8 +83,7 @@ class Availability:
         if event.kind == "crash":
             return (self._close_all(node),)
         if self._subject is Subject.REPLICAS:
-            remote = (lit(number, self._node) for number in _list_numbers(self._remote))
-            return tuple(map(self._close_all, (node, *remote))) if event.method == "apply" else ()
+            return self._track_update(event, node)
         place = (node, x.Convert(thread, self._threads))
         if is_invocation(event):
             return (*self._reject_overlap(event, place), assign(self._open, x.TRUE, *place))
@@ -93,7 +92,7 @@ class Availability:
         changed = (*self._record_refusal(event, place), assign(self._open, x.FALSE, *place))
         if self._turn is None or event not in self._renewing:
             return changed
-        return (*changed, assign(self._turn, x.negation(read(self._turn, *place)), *place))
+        return (*changed, _flip(self._turn, *place))
 
     def note_send(self, send: s.Send | s.Broadcast) -> s.Block:
         """Return the statements that precede a send, which may be synchronous and answered at once."""
@@ -115,6 +114,21 @@ class Availability:
             to = x.Convert(to, t.Set(self._node))
         known = read(self._met, node)
         return (assign(self._met, apply(Op.UNION, known, to, type=known.type), node),)
+
+    def _track_update(self, event: s.Event, node: x.Expr) -> s.Block:
+        """An update answers the requests of its own node, and those of all nodes that are no replicas."""
+        thread = lit(0, self._threads)
+        if is_update_request(event):
+            return (assign(self._open, x.TRUE, node, thread),)
+        if event.method != "apply":
+            return ()
+        answered = (node, *(lit(number, self._node) for number in _list_numbers(self._remote)))
+        closed = tuple(map(self._close_all, answered))
+        if self._turn is None or event not in self._renewing:
+            return closed
+        turn = self._turn
+        flips = (s.If(read(self._open, n, thread), (_flip(turn, n, thread),)) for n in answered)
+        return (*flips, *closed)
 
     def _track_broadcast(self, undelivered: Variable, event: s.Event, node: x.Expr) -> s.Block:
         own = read(undelivered, node)
@@ -144,15 +158,16 @@ class Availability:
 
     def _may_refuse(self, event: s.Event) -> bool:
         if event.kind == "does":
-            return event.method == "abort" and not event.is_voluntary and self._cut is not None
+            may_be_forced = event.method == "abort" and not event.is_voluntary
+            return event.is_refusal or (may_be_forced and self._cut is not None)
         return event.kind in ("refused", "unknown")
 
     def _record_refusal(self, event: s.Event, place: tuple[x.Expr, x.Expr]) -> s.Block:
-        """An abort is a refusal only during a partition."""
+        """An abort is a refusal only during a partition, unless the spec says so."""
         if self._denied is None or not self._may_refuse(event):
             return ()
         refuses = self._is_entitled(place[0])
-        if event.kind == "does" and self._cut is not None:
+        if event.kind == "does" and not event.is_refusal and self._cut is not None:
             refuses = conj(refuses, apply(Op.NE, read(self._cut), default(self._cut.type)))
         return (assign(self._denied, apply(Op.OR, read(self._denied, *place), refuses), *place),)
 
@@ -237,6 +252,10 @@ class Availability:
                 is_up = read(variable, x.Convert(node, role))
                 parts.append(x.Cond(apply(Op.IN, node, members), is_up, x.TRUE, t.BOOL))
         return conj(*parts)
+
+
+def _flip(flags: Variable, *place: x.Expr) -> s.Statement:
+    return assign(flags, x.negation(read(flags, *place)), *place)
 
 
 def _list_numbers(roles: Iterable[t.Role]) -> list[int]:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dsmc.base.source import Source, Span
+from dsmc.frontend.guarantees import is_update_request
 from dsmc.frontend.lower.build import node_type
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
@@ -37,6 +38,11 @@ class Clients:
         """Return whether an event of the history may belong to a node of a role."""
         return any(_is_by(event, role) for event in self.events)
 
+    def list_remote(self) -> list[t.Role]:
+        """Return the roles that request updates of replicas, but are no replicas themselves."""
+        others = [event for event in self.events if not is_update_request(event)]
+        return [role for role in self.roles if not any(_is_by(event, role) for event in others)]
+
     def addresses_sender(self, send: s.Event, node: x.Expr) -> x.Expr:
         """Return the condition that a node is a destination of its own message to a broadcast history."""
         if len(send.args) > 1:
@@ -50,7 +56,7 @@ class Clients:
         return x.FALSE
 
     def renewing(self) -> list[s.Event]:
-        """The events that end an operation in a step that may then begin another one."""
+        """The events that answer a request in a step that may then begin another one."""
         return [e for code in self._steps() for e in _renewed(code)]
 
     def _steps(self) -> list[list[s.Event]]:
@@ -96,9 +102,15 @@ def is_completion(event: s.Event) -> bool:
 
 
 def _renewed(events: list[s.Event]) -> list[s.Event]:
-    begins = [n for n, event in enumerate(events) if is_invocation(event)]
+    begins = [
+        n for n, event in enumerate(events) if is_invocation(event) or is_update_request(event)
+    ]
     last = begins[-1] if begins else 0
-    return [event for event in events[:last] if is_completion(event)]
+    return [event for event in events[:last] if is_completion(event) or _is_update(event)]
+
+
+def _is_update(event: s.Event) -> bool:
+    return (event.kind, event.method) == ("does", "apply")
 
 
 def said(text: str) -> Span:

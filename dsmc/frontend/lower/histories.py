@@ -8,7 +8,7 @@ and `convergent` variables of their own and a property of whole runs; no `Event`
 from __future__ import annotations
 
 from dsmc.base.frozen import replace
-from dsmc.frontend.guarantees import find_parts, has_quiescent_part, is_temporal
+from dsmc.frontend.guarantees import find_parts, has_quiescent_part, is_temporal, is_update_request
 from dsmc.frontend.lower.available import Availability
 from dsmc.frontend.lower.build import as_node, evaluate_for_errors
 from dsmc.frontend.lower.clients import Clients
@@ -166,6 +166,7 @@ class _Histories:
         about = (node, thread, *event.args)
         of_nodes = [name for name, history in self._histories.items() if not history.delegated]
         concerned = [event.history] if event.history else of_nodes
+        concerned = [] if is_update_request(event) else concerned
         told = [
             self._told(event, about, promise, variable)
             for name in concerned for promise, variable in self._observing.get(name, ())

@@ -11,8 +11,10 @@ from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.access import head_of, looked_at
-from dsmc.ir.protocol import Handler, NetworkKind, Program, QuorumHandler, RoleCode
+from dsmc.ir.names import ON_START
+from dsmc.ir.protocol import Handler, NetworkKind, Program, QuorumHandler, RoleAction, RoleCode
 from dsmc.ir.simplify import simplify_block
+from dsmc.ir.system import Fairness
 
 Sending = s.Send | s.Broadcast
 
@@ -61,7 +63,7 @@ class Routines:
     """The routines of a program, with procedures inlined and without the code that constants disable."""
 
     def __init__(self, program: Program) -> None:
-        program = map_all(procs(program), simplify_block)
+        program = map_all(procs(program), lambda block: simplify_block(_inline_messages(block)))
         self.all = [Routine(None, a.body, tuple(head_of(a))) for a in program.actions]
         for code in program.codes:
             self.all += _list_routines(code)
@@ -103,6 +105,28 @@ def list_kinds(message: x.Expr) -> list[str]:
         case x.Make(_, _, index) | x.Lit((index, *_)):
             return [names[index]]
     return names
+
+
+def is_message(value: x.Expr) -> bool:
+    """Return whether a value is a message."""
+    return isinstance(value.type, t.Message)
+
+
+def is_periodic(action: RoleAction) -> bool:
+    """Return whether it is a timeout or a fair action, and thus work of the protocol and no request."""
+    return action.fairness is not Fairness.NONE and action.name != ON_START
+
+
+def _inline_messages(block: s.Block) -> s.Block:
+    """Write each message that a `let` names where it is used, so that sends show their kinds."""
+    made: list[s.Statement] = []
+    messages: dict[str, x.Expr] = {}
+    for written in block:
+        (statement,) = s.substitute_in((written,), messages)
+        if isinstance(statement, s.Let) and is_message(statement.value):
+            messages[statement.name] = statement.value
+        made.append(s.map_parts(statement, lambda e: e, _inline_messages))
+    return tuple(made)
 
 
 def _may_coincide(one: t.Type | None, other: t.Type | None) -> bool:

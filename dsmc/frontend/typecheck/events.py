@@ -7,6 +7,7 @@ from collections.abc import Iterable
 from dsmc.base.diagnostics import did_you_mean
 from dsmc.base.frozen import replace
 from dsmc.base.source import Span
+from dsmc.frontend.guarantees import list_recordable
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck import expressions, messages
 from dsmc.frontend.typecheck.conversion import POISON
@@ -15,7 +16,7 @@ from dsmc.frontend.typecheck.scope import Env, Scope
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
-from dsmc.ir.history import History, Method
+from dsmc.ir.history import CANCEL, REFUSE, History, Method
 from dsmc.ir.types import Type
 
 
@@ -106,6 +107,9 @@ def done(scope: Scope, call: ast.Expr, env: Env, thread: x.Expr | None) -> tuple
         args = (x.Make(method.asks[0], args).at(call.span),)
     args += tuple(_check_destinations(scope, one, ghost) for one in destinations)
     made = _event(scope, of, "does", method, env, thread, args)
+    if method.name in (CANCEL, REFUSE):
+        is_voluntary = method.name == CANCEL
+        made = replace(made, method="abort", is_voluntary=is_voluntary, is_refusal=not is_voluntary)
     if isinstance(member.of, ast.Index):
         return _delegate(scope, made, member.of, ghost)
     return (made,)
@@ -186,7 +190,7 @@ def _asked(
     of = scope.histories.get(history.text)
     if of is None:  # it has a mistake
         return None
-    method = of.method(name)
+    method = next((one for one in list_recordable(of) if one.name == name), None)
     if method is None:
         said = (
             f"has no operation `{name}`"
@@ -200,7 +204,7 @@ def _asked(
 
 def _how(of: History, name: str) -> str:
     """What to write in the place of what cannot be asked."""
-    known = [m.name for m in of.methods]
+    known = [m.name for m in list_recordable(of)]
     if not name:
         return f"write {listed(f'{of.name}.{one}' for one in known)}"
     if name in ("begin", "end", "refused", "unknown") and not is_done(of):

@@ -127,7 +127,8 @@ def find_cap_basis(table: cap.Table) -> Basis:
     lost = [row for row in table.rows if row.availability and row.during.trace]
     first = next(table.partitions.list_faults(heals=False))
     faults = (lost[0].partitioned.faults[0] if lost else first).lines
-    return replace(basis, configuration=replace(basis.configuration, faults=faults))
+    configuration = replace(basis.configuration, faults=faults, inferences=table.inferences)
+    return replace(basis, configuration=configuration)
 
 
 def as_data(table: cap.Table) -> dict[str, Any]:
@@ -141,7 +142,7 @@ def as_data(table: cap.Table) -> dict[str, Any]:
         **table.partitions.topology.name_nodes().as_data(),
         "cut": _describe_scope(table),
         "keeps": [
-            {"declaration": _declare(one.promise), "faults": [f.text for f in one.faults]}
+            {"declaration": _declare(one.promise), "faults": [f.text for f in one.faults if f.text]}
             for one in table.keeps
         ],
         "notes": _list_notes(table),
@@ -169,7 +170,7 @@ def _describe_finding(finding: cap.Finding) -> dict[str, Any]:
         "note": result.note,
         "trace": None if result.trace is None else trace_data(result.trace),
         "vacuous": is_vacuous(result),
-        "faults": [faults.text for faults in finding.faults],
+        "faults": [faults.text for faults in finding.faults if faults.text],
     }
 
 

@@ -28,6 +28,7 @@ _WORDS = {
     "step": ("performs step {}", "step {}"),
     "compensate": ("compensates step {}", "compensate {}"),
     "end": ("ends the saga", "end"),
+    "request": ("requests an update", "request"),
     "apply": ("applies {}", "apply {}"),
     "show": ("shows {}", "show {}"),
     "forget": ("forgets its updates", "forget"),

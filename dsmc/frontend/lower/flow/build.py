@@ -105,6 +105,8 @@ class Builder:
         for statement in reversed(self._constants.fold(block)):
             if isinstance(statement, s.Mark) and statement.kind in (s.EMIT, s.DESCRIBE):
                 after = self._emit(statement, after)
+            elif expanded := s.expand_mark(statement):
+                after = self._emit(expanded, after)
             elif not isinstance(statement, s.Mark):
                 after = self._statement(statement, after, context)
         return after
@@ -116,7 +118,7 @@ class Builder:
         emits, first = self.graph.pass_emits(start, outside)
         return _Entry(start, emits, first, first >= outside)
 
-    def _emit(self, mark: s.Mark, after: int) -> int:
+    def _emit(self, mark: s.Statement, after: int) -> int:
         """An `emit` ends the step that leads to it, so that it adds no control point."""
         point = Point(mark.span.line, silent=True)
         point.emit, point.steps = mark, [Edge(after, body=(mark,))]

@@ -63,7 +63,7 @@ class Point:
     stands for it.
     At a `silent` point nothing ever stops: its steps are the ends of the steps that lead there.
     `fresh` are names that have their default when the point is reached from elsewhere.
-    The point of an `emit` is silent, and `emit` is its mark.
+    The point of an `emit` is silent, and `emit` is its mark. So are those of `GUARD` and `STORE`.
     """
 
     def __init__(self, line: int, *, silent: bool = False) -> None:
@@ -74,7 +74,7 @@ class Point:
         self.labels: list[str] = []
         self.steps: list[Edge] = []
         self.choices: list[tuple[s.Block, int]] = []
-        self.emit: s.Mark | None = None
+        self.emit: s.Statement | None = None
         self.same_as: int | None = None
 
 
@@ -98,7 +98,7 @@ class Graph:
 
     def pass_emits(self, number: int, least: int = 0) -> tuple[s.Block, int]:
         """The consecutive emits from a point, and the point after them or the first one below `least`."""
-        marks: list[s.Mark] = []
+        marks: list[s.Statement] = []
         while number >= least and (point := self.points[self.resolve(number)]).emit:
             marks.append(point.emit)
             number = point.steps[0].target

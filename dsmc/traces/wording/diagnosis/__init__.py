@@ -10,7 +10,7 @@ from collections.abc import Sequence
 
 from dsmc.base.frozen import replace
 from dsmc.histories import words
-from dsmc.ir.history import BROKEN, History
+from dsmc.ir.history import BROKEN, REQUEST, History
 from dsmc.ir.system import Property, Purpose, Quiescent, System
 from dsmc.traces.explanation.lasso import Claim
 from dsmc.traces.record.data import AnyTrace, Tag
@@ -38,6 +38,7 @@ def diagnose(
         broken = (n for n, state in enumerate(trace.states) if state[observer.variable] == BROKEN)
         story = story[: next(broken, len(story)) + 1]
         own = [e for e in list_entries(story) if e.history == observer.history.name]
+        own = [e for e in own if (e.kind, e.method) != (DOES, REQUEST)]  # no observer sees it
         kind = observer.history.object if observer.history.definition is None else ""
         if kind == "transactions":
             return diagnose_transactions(trace, observer, story, own)

@@ -1,0 +1,84 @@
+"""Finds what `available` needs to know about the structure of the code, which later passes flatten.
+
+Needs: no procedures. Leaves: the `majorities` of the program, `requests` on the sends that ask for an
+update of replicas, and `is_voluntary` on the aborts that no partition can force. Code for which
+that depends on the run is there twice, behind a test that takes no step.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+from dsmc.base.frozen import Frozen, replace
+from dsmc.base.source import Span
+from dsmc.frontend.guarantees import find_subject
+from dsmc.frontend.lower.faults.fail import fail
+from dsmc.frontend.lower.procs import procs
+from dsmc.frontend.lower.requests.aborts import is_abort, mark_aborts
+from dsmc.frontend.lower.requests.updates import mark_requests
+from dsmc.frontend.lower.routines import Sending
+from dsmc.frontend.lower.topology import find_topology
+from dsmc.histories.declarations import Subject
+from dsmc.ir import stmt as s
+from dsmc.ir.fresh import code_of
+from dsmc.ir.history import History, Promise
+from dsmc.ir.protocol import Majority, Program
+
+_MARKERS = {Subject.TRANSACTIONS: mark_aborts, Subject.REPLICAS: mark_requests}
+
+
+class Inference(Frozen):
+    """The statements to which `available` of a history gives a meaning that the spec does not state."""
+
+    history: str
+    #: The sends that count as requests for an update.
+    requests: tuple[Span, ...]
+    #: The aborts that can count as refusals during a partition.
+    refusals: tuple[Span, ...]
+
+
+def requests(program: Program) -> Program:
+    """Annotate the program for each guarantee of availability."""
+    for promise in filter(is_majority, program.promises):
+        found = Majority(promise.property, find_topology(program, [promise.history]).servers)
+        program = replace(program, majorities=(*program.majorities, found))
+    for history in _select_histories(program, program.promises):
+        program = _MARKERS[find_subject(history)](program, history.name)
+    return program
+
+
+def is_majority(promise: Promise) -> bool:
+    """Return whether a guarantee is `available(h, majority)`."""
+    return promise.guarantee == "available" and "majority" in promise.words
+
+
+def list_inferences(program: Program, promises: Iterable[Promise]) -> tuple[Inference, ...]:
+    """Return the requests and refusals that some guarantees make lowering infer in a typed program."""
+    found = []
+    for history in _select_histories(program, promises):
+        marked = _MARKERS[find_subject(history)](procs(fail(program)), history.name)
+        sends, aborts = [], []
+        for statement in (one for block in code_of(marked) for one in s.walk(block)):
+            if isinstance(statement, Sending) and history.name in statement.requests:
+                sends.append(statement.span)
+            elif is_abort(statement, history.name) and not _is_settled(statement):
+                aborts.append(statement.span)
+        if sends or aborts:
+            found.append(Inference(history.name, _sort(sends), _sort(aborts)))
+    return tuple(found)
+
+
+def _select_histories(program: Program, promises: Iterable[Promise]) -> list[History]:
+    """Return the histories of transactions and of replicas whose availability is guaranteed."""
+    names = {promise.history for promise in promises if promise.guarantee == "available"}
+    return [one for one in program.histories if one.name in names and find_subject(one) in _MARKERS]
+
+
+def _is_settled(abort: s.Event) -> bool:
+    return abort.is_voluntary or abort.is_refusal
+
+
+def _sort(spans: Iterable[Span]) -> tuple[Span, ...]:
+    """Inlining repeats statements, so each place is kept once."""
+    places = {(span.source.name, span.start): span for span in spans}
+    return tuple(places[key] for key in sorted(places))

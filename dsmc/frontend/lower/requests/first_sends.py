@@ -1,0 +1,74 @@
+"""Lets a send be a request only in the runs in which its code has not yet applied or received anything."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+
+from dsmc.base.frozen import Frozen, replace
+from dsmc.frontend.lower.requests.blocking import build_test
+from dsmc.frontend.lower.routines import Sending
+from dsmc.ir import expr as x
+from dsmc.ir import stmt as s
+from dsmc.ir import types as t
+from dsmc.ir.build import assign, read
+from dsmc.ir.system import Variable
+
+
+class LocalFlag(Frozen):
+    """A flag of code that runs as one step."""
+
+    name: str
+
+    @property
+    def value(self) -> x.Expr:
+        """The expression that reads it."""
+        return x.Local(self.name, t.BOOL)
+
+    def set(self, value: x.Expr, *, is_atomic: bool) -> s.Statement:
+        """Return the statement that changes it."""
+        return s.SetLocal(self.name, t.BOOL, value)
+
+
+class ThreadFlag(Frozen):
+    """A flag that each thread of a process has."""
+
+    variable: Variable
+    keys: tuple[x.Expr, ...]
+
+    @property
+    def value(self) -> x.Expr:
+        """The expression that reads it."""
+        return read(self.variable, *self.keys)
+
+    def set(self, value: x.Expr, *, is_atomic: bool) -> s.Statement:
+        """Return the statement that changes it, without a step of its own."""
+        if is_atomic:
+            return assign(self.variable, value, *self.keys)
+        return s.Mark(s.STORE, (read(self.variable), *self.keys, value))
+
+
+def restrict_requests(
+    body: s.Block,
+    history: str,
+    flag: LocalFlag | ThreadFlag,
+    applies: Callable[[s.Statement], bool],
+) -> s.Block:
+    """Return code that sets a flag at each update and receipt, and whose sends then request nothing."""
+
+    def rewrite(block: s.Block, is_atomic: bool) -> s.Block:
+        return tuple(made for one in block for made in rewrite_statement(one, is_atomic))
+
+    def rewrite_statement(one: s.Statement, is_atomic: bool) -> Iterator[s.Statement]:
+        note = flag.set(x.TRUE, is_atomic=is_atomic)
+        is_inside = is_atomic or isinstance(one, s.Atomic)
+        one = s.map_parts(one, lambda e: e, lambda block: rewrite(block, is_inside))
+        if isinstance(one, s.Receive):
+            yield replace(one, arms=tuple(replace(a, body=(note, *a.body)) for a in one.arms))
+        elif isinstance(one, Sending) and history in one.requests:
+            plain = replace(one, requests=one.requests - {history})
+            yield build_test(flag.value, (plain,), (one,), is_atomic=is_atomic).at(one.span)
+        else:
+            yield from (one, note) if applies(one) else (one,)
+
+    is_step = isinstance(flag, LocalFlag)
+    return (flag.set(x.FALSE, is_atomic=is_step), *rewrite(body, is_step))

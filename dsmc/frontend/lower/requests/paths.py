@@ -1,0 +1,106 @@
+"""Follows all paths through code without procedures, whatever blocks and jumps they pass."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Callable
+from typing import Generic, TypeVar
+
+from dsmc.base.frozen import replace
+from dsmc.ir import expr as x
+from dsmc.ir import stmt as s
+from dsmc.ir.simplify import simplify
+
+Fact = TypeVar("Fact")
+
+
+def is_injected(branch: s.Block) -> bool:
+    """Return whether a branch of a choice is a fault or the `or` block of a `try`, and no `either`."""
+    return any(_is_injected_throw(statement) for statement in branch[-1:])
+
+
+def _is_injected_throw(statement: s.Statement) -> bool:
+    return isinstance(statement, s.Throw) and bool(statement.label or statement.is_interrupt)
+
+
+class Paths(Generic[Fact]):
+    """A forward analysis that rewrites the code. Each loop is followed once.
+
+    `visit` gets each statement, in the order of the text, with the facts of the paths that reach it. It
+    returns the statement to keep, and the facts after it or, for a compound one, at the start of its blocks.
+    """
+
+    def __init__(
+        self, visit: Callable[[s.Statement, set[Fact]], tuple[s.Statement, set[Fact]]]
+    ) -> None:
+        self._visit = visit
+        #: The facts at the jumps whose target has not been reached yet.
+        self._jumps: dict[s.Statement, set[Fact]] = defaultdict(set)
+
+    def run(self, block: s.Block, start: Fact) -> tuple[s.Block, set[Fact]]:
+        """Return the rewritten block, and the facts of all paths that end it or jump out of it."""
+        made, facts = self._follow(block, {start})
+        return made, facts | self._land(lambda _: True)
+
+    def _follow(self, block: s.Block, facts: set[Fact]) -> tuple[s.Block, set[Fact]]:
+        made = []
+        for statement in block:
+            rewritten, facts = self._enter(*self._visit(statement, facts))
+            made.append(rewritten)
+        return tuple(made), facts
+
+    def _enter(self, statement: s.Statement, facts: set[Fact]) -> tuple[s.Statement, set[Fact]]:
+        match statement:
+            case s.Leave() | s.Throw() | s.Break() | s.Stop() | s.Return():
+                if not _is_injected_throw(statement):
+                    self._jumps[statement] |= facts
+                return statement, set()
+            case s.If(condition, then, orelse):
+                known = simplify(condition)
+                then, if_true = self._follow(then, set() if known == x.FALSE else facts)
+                orelse, if_false = self._follow(orelse, set() if known == x.TRUE else facts)
+                return replace(statement, then=then, orelse=orelse), if_true | if_false
+            case s.Choose(branches):
+                ends = [self._follow(branch, facts) for branch in branches]
+                made = replace(statement, branches=tuple(branch for branch, _ in ends))
+                return made, set().union(*(after for _, after in ends))
+            case s.Receive(arms):
+                ends = [self._follow(arm.body, facts) for arm in arms]
+                arms = tuple(replace(a, body=b) for a, (b, _) in zip(arms, ends, strict=True))
+                return replace(statement, arms=arms), set().union(*(after for _, after in ends))
+            case s.Loop() | s.While() | s.For():
+                return self._enter_loop(statement, facts)
+            case s.Try():
+                return self._enter_try(statement, facts)
+            case s.Scoped(name, body):
+                body, after = self._follow(body, facts)
+                return replace(statement, body=body), after | self._jumps.pop(s.Leave(name), set())
+            case s.Labelled() | s.Atomic() | s.Lock():
+                body, after = self._follow(statement.body, facts)
+                return replace(statement, body=body), after
+        return statement, facts
+
+    def _enter_loop(
+        self, loop: s.Loop | s.While | s.For, facts: set[Fact]
+    ) -> tuple[s.Statement, set[Fact]]:
+        outer = self._jumps.pop(s.Break(), set())
+        body, after = self._follow(loop.body, facts)
+        breaks, self._jumps[s.Break()] = self._jumps[s.Break()], outer
+        is_endless = isinstance(loop, s.Loop) or (
+            isinstance(loop, s.While) and simplify(loop.condition) == x.TRUE
+        )
+        return replace(loop, body=body), breaks if is_endless else facts | after | breaks
+
+    def _enter_try(self, statement: s.Try, facts: set[Fact]) -> tuple[s.Statement, set[Fact]]:
+        outer, self._jumps = self._jumps, defaultdict(set)
+        body, after = self._follow(statement.body, facts)
+        thrown = self._land(lambda one: isinstance(one, s.Throw) and statement.catches(one.error))
+        for jump, earlier in outer.items():
+            self._jumps[jump] |= earlier
+        # If only faults lead to the handler, it is visited, but its paths do not count.
+        handler, caught = self._follow(statement.handler, thrown or facts)
+        return replace(statement, body=body, handler=handler), after | caught if thrown else after
+
+    def _land(self, is_wanted: Callable[[s.Statement], bool]) -> set[Fact]:
+        wanted = [jump for jump in self._jumps if is_wanted(jump)]
+        return set().union(*map(self._jumps.pop, wanted))

@@ -1,0 +1,190 @@
+"""Infers with which messages a node asks for an update of replicas, if the spec does not record it."""
+
+from __future__ import annotations
+
+from dsmc.base.frozen import replace
+from dsmc.frontend.guarantees import has_requests
+from dsmc.frontend.lower.build import names_of, unique
+from dsmc.frontend.lower.requests.first_sends import LocalFlag, ThreadFlag, restrict_requests
+from dsmc.frontend.lower.requests.paths import Paths
+from dsmc.frontend.lower.routines import (
+    Routine,
+    Routines,
+    Sending,
+    is_message,
+    is_periodic,
+    list_kinds,
+)
+from dsmc.ir import expr as x
+from dsmc.ir import stmt as s
+from dsmc.ir import types as t
+from dsmc.ir.build import default, me, of_role
+from dsmc.ir.names import SELF, own
+from dsmc.ir.protocol import Process, Program, RoleAction
+from dsmc.ir.system import Purpose, Storage
+
+
+def mark_requests(program: Program, history: str) -> Program:
+    """Mark the sends that request an update of a history."""
+    return program if has_requests(program, history) else _Updates(program, history).mark_requests()
+
+
+class _Sources:
+    """Traces the values in one routine back to variables, parameters and the parts of messages.
+
+    It must be shown the statements in the order of the text.
+    """
+
+    def __init__(self, routines: Routines) -> None:
+        self._routines = routines
+        self._of_name: dict[str, set[str]] = {SELF: set()}
+        self._messages: dict[str, x.Expr] = {}
+
+    def trace(self, *values: x.Expr) -> set[str]:
+        """Return the variables and the outer locals from which some values are computed."""
+        found = set()
+        for name in self._routines.list_reads(values):
+            found |= {name} | self._of_name.get(name, set())
+        for name in set().union(*map(x.free_names, values)):
+            found |= self._of_name.get(name, {name})
+        return found
+
+    def resolve(self, send: Sending) -> Sending:
+        """Return a send whose message is written out, if a `let` names it."""
+        return replace(send, message=x.substitute(send.message, self._messages))
+
+    def note(self, statement: s.Statement) -> None:
+        """Record the value that a statement binds or stores."""
+        match statement:
+            case s.Let(name, value) | s.For(name, _, value) | s.Pick(name, _, value):
+                self._of_name[name] = set()  # the condition of a `pick` reads it
+                self._of_name[name] = self.trace(*s.exprs_of(statement))
+                self._messages.pop(name, None)
+                if isinstance(statement, s.Let) and is_message(value):
+                    self._messages[name] = x.substitute(value, self._messages)
+            case s.SetLocal(name) | s.Assign(s.Place(x.Global(name))):
+                earlier = self._of_name.get(name, set())
+                self._of_name[name] = earlier | self.trace(*s.exprs_of(statement))
+
+
+class _Updates:
+    """Finds the messages with which a node asks for an update of one history of replicas."""
+
+    def __init__(self, program: Program, history: str) -> None:
+        self._program, self._history = program, history
+        self._routines = Routines(program)
+        applying = [one for one in self._routines.all if any(map(self._applies, one.events))]
+        self._relevant = self._routines.find_influences(applying)
+        #: The variables of the replicas.
+        self._state = frozenset[str]().union(*(s.assigned(one.body) for one in applying))
+        #: The roles that apply updates on their own initiative.
+        self._autonomous = {routine.role for routine in applying if not routine.patterns}
+
+    def mark_requests(self) -> Program:
+        """Mark the sends of actions and processes. Timeouts count only if nothing else starts an update."""
+        marked = self._mark_code(with_periodic=False)
+        if self._autonomous or marked.codes != self._program.codes:
+            return marked
+        return self._mark_code(with_periodic=True)
+
+    def _mark_code(self, *, with_periodic: bool) -> Program:
+        variables = list(self._program.variables)
+        name = own(f"{self._history}.acted")
+
+        def mark(body: s.Block, action: RoleAction | None, flag: LocalFlag | ThreadFlag) -> s.Block:
+            if action and is_periodic(action) and not with_periodic:
+                return body
+            marked, depends_on_path = self._mark(body)
+            if not depends_on_path:
+                return marked
+            if isinstance(flag, ThreadFlag):
+                variables.append(flag.variable)
+            return restrict_requests(marked, self._history, flag, self._applies)
+
+        def mark_process(process: Process, role: t.Role) -> Process:
+            threads = t.Int(0, process.count - 1)
+            full = unique(f"{role.name}.{name}", names_of(variables))
+            flags = t.Map(threads, t.BOOL)
+            variable = of_role(full, role, flags, Storage.CONTROL, default(flags))
+            keys = me(role), x.Local(process.thread, threads)
+            flag = ThreadFlag(replace(variable, purpose=Purpose.AUXILIARY), keys)
+            return replace(process, body=mark(process.body, process.action, flag))
+
+        codes, local = [], LocalFlag(name)
+        for code in self._program.codes:
+            actions = tuple(replace(one, body=mark(one.body, one, local)) for one in code.actions)
+            threads = tuple(mark_process(one, code.role) for one in code.processes)
+            start = tuple(mark(block, None, local) for block in code.start)
+            codes.append(replace(code, start=start, actions=actions, processes=threads))
+        return replace(self._program, codes=tuple(codes), variables=tuple(variables))
+
+    def _mark(self, body: s.Block) -> tuple[s.Block, bool]:
+        """Mark the requests among the sends that some path reaches before any update or receipt.
+
+        Also return whether another path reaches one of them afterwards. In code that applies an update
+        only later or instead, a send takes the place of that update, whatever it carries.
+        """
+        sources, updates = _Sources(self._routines), any(map(self._applies, s.walk(body)))
+        depends_on_path = False
+
+        def visit(one: s.Statement, has_acted: set[bool]) -> tuple[s.Statement, set[bool]]:
+            nonlocal depends_on_path
+            sources.note(one)
+            if has_acted and (self._applies(one) or isinstance(one, s.Receive)):
+                return one, {True}
+            if isinstance(one, Sending) and False in has_acted:
+                send, is_instead = sources.resolve(one), updates and True not in has_acted
+                if self._leads_to_update(send) and (
+                    is_instead or not self._is_gossip(send, sources)
+                ):
+                    depends_on_path |= True in has_acted
+                    return replace(one, requests=one.requests | {self._history}), has_acted
+            return one, has_acted
+
+        marked, _ = Paths(visit).run(body, False)
+        return marked, depends_on_path
+
+    def _is_gossip(self, send: Sending, sources: _Sources) -> bool:
+        """Does a message carry the replica's state, and at most get another replica's state back?"""
+        if not self._is_state(sources, send.message):
+            return False
+        fields = send.message.args if isinstance(send.message, x.Make) else None
+        for receiver in (one for one in self._relevant if one.accepts(send)):
+            carriers = set()
+            for pattern in receiver.patterns:
+                if pattern.kind in list_kinds(send.message):
+                    values = fields or (send.message,) * len(pattern.bound)
+                    pairs = zip(pattern.bound, values, strict=True)
+                    carriers |= {b[0] for b, value in pairs if b and self._is_state(sources, value)}
+            if self._answers_with_update(receiver, send, carriers):
+                return False
+        return True
+
+    def _answers_with_update(self, receiver: Routine, send: Sending, carriers: set[str]) -> bool:
+        """Does a routine answer with something other than its state, or after it has issued an update?
+
+        An update is only merged if it comes from `carriers`, the fields that hold the sender's state,
+        and the sender's role could have issued it alone.
+        """
+        sources, answers, issues = _Sources(self._routines), [], False
+        for statement in s.walk(receiver.body):
+            sources.note(statement)
+            if isinstance(statement, s.Event) and self._applies(statement):
+                origins = sources.trace(*statement.args)
+                is_copy = not origins or not origins.isdisjoint(carriers)
+                issues |= not (is_copy and send.sender.type in self._autonomous)
+            elif isinstance(statement, Sending) and self._leads_to_update(statement):
+                is_forwarded = list_kinds(statement.message) == list_kinds(send.message)
+                answers += [] if is_forwarded else [self._is_state(sources, statement.message)]
+        return bool(answers) and (issues or not all(answers))
+
+    def _is_state(self, sources: _Sources, value: x.Expr) -> bool:
+        return not self._state.isdisjoint(sources.trace(value))
+
+    def _leads_to_update(self, send: Sending) -> bool:
+        return any(routine.accepts(send) for routine in self._relevant)
+
+    def _applies(self, statement: s.Statement) -> bool:
+        if not isinstance(statement, s.Event):
+            return False
+        return statement.history == self._history and statement.method == "apply"
