@@ -10,7 +10,7 @@ from dsmc.histories.isolation import levels
 from dsmc.histories.isolation.reading import read_history
 from dsmc.histories.verdict import Holds, Violated
 from dsmc.ir.ops import RangeError
-from tests.reference import datatypes, histories, liveness, scopes
+from tests.reference import availability, datatypes, histories, liveness, scopes
 from tests.reference.dispatch import PROPERTIES, Table, Unsupported
 from tests.reference.expressions import Context
 from tests.reference.liveness import always, eventually, make_test
@@ -38,6 +38,9 @@ def check_guarantee(graph, code):
     if sum(list_words(node) == [word, *variants] for node in guarantees) > 1:
         name += f"_{recorder.code.scope.prefix}{recorder.code.node.name.text}"
     is_object = isinstance(recorder, histories.Operations)
+    if word == "available" and not is_object and recorder.has_requests:
+        negated = availability.negate(recorder, variants, graph.states)
+        return {name: liveness.check_each(graph, negated)}
     if is_liveness(recorder, word):
         negate = negate_available if word == "available" else negate_convergent
         negate = negate if is_object else negate_own_delivery
@@ -62,7 +65,7 @@ def check_guarantee(graph, code):
 def is_liveness(recorder, word):
     if isinstance(recorder, histories.Operations):
         return word in ("available", "convergent")
-    return (recorder.kind, word) == ("broadcast", "available")
+    return word == "available"
 
 
 def find_invariant(recorder, word, variants):
@@ -174,6 +177,23 @@ def check_operations(recorder, record, word):
     return read_verdict(check.alone(history, word, specification, Budget()).verdict)
 
 
+def is_entitled(recorder, state, node, variants, clients):
+    """Must a node of one of the roles `clients` get a response in a state?"""
+    nodes = recorder.spec.nodes
+    if state.of(node).status != "up":
+        return False
+    reached = {
+        other
+        for other in nodes
+        if state.of(other).status == "up" and not {(node, other), (other, node)} & state.cut
+    }
+    if "majority" in variants:
+        servers = {n for n in nodes if n.group not in clients} or set(node.group.values)
+        return 2 * len(reached & servers) > len(servers)
+    contacts = recorder.get(state).contacts
+    return all(other in reached for own, other in contacts if own is node) or not variants
+
+
 def negate_available(recorder, variants):
     """Some client stays without a response for ever, although it is entitled to one."""
     spec = recorder.spec
@@ -186,19 +206,8 @@ def negate_available(recorder, variants):
 
     def is_waiting(state, client):
         record, node = recorder.get(state), client[0]
-        if state.of(node).status != "up" or client not in {*record.denied, *dict(record.pending)}:
-            return False
-        reached = {
-            other
-            for other in spec.nodes
-            if state.of(other).status == "up" and not {(node, other), (other, node)} & state.cut
-        }
-        if "majority" in variants:
-            servers = {n for n in spec.nodes if n.group not in clients} or set(node.group.values)
-            return 2 * len(reached & servers) > len(servers)
-        return (
-            all(other in reached for own, other in record.contacts if own is node) or not variants
-        )
+        is_unanswered = client in {*record.denied, *dict(record.pending)}
+        return is_unanswered and is_entitled(recorder, state, node, variants, clients)
 
     return [
         eventually(always(make_test(lambda state, c=(node, thread): is_waiting(state, c), True)))

@@ -3,7 +3,7 @@
 from typing import Any, NamedTuple
 
 from dsmc.frontend.syntax import ast
-from tests.reference import datatypes, guarantees, scopes
+from tests.reference import availability, datatypes, guarantees, scopes
 from tests.reference.dispatch import Table, Unsupported
 from tests.reference.expressions import Context, evaluate
 from tests.reference.state import Event, put
@@ -55,6 +55,13 @@ class Recorder:
         self.given = [code.scope.compute(code.node.start.value)] if code.node.start else []
         #: Whether an event has carried an option, which makes `none` the initial value.
         self.has_options = False
+        asked = [one for one in self.spec.properties if isinstance(one.node, ast.Guarantee)]
+        self.guarantees = [c.node for c in asked if c.scope.resolve(c.node.arguments[0]) is code]
+        #: The names and the variants of its guarantees.
+        self.asked = {one.name for one in self.guarantees} | scopes.list_names(
+            tuple(self.guarantees)
+        )
+        self.checks_availability = "available" in self.asked
 
     def get(self, state):
         return state.histories[self.number]
@@ -153,10 +160,7 @@ class Operations(Recorder):
             self.operations = {n: m for n, m in members.items() if isinstance(m, ast.Operation)}
             (self.variable,) = (m for m in members.values() if isinstance(m, ast.Variable))
             self.state_type = self.scope.make_type(self.variable.type)
-        asked = [one for one in self.spec.properties if isinstance(one.node, ast.Guarantee)]
-        asked = [one.node for one in asked if one.scope.resolve(one.node.arguments[0]) is code]
-        self.asked = {one.name for one in asked} | scopes.list_names(tuple(asked))
-        self.keeps_log = any(one.name not in _WITHOUT_LOG for one in asked)
+        self.keeps_log = any(one.name not in _WITHOUT_LOG for one in self.guarantees)
         choices = (False, True) if "linearizable" in self.asked else ()
         self.start = OperationRecord(frozenset(Attempt(c, self.make_object(c)) for c in choices))
 
@@ -310,7 +314,7 @@ def record_operation(run, node, context):
 
 def record_send(run, receiver):
     for recorder in run.spec.recorders.values():
-        if "sticky" in getattr(recorder, "asked", ()):
+        if "sticky" in recorder.asked:
             record = recorder.get(run.state)
             recorder.update(run, record._replace(contacts=record.contacts | {(run.node, receiver)}))
 
@@ -322,8 +326,8 @@ EVENTS = {
     "broadcast": ("send", "deliver"),
     "commit": ("vote", "decide"),
     "saga": ("step", "compensate", "end"),
-    "replicas": ("apply", "show", "forget"),
-    "transactions": ("begin", "read", "read_where", "write", "commit", "abort"),
+    "replicas": ("request", "apply", "show", "forget"),
+    "transactions": ("begin", "read", "read_where", "write", "commit", "abort", "cancel", "refuse"),
 }
 
 
@@ -343,6 +347,9 @@ class EventRecord(NamedTuple):
     has_fault: bool = False
     #: Whether a node has committed while the votes were not unanimous.
     has_early_commit: bool = False
+    #: For `available` of transactions and replicas; see `OperationRecord` for `contacts`.
+    requests: Any = None
+    contacts: frozenset = frozenset()
 
     def add(self, owner, event):
         logs = dict(self.logs)
@@ -364,10 +371,10 @@ def split_event(call):
 
 
 class Events(Recorder):
-    start = EventRecord()
-
     def __init__(self, code, number, kind):
         super().__init__(code, number, kind)
+        self.has_requests = self.checks_availability and kind in ("transactions", "replicas")
+        self.start = EventRecord(requests=availability.Requests() if self.has_requests else None)
         #: (role, event, whether it has an index) for each event in the code of a role.
         self.written = {
             (role, event[2], event[1] is not None)
@@ -389,6 +396,7 @@ class Events(Recorder):
     def crash(self, record, node):
         undelivered = frozenset(pair for pair in record.undelivered if pair[0] is not node)
         record = record._replace(crashed=record.crashed | {node}, undelivered=undelivered)
+        record = record._replace(requests=record.requests and record.requests.crash(node))
         if self.kind == "replicas" and dict(record.logs).get(node, [()])[-1] != ("crash",):
             return record.add(node, ("crash",))
         if self.kind == "transactions" and not self.has_indices:
@@ -400,7 +408,12 @@ class Events(Recorder):
         record, owner = self.get(run.state), (run.node, run.thread or 0)
         if index is not None:
             owner = (index, 0) if isinstance(index, Individual) else index
+        if self.has_requests:
+            record = record._replace(requests=availability.record_event(run, self, owner, name))
+        if name == "request":
+            return record
         if self.kind == "transactions":
+            name = "abort" if name in ("cancel", "refuse") else name
             if (name == "begin") == (owner in list_open_sessions(record)):
                 return guarantees.report_misuse(self, record, "the event is out of turn")
             if values:

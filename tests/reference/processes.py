@@ -583,7 +583,7 @@ def run_block(run, frame):
     return [run.push("statement", frame.code.scope.locate(items[index]), ())]
 
 
-@FRAMES("routine", "try", "atomic", "arm", "interruptible")
+@FRAMES("routine", "try", "atomic", "arm", "interruptible", "chosen")
 def leave(run, frame):
     return [run]
 

@@ -6,7 +6,16 @@ Each function gets the run, the statement and its context, and returns the runs 
 from typing import Any, NamedTuple
 
 from dsmc.frontend.syntax import ast
-from tests.reference import calls, datatypes, expressions, faults, histories, scopes, transactions
+from tests.reference import (
+    aborts,
+    calls,
+    datatypes,
+    expressions,
+    faults,
+    histories,
+    scopes,
+    transactions,
+)
 from tests.reference.dispatch import STATEMENTS, Unsupported
 from tests.reference.expressions import evaluate
 from tests.reference.processes import FRAMES, Frame, Local, Mark, is_constant, list_calls
@@ -282,8 +291,7 @@ def run_labelled(run, node, context):
 
 @STATEMENTS(ast.Either)
 def run_either(run, node, context):
-    run.push("label", None, Mark(None, run.can_pause))
-    return [run.fork().enter(branch, context.scope) for branch in node.branches]
+    return list(aborts.enter_branches(run, node, context))
 
 
 @STATEMENTS(ast.Pick)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from tests.support.laws import (
     asking,
+    availability,
     budgets,
     calls,
     capping,
@@ -18,6 +19,7 @@ from tests.support.laws import (
 
 _MODULES = (
     asking,
+    availability,
     budgets,
     calls,
     capping,

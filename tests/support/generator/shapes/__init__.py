@@ -9,6 +9,7 @@ from functools import partial
 from tests.support.generator.grafts import add_gate, add_helper, add_race, add_refusal, add_scan
 from tests.support.generator.properties import MIXES
 from tests.support.generator.shapes import (
+    availability,
     calls,
     closure,
     core,
@@ -153,6 +154,7 @@ SHAPES = {
         timing.write_retries, 3, mixes=(("safety", "rest", "temporal"),), is_unbounded=True
     ),
     "history": Shape(histories.write_history, 12),
+    "availability": Shape(availability.write_availability, 4, additions=0.3),
     "late commits": Shape(transactions.write_late_commits, 2),
     "shared sessions": Shape(transactions.write_shared_sessions, 4, additions=0.4),
     "near misses": Shape(near_misses.write_near_miss, 14, mixes=(("true",), *_SAFETY)),

@@ -1,0 +1,294 @@
+"""What `available` counts as a request for an update and as a refusal: stated, inferred and reported."""
+
+import json
+from random import Random
+
+import pytest
+from click.testing import CliRunner
+
+from dsmc.checker.api import compile_job, load, program_of
+from dsmc.checker.run.corrections import list_corrections
+from dsmc.cli import main
+from dsmc.frontend.lower.requests import list_inferences
+from tests.support.common import ROOT
+from tests.support.generator.shapes.availability import write_availability
+from tests.support.meaning.compare import compare
+from tests.support.meaning.sample import open_text
+
+DATA = ROOT / "tests/data/availability"
+PARTITION = "partition at most 1"
+
+
+def read(name):
+    return (DATA / f"{name}.dsm").read_text()
+
+
+def assert_interpreter_agrees(text):
+    with open_text(text) as sample:
+        outcome = compare(sample)
+    assert outcome.agrees, f"{outcome}\n{text}"
+
+
+# ---------------------------------------------------------------- aborts
+
+CLIENT = """message Read
+message Value
+event waiting
+history tx: transactions<0..0, 0..1> = 0
+role Server { on Read { reply Value } }
+role Client {
+  var ready: bool = true
+  var guard: mutex
+  timeout idle when not ready { ready := true }
+  proc cancel() { tx.abort }
+  proc finish(ok: bool) { if ok { tx.commit } else { tx.abort } }
+  proc wait() { receive { Value { tx.commit } } }
+  OTHER
+  process main { tx.begin; send Read to Server; CODE }
+}
+guarantee available(tx)
+"""
+WAIT = "receive { Value { tx.commit } }"
+HOLDER = "process other { lock guard { send Read to Server; receive { Value {} } } }"
+MATCHING = (
+    "proc end_with(v: option<bool>) { match v { some(_) => { tx.commit } none => { tx.abort } } }"
+)
+#: The end of the transaction, another member of the client, and the verdict under a partition.
+ABORTS = [
+    (f"either {{ {WAIT} }} or {{ tx.abort }}", "", "violated"),
+    (f"either {{ try {{ {WAIT} }} catch {{ skip }} }} or {{ tx.abort }}", "", "violated"),
+    (f"either {{ lock guard {{ {WAIT} }} }} or {{ tx.abort }}", "", "violated"),
+    (f"either {{ either {{ {WAIT} }} or {{ wait() }} }} or {{ tx.abort }}", "", "violated"),
+    (f"either {{ emit waiting; {WAIT} }} or {{ tx.abort }}", "", "violated"),
+    ("either { let k = 1; wait() } or { cancel() }", "", "violated"),
+    ("either { lock guard { tx.commit } } or { tx.abort }", HOLDER, "violated"),
+    ("either { ready := false; tx.abort } or { tx.abort }", "", "violated"),
+    ("either { await not ready; tx.commit } or { ready := false; tx.abort }", "", "violated"),
+    (
+        "either { tx.commit } or { receive { Value { tx.commit } timeout { tx.abort } } }",
+        "",
+        "violated",
+    ),
+    ("either { tx.commit } or { tx.abort; tx.begin; tx.abort }", "", "violated"),
+    ("either { tx.commit } or { cancel() }", "", "holds"),
+    (
+        "either { tx.commit } or { match some(ready) { some(_) => { cancel() } none => { tx.abort } } }",
+        "",
+        "holds",
+    ),
+    ("either { tx.commit } or { end_with(none) }", MATCHING, "holds"),
+    ("either { finish(true) } or { finish(false) }", "", "holds"),
+    ("either { tx.commit } or { try { lock guard { tx.abort } } catch { skip } }", "", "holds"),
+    ("either { lock guard { tx.commit } } or { tx.abort }", "", "holds"),
+    ("either { await ready; tx.commit } or { ready := false; tx.abort }", "", "holds"),
+    (
+        "atomic { either { var ok = false; ok := ready; require ok; tx.commit } or { cancel() } }",
+        "",
+        "holds",
+    ),
+    ("receive { Value { tx.commit } timeout { tx.cancel } }", "", "holds"),
+    ("either { tx.commit } or { tx.refuse }", "", "violated"),
+]
+
+
+@pytest.mark.sampled
+@pytest.mark.parametrize(("code", "other", "verdict"), ABORTS)
+def test_an_abort_is_a_response_only_if_the_client_had_a_choice(checked, code, other, verdict):
+    text = CLIENT.replace("CODE", code).replace("OTHER", other)
+    assert checked(text, PARTITION).result("available").word == verdict
+    assert_interpreter_agrees(f"{text}faults {{ {PARTITION} }}")
+
+
+def test_a_stated_refusal_needs_no_partition_and_still_aborts(checked):
+    text = """history tx: transactions<0..0, 0..1> = 0
+    role Site { process { tx.begin; tx.write(0, 1); tx[self].refuse; tx.begin; tx.read(0, 1); tx.commit } }
+    guarantee available(tx)
+    no aborted_read(tx)"""
+    report = checked(text)
+    assert [report.result(name).word for name in ("available", "no_aborted_read")] == [
+        "violated"
+    ] * 2
+
+
+# ---------------------------------------------------------------- requests
+
+
+def list_requests(spec, text):
+    program = program_of(*load(spec(text)))
+    return [
+        span.text for one in list_inferences(program, program.promises) for span in one.requests
+    ]
+
+
+@pytest.mark.parametrize(
+    "code",
+    [
+        "send Edit(0) to Master",
+        "send Edit(seen) to Master",
+        "let base = seen; send Edit(base) to Master",
+        "let edit = Edit(seen); send edit to Master",
+        "submit(seen)",
+    ],
+)
+@pytest.mark.parametrize("update", ["version", "base + 1"])
+def test_a_message_that_makes_a_master_issue_an_update_is_a_request(spec, code, update):
+    text = read("versioned_request").replace("send Edit(seen) to Master", code)
+    text = text.replace("(base) { version += 1; c.apply(version)", f"(base) {{ c.apply({update})")
+    procedure = "proc submit(base: 0..2) { send Edit(base) to Master }"
+    assert (
+        len(list_requests(spec, text.replace("role Editor {", f"role Editor {{ {procedure}"))) == 1
+    )
+
+
+@pytest.mark.parametrize(
+    "code",
+    [
+        "broadcast State(items) to others",
+        "let snapshot = items; broadcast State(snapshot) to others",
+        "var snapshot = items; snapshot += self; broadcast State(snapshot) to others",
+        "let state = State(items); broadcast state to others",
+        "for u in items { broadcast State({u}) to others }",
+        "share(items)",
+    ],
+)
+@pytest.mark.parametrize("answer", ["", "; reply Known(items)"])
+def test_passing_on_or_exchanging_the_state_is_no_request(spec, code, answer):
+    text = f"""message State(items: set<Replica>)
+    message Known(items: set<Replica>)
+    history c: replicas<Replica, set<Replica>>
+    role Replica[2] {{
+      var items: set<Replica> = {{}}
+      proc share(snapshot: set<Replica>) {{ broadcast State(snapshot) to others }}
+      proc merge(theirs: set<Replica>) {{ for u in theirs minus items {{ c.apply(u); items += u }} }}
+      action add when self not in items {{ items += self; c.apply(self) }}
+      process {{ {code} }}
+      on State(theirs) {{ merge(theirs){answer} }}
+      on Known(theirs) {{ merge(theirs) }}
+    }}
+    guarantee available(c)"""
+    assert list_requests(spec, text) == []
+
+
+def test_a_send_after_an_early_return_is_a_request(spec):
+    text = """message Submit
+    history c: replicas<0..0, bool>
+    role Site[2] {
+      proc update() { if self == Site.1 { c.apply(0); return }; send Submit to Site.1 }
+      on start { update() }
+      on Submit { c.apply(0) }
+    }
+    guarantee available(c)"""
+    assert list_requests(spec, text) == ["send Submit to Site.1"]
+
+
+@pytest.mark.parametrize("head", ["on start", "process", "process worker[2]"])
+@pytest.mark.parametrize(("updating", "verdict"), [("Site.1", "violated"), ("Site.2", "holds")])
+def test_a_send_is_a_request_in_the_runs_without_an_earlier_update(
+    checked, head, updating, verdict
+):
+    text = f"""message Submit
+    history c: replicas<0..0, bool>
+    role Site[2] {{
+      {head} {{ if self == {updating} {{ c.apply(0) }}; send Submit to Site.1 }}
+      on Submit {{ c.apply(0) }}
+    }}
+    guarantee available(c)
+    faults {{ {PARTITION} }}"""
+    assert checked(text).result("available").word == verdict
+    assert_interpreter_agrees(text)
+
+
+#: The site asks again as soon as it has its update.
+ENDLESS = """message Submit
+history c: replicas<0..0, bool>
+role Site {
+  on start { c.request; send Submit to Site }
+  on Submit { c.apply(0); c.request; send Submit to Site }
+}
+guarantee available(c)
+"""
+
+
+@pytest.mark.parametrize(("faults", "verdict"), [("", "holds"), ("lose at most 1", "violated")])
+def test_a_request_may_follow_an_update_in_one_step(checked, faults, verdict):
+    assert checked(ENDLESS, faults).result("available").word == verdict
+    assert_interpreter_agrees(f"{ENDLESS}faults {{ {faults} }}")
+
+
+def test_any_replica_answers_a_node_that_is_none(checked):
+    text = """message Submit
+    history c: replicas<0..0, bool>
+    role Site { on Submit { c.apply(0); c.show(true) } }
+    role Client { process { c.request; send Submit to Site } }
+    guarantee available(c)"""
+    assert checked(text).result("available").word == "holds"
+    assert checked(text, PARTITION).result("available").word == "violated"
+
+
+def test_a_stated_request_that_no_run_reaches_is_vacuous(checked):
+    text = read("versioned_request").replace(
+        "asked := true;", "asked := true; if seen > 2 { c.request };"
+    )
+    result = checked(text, PARTITION).result("available")
+    assert result.word == "holds"
+    assert "no run reaches `c.request`" in result.vacuity.text
+
+
+def test_observers_and_their_explanations_ignore_requests(checked):
+    text = """history c: replicas<0..0, bool>
+    role Site[2] { on start { c.request; c.apply(0); c.show(self == Site.1) } }
+    guarantee strong_convergence(c)"""
+    found, plain = (
+        checked(one).result("strong_convergence") for one in (text, text.replace("c.request;", ""))
+    )
+    assert found.word == "violated"
+    assert found.trace.diagnosis == plain.trace.diagnosis
+
+
+# ---------------------------------------------------------------- reports
+
+
+def run(*arguments):
+    return CliRunner().invoke(main, [*map(str, arguments), "--threads", "1"]).stdout
+
+
+@pytest.mark.parametrize("command", ["check", pytest.param("cap", marks=pytest.mark.slow)])
+@pytest.mark.parametrize(
+    ("name", "history", "key", "statement", "line"),
+    [
+        ("versioned_request", "c", "requests", "send Edit(seen) to Master", 14),
+        ("abort_beside_try", "tx", "refusals", "tx.abort", 12),
+    ],
+)
+def test_reports_name_what_was_inferred(spec, command, name, history, key, statement, line):
+    text = read(name)
+    path = spec(text.replace("guarantee available", "# ") if command == "cap" else text)
+    output = " ".join(run(command, path).split())
+    assert f"inferred {key} of {history}: `{statement}`" in output
+    assert f"{path.name}:{line})" in output
+    inferred = json.loads(run(command, path, "--json"))[0]["inferred"]
+    found = [{"statement": statement, "file": str(path), "line": line}]
+    assert inferred == {history: {"requests": [], "refusals": [], key: found}}
+
+
+def test_nothing_is_inferred_from_stated_events(spec):
+    for name, old, new in (
+        ("versioned_request", "send Edit", "c.request; send Edit"),
+        ("abort_beside_try", "tx.abort", "tx.refuse"),
+    ):
+        program = program_of(*load(spec(read(name).replace(old, new))))
+        assert list_inferences(program, program.promises) == ()
+
+
+@pytest.mark.sampled
+@pytest.mark.parametrize("seed", range(18))
+def test_the_interpreter_agrees_on_generated_specs(seed):
+    assert_interpreter_agrees(write_availability(Random(seed)))
+
+
+@pytest.mark.parametrize(
+    ("name", "expected"), [("versioned_request", ["inferred-requests"]), ("token_log", [])]
+)
+def test_saved_work_on_availability_is_corrected(name, expected):
+    (job,) = load(DATA / f"{name}.dsm")
+    assert [one.name for one in list_corrections(job, compile_job(job))] == expected

@@ -1,0 +1,21 @@
+"""Rewriting a send, an abort or a wait keeps `available` and the class."""
+
+from random import Random
+
+import pytest
+
+from tests.support.generator.shapes.availability import write_availability
+from tests.support.laws.subject import Spec
+from tests.support.laws.table import LAWS
+from tests.support.laws.trial import run_trial
+
+
+@pytest.mark.slow
+def test_rewrites_keep_availability():
+    compared = 0
+    for seed in range(8):
+        spec = Spec(f"seed {seed}", write_availability(Random(seed)))
+        trial = run_trial(spec, [LAWS["availability"]], seed)
+        assert trial.list_failures() == [], spec.text
+        compared += sum(outcome.agrees for outcome in trial.outcomes["availability"])
+    assert compared > 20

@@ -1,0 +1,98 @@
+"""`available` of transactions and of replicas (guarantees.md, "Consistency and availability")."""
+
+from typing import NamedTuple
+
+from tests.reference import aborts, guarantees, updates
+from tests.reference.liveness import always, eventually, make_test
+
+
+class Requests(NamedTuple):
+    """The part of a history's record that `available` reads. A client is a (node, thread) pair."""
+
+    waiting: frozenset = frozenset()
+    #: The clients that have had an odd number of responses. This tells a request from the next.
+    odd: frozenset = frozenset()
+    #: The variants of the guarantee under which a client was refused although it was entitled.
+    refused: frozenset = frozenset()
+
+    def answer(self, clients):
+        answered = self.waiting.intersection(clients)
+        return self._replace(waiting=self.waiting - answered, odd=self.odd ^ answered)
+
+    def crash(self, node):
+        return self.answer(client for client in self.waiting if client[0] is node)
+
+
+_VARIANTS = ((), ("majority",), ("sticky",))
+
+
+def record_event(run, recorder, client, name):
+    """Return the requests after an event."""
+    record = recorder.get(run.state)
+    requests = record.requests
+    if name == "request":
+        return requests._replace(waiting=requests.waiting | {(client[0], 0)})
+    if name == "apply":
+        updates.note_action(run, recorder)
+        replicas = {role for role, event, _ in recorder.written if event != "request"}
+        own = (
+            one for one in requests.waiting if one[0] is client[0] or one[0].group not in replicas
+        )
+        return requests.answer(own)
+    if name == "begin":
+        if client in requests.waiting:
+            guarantees.report_overlap(recorder, record)
+        return requests._replace(waiting=requests.waiting | {client})
+    if name in aborts.ABORTS and is_refusal(run, recorder, name):
+        entitled = {one for one in _VARIANTS if is_entitled(recorder, run.state, client[0], one)}
+        requests = requests._replace(refused=requests.refused | entitled)
+    return requests.answer([client]) if name in ("commit", *aborts.ABORTS) else requests
+
+
+def is_refusal(run, recorder, name):
+    is_chosen = aborts.take_choice(run, recorder)
+    if name != "abort":
+        return name == "refuse"
+    return bool(run.state.cut) and not is_chosen and aborts.can_notice_partition(run.spec)
+
+
+def list_replicas(spec):
+    return [r for r in spec.recorders.values() if r.kind == "replicas" and r.checks_availability]
+
+
+def record_receipt(run):
+    for recorder in list_replicas(run.spec):
+        updates.note_action(run, recorder)
+
+
+def record_send(run, node):
+    """Note the updates that a `send` or `broadcast` requests."""
+    for recorder in list_replicas(run.spec):
+        if updates.is_request(run, node, recorder):
+            requests = record_event(run, recorder, (run.node, 0), "request")
+            recorder.update(run, recorder.get(run.state)._replace(requests=requests))
+
+
+def is_entitled(recorder, state, node, variants):
+    clients = {role for role, event, _ in recorder.written if event == "begin"}
+    return guarantees.is_entitled(recorder, state, node, variants, clients)
+
+
+def negate(recorder, variants, states):
+    """A client is refused, or waits for ever for one response although it is entitled to it."""
+
+    def is_waiting(state, client, is_odd):
+        requests = recorder.get(state).requests
+        is_same = client in requests.waiting and (client in requests.odd) == is_odd
+        return is_same and is_entitled(recorder, state, client[0], variants)
+
+    def is_refused(state):
+        return tuple(variants) in recorder.get(state).requests.refused
+
+    clients = {client for state in states for client in recorder.get(state).requests.waiting}
+    waits = [
+        eventually(always(make_test(lambda state, c=client, b=bit: is_waiting(state, c, b), True)))
+        for client in clients
+        for bit in (False, True)
+    ]
+    return [eventually(make_test(is_refused, True)), *waits]
