@@ -22,6 +22,7 @@ def prepare(spec):
     drifts = [v.scope.compute(v.node.drift) for v, _ in spec.clocks if v.node.drift]
     drifts += [inf if c.limit is None else c.limit for c in faults.list_clauses(spec, "drift")]
     spec.drift = max(drifts, default=0) if spec.clocks else 0
+    spec.monitors = [node for node in spec.nodes if has_detector(spec, node.group)]
     spec.punctual = {role: waits.list_punctual(role) for role in spec.roles}
     parts = (part for role in spec.roles for routine in role.routines for part in routine.parts)
     can_wait = any(isinstance(part, ast.Sleep) or getattr(part, "after", None) for part in parts)
@@ -35,7 +36,6 @@ def prepare(spec):
         or any(form.bound is not None for form in spec.messages)
         or any(messages.find_form(q.node, q.scope).network == "synchronous" for q in quorums)
     )
-    spec.monitors = [node for node in spec.nodes if has_detector(spec, node.group)]
     if spec.detector not in DETECTORS:
         raise Unsupported(f"the detector {spec.detector}")
 
