@@ -196,7 +196,7 @@ def test_requests_and_refusals_give_the_textbook_class(spec, monkeypatch, name):
     monkeypatch.setattr("dsmc.analyses.cap.Family.decide", lambda *_: ())  # for speed
     old, new, known = STATED[name]
     data = classify(
-        spec((ROOT / f"tests/data/availability/{name}.dsm").read_text().replace(old, new))
+        spec((ROOT / f"tests/data/laws/availability/{name}.dsm").read_text().replace(old, new))
     )
     assert data["class"] == known
     assert [row["without"]["faults"] for row in data["rows"]] == [[]] * len(data["rows"])

@@ -15,7 +15,7 @@ from tests.support.generator.shapes.availability import write_availability
 from tests.support.meaning.compare import compare
 from tests.support.meaning.sample import open_text
 
-DATA = ROOT / "tests/data/availability"
+DATA = ROOT / "tests/data/laws/availability"
 PARTITION = "partition at most 1"
 
 
