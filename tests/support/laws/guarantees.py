@@ -104,7 +104,7 @@ def cap(subject, rng):
     for row in _tabulate(subject, "cap"):
         for cell in filter(None, map(row.get, ("without", "during", "partition_alone"))):
             if cell["verdict"] in ("holds", "violated"):
-                claims += [(row, cell["verdict"], faults) for faults in cell["faults"]]
+                claims += [(row, cell["verdict"], faults) for faults in cell["faults"] or [""]]
     for row, claimed, faults in rng.sample(claims, min(_SAMPLE, len(claims))):
         try:
             verdict = _judge_row(subject, row, faults)
