@@ -199,4 +199,5 @@ def test_requests_and_refusals_give_the_textbook_class(spec, monkeypatch, name):
         spec((ROOT / f"tests/data/laws/availability/{name}.dsm").read_text().replace(old, new))
     )
     assert data["class"] == known
-    assert [row["without"]["faults"] for row in data["rows"]] == [[]] * len(data["rows"])
+    for finding in (row["without"] for row in data["rows"]):
+        assert finding["faults"] == ([""] if finding["verdict"] == "violated" else [])

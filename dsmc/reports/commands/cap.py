@@ -163,14 +163,16 @@ def _describe_row(row: cap.Row) -> dict[str, Any]:
 
 
 def _describe_finding(finding: cap.Finding) -> dict[str, Any]:
+    """A violation always has the one argument of `--faults` that reproduces it, even if that is empty."""
     result = finding.result
+    is_violation = result.verdict is Verdict.VIOLATED
     return {
         "verdict": result.word,
         "steps": result.steps,
         "note": result.note,
         "trace": None if result.trace is None else trace_data(result.trace),
         "vacuous": is_vacuous(result),
-        "faults": [faults.text for faults in finding.faults if faults.text],
+        "faults": [faults.text for faults in finding.faults if faults.text or is_violation],
     }
 
 
