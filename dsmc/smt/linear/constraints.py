@@ -1,0 +1,211 @@
+"""Linear expressions over integer unknowns, and constraints on them in a normal form."""
+
+from __future__ import annotations
+
+import enum
+import itertools
+import math
+from collections.abc import Iterable, Mapping
+from typing import NamedTuple, TypeAlias
+
+#: A weighted sum of unknowns. Each item is the number of an unknown and its coefficient, which is not
+#: zero. The items are sorted.
+Form: TypeAlias = tuple[tuple[int, int], ...]
+
+
+class Linear(NamedTuple):
+    """A weighted sum of unknowns plus a constant. Without unknowns it is that constant."""
+
+    form: Form
+    offset: int = 0
+
+    def plus(self, other: Linear, factor: int = 1) -> Linear:
+        """Return `self + factor * other`."""
+        offset = self.offset + factor * other.offset
+        if not other.form:
+            return Linear(self.form, offset)
+        weights = dict(self.form)
+        for unknown, weight in other.form:
+            weights[unknown] = weights.get(unknown, 0) + factor * weight
+        return Linear(tuple(sorted(item for item in weights.items() if item[1])), offset)
+
+    def times(self, factor: int) -> Linear:
+        """Return `factor * self`."""
+        return ZERO.plus(self, factor)
+
+    def substitute(self, unknown: int, value: Linear) -> Linear:
+        """Replace an unknown by an expression."""
+        weight = find_weight(self.form, unknown)
+        return self.plus(value.plus(name_unknown(unknown), -1), weight) if weight else self
+
+    def rename(self, numbers: Mapping[int, int]) -> Linear:
+        """Give the unknowns other numbers. Those that are not listed keep theirs."""
+        return Linear(tuple(sorted((numbers.get(u, u), w) for u, w in self.form)), self.offset)
+
+    def evaluate(self, values: Mapping[int, int]) -> int:
+        """Return the value of the expression."""
+        return self.offset + sum(weight * values[unknown] for unknown, weight in self.form)
+
+
+ZERO = Linear(())
+
+
+def name_unknown(unknown: int) -> Linear:
+    """Return the expression that consists of one unknown."""
+    return Linear(((unknown, 1),))
+
+
+def find_weight(form: Form, unknown: int) -> int:
+    """Return the coefficient of an unknown, or 0 if it does not occur."""
+    for other, weight in form:
+        if other == unknown:
+            return weight
+    return 0
+
+
+class Relation(enum.IntEnum):
+    """How a constraint compares its form with its bound."""
+
+    AT_MOST = 0
+    AT_LEAST = 1
+    EQUAL = 2
+    DIFFERENT = 3
+
+
+AT_MOST, AT_LEAST, EQUAL, DIFFERENT = Relation
+_MIRRORED = {AT_MOST: AT_LEAST, AT_LEAST: AT_MOST, EQUAL: EQUAL, DIFFERENT: DIFFERENT}
+
+
+class Constraint(NamedTuple):
+    """A comparison of a form with a number. The form has no common divisor and begins with a positive
+    coefficient, so equivalent constraints are equal. Use `constrain` to make one.
+    """
+
+    form: Form
+    relation: Relation
+    bound: int
+
+    @property
+    def difference(self) -> Linear:
+        """The expression that the constraint compares with zero."""
+        return Linear(self.form, -self.bound)
+
+    def negate(self) -> Constraint:
+        """Return the constraint that is true exactly where this one is false."""
+        form, relation, bound = self
+        if relation is AT_MOST:
+            return Constraint(form, AT_LEAST, bound + 1)
+        if relation is AT_LEAST:
+            return Constraint(form, AT_MOST, bound - 1)
+        return Constraint(form, DIFFERENT if relation is EQUAL else EQUAL, bound)
+
+
+def constrain(value: Linear, relation: Relation) -> Constraint | bool:
+    """Compare an expression with zero. The result is a truth value if no unknown can change it."""
+    form, bound = value.form, -value.offset
+    if not form:
+        return (bound >= 0, bound <= 0, bound == 0, bound != 0)[relation]
+    divisor = form[0][1]
+    if divisor == 1:
+        return Constraint(form, relation, bound)
+    if divisor < 0:
+        return constrain(value.times(-1), _MIRRORED[relation])
+    divisor = math.gcd(*(weight for _, weight in form))
+    form = tuple((unknown, weight // divisor) for unknown, weight in form)
+    quotient, remainder = divmod(bound, divisor)
+    if remainder and relation in (EQUAL, DIFFERENT):
+        return relation is DIFFERENT
+    return Constraint(form, relation, quotient + bool(remainder and relation is AT_LEAST))
+
+
+class Interval(NamedTuple):
+    """The values that some constraints leave for one form. The ends may be infinite."""
+
+    low: float = -math.inf
+    high: float = math.inf
+    excluded: frozenset[int] = frozenset()
+
+    def restrict(self, relation: Relation, bound: int) -> Interval:
+        """Return the values that also satisfy a comparison. Neither end is an excluded value."""
+        low, high, excluded = self
+        if relation is DIFFERENT:
+            excluded |= {bound}
+        else:
+            low = low if relation is AT_MOST else max(low, bound)
+            high = high if relation is AT_LEAST else min(high, bound)
+        if not excluded:
+            return Interval(low, high)
+        while low in excluded:
+            low += 1
+        while high in excluded:
+            high -= 1
+        return Interval(low, high, frozenset(value for value in excluded if low < value < high))
+
+    @property
+    def is_empty(self) -> bool:
+        """Whether no value is left."""
+        return self.low > self.high
+
+    def find_smallest(self) -> int:
+        """Return the value nearest to zero. A tie is won by the positive one."""
+        if self.low >= 0 or self.high <= 0:
+            return int(self.low if self.low >= 0 else self.high)
+        nearest = (sign * size for size in itertools.count() for sign in (1, -1))
+        return next(value for value in nearest if value not in self.excluded)
+
+    def list_constraints(self, form: Form) -> list[Constraint]:
+        """Return the fewest constraints that leave these values for a form."""
+        if self.low == self.high:
+            return [Constraint(form, EQUAL, int(self.low))]
+        ends = ((AT_MOST, self.high), (AT_LEAST, self.low))
+        found = [Constraint(form, relation, int(end)) for relation, end in ends if is_finite(end)]
+        return found + [Constraint(form, DIFFERENT, value) for value in sorted(self.excluded)]
+
+
+UNBOUNDED = Interval()
+
+
+def is_finite(end: float) -> bool:
+    """Return whether an end of an interval is an integer."""
+    return type(end) is int
+
+
+def collect_intervals(constraints: Iterable[Constraint]) -> dict[Form, Interval]:
+    """Return what the constraints on each form leave for it."""
+    intervals: dict[Form, Interval] = {}
+    for form, relation, bound in constraints:
+        intervals[form] = intervals.get(form, UNBOUNDED).restrict(relation, bound)
+    return intervals
+
+
+def estimate_interval(form: Form, intervals: Mapping[Form, Interval]) -> Interval:
+    """Return bounds of a form that follow from those of its single unknowns."""
+    low: float = 0
+    high: float = 0
+    for unknown, weight in form:
+        own = intervals.get(((unknown, 1),), UNBOUNDED)
+        low += weight * (own.low if weight > 0 else own.high)
+        high += weight * (own.high if weight > 0 else own.low)
+    return Interval(low, high)
+
+
+def list_unknowns(constraints: Iterable[Constraint]) -> set[int]:
+    """Return the unknowns that occur in some constraints."""
+    return {unknown for constraint in constraints for unknown, _ in constraint.form}
+
+
+def select_connected(constraints: Iterable[Constraint], form: Form) -> list[Constraint]:
+    """Return the constraints that share unknowns with a form, directly or through each other."""
+    reached, found, rest = {unknown for unknown, _ in form}, list[Constraint](), list(constraints)
+    while True:
+        known, apart = len(reached), []
+        for constraint in rest:
+            unknowns = dict(constraint.form)
+            if reached.isdisjoint(unknowns):
+                apart.append(constraint)
+            else:
+                reached.update(unknowns)
+                found.append(constraint)
+        if len(reached) == known:
+            return found
+        rest = apart

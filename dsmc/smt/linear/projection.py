@@ -1,0 +1,232 @@
+"""Projects a conjunction of constraints onto some expressions, exactly, and gives it a canonical form.
+
+After a step, the integers of a state are expressions over the unknowns of all earlier choices. Projection
+restates their possible values in terms of the state alone, so that two states can be compared. It removes
+an unknown by substitution or by Fourier-Motzkin elimination, but only where that is exact for integers.
+Any other unknown stays, as a hidden one.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+from itertools import chain, product
+from typing import NamedTuple
+
+from dsmc.base.limits import poll
+from dsmc.smt.linear.constraints import (
+    AT_LEAST,
+    AT_MOST,
+    DIFFERENT,
+    EQUAL,
+    UNBOUNDED,
+    Constraint,
+    Linear,
+    collect_intervals,
+    constrain,
+    estimate_interval,
+    find_weight,
+    list_unknowns,
+    name_unknown,
+)
+
+#: An unknown stays hidden if its elimination would combine more pairs of bounds than this, or would
+#: split the result at more disequalities than that.
+_MOST_PAIRS, _MOST_SPLITS = 64, 3
+
+
+class Polyhedron(NamedTuple):
+    """The tuples of integers that the `slots` take where the constraints hold.
+
+    An unknown whose number is an index of `slots` equals that slot. Those with higher numbers are hidden.
+    """
+
+    slots: tuple[Linear, ...]
+    constraints: tuple[Constraint, ...]
+
+    def describe(self) -> tuple[Constraint, ...]:
+        """Return constraints in which unknown `i` stands for slot `i`, for every slot."""
+        slots = enumerate(self.slots)
+        equations = (constrain(slot.plus(name_unknown(i), -1), EQUAL) for i, slot in slots)
+        return (*self.constraints, *(one for one in equations if isinstance(one, Constraint)))
+
+
+def project(slots: Sequence[Linear], constraints: Iterable[Constraint]) -> list[Polyhedron]:
+    """Return polyhedra whose union has exactly the values of the slots. If there are several, some of
+    them may be empty.
+    """
+    # The given unknowns get negative numbers, which sets them apart from those of the result.
+    old = [_make_old(slot) for slot in slots]
+    renamed = [constrain(_make_old(one.difference), one.relation) for one in constraints]
+    return list(_eliminate(old, renamed))
+
+
+def _make_old(value: Linear) -> Linear:
+    return Linear(tuple([(~u, weight) for u, weight in reversed(value.form)]), value.offset)
+
+
+def _eliminate(slots: list[Linear], given: Sequence[Constraint | bool]) -> Iterator[Polyhedron]:
+    while (constraints := _tidy(given)) is not None:
+        poll()
+        if solved := _solve_equation(constraints) or _solve_slots(slots):
+            slots, given = _substitute(solved, slots, constraints)
+            continue
+        in_slots = {unknown for slot in slots for unknown, _ in slot.form}
+        unused = sorted(u for u in list_unknowns(constraints) - in_slots if u < 0)
+        bounds = [_collect_bounds(unknown, constraints) for unknown in unused]
+        chosen = min(filter(_is_exact, bounds), key=_count_pairs, default=None)
+        if chosen is None:
+            yield _number_hidden(slots, constraints)
+            return
+        if chosen.disequalities and not _has_room(chosen):
+            split = chosen.disequalities[0]
+            rest = [one for one in constraints if one != split]
+            for relation, step in ((AT_MOST, -1), (AT_LEAST, 1)):
+                side = Constraint(split.form, relation, split.bound + step)
+                yield from _eliminate(slots, [*rest, side])
+            return
+        pairs = product(chosen.lower, chosen.upper)
+        combined = [constrain(_combine(chosen.unknown, *pair), AT_LEAST) for pair in pairs]
+        given = [*(c for c in constraints if not find_weight(c.form, chosen.unknown)), *combined]
+
+
+def _tidy(given: Sequence[Constraint | bool]) -> list[Constraint] | None:
+    """Drop the constraints that others plainly imply. Return None if they plainly contradict."""
+    if False in given:
+        return None
+    intervals = collect_intervals(one for one in given if isinstance(one, Constraint))
+    constraints = []
+    for form, interval in intervals.items():
+        if interval.is_empty:
+            return None
+        implied = estimate_interval(form, intervals) if len(form) > 1 else UNBOUNDED
+        for one in interval.list_constraints(form):
+            if implied is UNBOUNDED or not implied.restrict(*one.negate()[1:]).is_empty:
+                constraints.append(one)
+    return constraints
+
+
+# ---------------------------------------------------------------- substitution
+
+
+def _isolate(zero: Linear, unknown: int) -> Linear:
+    """Solve `zero == 0` for an unknown whose coefficient is 1 or -1."""
+    return name_unknown(unknown).plus(zero, -find_weight(zero.form, unknown))
+
+
+def _solve_equation(constraints: Sequence[Constraint]) -> list[tuple[int, Linear]]:
+    """Solve one equation for an old unknown, or else for that of the last slot."""
+    for one in constraints:
+        if one.relation is EQUAL and (units := [u for u, w in one.form if abs(w) == 1]):
+            unknown = units[0] if units[0] < 0 else units[-1]
+            return [(unknown, _isolate(one.difference, unknown))]
+    return []
+
+
+def _solve_slots(slots: Sequence[Linear]) -> list[tuple[int, Linear]]:
+    """Replace old unknowns by those of the slots, in the order of the slots."""
+    solved: list[tuple[int, Linear]] = []
+    for index, given in enumerate(slots):
+        slot = _apply(solved, given)
+        if units := [u for u, weight in slot.form if u < 0 and abs(weight) == 1]:
+            solved.append((units[0], _isolate(slot.plus(name_unknown(index), -1), units[0])))
+    return solved
+
+
+def _apply(solved: Sequence[tuple[int, Linear]], value: Linear) -> Linear:
+    for unknown, solution in solved if value.form else ():
+        value = value.substitute(unknown, solution)
+    return value
+
+
+def _substitute(
+    solved: Sequence[tuple[int, Linear]], slots: list[Linear], constraints: list[Constraint]
+) -> tuple[list[Linear], list[Constraint | bool]]:
+    forms = dict.fromkeys(one.form for one in constraints)
+    values = {form: _apply(solved, Linear(form)) for form in forms}
+    changed = [
+        constrain(Linear(values[form].form, values[form].offset - bound), relation)
+        for form, relation, bound in constraints
+    ]
+    return [_apply(solved, slot) for slot in slots], changed
+
+
+# ---------------------------------------------------------------- Fourier-Motzkin elimination
+
+
+class _Bounds(NamedTuple):
+    """The constraints on one unknown. Each bound is an expression that is at least zero."""
+
+    unknown: int
+    lower: list[Linear]
+    upper: list[Linear]
+    disequalities: list[Constraint]
+
+
+def _collect_bounds(unknown: int, constraints: Iterable[Constraint]) -> _Bounds:
+    bounds = _Bounds(unknown, [], [], [])
+    for one in constraints:
+        if not (weight := find_weight(one.form, unknown)):
+            continue
+        if one.relation is DIFFERENT:
+            bounds.disequalities.append(one)
+            continue
+        for sign in {AT_LEAST: (1,), AT_MOST: (-1,), EQUAL: (1, -1)}[one.relation]:
+            (bounds.lower if sign * weight > 0 else bounds.upper).append(one.difference.times(sign))
+    return bounds
+
+
+def _count_pairs(bounds: _Bounds) -> int:
+    return len(bounds.lower) * len(bounds.upper)
+
+
+def _combine(unknown: int, lower: Linear, upper: Linear) -> Linear:
+    """Return the expression that is at least zero if a rational number lies between two bounds."""
+    return lower.times(-find_weight(upper.form, unknown)).plus(
+        upper, find_weight(lower.form, unknown)
+    )
+
+
+def _is_exact(bounds: _Bounds) -> bool:
+    """Return whether an integer lies between the bounds wherever a rational number does.
+
+    That is so if each pair of bounds has a unit coefficient, or is always far enough apart. The latter is
+    the dark shadow of Pugh's Omega test, and removes a quotient that nothing refers to any more.
+    """
+    if _count_pairs(bounds) > _MOST_PAIRS:
+        return False
+    if len(bounds.disequalities) > _MOST_SPLITS and not _has_room(bounds):
+        return False
+    for lower, upper in product(bounds.lower, bounds.upper):
+        a, b = find_weight(lower.form, bounds.unknown), -find_weight(upper.form, bounds.unknown)
+        if a > 1 and b > 1:
+            gap = _combine(bounds.unknown, lower, upper)
+            if gap.form or gap.offset < (a - 1) * (b - 1):
+                return False
+    return True
+
+
+def _has_room(bounds: _Bounds) -> bool:
+    """Return whether the unknown always has more values than its disequalities exclude."""
+    gaps = (_combine(bounds.unknown, *pair) for pair in product(bounds.lower, bounds.upper))
+    has_units = all(
+        abs(find_weight(bound.form, bounds.unknown)) == 1
+        for bound in (*bounds.lower, *bounds.upper)
+    )
+    return has_units and all(not g.form and g.offset >= len(bounds.disequalities) for g in gaps)
+
+
+def _number_hidden(slots: list[Linear], constraints: list[Constraint]) -> Polyhedron:
+    """Number the remaining old unknowns after the slots, in an order that their old numbers rarely affect."""
+
+    def drop_numbers(one: Constraint) -> tuple[object, ...]:
+        return sorted((max(u, -1), abs(weight)) for u, weight in one.form), abs(one.bound)
+
+    forms = [slot.form for slot in slots]
+    if any(form and form[0][0] < 0 for form in chain(forms, (one.form for one in constraints))):
+        forms += (one.form for one in sorted(constraints, key=drop_numbers))
+        hidden = dict.fromkeys(unknown for form in forms for unknown, _ in form if unknown < 0)
+        numbers = {unknown: len(slots) + n for n, unknown in enumerate(hidden)}
+        slots = [slot.rename(numbers) for slot in slots]
+        renamed = (constrain(one.difference.rename(numbers), one.relation) for one in constraints)
+        constraints = [one for one in renamed if isinstance(one, Constraint)]
+    return Polyhedron(tuple(slots), tuple(sorted(constraints)))
