@@ -1,11 +1,14 @@
 """Rejects a parameter or `pick` with more values than an engine can enumerate in one state.
 
-The type checker cannot: a condition may narrow the range, and the solver enumerates nothing.
+The type checker cannot: a condition may narrow the range, and the symbolic engine enumerates nothing.
 """
 
 from __future__ import annotations
 
-from dsmc.backends.narrow import staged
+import math
+from collections.abc import Iterable
+
+from dsmc.backends.narrow import narrow, staged
 from dsmc.base.diagnostics import Diagnostic, Mistakes
 from dsmc.base.source import Span
 from dsmc.ir import expr as x
@@ -13,39 +16,82 @@ from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.joining import ends_of
 from dsmc.ir.ops import Op
-from dsmc.ir.system import System
+from dsmc.ir.system import Param, System
+from dsmc.ir.width import list_choices
 
 MAX_CHOICES = 1 << 26
+#: No engine gets through a step whose choices have more combinations.
+_MOST_COMBINATIONS = 1 << 32
+_HELP = (
+    "use a smaller range; `dsmc check` and `dsmc simulate` handle wide ranges of integers, unless"
+    " `--engine python` or `--engine c` is given"
+)
 
 
-def check_count(count: int, span: Span) -> None:
-    """Raise `Mistakes` if a choice has too many values."""
-    if count > MAX_CHOICES:
+class TooManyChoices(Mistakes):
+    """A choice has more values than the explicit engines enumerate."""
+
+
+def check_count(count: int, limit: int = MAX_CHOICES, *, span: Span) -> None:
+    """Raise `TooManyChoices` if a choice has too many values."""
+    if count > limit:
         many = f"{count:,}" if count < 1 << 64 else "at least 2^64"
-        message = f"cannot enumerate {many} values of a choice; the limit is {MAX_CHOICES:,}"
-        help = (
-            "use a smaller range, or `dsmc check --engine z3`, which leaves choices to the solver"
-        )
-        raise Mistakes((Diagnostic("D306", message, span, "", help),))
+        message = f"cannot enumerate {many} values of a choice; the limit is {limit:,}"
+        raise TooManyChoices((Diagnostic("D306", message, span, "", _HELP),))
+
+
+def find_limit(domain: x.Expr) -> int:
+    """Return the most values of a domain. Those of a type other than integers are listed in advance."""
+    is_listed = isinstance(domain, x.Apply) and domain.op is Op.ALL and not ends_of(domain)
+    return t.MAX_DOMAIN if is_listed else MAX_CHOICES
 
 
 def may_be_wide(domain: x.Expr) -> bool:
     """Return whether a domain is a range or a set of subsets whose type admits too many values."""
     match domain:
         case x.Apply(Op.RANGE | Op.SUBSETS | Op.ALL, _, t.Set(of)):
-            return (t.size(of) or 0) > MAX_CHOICES
+            return (t.size(of) or 0) > find_limit(domain)
     return False
 
 
 def check_actions(system: System) -> None:
     """Raise `Mistakes` for a choice that is too wide in every state. Compiled code does not count."""
+    listed = [one for one in list_choices((), system.init) if find_limit(one.domain) < MAX_CHOICES]
     for action in (staged(one, system).action for one in system.actions):
-        picks = (one for one in s.walk(action.body) if isinstance(one, s.Pick))
-        for domain in (
-            *(param.domain for param in action.params),
-            *(pick.domain for pick in picks),
-        ):
-            check_count(_count_fewest(domain), domain.span)
+        listed += list_choices(action.params, action.body)
+    for domain in (choice.domain for choice in listed):
+        check_count(_count_fewest(domain), find_limit(domain), span=domain.span)
+
+
+def can_enumerate(system: System) -> bool:
+    """Return whether the explicit engines may get through every step. A state may still prove them wrong."""
+    domains = (choice.domain for step in _list_steps(system) for choice in list_choices(*step))
+    is_allowed = all(_count_fewest(domain) <= find_limit(domain) for domain in domains)
+    return is_allowed and all(
+        _count_combinations(param.domain for param in params) * _count_picks(block)
+        <= _MOST_COMBINATIONS
+        for params, block in _list_steps(system)
+    )
+
+
+def _list_steps(system: System) -> list[tuple[tuple[Param, ...], s.Block]]:
+    """Return the parameters and the code of the initialisation and of each action, after narrowing."""
+    actions = (staged(one, system).action for one in system.actions)
+    return [((), narrow(system.init, system)), *((one.params, one.body) for one in actions)]
+
+
+def _count_combinations(domains: Iterable[x.Expr]) -> int:
+    return math.prod(max(1, _count_fewest(domain)) for domain in domains)
+
+
+def _count_picks(block: s.Block) -> int:
+    """Return the combinations of the picks along the widest path through a block."""
+    count = _count_combinations(one.domain for one in block if isinstance(one, s.Pick))
+    for statement in block:
+        inner = max(map(_count_picks, s.blocks_of(statement)), default=1)
+        rounds = _count_combinations([statement.domain]) if isinstance(statement, s.For) else 1
+        count *= inner ** min(rounds, _MOST_COMBINATIONS.bit_length())
+    return count
 
 
 def _count_fewest(domain: x.Expr) -> int:

@@ -10,7 +10,8 @@ Any other property needs a `Proved` entry, and only this module makes a new one:
 1. `record_search`: the search has an `Exhausted` certificate, evaluated the property and never hit it.
    Only `search.loop` issues certificates. Each says if the proof is probabilistic (fingerprints) or
    bounded (`explore while`); the verdict is still "holds", and the report states the qualification.
-   A hit is dropped only if symmetry and a range error caused it (`CompiledSpace.recover_runs`).
+   A hit is dropped only if a range error hides its run (`StateSpace.recover_runs`). The symbolic engine
+   is exhausted only once its regions have passed an audit (`search.symbolic.audit`).
 2. `record_reduced_search`: the same on a reduced system, if every reduction preserves the property.
 3. `record_static_proofs`: a reduction proved it without a search, and what that assumes is proved.
 4. `record_temporal`: the graph of the system, or of a reduced one, has no fair violating cycle
@@ -349,11 +350,12 @@ def record_reduced_search(found: SearchResult, claims: Claims) -> Ledger:
 def _record_end(found: SearchResult, reductions: tuple[str, ...]) -> dict[int, Entry]:
     """Prove what an exhausted search evaluated and never hit. A hit without a run stays open."""
     lost = found.hit - found.runs.keys()
+    refused: dict[int, Entry] = {n: Open(reason) for n, reason in found.refused.items()}
     if isinstance(found.end, Unfinished):
-        return dict.fromkeys(lost, Open(found.end.reason))
+        return refused | dict.fromkeys(lost, Open(found.end.reason))
     proof = Proved(reductions, certificate=found.end)
     proofs: dict[int, Entry] = dict.fromkeys(found.end.evaluated - found.hit, proof)
-    return proofs | dict.fromkeys(lost, Open(NO_TRACE))
+    return proofs | refused | dict.fromkeys(lost, Open(NO_TRACE))
 
 
 def record_temporal(

@@ -19,7 +19,7 @@ from dsmc.ir.system import System
 from dsmc.reduce.plan import Reductions
 
 _CHOICES = {
-    "engine": ("auto", "python", "c", "z3"),
+    "engine": ("auto", "python", "c", "symbolic", "z3"),
     "strategy": ("states", "lineage"),
     "store": ("exact", "fingerprint"),
     "order": ("breadth", "depth"),

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dsmc.backends.python.machine import PythonMachine
+from dsmc.backends.python.wide import build_machine
 from dsmc.base.frozen import Frozen
 from dsmc.checker.coverage.vacuity import Probed, probed
 from dsmc.frontend.project import Job
@@ -55,4 +56,4 @@ class Subject(Frozen):
 def subject(job: Job, system: System) -> Subject:
     """Add the probes to a system, and generate its machine."""
     with_probes = probed(system)
-    return Subject(job, system, with_probes, PythonMachine(with_probes.system))
+    return Subject(job, system, with_probes, build_machine(with_probes.system))

@@ -29,7 +29,10 @@ def reject_ignored(options: Options, given: Collection[str]) -> None:
     flags = ", ".join(flag for flag, value in of_states.items() if value)
     is_python, is_z3, is_lineage = o.engine == "python", o.engine == "z3", o.strategy == "lineage"
     is_tuned = of_states["--store"] or of_states["--search"]
+    of_c = ("--checkpoint", "--store", "--search", "--cluster")
+    for_c = ", ".join(flag for flag in of_c if of_states[flag])
     conflicts = {
+        f"--engine symbolic cannot be combined with {for_c}": for_c and o.engine == "symbolic",
         "--workers needs --cluster; use --threads on one machine": o.workers and not o.cluster,
         "--cluster cannot be combined with --checkpoint": o.cluster and o.checkpoint,
         "--resume needs --checkpoint DIR": o.resume and not o.checkpoint,

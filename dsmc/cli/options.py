@@ -159,10 +159,10 @@ ENGINE = click.option(
 )
 CHECK_ENGINE = click.option(
     "--engine",
-    type=click.Choice(["auto", "python", "c", "z3"]),
+    type=click.Choice(["auto", "python", "c", "symbolic", "z3"]),
     default="auto",
-    help="auto (default) starts in Python and switches to C for large models. z3 runs bounded model"
-    " checking up to --depth, for ranges too large to enumerate.",
+    help="auto (default) starts in Python, switches to C for large models, and uses the symbolic engine"
+    " for wide ranges of integers. z3 runs bounded model checking up to --depth.",
 )
 THREADS = click.option(
     "--threads",

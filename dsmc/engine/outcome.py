@@ -86,7 +86,7 @@ class Provenance(Frozen):
 
 
 class SearchConfig(Frozen):
-    """Which engine searches (`auto`, `python`, `c`), and the settings of the C engine."""
+    """Which engine searches (`auto`, `python`, `c`, `symbolic`), and the settings of the C engine."""
 
     #: 0 uses as many as help.
     threads: int = 0
@@ -149,7 +149,7 @@ class Pump(Frozen):
 
 
 class Engine(Frozen):
-    """What the search ran on: `python`, or `c` with the compiler that made it (`tcc`, `cc`), and
+    """What the search ran on: `python`, `symbolic`, or `c` with the compiler that made it (`tcc`, `cc`), and
     threads. `note` says why it is not what one would expect.
     """
 
@@ -216,6 +216,9 @@ class Statistics(Frozen):
     reductions: ReductionList = ReductionList()
     #: The same as data: the switches of `Reductions` that took effect.
     applied: tuple[str, ...] = ()
+    #: Of the symbolic engine: the branches that Z3 showed to be infeasible, and the queries that it got.
+    pruned: int = 0
+    queries: int = 0
 
     @property
     def cause(self) -> Cause | None:

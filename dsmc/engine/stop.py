@@ -28,6 +28,8 @@ class Cause(enum.Enum):
     FIRST_FOUND = "only the first violation was requested"
     LOST_TRACE = "a trace could not be reconstructed"
     ALARM = "a possible violation has to be confirmed"
+    UNSUPPORTED = "the symbolic engine cannot handle {}"
+    FAILED_AUDIT = "the symbolic search failed its audit, which is a bug of dsmc: {}"
 
 
 #: After these, the same search could find out more.
@@ -38,29 +40,32 @@ RESUMABLE = frozenset(Cause) - {
     Cause.FIRST_FOUND,
     Cause.LOST_TRACE,
     Cause.ALARM,
+    Cause.UNSUPPORTED,
+    Cause.FAILED_AUDIT,
 }
 
 
 class Stop(str):
-    """A cause with the value of its limit.
+    """A cause with the value of its limit, or with a `detail` in words.
 
     It is also its own text, because `Statistics.stopped` and `Result.note` are public strings. Code
     branches on `cause_of`, never on the text.
     """
 
-    __slots__ = ("cause", "limit")
+    __slots__ = ("cause", "detail", "limit")
     cause: Cause
     limit: float
+    detail: str
 
-    def __new__(cls, cause: Cause, limit: float = 0) -> Self:
+    def __new__(cls, cause: Cause, limit: float = 0, detail: str = "") -> Self:
         """Derive the text from the cause."""
         value = _format_size(int(limit)) if cause is Cause.MEMORY_LIMIT else limit
-        stop = super().__new__(cls, cause.value.format(value))
-        stop.cause, stop.limit = cause, limit
+        stop = super().__new__(cls, cause.value.format(detail or value))
+        stop.cause, stop.limit, stop.detail = cause, limit, detail
         return stop
 
     def __reduce__(self) -> tuple[Any, ...]:
-        return Stop, (self.cause, self.limit)
+        return Stop, (self.cause, self.limit, self.detail)
 
 
 INTERRUPTED = Stop(Cause.INTERRUPTED)

@@ -132,6 +132,11 @@ EARLY = own(".early")
 OPTIONAL = "?"
 
 
+def name_initial_choice(variable: str) -> str:
+    """Return the name of the `pick` that gives a variable one of its initial values."""
+    return f"{own('first')}_{variable}"
+
+
 def name_component_fault(fault: str, instance: str) -> str:
     """Return the name of the action in which a fault strikes a component instance."""
     return f"{instance}.{own(fault)}"

@@ -13,18 +13,12 @@ MOST_ELEMENTS = 8
 
 
 def draw_value(of: t.Type, random: Random, most: int = MOST_ELEMENTS) -> t.Value:
-    """Return a plain value of a type, with at most `most` elements in each set, sequence and bag.
-
-    Half of the integers are at or next to a bound or zero.
-    """
+    """Return a plain value of a type, with at most `most` elements in each set, sequence and bag."""
     match of:
         case t.Bool():
             return random.random() < 0.5
         case t.Int(low, high):
-            edge = random.choice((low, low + 1, 0, 1, high - 1, high))
-            return (
-                edge if low <= edge <= high and random.randrange(2) else random.randint(low, high)
-            )
+            return draw_between(low, high, random)
         case t.Enum() | t.Symbols() | t.Role() | t.NodeId():
             return random.randrange(t.names_count(of))
         case t.Record(_, ((_, bag),)) if t.is_sparse(of):
@@ -43,6 +37,12 @@ def draw_value(of: t.Type, random: Random, most: int = MOST_ELEMENTS) -> t.Value
             return tuple(sorted(elements, key=lambda one: sort_key(element, one)))
         case _:
             raise AssertionError(of)
+
+
+def draw_between(low: int, high: int, random: Random) -> int:
+    """Return an integer of a range. Half of them are at or next to a bound or zero."""
+    edge = random.choice((low, low + 1, 0, 1, high - 1, high))
+    return edge if low <= edge <= high and random.randrange(2) else random.randint(low, high)
 
 
 def _is_inhabited(of: t.Variant, case: int) -> bool:

@@ -2,14 +2,17 @@
 
 from __future__ import annotations
 
+import functools
 import math
+from collections.abc import Iterable
 
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
-from dsmc.ir.expr import Apply, Expr, Lit, walk
+from dsmc.ir.expr import Apply, Expr, Lit, number, walk, whole
+from dsmc.ir.joining import ends_of
 from dsmc.ir.ops import Op
 from dsmc.ir.signatures import UNBOUNDED
-from dsmc.ir.system import Action, System
+from dsmc.ir.system import Action, Param, System
 
 
 def most_choices(system: System) -> int:
@@ -44,8 +47,8 @@ def count_elements(domain: Expr) -> int:
             assert isinstance(low.type, t.Int)
             assert isinstance(high.type, t.Int)
             return max(1, high.type.high - low.type.low + 1)
-        case Apply(Op.SUBSETS, (whole,)):
-            return 1 << min(count_elements(whole), 64)
+        case Apply(Op.SUBSETS, (superset,)):
+            return 1 << min(count_elements(superset), 64)
         case Lit(tuple() | frozenset() as values):
             return max(1, len(values))
         case _:
@@ -56,3 +59,69 @@ def _is_of_a_length(end: Expr) -> bool:
     """Does a range end with a sequence that has no bound, as a queue of messages has none?"""
     lengths = (part.type for part in walk(end) if isinstance(part, Apply) and part.op is Op.LEN)
     return any(isinstance(of, t.Int) and of.high >= UNBOUNDED for of in lengths)
+
+
+# ---------------------------------------------------------------- wide choices
+
+#: A choice among more integers than this is wide. The symbolic engine makes it an unknown.
+NARROW = 64
+
+
+def is_wide_integer(of: t.Type, narrow: int = NARROW) -> bool:
+    """Return whether a type is a range of more than `narrow` integers."""
+    return isinstance(of, t.Int) and of.high - of.low >= narrow
+
+
+@functools.cache
+def has_wide_integer(of: t.Type, narrow: int = NARROW) -> bool:
+    """Return whether a value of a type can hold a wide integer, other than as a key or in a dense set."""
+    if isinstance(of, t.Set):
+        return False
+    parts = (of.value,) if isinstance(of, t.Map) else t.parts(of)
+    return is_wide_integer(of, narrow) or any(has_wide_integer(part, narrow) for part in parts)
+
+
+def can_choose_symbolically(of: t.Type, narrow: int = NARROW) -> bool:
+    """Return whether a choice among all values of a type needs unknowns, and few cases besides."""
+    if not (has_wide_integer(of, narrow) and t.fixed(of)):
+        return False
+    parts = (of.value,) if isinstance(of, t.Map) else t.parts(of)
+    return all(
+        can_choose_symbolically(part, narrow) or (t.size(part) or 0) <= t.MAX_DENSE
+        for part in parts
+    )
+
+
+def make_domain(of: t.Type) -> Expr:
+    """Return the domain of a choice among all values of a type.
+
+    Integers that are too many to list are a range, which no stage turns into a set.
+    """
+    if isinstance(of, t.Int) and of.high - of.low >= t.MAX_DOMAIN:
+        return Apply(Op.RANGE, (number(of.low), number(of.high)), t.Set(of))
+    return whole(of)
+
+
+def is_wide_domain(domain: Expr, narrow: int = NARROW) -> bool:
+    """Return whether a parameter or `pick` over this domain is a wide choice."""
+    if isinstance(domain, Apply) and domain.op is Op.ALL:
+        return can_choose_symbolically(t.parts(domain.type)[0], narrow)
+    return count_elements(domain) > narrow and ends_of(domain) is not None
+
+
+def list_choices(params: Iterable[Param], block: s.Block) -> list[Param | s.Pick]:
+    """Return the parameters of a step, and the `pick` statements of its code."""
+    return [*params, *(one for one in s.walk(block) if isinstance(one, s.Pick))]
+
+
+def chooses_widely(action: Action) -> bool:
+    """Return whether an action has a wide choice."""
+    return any(is_wide_domain(one.domain) for one in list_choices(action.params, action.body))
+
+
+def list_wide_choices(system: System) -> list[Param | s.Pick]:
+    """Return the choices of which the symbolic engine makes unknowns."""
+    choices = list_choices((), system.init)
+    for action in system.actions:
+        choices += list_choices(action.params, action.body)
+    return [choice for choice in choices if is_wide_domain(choice.domain)]

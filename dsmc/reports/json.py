@@ -23,6 +23,7 @@ from dsmc.ir.names import shown
 from dsmc.ir.system import System
 from dsmc.reduce.symmetry.detect import explain_asymmetry
 from dsmc.reports.basis import diagnostic_data, get_basis
+from dsmc.reports.symbolic import list_symbolic_data
 from dsmc.traces.render.json import as_data as trace_data
 
 if TYPE_CHECKING:
@@ -55,7 +56,7 @@ def as_data(report: Report) -> dict[str, Any]:
             "used": s.reductions, "applied": list(s.applied),
             "not_symmetric": _not_symmetric(report.system),
         },
-        "notes": list(report.notes), **_rounds(report),
+        "notes": list(report.notes), **_rounds(report), **list_symbolic_data(report),
         "attempts": list(map(_attempt, report.attempts)),
         "not_shortest": [r.name for r in report.results if not r.shortest],
         "verified": {r.name: list(r.verified) for r in report.results if r.verified},

@@ -1,6 +1,6 @@
 """Chooses the engine for a search or a simulation. Python takes over if no C compiler works.
 
-The C engine and Ray are imported on first use, because most checks are small and need neither.
+The other engines and Ray are imported on first use, because most checks are small and need none of them.
 """
 
 from __future__ import annotations
@@ -54,6 +54,12 @@ def open_space(
     States that differ only by a permutation of the `symmetric` types count as one.
     """
     requested, note = time.perf_counter(), ""
+    if config.engine == "symbolic":
+        from dsmc.search.symbolic.space import SymbolicSpace
+
+        yield SymbolicSpace(machine, goal, symmetric, requested)
+        return
+    machine = machine.exact
     with ExitStack() as stack:
         space: StateSpace | None = None
         if config.engine != "python":

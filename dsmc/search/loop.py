@@ -112,7 +112,8 @@ class _Loop(Control):
     def _certify(self) -> Exhausted:
         """Issue the certificate for a space that was exhausted without reaching a limit."""
         space = self._space
-        return Exhausted(self._goal.properties | {space.error}, space.store, space.is_bounded)
+        evaluated = self._goal.properties.difference(space.list_refused()) | {space.error}
+        return Exhausted(evaluated, space.store, space.is_bounded)
 
     # ------------------------------------------------------------ limits
 
@@ -212,7 +213,7 @@ class _Loop(Control):
             stopped=_get_reason(end),
         )
         pump = space.get_growth() if statistics.cause in RESUMABLE else self._pump
-        return SearchResult(end, hit, runs, statistics, pump, notes)
+        return SearchResult(end, hit, runs, statistics, pump, notes, space.list_refused())
 
     def _collect_runs(self) -> Recovered:
         """Find the run to each hit, as far as the limits allow."""

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import enum
+from collections.abc import Mapping
 
 from dsmc.base.frozen import Frozen, replace
 from dsmc.engine.outcome import Pump, Run, Statistics
@@ -47,6 +48,8 @@ class SearchResult(Frozen):
     #: The run along which a channel grows without bound, if that stopped the search.
     pump: Pump | None = None
     notes: tuple[str, ...] = ()
+    #: The properties that the engine could not evaluate everywhere, each with the reason.
+    refused: Mapping[int, str] = {}
 
     def revoke(self, reason: str) -> SearchResult:
         """Return the result without its certificate, as if the search had stopped for a reason."""

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import enum
 from abc import ABC, abstractmethod
+from collections.abc import Mapping
 from typing import NamedTuple, Protocol
 
 from dsmc.engine.outcome import Pump, Run, Statistics
@@ -109,6 +110,10 @@ class StateSpace(ABC):
     @abstractmethod
     def list_hits(self) -> list[int]:
         """Return the properties that have been hit."""
+
+    def list_refused(self) -> Mapping[int, str]:
+        """Return the properties that could not be evaluated in some state, each with the reason."""
+        return {}
 
     @abstractmethod
     def find_run(self, prop: int) -> Run:

@@ -2,11 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
+from typing import TypeAlias
 
-from dsmc.backends.codec import low, mask, width
+from dsmc.backends.codec import Register, low, mask, width
 from dsmc.backends.python import runtime
 from dsmc.ir.types import Type
+
+#: Returns the values to try for a wide choice, given its type, the state, and the ends of a range.
+Sampler: TypeAlias = Callable[..., Iterable[Register]]
 
 
 class Pool:
@@ -15,8 +19,12 @@ class Pool:
     `observe` returns the function that advances an observer, given its variable and an event's number.
     """
 
-    def __init__(self, observe: Callable[[str, int], Callable[..., int]] | None = None) -> None:
-        self._observe = observe
+    def __init__(
+        self,
+        observe: Callable[[str, int], Callable[..., int]] | None = None,
+        sample: Sampler | None = None,
+    ) -> None:
+        self._observe, self.sample = observe, sample
         self.objects: dict[str, object] = {
             name: value for name, value in vars(runtime).items() if not name.startswith("_")
         }

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from functools import partial
 
-from dsmc.backends.choices import check_count, may_be_wide
+from dsmc.backends.choices import check_count, find_limit, may_be_wide
 from dsmc.backends.codec import (
     length_shift,
     low,
@@ -16,8 +16,10 @@ from dsmc.backends.python.expressions import Expressions
 from dsmc.backends.unroll import written_out
 from dsmc.ir import expr as x
 from dsmc.ir import types as t
+from dsmc.ir.joining import ends_of
 from dsmc.ir.ops import Op
 from dsmc.ir.types import Type
+from dsmc.ir.width import is_wide_domain
 
 #: A loop over a domain that can have more values polls at each of them.
 _SHORT_LOOP = 256
@@ -40,8 +42,12 @@ def _may_be_long(domain: x.Expr) -> bool:
     return False
 
 
-def choices(emit: Expressions, domain: x.Expr) -> str:
+def choices(emit: Expressions, domain: x.Expr, of: Type) -> str:
     """Return the distinct values of a parameter or `pick`, as `items` does, or fail if they are many."""
+    if emit.pool.sample and is_wide_domain(domain):
+        sample = emit.pool.name("sample", partial(emit.pool.sample, of), of)
+        with emit.unnamed():
+            return f"{sample}(s, {', '.join(map(emit.value, ends_of(domain) or ()))})"
     if not may_be_wide(domain):
         return items(emit, domain, distinct=True)
     check = emit.pool.name("check", partial(check_count, span=domain.span), domain.span)
@@ -51,8 +57,8 @@ def choices(emit: Expressions, domain: x.Expr) -> str:
                 count = f"1 << ({emit.value(whole)}).bit_count()"
             case x.Apply(Op.RANGE, (first, last)):
                 count = f"{emit.value(last)} - ({emit.value(first)}) + 1"
-            case _:
-                count = str(t.size(t.parts(domain.type)[0]))
+            case _:  # the values of the type are too many to list
+                return f"{check}({t.size(t.parts(domain.type)[0])}, {find_limit(domain)})"
     return f"({check}({count}) or {items(emit, domain)})"
 
 

@@ -18,7 +18,7 @@ from dsmc.backends.acting import actor
 from dsmc.backends.acting import labels as labels_of
 from dsmc.backends.codec import Register, decode, encode
 from dsmc.backends.python import piles
-from dsmc.backends.python.access import Pool
+from dsmc.backends.python.access import Pool, Sampler
 from dsmc.backends.python.emitter import Emitter
 from dsmc.backends.python.generate import (
     Part,
@@ -114,6 +114,9 @@ class PythonMachine:
     #: Under partial-order reduction, the tables that select the transitions of `expand`.
     stubborn: StubbornSets | None = None
 
+    #: Whether its wide choices take only some of their values (see `build_machine`).
+    is_sampled = False
+
     _initial = _define("initial", "initial")
     expand = _define("expand", "expand")
     state_deciders = _define("state_deciders", "deciders")
@@ -122,11 +125,12 @@ class PythonMachine:
     stuck_deciders = _define("stuck_deciders", "deciders")
     is_within = _define("is_within", "deciders")
 
-    def __init__(self, system: System) -> None:
+    def __init__(self, system: System, sample: Sampler | None = None) -> None:
         self.system = system
         self.layout = Layout(system)
-        self._pool = Pool(functools.partial(_build_observation, system))
+        self._pool = Pool(functools.partial(_build_observation, system), sample)
         self._parts: dict[Part, dict[str, Any]] = {}
+        self._initialised: _Initialisation | None = None
         self.error = next(n for n, p in enumerate(system.properties) if isinstance(p, NoError))
 
     @cached_property
@@ -153,6 +157,27 @@ class PythonMachine:
             code = compile(source, f"<{self.system.name}>", "exec")
         exec(code, namespace)  # noqa: S102
         return namespace
+
+    # ------------------------------------------------------------ wide choices
+
+    @property
+    def exact(self) -> PythonMachine:
+        """The machine that takes every step of the system. It has the same states."""
+        return self
+
+    def for_system(self, system: System) -> PythonMachine:
+        """Return a machine for a related system, which can make the choices of this one's runs."""
+        return PythonMachine(system)
+
+    def offer(self, of: Type, value: Value) -> None:
+        """Make sure that the wide choices of a type try a value."""
+
+    def admit(self, path: Sequence[State]) -> None:
+        """Make sure that the machine has the steps of a run of its system."""
+
+    def count_samples(self) -> int:
+        """Return a number that grows whenever `offer` or `admit` adds steps."""
+        return 0
 
     # ------------------------------------------------------------ the engine's side
 
@@ -258,29 +283,32 @@ class PythonMachine:
     def _number(self, action: Action) -> int:
         return self._numbers[action.name]
 
-    @cached_property
-    def _initialisation(self) -> tuple[list[tuple[State, tuple[Any, ...]]], RangeError | None]:
-        found: list[tuple[State, tuple[Any, ...]]] = []
-        try:
-            self._traced["initial"](found, [])
-        except RangeError as error:
-            return found, error
-        return found, None
+    @property
+    def _initialisation(self) -> _Initialisation:
+        if self._initialised is None or self._initialised.samples != self.count_samples():
+            found: list[tuple[State, tuple[Any, ...]]] = []
+            try:
+                self._traced["initial"](found, [])
+            except RangeError as error:
+                self._initialised = _Initialisation(found, error, self.count_samples())
+            else:
+                self._initialised = _Initialisation(found, None, self.count_samples())
+        return self._initialised
 
     @property
     def raw_starts(self) -> Sequence[tuple[State, tuple[Any, ...]]]:
         """Every way to initialise the system: the state and its encoded events."""
-        return self._initialisation[0]
+        return self._initialisation.ways
 
-    @cached_property
+    @property
     def starts(self) -> Starts:
         """The states of `initial`, each with the events of its initialisation."""
-        return Starts(self.raw_starts)
+        return self._initialisation.starts
 
     @property
     def start_error(self) -> RangeError | None:
         """The range error that ended initialisation early, if any."""
-        return self._initialisation[1]
+        return self._initialisation.error
 
     def _story(
         self, number: int, labels: tuple[Register, ...], events: tuple[Any, ...],
@@ -418,6 +446,19 @@ def _actors_of(number: int, action: Action) -> tuple[int, int | None]:
 
 
 _TAKING = frozenset({"receive", "lose", "reorder", "forget", "disown"})
+
+
+class _Initialisation:
+    """Every way to initialise a system, and the error that ended them early, given so many samples."""
+
+    def __init__(
+        self, ways: list[tuple[State, tuple[Any, ...]]], error: RangeError | None, samples: int
+    ) -> None:
+        self.ways, self.error, self.samples = ways, error, samples
+
+    @cached_property
+    def starts(self) -> Starts:
+        return Starts(self.ways)
 
 
 class Starts(Mapping[State, tuple[Event, ...]]):

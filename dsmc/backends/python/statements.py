@@ -201,8 +201,8 @@ class Statements(Assignments):
                 test = self.e.test(condition)
                 with self.e.knowing(_lasting(condition)):
                     self.inside(f"if {test}:", lambda: self._fresh_state(then, own=False))
-            case s.Pick(name, _, domain, where):
-                self._pick(name, domain, where, then)
+            case s.Pick():
+                self._pick(statement, then)
             case s.Choose(branches):
                 self._choose(branches, self._join(then, rest))
             case s.If(condition, yes, no):
@@ -239,10 +239,11 @@ class Statements(Assignments):
             self.line("ev = evs[-1]")
         self._fresh_state(body, own=False)
 
-    def _pick(self, name: str, domain: x.Expr, where: x.Expr, then: Then) -> None:
+    def _pick(self, pick: s.Pick, then: Then) -> None:
+        domain, where = pick.domain, pick.where
         self._reading(domain, where)
         self.flush()
-        local = self.e.local(name)
+        local = self.e.local(pick.name)
 
         def chosen() -> None:
             if where == x.TRUE:
@@ -253,7 +254,7 @@ class Statements(Assignments):
                     self.inside(f"if {test}:", lambda: self._way(then))
 
         self._remember()
-        self.inside(f"for {local} in {choices(self.e, domain)}:", chosen)
+        self.inside(f"for {local} in {choices(self.e, domain, pick.type)}:", chosen)
         self._forget()
 
     def _choose(self, branches: tuple[s.Block, ...], then: Then) -> None:

@@ -94,6 +94,8 @@ class Steps:
             w.line(f"{self._layout.names()} = {start!r}")
         else:
             w.line(f"p = {start}")
+        if self._pool.sample:
+            w.line("s = None")
         if w.logs:
             w.line("ev = ()")
             w.line("evs = []")
@@ -185,7 +187,7 @@ class Steps:
             then()
             return
         param, rest = params[0], params[1:]
-        items = choices(w.e, param.domain)
+        items = choices(w.e, param.domain, param.type)
 
         def chosen() -> None:
             if param.where == x.TRUE:

@@ -7,10 +7,11 @@ from collections.abc import Iterable, Iterator
 from random import Random
 from typing import Any
 
-from dsmc.backends.python.machine import ByAction, PythonMachine
+from dsmc.backends.python.machine import ByAction
 from dsmc.base.frozen import replace
 from dsmc.checker.audit.cells import Cells
 from dsmc.checker.audit.effort import Effort
+from dsmc.checker.audit.values import thin_out
 from dsmc.engine.growing import LOOK, EnoughError, Growing, some_of
 from dsmc.engine.judge import is_within
 from dsmc.engine.machine import State
@@ -42,7 +43,7 @@ class Stepper:
         self.every = range(len(system.actions))
         within = conjunction([system.within, system.expanded])
         #: Without actions, so that they are compiled only once.
-        self.machine = PythonMachine(replace(system, actions=(), within=within))
+        self.machine = thin_out(replace(system, actions=(), within=within))
         self.error = self.names[self.machine.error]
         observers = {observer.variable for observer in system.observers}
         self.cells = Cells(self.machine.layout)
@@ -59,7 +60,7 @@ class Stepper:
     @functools.cached_property
     def _actions(self) -> list[ByAction]:
         if new := tuple(action for action in self.system.actions if action not in self._compiled):
-            compiled = PythonMachine(replace(self.system, actions=new)).apart()
+            compiled = thin_out(replace(self.system, actions=new)).apart()
             self._compiled.update(zip(new, compiled, strict=True))
         return [self._compiled[action] for action in self.system.actions]
 

@@ -5,16 +5,21 @@ from __future__ import annotations
 from collections.abc import Iterable
 from random import Random
 
+from dsmc.backends.codec import Register, encode, members
+from dsmc.backends.python.machine import PythonMachine
+from dsmc.base.frozen import replace
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
-from dsmc.ir.random_values import draw_value
+from dsmc.ir.random_values import draw_between, draw_value
 from dsmc.ir.system import Param, System
-from dsmc.ir.width import most_choices
+from dsmc.ir.width import count_elements, list_wide_choices, most_choices
 from dsmc.smt.following import following
 from dsmc.smt.runs import Taken
 
 #: The most choices that one step of a narrowed system should have.
 _MOST_CHOICES = 1_000
+#: The random values that `thin_out` draws for a choice.
+_SOME_VALUES = 3
 
 
 def narrow_choices(system: System) -> System:
@@ -34,3 +39,26 @@ def narrow_choices(system: System) -> System:
             taken = [draw(n, a.params, a.body, count) for n, a in enumerate(system.actions)]
             narrowed = following(system, [draw(-1, (), system.init, count), *taken])
     return narrowed
+
+
+def thin_out(system: System) -> PythonMachine:
+    """Return a machine in which a very wide choice takes a few values that depend only on its range.
+
+    So a reduced system and its source make the same choices, and one can follow the other.
+    """
+    if all(count_elements(choice.domain) <= t.MAX_DENSE for choice in list_wide_choices(system)):
+        return PythonMachine(system)
+    # Narrowing would move the ends of a range, and differently in the two systems.
+    return PythonMachine(replace(system, tries_all=True), _list_some_values)
+
+
+def _list_some_values(of: t.Type, _state: object, *ends: int) -> Iterable[Register]:
+    random = Random(0)  # noqa: S311
+    if not ends:
+        if (t.size(of) or 0) <= t.MAX_DENSE:
+            return members(of)
+        return sorted({encode(of, draw_value(of, random)) for _ in range(_SOME_VALUES)})
+    low, high = ends
+    if high - low < t.MAX_DENSE:
+        return range(low, high + 1)
+    return sorted({low, high, *(draw_between(low, high, random) for _ in range(_SOME_VALUES))})

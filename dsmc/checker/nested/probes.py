@@ -24,7 +24,7 @@ class Probes(NamedTuple):
         """See `NestedVariant`."""
         options, machine = check.options, self.machine
         if machine.system.tries_all == options.narrow:
-            machine = PythonMachine(replace(machine.system, tries_all=not options.narrow))
+            machine = machine.for_system(replace(machine.system, tries_all=not options.narrow))
         query = Query(
             self.numbers,
             machine.error,

@@ -83,11 +83,12 @@ class Request(NamedTuple):
 def _choose_engine(request: Request) -> str:
     """Keep the user's engine, except bounded model checking, which decides too little.
 
-    If the choice is open and the parent needed C, a system of about its size begins with C.
+    If the choice is open and the parent needed C or the symbolic engine, a similar system begins with it.
     """
     if request.options.engine not in ("auto", "z3"):
         return request.options.engine
-    return "c" if request.statistics and request.statistics.engine.name == "c" else "auto"
+    used = request.statistics.engine.name if request.statistics else ""
+    return used if used in ("c", "symbolic") else "auto"
 
 
 def _select_properties(request: Request) -> tuple[str, ...]:

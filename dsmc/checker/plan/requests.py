@@ -57,6 +57,11 @@ class Query(Frozen):
     is_variant: bool = False
     #: If the properties are searched in groups, those that the reduced system keeps.
     group: frozenset[int] = frozenset()
+    #: Whether the counts of the explicit engines are asked for.
+    is_counted: bool = False
+    #: If the symbolic engine may take over from the explicit ones, the most choices that one
+    #: step may have, and otherwise 0. The runner fills it in.
+    width: int = 0
     #: These three are passed on to the `Goal` of each search.
     stop_at_any: frozenset[int] = frozenset()
     probes: frozenset[int] = frozenset()
@@ -92,6 +97,8 @@ class Budget(Frozen):
     """When the plan abandons an attempt. The user's limits apply as well."""
 
     states: int | None = None
+    #: Whether even a large budget ends the search at once, and not at a milestone.
+    is_exact: bool = False
 
 
 class Preparation(Frozen):
@@ -183,6 +190,12 @@ class Hunt(Frozen):
     part: Reduced | None = None
 
 
+class SymbolicCheck(Frozen):
+    """Decide the query with the symbolic engine, within some `work` or else within the user's limits."""
+
+    work: float | None
+
+
 class Snapshot(Frozen):
     """How far a running search is. `work` adds up all searches of its query, `hunted` all hunts."""
 
@@ -200,9 +213,9 @@ class Snapshot(Frozen):
 
 #: A piece of the plan: it yields requests, receives their results, and returns a conclusion.
 Steps: TypeAlias = Generator[
-    Attempt | Preparation | Hunt | Auditing | Incident | Announcement, Any, T
+    Attempt | Preparation | Hunt | SymbolicCheck | Auditing | Incident | Announcement, Any, T
 ]
-Advice: TypeAlias = Generator[Hunt | Preparation, Any, bool]
+Advice: TypeAlias = Generator[Hunt | Preparation | SymbolicCheck, Any, bool]
 
 
 class Supervisor(Protocol):

@@ -18,6 +18,7 @@ from dsmc.checker.findings import Outcome, skip_search
 from dsmc.checker.ledger import Ledger, record_runs, record_static_proofs, record_stop
 from dsmc.checker.plan import totals
 from dsmc.checker.plan.auditing import audit_round
+from dsmc.checker.plan.race import race
 from dsmc.checker.plan.requests import (
     Announcement,
     Attempt,
@@ -45,7 +46,7 @@ from dsmc.checker.plan.supervisors import (
 )
 from dsmc.engine.doubts import Doubt, DoubtKind
 from dsmc.engine.pumps import ENOUGH
-from dsmc.engine.stop import FIRST_FOUND, Cause, Stop, is_over
+from dsmc.engine.stop import CUT_OFF, FIRST_FOUND, Cause, Stop, is_over
 from dsmc.reduce.interface import Reduced
 
 #: The Python engine visits this many states in the time it takes to generate and compile C.
@@ -56,6 +57,9 @@ SATURATED_STATES = 3_000_000
 _MOST_WITHOUT_GROUPS = 2
 #: A further search would end at once.
 _CUT_SHORT = (Cause.ABANDONED, Cause.TIME_LIMIT, Cause.INTERRUPTED)
+#: These reductions need an explicit engine, or samples of its states.
+_NOT_SYMBOLIC = ("partial_order", "saturation")
+_NO_LIVENESS = Stop(Cause.UNSUPPORTED, detail="liveness, unless every run is proved to end")
 _NEVER_BLOCKS = "no_deadlock: proved without a search, because no process can block"
 _FULL_HISTORIES = "the monitors were inconclusive, so guarantees were checked on full histories"
 
@@ -64,8 +68,16 @@ Plan: TypeAlias = Steps[Outcome]
 
 def plan_searches(query: Query) -> Plan:
     """Decide a query."""
+    if query.config.engine == "symbolic":
+        return (yield from _check_symbolically(query))
     if query.only_hunt:
         return (yield from _hunt_once(query, query.only_hunt))
+    explicit = _check_explicitly(query)
+    may_race = query.width and not (query.is_counted or query.config.checkpoint)
+    return (yield from race(query, explicit) if may_race else explicit)
+
+
+def _check_explicitly(query: Query) -> Plan:
     plain = Attempt(Reason.INITIAL, query.wanted, query.config, supervisors=query.supervisors)
     may_reduce = query.reductions.any and not query.exhaustive
     if may_reduce:
@@ -73,6 +85,39 @@ def plan_searches(query: Query) -> Plan:
             yield from _check_separately(query, plain) if query.temporal else _check_safety(query)
         )
     return (yield from _check_liveness(query, plain) if query.temporal else _search(query, plain))
+
+
+def _check_symbolically(query: Query) -> Plan:
+    """Check safety with the static reductions, and liveness only where it reduces to quiescence."""
+    if query.only_hunt:
+        return skip_search(Stop(Cause.ABANDONED))
+    reductions = replace(
+        query.reductions.without(_NOT_SYMBOLIC),
+        after=min(query.reductions.after, PYTHON_STATES),
+        keep_lengths=query.reductions.keep_lengths or bool(query.shortest),
+    )
+    query = replace(query, reductions=reductions, hunt=False, guest=None)
+    needs_liveness = bool(query.temporal - query.temporal_probes)
+    safety = replace(
+        query,
+        wanted=query.wanted | ({query.error} if needs_liveness else set()),
+        temporal=frozenset(),
+    )
+    if reductions.any and not query.exhaustive:
+        found = yield from _check_safety(safety)
+    else:
+        plain = Attempt(Reason.INITIAL, safety.wanted, query.config, supervisors=query.supervisors)
+        found = yield from _search(safety, plain)
+    if not needs_liveness or found.statistics.stopped:
+        return found.add(record_stop(query.temporal, found.statistics.stopped))
+    if query.error in found.ledger.runs:
+        return found.add(record_stop(query.temporal, CUT_OFF))
+    yield from _announce_safety(query, found)
+    last = yield from _reduce_liveness(replace(query, wanted=frozenset()))
+    if last.statistics.depth:
+        found = totals.join_liveness(found, last)
+    reason = last.statistics.stopped or _NO_LIVENESS
+    return found.add(record_stop(query.temporal - found.ledger.decided, reason))
 
 
 def _hunt_once(query: Query, hunt: Hunt) -> Plan:
@@ -139,7 +184,8 @@ def _announce_safety(query: Query, found: Outcome) -> Steps[None]:
 
 def _reduce_liveness(query: Query) -> Plan:
     """Check temporal properties with reductions. Those that they cannot decide stay unknown."""
-    config = replace(query.config, engine="c", depth_first=False, fingerprints=False)
+    engine = "symbolic" if query.config.engine == "symbolic" else "c"
+    config = replace(query.config, engine=engine, depth_first=False, fingerprints=False)
     found, _ = yield from retry(replace(query, config=config), _search_for_lassos, skip_search())
     s = found.statistics
     used = s.reductions.attribute_to("liveness")
@@ -157,6 +203,8 @@ def _search_for_lassos(query: Query) -> Steps[Round]:
         if parts := restated.parts:
             found = yield Attempt(Reason.QUIESCENCE, query.wanted, query.config, part=parts[0])
             return Round((yield from audit_round(query, found, parts)), parts)
+    if query.config.engine == "symbolic":  # it has no state graph
+        return Round(skip_search())
     prepared: Prepared = yield Preparation(Reason.LIVENESS, wanted, query.reductions)
     if not prepared.parts:
         return Round(_end_early(prepared))
@@ -172,7 +220,8 @@ def _check_safety(query: Query) -> Plan:
     if after:
         first = Attempt(Reason.INITIAL, query.wanted, query.config, Budget(after))
         found = yield from _search(query, replace(first, supervisors=query.supervisors))
-        if not _is_over_budget(found):
+        # A reduction may remove what the symbolic engine cannot handle.
+        if not (_is_over_budget(found) or found.statistics.cause is Cause.UNSUPPORTED):
             return found
     groups: Sequence[frozenset[int]] = ()
     if query.reductions.slices_safety and len(query.names) > _MOST_WITHOUT_GROUPS:
@@ -405,6 +454,9 @@ def _search(query: Query, attempt: Attempt) -> Plan:
     Checkpoints need C. So does symmetry: Python canonicalises 100 states while C is compiled.
     """
     config, budget = attempt.config, attempt.budget
+    if config.engine == "symbolic":
+        symbolic: Outcome = yield attempt
+        return symbolic
     symmetric = attempt.part is not None and attempt.part.hints.symmetric
     if not (config.engine == "c" or config.checkpoint or (symmetric and config.engine == "auto")):
         python = replace(attempt, config=replace(config, engine="python"))

@@ -10,6 +10,7 @@ from functools import partial
 from itertools import islice
 
 from dsmc.backends.python.machine import ByAction, PythonMachine
+from dsmc.backends.python.wide import build_machine
 from dsmc.base.frozen import replace
 from dsmc.checker.coverage.count import REQUIRED, Passed
 from dsmc.checker.coverage.instrument import instrument_points, instrumented
@@ -41,7 +42,7 @@ def find_uncovered(check: Check) -> Passed:
     # A long timer can keep a point far beyond the depth at which messages begin to pile up.
     made = instrumented(marks, replace(lower(marks.program), ignores_piles=True))
     properties = tuple(p for p in made.system.properties if not isinstance(p, y.Reachable))
-    machine = PythonMachine(replace(made.system, properties=properties))
+    machine = build_machine(replace(made.system, properties=properties))
     points = {n: point for point, n in made.points if point.sort in REQUIRED}
     return _search(check, machine, points, set(points), Purpose.COVERED)
 
@@ -69,7 +70,7 @@ def find_unused_handlers(check: Check, report: Report) -> Passed | None:
     points = {n: point for n, point in points.items() if n in missed}
     found = Passed(tuple(points.values()), certain=True)
     if sought := missed and missed & list_possible(made.system):
-        found = _search(check, PythonMachine(made.system), points, sought, Purpose.HANDLERS)
+        found = _search(check, build_machine(made.system), points, sought, Purpose.HANDLERS)
     if check.cache and cause_of(found.why) in (None, Cause.STATE_LIMIT, Cause.UNBOUNDED_CHANNEL):
         numbers = [marks.points.index(point) for point in found.never]
         check.cache.answers.put(key, {"never": numbers, "certain": found.certain, "why": found.why})
@@ -91,10 +92,10 @@ def list_undecided_by_walks(system: y.System, numbers: set[int], steps: int) -> 
     timeouts, faults and retransmissions would keep nearly all walks from the end of a long exchange.
     """
     left, random = set(numbers), SplitMix(0)
-    machine = PythonMachine(system)
+    machine = build_machine(system)
     actions = machine.apart()
     quiescent = {n for n in numbers if isinstance(system.properties[n], y.Quiescent)}
-    idle = PythonMachine(replace(system, actions=()))  # compiles no action a second time
+    idle = build_machine(replace(system, actions=()))  # compiles no action a second time
     initial = some_of(idle.initial)
     violated: list[int] = []
 

@@ -12,6 +12,8 @@ from dsmc.ir.system import System
 
 #: One transition in Python. In C: for each word of a state, each collection and each observer.
 _PYTHON, _WORD, _COLLECTION, _OBSERVER = 5e-6, 2e-8, 6e-8, 2e-6
+#: One transition of the symbolic engine, with its share of the queries.
+_SYMBOLIC = 1e-4
 #: The factors for canonicalising a state, for selecting a stubborn set and for saturating a state.
 _SYMMETRY, _PARTIAL_ORDER, _SATURATION = 2.5, 4, 2
 #: Each further entry of a map of collections, such as the queue of a link: to copy it, and to
@@ -29,6 +31,8 @@ def estimate_cost(attempt: Attempt, original: System) -> float:
     """Return the work of one transition of an attempt."""
     if attempt.config.engine == "python":
         return _PYTHON
+    if attempt.config.engine == "symbolic":
+        return _SYMBOLIC
     from dsmc.backends.c.codegen.layout import Layout
 
     part = attempt.part

@@ -7,7 +7,15 @@ from typing import Any, Protocol
 
 from dsmc.base.frozen import replace
 from dsmc.base.work import measure_work
-from dsmc.checker.plan.requests import Attempt, Hunt, Preparation, Snapshot, Supervisor, follow
+from dsmc.checker.plan.requests import (
+    Attempt,
+    Hunt,
+    Preparation,
+    Snapshot,
+    Supervisor,
+    SymbolicCheck,
+    follow,
+)
 from dsmc.checker.results import LogEntry
 from dsmc.checker.run.costs import estimate_cost, estimate_overhead
 from dsmc.checker.run.pacing import Pacer
@@ -26,7 +34,8 @@ def ends_at_milestone(attempt: Attempt) -> bool:
     It then ends early in the first level that begins with that many states, which does not depend on
     the threads.
     """
-    return (attempt.budget.states or 0) > MOST_ON_ONE_THREAD and not attempt.liveness
+    is_large = (attempt.budget.states or 0) > MOST_ON_ONE_THREAD
+    return is_large and not (attempt.liveness or attempt.budget.is_exact)
 
 
 class Totals(Protocol):
@@ -43,7 +52,10 @@ class Pauses:
     """The work of the searches for one query, and of their pauses. `run` runs a supervisor's requests."""
 
     def __init__(
-        self, totals: Totals, system: System, run: Callable[[Hunt | Preparation], Any]
+        self,
+        totals: Totals,
+        system: System,
+        run: Callable[[Hunt | Preparation | SymbolicCheck], Any],
     ) -> None:
         self._totals, self._system, self._run = totals, system, run
         self._searched = self._hunted = self._side = 0.0

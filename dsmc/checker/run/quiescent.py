@@ -31,7 +31,7 @@ def check_quiescence(
     The result is in the numbers of the original. It has a doubt about each property that stays open.
     """
     assert attempt.part is not None
-    machine = PythonMachine(attempt.part.system)
+    machine = original.for_system(attempt.part.system)
     properties = machine.system.properties
     numbers = [query.names.index(prop.name) for prop in properties]
     restated = {n for n, prop in enumerate(properties) if isinstance(prop, y.Quiescent)}

@@ -8,6 +8,7 @@ import time
 from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
+from dsmc.backends.choices import TooManyChoices
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.diagnostics import Diagnostic
 from dsmc.base.frozen import replace
@@ -35,6 +36,7 @@ from dsmc.checker.plan.requests import (
     Prepared,
     Query,
     Reason,
+    SymbolicCheck,
     follow,
 )
 from dsmc.checker.plan.searches import plan_searches
@@ -42,6 +44,7 @@ from dsmc.checker.plan.supervisors import Deadline
 from dsmc.checker.results import LogEntry
 from dsmc.checker.run.announcing import Announcer
 from dsmc.checker.run.audits import run_audit
+from dsmc.checker.run.engines import choose_engine, switch_to_symbolic
 from dsmc.checker.run.hunts import choose_hunted, restrict_faults, run_randomly
 from dsmc.checker.run.incidents import warn
 from dsmc.checker.run.pacing import Companion, Pacer
@@ -109,8 +112,17 @@ class Runner:
         """
         began = time.perf_counter()
         query = replace(query, names=tuple(prop.name for prop in machine.system.properties))
+        query, notes = choose_engine(machine.system, query)
         execution = _Execution(self, machine, query, variant, note or variant, announcer)
-        found = follow(plan_searches(query), execution.run)
+        try:
+            found = follow(plan_searches(query), execution.run)
+        except TooManyChoices:  # a range has turned out to be wide in some state
+            if not query.width:
+                raise
+            query, notes = switch_to_symbolic(query)
+            execution = _Execution(self, machine, query, variant, note or variant, announcer)
+            found = follow(plan_searches(query), execution.run)
+        found = replace(found, notes=(*found.notes, *notes))
         before = execution.searched_until - began - found.statistics.seconds
         statistics = replace(found.statistics, preparation=max(0.0, before))
         return replace(found, statistics=statistics).add(execution.record_bounds())
@@ -185,7 +197,8 @@ class _Execution:
         return Ledger({number: Bounded(tuple(found)) for number, found in scopes.items()})
 
     def run(
-        self, request: Attempt | Preparation | Hunt | Auditing | Incident | Announcement
+        self,
+        request: Attempt | Preparation | Hunt | SymbolicCheck | Auditing | Incident | Announcement,
     ) -> Outcome | Prepared | None:
         """Run a request and log its cost. Verdicts that are known are announced first."""
         if self._announcer:
@@ -194,6 +207,8 @@ class _Execution:
             if self._announcer:
                 self._announcer.announce_proofs(request.found)
             return None
+        if isinstance(request, SymbolicCheck):
+            return self._check_symbolically(request)
         with phase(_name_phase(request)):
             result = self._run(request)
         if self._announcer and isinstance(result, Outcome):
@@ -393,7 +408,11 @@ class _Execution:
         """Check liveness in Python, on as many states as the search `before` has visited."""
         limits = replace(limits, states=before.states) if before.stopped else limits
         checked = check_temporal_in_python(
-            self._machine, fair=self._query.fair, limits=limits, watch=watch, stopped=before.stopped
+            self._machine.exact,
+            fair=self._query.fair,
+            limits=limits,
+            watch=watch,
+            stopped=before.stopped,
         )
         with overtime():
             ledger = record_temporal(checked.found, shortest=before.complete)
@@ -412,6 +431,15 @@ class _Execution:
         machine: PythonMachine, query: Query, attempt: Attempt, watch: Watcher
     ) -> Outcome:
         return _Execution(Runner(query.limits, watch), machine, query, "", "")._search(attempt)
+
+    def _check_symbolically(self, request: SymbolicCheck) -> Outcome:
+        """Follow the symbolic plan. It announces no proof, because the paused plan may go on."""
+        query, _ = switch_to_symbolic(self._query)
+        deadlines = () if request.work is None else (Deadline(request.work),)
+        query = replace(query, supervisors=deadlines)
+        found = self._runner.decide(self._machine, query, self._variant, self._note)
+        self.searched_until = time.perf_counter()
+        return found
 
     def _check_quiescence(self, attempt: Attempt) -> Outcome:
         from dsmc.checker.run.quiescent import check_quiescence
@@ -470,6 +498,7 @@ class _Execution:
             audit=False,
             supervisors=(Deadline(hunt.work),),
             guest=None,
+            width=0,
         )
         if hunt.reason in (Reason.NO_FAULTS, Reason.FEWER_FAULTS):
             found = self._search_with_fewer_faults(query, hunt)
@@ -500,7 +529,9 @@ class _Execution:
         static = query.reductions.without(("partial_order", "saturation"))
         static = replace(static, after=0) if alarms else static  # observers would use up its time
         query = replace(query, reductions=static, config=replace(query.config, engine="c"))
-        found = self._runner.decide(PythonMachine(system), query, reason.value, self._note)
+        found = self._runner.decide(
+            self._machine.for_system(system), query, reason.value, self._note
+        )
         runs = found.ledger.runs
         if query.error not in runs:
             self._safe_faults |= dict.fromkeys(query.wanted & found.ledger.proved, reason.value)

@@ -459,6 +459,7 @@ def _make_query(target: Subject, options: Options) -> Query:
         options.reductions,
         options.limits,
         exhaustive=options.to_the_end or target.is_counted or asks_nothing,
+        is_counted=options.to_the_end or target.is_counted,
         temporal=frozenset(temporals),
         fair=options.fair,
         temporal_probes=frozenset(n for n, p in temporals.items() if not p.form),

@@ -12,7 +12,7 @@ from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.fresh import Fresh, code_of
-from dsmc.ir.names import SELF, own
+from dsmc.ir.names import SELF, name_initial_choice, own
 from dsmc.ir.protocol import Handler, Program, RoleAction, RoleCode, Step
 from dsmc.ir.system import Construct, Fairness, Kind, Origin, Start, Variable
 
@@ -88,7 +88,7 @@ def set_first(variable: Variable, place: s.Place, start: Start) -> s.Block:
         return (s.Assign(place, x.Lit(t.default(place.type), place.type)).at(variable.span),)
     of = start.domain.type
     assert isinstance(of, t.Set | t.Seq | t.Bag)
-    name = f"{own('first')}_{variable.name}"
+    name = name_initial_choice(variable.name)
     value: x.Expr = x.Local(name, of.of)
     value = value if of.of == place.type else x.Convert(value, place.type)
     return (

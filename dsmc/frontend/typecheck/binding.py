@@ -10,17 +10,23 @@ from dsmc.frontend.typecheck.scope import Env, Scope
 from dsmc.ir import expr as x
 from dsmc.ir import types as t
 from dsmc.ir.types import Type
+from dsmc.ir.width import can_choose_symbolically, make_domain
 
 
 def bind(
-    scope: Scope, written: tuple[ast.Binder, ...], condition: ast.Expr | None, env: Env
+    scope: Scope,
+    written: tuple[ast.Binder, ...],
+    condition: ast.Expr | None,
+    env: Env,
+    *,
+    is_choice: bool = False,
 ) -> tuple[tuple[x.Binder, ...], Env]:
-    """Typed binders, and the environment in which their names are bound."""
+    """Typed binders, and the environment in which their names are bound. See `domain` for `is_choice`."""
     binders: list[x.Binder] = []
     for i, binder in enumerate(written):
         last = condition if i == len(written) - 1 else None
         for j, ident in enumerate(binder.names):
-            of_domain = domain(scope, binder.domain, env)
+            of_domain = domain(scope, binder.domain, env, is_choice=is_choice)
             element = _element(of_domain.type)
             names.check_unused(scope, ident, env)
             name = scope.fresh(ident.text)
@@ -52,9 +58,14 @@ def _element(of: Type) -> Type:
     return of.of if isinstance(of, t.Set | t.Seq | t.Bag) else t.UNKNOWN
 
 
-def domain(scope: Scope, written: ast.Expr, env: Env, hint: Type | None = None) -> x.Expr:
-    """What can be gone through: a set, a sequence or a bag; a type stands for all its values."""
-    found = _all_of_type(scope, written, env)
+def domain(
+    scope: Scope, written: ast.Expr, env: Env, hint: Type | None = None, *, is_choice: bool = False
+) -> x.Expr:
+    """What can be gone through: a set, a sequence or a bag; a type stands for all its values.
+
+    If one value is chosen, the type may be wide, because the symbolic engine does not enumerate it.
+    """
+    found = _all_of_type(scope, written, env, is_choice)
     if found is None:
         found = sparse_sets.unwrap(expressions.infer(scope, written, env, hint))
     match found.type:
@@ -79,7 +90,7 @@ def domain(scope: Scope, written: ast.Expr, env: Env, hint: Type | None = None) 
     return POISON
 
 
-def _all_of_type(scope: Scope, written: ast.Expr, env: Env) -> x.Expr | None:
+def _all_of_type(scope: Scope, written: ast.Expr, env: Env, is_choice: bool) -> x.Expr | None:
     match written:
         case ast.GenericType():
             of = types.resolve(scope, written)
@@ -93,6 +104,8 @@ def _all_of_type(scope: Scope, written: ast.Expr, env: Env) -> x.Expr | None:
     if isinstance(of, t.Unknown):
         return POISON
     values = t.size(of)
+    if is_choice and can_choose_symbolically(of):
+        return make_domain(of).at(written.span)
     if values is None or values > t.MAX_DOMAIN:
         many = "no bound" if values is None else f"{values} values"
         scope.problems.add(

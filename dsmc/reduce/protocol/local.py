@@ -16,10 +16,12 @@ from dsmc.ir import system as y
 from dsmc.ir import types as t
 from dsmc.ir.access import Keys, of_property, reads
 from dsmc.ir.build import conj, me, read
+from dsmc.ir.joining import ends_of
 from dsmc.ir.names import FROM
 from dsmc.ir.ops import Op
 from dsmc.ir.simplify import simplify
 from dsmc.ir.system import LOST
+from dsmc.ir.width import count_elements
 from dsmc.reduce.plan import Generation
 from dsmc.reduce.protocol.formulas import evaluated
 from dsmc.reduce.protocol.network import Network, Route, Step, without_drop
@@ -321,11 +323,17 @@ class Process:
 
 
 def find_condition(step: Step) -> x.Expr:
-    """Return the guard of a step, and that a `pick` at its start has a choice."""
+    """Return the guard of a step, and that a `pick` at its start has a choice.
+
+    A range that is too wide to quantify over is left out, unless its ends alone decide that.
+    """
     match step.body:
         case (s.Pick(name, of, domain, where) as first, *_) if _may_be_empty(first):
-            some = x.Fold(x.Quantifier.EXISTS, (x.Binder(name, of, domain, x.TRUE),), where, t.BOOL)
-            return conj(step.guard, some)
+            if count_elements(domain) <= t.MAX_DENSE:
+                binder = x.Binder(name, of, domain, x.TRUE)
+                return conj(step.guard, x.Fold(x.Quantifier.EXISTS, (binder,), where, t.BOOL))
+            if where == x.TRUE and (ends := ends_of(domain)):
+                return conj(step.guard, x.Apply(Op.LE, ends, t.BOOL))
     return step.guard
 
 

@@ -39,6 +39,7 @@ from dsmc.reports.document import (
     name_property,
     title,
 )
+from dsmc.reports.symbolic import describe_symbolic
 from dsmc.reports.text import render_text, table
 from dsmc.traces.record.code import said
 from dsmc.traces.wording.forever import UNFAIR
@@ -76,7 +77,11 @@ def build_check_document(
     notes, used = _unused_handlers(report), report.statistics.reductions
     for note in report.notes:
         notes += _list_reductions(used) if note == used and len(note) > _WIDTH else [note]
-    notes += [_rounds(report) or _covered(report), *_other_searches(report)]
+    notes += [
+        *describe_symbolic(report),
+        _rounds(report) or _covered(report),
+        *_other_searches(report),
+    ]
     document = _build_verdicts(report, notes, get_basis(report).render_lines(), selected)
     document = replace(document, traces=list(_traces(report, printed)), states_basis=True)
     if report.smaller:
@@ -403,7 +408,9 @@ def _covered(report: Report) -> str:
     if statistics.engine.name == "z3":
         most = max(0, statistics.depth - 1)
         return f"bounded model checking up to {most} steps, in {statistics.seconds:.2f} s"
-    counts = f"{many(statistics.states, 'state')}, {many(statistics.transitions, 'transition')}"
+    counts = many(statistics.transitions, "transition")
+    if statistics.engine.name != "symbolic":  # that has a line of its own
+        counts = f"{many(statistics.states, 'state')}, {counts}"
     rate = (statistics.transitions - statistics.earlier) / max(statistics.seconds, 1e-9)
     engine = _engine(statistics.engine, rate, "transitions")
     seconds = f"{statistics.seconds:.2f} s{engine}"
@@ -419,7 +426,7 @@ def _covered(report: Report) -> str:
 
 def _engine(engine: Engine, rate: float, what: str) -> str:
     """What ran, and how fast: worth saying of what took a while."""
-    if engine.name == "python":
+    if engine.name != "c":
         return ""
     threads = f"{engine.threads} thread{'s' * (engine.threads != 1)}"
     speed = f"{rate / 1e6:.1f} M" if rate >= 1e5 else f"{rate:,.0f}"

@@ -46,7 +46,7 @@ class Stepper:
 
     def __init__(self, machine: PythonMachine, number: int) -> None:
         self._machine, self._number = machine, number
-        self._budget, self._transitions = Budget(machine.system), 0
+        self._budget, self._transitions = Budget(machine.system, is_sampled=machine.is_sampled), 0
         self._known: dict[tuple[State, str], list[TracedStep]] = {}
         self.is_about_end = isinstance(machine.system.properties[number], (y.Temporal, *y.AT_REST))
         #: Of a lasso: the condition that never becomes true in it.

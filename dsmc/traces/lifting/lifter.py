@@ -71,6 +71,7 @@ class Lifter:
         return self._lift(run, name, is_path=True)
 
     def _lift(self, run: Run, name: str, *, is_path: bool) -> Run | Spurious:
+        self._searched.admit(run.path)
         for place, stage in reversed(list(enumerate(self._stages))):
             full, less = self._machines[place : place + 2]
             try:
@@ -104,7 +105,7 @@ def build_machine(original: PythonMachine, system: System) -> PythonMachine:
     """Return a machine for a system: the original's, if only the properties differ."""
     own = original.system
     is_same = system.actions is own.actions and system.variables is own.variables
-    return original if is_same else PythonMachine(system)
+    return original if is_same else original.for_system(system)
 
 
 def list_forgotten(records: Sequence[Applied]) -> tuple[str, ...]:

@@ -50,6 +50,7 @@ def minimal(machine: PythonMachine, number: int, run: Run, effort: int = 1) -> M
     """
     if not run.states or not run.length:
         return Minimal(run)
+    machine.admit(run.path)
     known = _known.setdefault(machine, {})
     if (number, run, effort) not in known:
         known[number, run, effort] = _minimise(machine, number, run, effort)
@@ -58,7 +59,7 @@ def minimal(machine: PythonMachine, number: int, run: Run, effort: int = 1) -> M
 
 def _minimise(machine: PythonMachine, number: int, run: Run, effort: int) -> Minimal:
     prop = machine.system.properties[number]
-    budget = Budget(machine.system, effort)
+    budget = Budget(machine.system, effort, is_sampled=machine.is_sampled)
     attempts = Attempts(machine, prop, goal_of(machine, number, run, budget), budget)
     first = attempts.found(run)
     spent = _passed(attempts, first)

@@ -6,13 +6,15 @@ from dsmc.backends.narrow import staged
 from dsmc.base.limits import poll
 from dsmc.engine.machine import Machine, State
 from dsmc.ir.system import System
-from dsmc.ir.width import choices
+from dsmc.ir.width import choices, chooses_widely
 
 #: So many different steps are taken, so many of them again, and so many choices are looked at.
 STEPS, FOLLOWED, LOOKED = 5_000, 300_000, 500_000
 SPENT = "minimisation used up its budget, so the counterexample may not be minimal"
 #: Each so many messages in flight make a transition count once more.
 _MESSAGES = 16
+#: The choices that count for a step whose wide choices are sampled.
+_SAMPLES = 50
 
 
 def weigh_state(machine: Machine, state: State) -> int:
@@ -27,9 +29,11 @@ class Spent(Exception):
 class Budget:
     """What is left of `effort` times the limits. Each call raises `Spent` if that is nothing."""
 
-    def __init__(self, system: System, effort: int = 1) -> None:
+    def __init__(self, system: System, effort: int = 1, *, is_sampled: bool = False) -> None:
         self._steps, self._followed, self._looked = (effort * n for n in (STEPS, FOLLOWED, LOOKED))
         self._widths = {a.name: choices(staged(a, system).action) for a in system.actions}
+        if is_sampled:
+            self._widths |= {a.name: _SAMPLES for a in system.actions if chooses_widely(a)}
         self._all = sum(self._widths.values())
 
     def follow(self) -> None:

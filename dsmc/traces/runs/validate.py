@@ -48,6 +48,7 @@ def validate(
     Raises `ReplayError` otherwise. Returns the reasons why it may not be a run without merging.
     """
     prop = machine.system.properties[number]
+    machine.admit(run.path)
     if run.states and run.states[0] not in machine.initial()[0]:
         raise ReplayError("the run does not start in an initial state")
     steps = steps_of(machine, prop, run)

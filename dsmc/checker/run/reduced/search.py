@@ -72,7 +72,7 @@ class _Search:
         self._names = [prop.name for prop in original.system.properties]
         self._claims = part.number_claims(self._names)
         self._numbers = self._claims.numbers
-        self._machine = PythonMachine(replace(part.system, within=part.within))
+        self._machine = original.for_system(replace(part.system, within=part.within))
         self._lifter = Lifter(original, part, self._machine)
         if part.hints.stubborn:  # it has the same states, but other actions
             self._machine = StubbornMachine(part.hints.stubborn)

@@ -23,6 +23,7 @@ from dsmc.ir.faults import BYZANTINE, FORGING, REPLAYING
 from dsmc.ir.names import FROM, SELF, SIGNED, own
 from dsmc.ir.protocol import Fault, MessageDecl, Program, Step
 from dsmc.ir.system import Action, Fairness, Kind, Param, Variable
+from dsmc.ir.width import can_choose_symbolically, make_domain
 
 
 def lies_of(role: t.Role) -> Variable:
@@ -88,9 +89,9 @@ def anything(decl: MessageDecl, fault: Fault) -> tuple[tuple[x.Expr, ...], tuple
     """What a message may say: each field, any value, as parameters. Raises `Mistakes` if it is too much."""
     fields = [(own(f"said.{name}"), of) for name, of in decl.kind.fields]
     for _, of in fields:
-        if (t.size(of) or math.inf) > t.MAX_DOMAIN:
+        if (t.size(of) or math.inf) > t.MAX_DOMAIN and not can_choose_symbolically(of):
             what = f"a field of `{decl.kind.name}` has too many values to forge: `{t.show(of)}`"
             help = "narrow the type of the field"
             raise Mistakes((Diagnostic("D306", what, fault.span, "", help),))
-    params = tuple(Param(name, of, x.whole(of)) for name, of in fields)
+    params = tuple(Param(name, of, make_domain(of)) for name, of in fields)
     return tuple(x.Local(name, of) for name, of in fields), params

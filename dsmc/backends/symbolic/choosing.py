@@ -1,0 +1,48 @@
+"""Makes the choices of a step. A narrow choice forks, and a wide one gives an unknown."""
+
+from __future__ import annotations
+
+from dsmc.backends.symbolic.operations import rank_values
+from dsmc.backends.symbolic.paths import Chosen, Explorer, Number
+from dsmc.ir import types as t
+from dsmc.ir.types import Type, Value
+from dsmc.ir.width import has_wide_integer
+
+
+class Chooser:
+    """Records each wide choice with the explorer, so that a concrete run can repeat it."""
+
+    def __init__(self, explorer: Explorer, narrow: int) -> None:
+        self._explorer, self._narrow = explorer, narrow
+        self.pick = explorer.pick
+
+    def choose_integer(self, of: Type, low: Number, high: Number) -> Number:
+        """Return any integer of a range. In some states, the range of a wide choice is narrow."""
+        value: Number
+        if isinstance(low, int) and isinstance(high, int) and high - low < self._narrow:
+            value = self.pick(range(low, high + 1))
+        else:
+            value = self._explorer.choose_between(low, high)
+        self._explorer.chosen += (Chosen(of, value),)
+        return value
+
+    def choose_value(self, of: Type) -> Value:
+        """Return any value of a type that has wide integers in it."""
+        value = self._build(of)
+        self._explorer.chosen += (Chosen(of, value),)
+        return value
+
+    def _build(self, of: Type) -> Value:
+        if not has_wide_integer(of, self._narrow):
+            return self.pick(tuple(rank_values(of)))
+        match of:
+            case t.Int(low, high):
+                return self._explorer.choose_between(low, high)
+            case t.Map(key, value):
+                return tuple([self._build(value) for _ in rank_values(key)])
+            case t.Seq(element, int(bound)):
+                return tuple([self._build(element) for _ in range(self.pick(range(bound + 1)))])
+            case _:
+                assert isinstance(of, t.VARIANTS)
+                case = self.pick(range(len(t.cases(of))))
+                return (case, *map(self._build, t.field_types(of, case)))

@@ -1,0 +1,265 @@
+"""Translates expressions to Python code that works on terms as well as on integers.
+
+No text of the spec enters the code. Names are numbered, and constants are passed in its namespace.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Any, assert_never
+
+from dsmc.backends.symbolic import operations as run
+from dsmc.ir import expr as x
+from dsmc.ir import types as t
+from dsmc.ir.evaluate import field
+from dsmc.ir.joining import ends_of
+from dsmc.ir.ops import OPS, Op
+from dsmc.ir.system import System
+from dsmc.ir.total import total
+from dsmc.ir.types import Type
+from dsmc.ir.width import has_wide_integer, is_wide_integer
+
+#: The operators that Python's own syntax evaluates correctly, on terms too.
+_TEMPLATES = {
+    Op.ADD: "({0} + {1})",
+    Op.SUB: "({0} - {1})",
+    Op.NEG: "(-{0})",
+    Op.LT: "({0} < {1})",
+    Op.LE: "({0} <= {1})",
+    Op.GT: "({0} > {1})",
+    Op.GE: "({0} >= {1})",
+    Op.NOT: "(not {0})",
+    Op.IMPLIES: "(not {0} or {1})",
+    Op.LEN: "len({0})",
+    Op.BAG_LEN: "len({0})",
+    Op.BAG_ADD: "(*{0}, {1})",
+}
+#: The operators on a sequence that take positions in it, with the number of those arguments.
+_POSITIONS = {Op.AT: 1, Op.INSERT: 1, Op.REMOVE: 1, Op.REPLACE: 1, Op.SLICE: 2}
+#: The folds whose result does not depend on the order of the elements, even if their body can fail.
+_COMMUTATIVE = {
+    x.Quantifier.SUM,
+    x.Quantifier.MIN,
+    x.Quantifier.MAX,
+    x.Quantifier.THE,
+    x.Quantifier.SET,
+    x.Quantifier.BAG,
+}
+
+
+class Expressions:
+    """Writes the expressions of one system. A type of at most `narrow` integers holds no terms.
+
+    `observe` is called with the observer's variable, the number of an event and its arguments.
+    """
+
+    def __init__(self, system: System, narrow: int, observe: Callable[..., int]) -> None:
+        self.narrow = narrow
+        self.namespace: dict[str, Any] = {}
+        self._observe = observe
+        self._functions = {function.name: function for function in system.functions}
+        self._variables = {variable.name: n for n, variable in enumerate(system.variables)}
+        self._names: dict[tuple[str, object], str] = {}
+
+    def name(self, kind: str, key: object) -> str:
+        """Return the identifier of a local name, a function or an exit."""
+        return self._names.setdefault((kind, key), f"{kind}_{len(self._names)}")
+
+    def refer(self, constant: object) -> str:
+        """Return the code for any Python object."""
+        if isinstance(constant, int):
+            return f"({constant})"
+        name = self.name("constant", id(constant))
+        self.namespace[name] = constant
+        return name
+
+    def call(self, function: Callable[..., Any], *args: str) -> str:
+        """Return the code for a call of a Python function."""
+        return f"{self.refer(function)}({', '.join(args)})"
+
+    def write(self, e: x.Expr) -> str:
+        """Return the code for the value of an expression."""
+        match e:
+            case x.Lit(value):
+                return self.refer(value)
+            case x.Local(name):
+                return self.name("local", name)
+            case x.Global(name, _, old):
+                return f"{'old' if old else 'variable'}_{self._variables[name]}"
+            case x.Apply():
+                return self._settle_narrow(self._apply(e), e)
+            case x.Make(of, args, case):
+                first = [str(case)] if isinstance(of, t.VARIANTS) else []
+                made = f"({''.join(f'{part}, ' for part in [*first, *map(self.write, args)])})"
+                return self._make_set(made, e) if isinstance(of, t.Set) else made
+            case x.Field(of, case, index):
+                assert isinstance(of.type, t.VARIANTS)
+                if len(t.cases(of.type)) == 1:
+                    return f"{self.write(of)}[{index + 1}]"
+                return self.call(field, self.write(of), str(case), str(index))
+            case x.IsCase(of, case):
+                return f"({self.write(of)}[0] == {case})"
+            case x.Cond():
+                arms: list[str] = []
+                last: x.Expr = e
+                while isinstance(last, x.Cond):  # Python nests only 200 parentheses
+                    arms.append(f"{self.write(last.yes)} if {self.write(last.condition)} else ")
+                    last = last.no
+                return f"({''.join(arms)}{self.write(last)})"
+            case x.Let(name, value, body):
+                local = self.name("local", name)
+                return f"(lambda {local}: {self.write(body)})({self.write(value)})"
+            case x.Fold():
+                return self._fold(e)
+            case x.Call(function, args):
+                return f"{self.name('function', function)}({', '.join(map(self.write, args))})"
+            case x.Convert(of, target):
+                converter = run.make_converter(of.type, target, self.narrow, e.span)
+                return self.call(converter, self.write(of)) if converter else self.write(of)
+            case x.Observe(observer, event, args):
+                head = self.refer(observer), str(event), self.refer(e.span)
+                return self.call(self._observe, *head, *map(self.write, args))
+            case _:
+                assert_never(e)
+
+    def rank(self, key: x.Expr, of: Type) -> str:
+        """Return the code for the position of a key in a map whose keys have this type."""
+        known = self._settle(self.write(key), key.type, "a key of a map", key)
+        if isinstance(of, t.SCALARS):
+            return f"{known} - {self.refer(of.low)}" if isinstance(of, t.Int) else known
+        return f"{self.refer(run.rank_values(of))}[{known}]"
+
+    def list_elements(self, domain: x.Expr, *, is_ordered: bool) -> str:
+        """Return the code for the elements of a domain as a sequence, in type order if `is_ordered`."""
+        if ends := ends_of(domain):
+            return self.call(run.list_range, *map(self.write, ends), self.refer(domain.span))
+        match domain, domain.type:
+            case x.Apply(Op.ALL), t.Set(of):
+                return self.call(run.list_type, self.refer(of), self.refer(domain.span))
+            case _, t.Set(of):
+                return self.call(run.sort_set, self.refer(of), self.write(domain))
+            case _, t.Bag() if is_ordered:
+                return self.call(run.sort_bags, self.refer(domain.type), self.write(domain))
+        return self.write(domain)
+
+    # ------------------------------------------------------------ operators
+
+    def _apply(self, e: x.Apply) -> str:
+        op, args = e.op, e.args
+        if op in (Op.AND, Op.OR):
+            return f"({f' {op.name.lower()} '.join(map(self.write, _list_chain(e)))})"
+        if op in (Op.ALL, Op.RANGE):
+            return f"frozenset({self.list_elements(e, is_ordered=False)})"
+        if op is Op.IN:
+            return self._test_membership(*args)
+        if op in (Op.GET, Op.PUT):
+            assert isinstance(args[0].type, t.Map)
+            whole, key = self.write(args[0]), self.rank(args[1], args[0].type.key)
+            if op is Op.GET:
+                return f"{whole}[{key}]"
+            return self.call(run.replace_item, whole, key, self.write(args[2]))
+        values = list(map(self.write, args))
+        if op in _TEMPLATES:
+            return _TEMPLATES[op].format(*values)
+        return self._call_operator(e, values)
+
+    def _call_operator(self, e: x.Apply, values: list[str]) -> str:
+        types, span = [arg.type for arg in e.args], self.refer(e.span)
+        match e.op:
+            case Op.EQ | Op.NE:
+                test = self._test_equality(types, *values)
+                return test if e.op is Op.EQ else f"(not {test})"
+            case Op.MUL:
+                is_ordered = (t.size(types[0]) or 0) <= (t.size(types[1]) or 0)
+                return self.call(run.multiply, *(values if is_ordered else values[::-1]), span)
+            case Op.DIV | Op.MOD:
+                both = self.call(run.divide, *values, self.refer(types[0]), span)
+                return f"{both}[{int(e.op is Op.MOD)}]"
+            case Op.CONTAINS | Op.BAG_HAS:
+                return self.call(run.contains, self.refer(types[0]), *values)
+            case Op.BAG_REMOVE:
+                return self.call(run.remove_element, self.refer(types[1]), *values)
+            case Op.BAG_DISTINCT:
+                return self.call(run.drop_repeats, self.refer(t.parts(e.type)[0]), *values)
+            case Op.NODE_AT:
+                return self._settle(values[1], types[1], "an index", e)
+            case op if op in _POSITIONS:
+                edit = self.refer(OPS[op].evaluate)
+                return self.call(run.index_sequence, edit, str(_POSITIONS[op]), span, *values)
+            case op:
+                return self.call(OPS[op].evaluate, *values)
+
+    def _test_equality(self, types: list[Type], left: str, right: str) -> str:
+        is_plain = not any(run.has_bag(of) or has_wide_integer(of, self.narrow) for of in types)
+        if is_plain or isinstance(types[0], t.Int):
+            return f"({left} == {right})"
+        return self.call(run.are_equal, self.refer(max(types, key=run.has_bag)), left, right)
+
+    def _test_membership(self, element: x.Expr, among: x.Expr) -> str:
+        value = self.write(element)
+        if ends := ends_of(among):
+            return self.call(run.is_between, value, *map(self.write, ends))
+        if not has_wide_integer(element.type, self.narrow):
+            return f"({value} in {self.write(among)})"
+        elements = self.list_elements(among, is_ordered=False)
+        return self.call(run.contains, self.refer(element.type), value, elements)
+
+    def _settle(self, code: str, of: Type, use: str, e: x.Expr) -> str:
+        if not has_wide_integer(of, self.narrow):
+            return code
+        return self.call(run.settle, code, self.refer(use), self.refer(e.span))
+
+    def _settle_narrow(self, code: str, e: x.Apply) -> str:
+        """Keep terms out of narrow types, such as that of `amount mod 2`."""
+        if isinstance(e.type, t.Int) and not is_wide_integer(e.type, self.narrow):
+            for arg in e.args:
+                if is_wide_integer(arg.type, self.narrow):
+                    return self._settle(code, arg.type, "a narrow value", e)
+        return code
+
+    def _make_set(self, elements: str, e: x.Make | x.Fold) -> str:
+        of = t.parts(e.type)[0]
+        return f"frozenset({self._settle(elements, of, 'an element of a small set', e)})"
+
+    # ------------------------------------------------------------ folds
+
+    def _fold(self, e: x.Fold) -> str:
+        is_search = e.quantifier in (x.Quantifier.FORALL, x.Quantifier.EXISTS)
+        is_ordered = not (e.quantifier in _COMMUTATIVE or (is_search and total(e, self._functions)))
+        loops = "".join(
+            f" for {self.name('local', binder.name)}"
+            f" in {self.list_elements(binder.domain, is_ordered=is_ordered)}"
+            f" if {self.write(binder.where)}"
+            for binder in e.binders
+        )
+        body, first = self.write(e.body), self.name("local", e.binders[0].name)
+        values, matches = f"({body}{loops})", f"({first}{loops} if {body})"
+        match e.quantifier:
+            case x.Quantifier.FORALL | x.Quantifier.EXISTS:
+                return f"{'all' if e.quantifier is x.Quantifier.FORALL else 'any'}{values}"
+            case x.Quantifier.SUM:
+                return f"sum{values}"
+            case x.Quantifier.MIN | x.Quantifier.MAX:
+                return self.call(run.take_extreme, e.quantifier.value, values)
+            case x.Quantifier.THE:
+                return self.call(run.take_only, self.refer(e.type), matches)
+            case x.Quantifier.CHOOSE:
+                return self.call(run.take_first, matches)
+            case x.Quantifier.SET:
+                return self._make_set(f"tuple{values}", e)
+            case _:
+                return self.call(
+                    run.check_capacity, values, self.refer(getattr(e.type, "bound", None))
+                )
+
+
+def _list_chain(e: x.Apply) -> list[x.Expr]:
+    """Return the operands of a chain of one associative operator, which can have thousands."""
+    operands, waiting = [], list[x.Expr]([e])
+    while waiting:
+        part = waiting.pop()
+        if isinstance(part, x.Apply) and part.op is e.op:
+            waiting += reversed(part.args)
+        else:
+            operands.append(part)
+    return operands

@@ -1,0 +1,101 @@
+"""A system whose steps and conditions can be executed on states with unknowns."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from pathlib import PurePath
+from typing import TypeAlias
+
+from dsmc.backends.symbolic.choosing import Chooser
+from dsmc.backends.symbolic.expressions import Expressions
+from dsmc.backends.symbolic.flow import Flow
+from dsmc.backends.symbolic.operations import are_equal, differ_plainly
+from dsmc.backends.symbolic.paths import Condition, Explorer, Path, UnsupportedError
+from dsmc.backends.symbolic.statements import Code, Compiler
+from dsmc.backends.symbolic.tokens import Reported
+from dsmc.base.source import NOWHERE, Span
+from dsmc.ir import types as t
+from dsmc.ir.expr import Expr
+from dsmc.ir.system import System
+from dsmc.ir.types import Value
+from dsmc.ir.width import NARROW
+
+#: The value of each variable, and last the values that were reported to observers.
+Values: TypeAlias = tuple[Value, ...]
+#: Returns the paths through a condition, given a state, its constraints, and the state before it.
+Test: TypeAlias = Callable[..., list[Path]]
+#: Longer code is not quoted in a message.
+_QUOTED = 60
+
+
+class SymbolicMachine:
+    """Enumerates the paths through the steps of a system.
+
+    The result of a path is the next state with the properties whose assertions have failed, or else an
+    error. A type of at most `narrow` integers holds no unknowns. Tests lower that number.
+    """
+
+    def __init__(
+        self,
+        system: System,
+        explorer: Explorer,
+        narrow: int = NARROW,
+        observe: Callable[..., int] | None = None,
+    ) -> None:
+        self.system, self.explorer, self.narrow = system, explorer, narrow
+        self.flow = Flow(system, narrow)
+        reported = Reported(system, self.flow.observers, narrow)
+        #: The type of each item of a state.
+        self.types = (*(variable.type for variable in system.variables), reported.type)
+        expressions = Expressions(system, narrow, observe or reported.observe)
+        self._compiler = Compiler(system, expressions, Chooser(explorer, narrow), reported)
+        self._actions: dict[int, Code] = {}
+        numbered = enumerate(system.variables)
+        self._channels = [
+            n for n, v in numbered if v.name in system.channels and not t.fixed(v.type)
+        ]
+
+    def list_initial(self) -> list[Path]:
+        """Return the paths through the initialisation."""
+        defaults = tuple(map(t.default, self.types))
+        return self.explorer.explore(Condition(), self._compiler.compile_init(), defaults)
+
+    def list_steps(self, action: int, state: Values, condition: Condition) -> list[Path]:
+        """Return the paths through the action with this number."""
+        if (code := self._actions.get(action)) is None:
+            code = self._actions[action] = self._compiler.compile_action(
+                self.system.actions[action]
+            )
+        return self.explorer.explore(condition, code, state)
+
+    def compile_test(self, expr: Expr) -> Test:
+        """Return the function that lists the paths through a condition, with its truth values."""
+        code, explore = self._compiler.compile_condition(expr), self.explorer.explore
+        return lambda state, condition, before=None: explore(condition, code, state, before)
+
+    def count_messages(self, state: Values) -> int:
+        """Return the number of messages in the unbounded channels of a state."""
+        return sum(_count_elements(self.types[n], state[n]) for n in self._channels)
+
+    def compare(
+        self, one: Values, other: Values, condition: Condition, variables: Sequence[int]
+    ) -> list[Path]:
+        """Return the paths on which two states agree in some variables, and those on which they do not."""
+        changed = [(self.types[n], one[n], other[n]) for n in variables if one[n] is not other[n]]
+        if any(differ_plainly(*triple) for triple in changed):
+            return [Path(False, condition, ())]
+        return self.explorer.explore(condition, lambda: all(are_equal(*each) for each in changed))
+
+
+def _count_elements(of: t.Type, channel: Value) -> int:
+    if isinstance(of, t.Map):
+        return sum(_count_elements(of.value, queue) for queue in channel)
+    return len(channel)
+
+
+def describe_unsupported(error: UnsupportedError, fallback: Span) -> str:
+    """Say what the engine cannot do and where. `fallback` is the place of the whole step or property."""
+    span = fallback if error.span is NOWHERE else error.span
+    text = " ".join(error.span.text.split())
+    place = "" if span is NOWHERE else f" at {PurePath(span.source.name).name}:{span.line}"
+    return f"{error.operation}{place}{f' (`{text}`)' if 0 < len(text) <= _QUOTED else ''}"

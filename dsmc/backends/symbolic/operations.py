@@ -1,0 +1,300 @@
+"""The operations that generated symbolic code calls, where Python's own do not work on terms.
+
+Values are the plain values of `ir.types`, with two differences. A wide integer may be a `Term`, except in
+a dense set. And a bag is a tuple in any order, because sorting it would fork on the order of its terms.
+"""
+
+from __future__ import annotations
+
+import functools
+from collections.abc import Callable, Iterable, Sequence
+from typing import TypeAlias
+
+from dsmc.backends.limits import MAX_ROUNDS
+from dsmc.backends.symbolic.paths import MOST_VALUES, Number, Term, UnsupportedError, map_terms
+from dsmc.base.limits import polled
+from dsmc.base.source import Span
+from dsmc.ir import types as t
+from dsmc.ir.evaluate import convert, make, sort_key
+from dsmc.ir.ops import RangeError
+from dsmc.ir.types import Type, Value
+from dsmc.ir.width import is_wide_integer
+
+Change: TypeAlias = Callable[[Value], Value]
+
+#: A division forks on its result if the type of the dividend leaves at most so many. Otherwise the
+#: quotient becomes an unknown, which is harder to eliminate later.
+_FEW_QUOTIENTS = 4
+
+
+# ---------------------------------------------------------------- integers
+
+
+def settle(value: Value, use: str, span: Span) -> Value:
+    """Return a value without terms, by forking on each of them. `use` says what needs it."""
+
+    def settle_term(term: Term) -> int:
+        if (values := term.explorer.list_values(term)) is None:
+            raise UnsupportedError(f"an unknown with over {MOST_VALUES} values as {use}", span)
+        return term.explorer.settle(term, values)
+
+    return map_terms(value, settle_term)
+
+
+def multiply(narrower: Number, wider: Number, span: Span) -> Number:
+    """Multiply two numbers. If both are terms, one of them must have few values."""
+    if not isinstance(narrower, Term):
+        return wider * narrower
+    if not isinstance(wider, Term):
+        return narrower * wider
+    for factor, other in ((narrower, wider), (wider, narrower)):
+        if (values := factor.explorer.list_values(factor)) is not None:
+            return other * factor.explorer.settle(factor, values)
+    raise UnsupportedError("a product of unknowns", span)
+
+
+def divide(dividend: Number, divisor: Number, of: t.Int, span: Span) -> tuple[Number, Number]:
+    """Return the quotient, rounded down, and the remainder. `of` is the type of the dividend."""
+    if divisor == 0:
+        raise RangeError("division by zero")
+    known: int = settle(divisor, "a divisor", span)
+    if not isinstance(dividend, Term):
+        return divmod(dividend, known)
+    if known < 0:
+        quotient, remainder = divide(-dividend, -known, t.Int(-of.high, -of.low), span)
+        return quotient, -remainder
+    least, most = of.low // known, of.high // known
+    if most - least < _FEW_QUOTIENTS:
+        quotient = next((q for q in range(least, most) if dividend < (q + 1) * known), most)
+    else:
+        quotient = dividend.explorer.divide(dividend, known)
+    return quotient, dividend - quotient * known
+
+
+def is_between(value: Number, low: Number, high: Number) -> bool:
+    """Return whether a number is in a range."""
+    return low <= value <= high
+
+
+def list_range(low: Number, high: Number, span: Span) -> Sequence[int]:
+    """Return the integers of a range that code goes through."""
+    if low > high:
+        return ()
+    first, last = settle((low, high), "the end of a range to go through", span)
+    if last - first >= t.MAX_DENSE:
+        raise UnsupportedError(f"a loop or quantifier over {last - first + 1:,} integers", span)
+    return range(first, last + 1)
+
+
+def index_sequence(edit: Callable[..., Value], count: int, span: Span, *args: Value) -> Value:
+    """Apply an operator whose arguments begin with a sequence and `count` positions in it."""
+    sequence, positions = args[0], args[1 : 1 + count]
+    if not all(-1 <= position <= len(sequence) for position in positions):
+        raise RangeError("the index is out of range")
+    return edit(sequence, *settle(positions, "an index", span), *args[1 + count :])
+
+
+def count_round(rounds: int) -> int:
+    """Count one more iteration of a `while` loop."""
+    if rounds >= MAX_ROUNDS:
+        raise RangeError("the loop does not end")
+    return rounds + 1
+
+
+# ---------------------------------------------------------------- equality
+
+
+@functools.cache
+def has_bag(of: Type) -> bool:
+    """Return whether equal values of a type may list their parts in different orders."""
+    return any(isinstance(part, t.Bag) for part in t.inside(of))
+
+
+def are_equal(of: Type, left: Value, right: Value) -> bool:
+    """Compare two values. It forks only if their known parts are equal."""
+    if left is right:
+        return True
+    if differ_plainly(of, left, right):
+        return False
+    if not has_bag(of):
+        return bool(left == right)
+    if isinstance(of, t.Bag):
+        rest = right
+        for element in left:
+            if (place := _find(of.of, element, rest)) is None:
+                return False
+            rest = rest[:place] + rest[place + 1 :]
+        return True
+    return all(map(are_equal, list_part_types(of, left), left, right))
+
+
+def differ_plainly(of: Type, left: Value, right: Value) -> bool:
+    """Return whether two values differ whatever their terms are. It may miss differences within bags."""
+    if not has_bag(of):
+        return _differ(left, right)
+    if len(left) != len(right) or (isinstance(of, t.VARIANTS) and left[0] != right[0]):
+        return True
+    is_ordered = not isinstance(of, t.Bag)
+    return is_ordered and any(map(differ_plainly, list_part_types(of, left), left, right))
+
+
+def _differ(left: Value, right: Value) -> bool:
+    if type(left) is tuple:
+        return len(left) != len(right) or any(map(_differ, left, right))
+    return type(left) is not Term and type(right) is not Term and left != right
+
+
+#: The type of the first item in the value of a variant, which says what case it is.
+_CASE = t.Int(0, 0)
+
+
+def list_part_types(of: Type, value: Value) -> Sequence[Type]:
+    """Return the type of each item in the tuple that is the value of a variant or a collection."""
+    if isinstance(of, t.VARIANTS):
+        return (_CASE, *t.field_types(of, value[0]))
+    return t.parts(of)[-1:] * len(value)
+
+
+def _find(of: Type, element: Value, among: Sequence[Value]) -> int | None:
+    """Return the position of an element. The very same object is preferred, as that needs no fork."""
+    for place, other in enumerate(among):
+        if other is element:
+            return place
+    return next((n for n, other in enumerate(among) if are_equal(of, element, other)), None)
+
+
+# ---------------------------------------------------------------- collections
+
+
+def contains(of: Type, element: Value, among: Sequence[Value]) -> bool:
+    """Return whether a sequence or bag has an element."""
+    return _find(of, element, among) is not None
+
+
+def remove_element(of: Type, bag: Value, element: Value) -> Value:
+    """Return a bag without one occurrence of an element."""
+    if (place := _find(of, element, bag)) is None:
+        raise RangeError("the element is not in the bag")
+    return bag[:place] + bag[place + 1 :]
+
+
+def drop_repeats(of: Type, elements: Iterable[Value]) -> Value:
+    """Return one occurrence of each element."""
+    kept: list[Value] = []
+    for element in elements:
+        if not contains(of, element, kept):
+            kept.append(element)
+    return tuple(kept)
+
+
+def sort_bags(of: Type, value: Value) -> Value:
+    """Return a value with the elements of each bag in type order, which forks if it has terms."""
+    if not has_bag(of):
+        return value
+    parts = list(map(sort_bags, list_part_types(of, value), value))
+    return make(of, parts) if isinstance(of, t.Bag) else tuple(parts)
+
+
+@functools.lru_cache(4096)
+def sort_set(of: Type, elements: frozenset[Value]) -> tuple[Value, ...]:
+    """Return the elements of a dense set in type order."""
+    return tuple(sorted(elements, key=functools.partial(sort_key, of)))
+
+
+@functools.lru_cache(256)
+def rank_values(of: Type) -> dict[Value, int]:
+    """Return the values of a type in type order, each with its position."""
+    return {value: rank for rank, value in enumerate(t.values(of))}
+
+
+def list_type(of: Type, span: Span) -> Sequence[Value]:
+    """Return the values of a type that code goes through."""
+    if isinstance(of, t.NAMES):
+        return range(t.names_count(of))
+    if (count := t.size(of) or 0) > t.MAX_DENSE:
+        raise UnsupportedError(f"a loop, quantifier or choice over {count:,} values", span)
+    return tuple(rank_values(of))
+
+
+def check_capacity(elements: Iterable[Value], bound: int | None) -> Value:
+    """Return the elements as a sequence or bag that has room for `bound` of them."""
+    made = tuple(elements)
+    if bound is not None and len(made) > bound:
+        raise RangeError("the capacity is exceeded")
+    return made
+
+
+def take_first(elements: Iterable[Value]) -> Value:
+    """Return the first of some elements."""
+    for element in elements:
+        return element
+    raise RangeError("no value satisfies the condition")
+
+
+def take_only(of: Type, elements: Iterable[Value]) -> Value:
+    """Return the one distinct element."""
+    distinct = drop_repeats(of, elements)
+    if len(distinct) != 1:
+        raise RangeError("not exactly one value satisfies the condition")
+    return distinct[0]
+
+
+def take_extreme(select: Callable[[Sequence[Value]], Value], elements: Iterable[Value]) -> Value:
+    """Return the least or greatest of some elements."""
+    if not (listed := list(polled(elements))):
+        raise RangeError("the collection is empty")
+    return select(listed)
+
+
+def replace_item(whole: Value, index: int, item: Value) -> Value:
+    """Return a tuple with another item at one index."""
+    return (*whole[:index], item, *whole[index + 1 :])
+
+
+# ---------------------------------------------------------------- conversion
+
+
+def make_converter(source: Type, target: Type, narrow: int, span: Span) -> Change | None:
+    """Return the function that gives a value another type, or None if every value stays as it is.
+
+    A type of at most `narrow` integers holds no terms.
+    """
+    match source, target:
+        case _ if source == target or isinstance(source, t.Empty):
+            return None
+        case t.Int(), t.Int():
+            return _make_integer_converter(source, target, narrow, span)
+        case (t.Seq(), t.Seq()) | (t.Bag(), t.Bag()) | (t.Map(), t.Map()):
+            each = make_converter(t.parts(source)[-1], t.parts(target)[-1], narrow, span)
+            bound = getattr(target, "bound", None)
+            return lambda value: check_capacity(map(each, value) if each else value, bound)
+        case (t.Option() | t.Tuple() | t.Record(), t.Option() | t.Tuple() | t.Record()):
+            cases = [
+                [
+                    make_converter(old, new, narrow, span)
+                    for old, new in zip(
+                        t.field_types(source, n), t.field_types(target, n), strict=True
+                    )
+                ]
+                for n in range(len(t.cases(source)))
+            ]
+            return functools.partial(_convert_fields, cases) if any(map(any, cases)) else None
+        case _:
+            return lambda value: convert(value, source, target)
+
+
+def _convert_fields(cases: Sequence[Sequence[Change | None]], value: Value) -> Value:
+    fields = zip(cases[value[0]], value[1:], strict=True)
+    return (value[0], *[change(field) if change else field for change, field in fields])
+
+
+def _make_integer_converter(source: t.Int, target: t.Int, narrow: int, span: Span) -> Change | None:
+    may_be_low, may_be_high = source.low < target.low, source.high > target.high
+    settles = not is_wide_integer(target, narrow)
+
+    def check(value: Number) -> Number:
+        if (may_be_low and value < target.low) or (may_be_high and value > target.high):
+            raise RangeError("the value is out of range")
+        return settle(value, "a narrow value", span) if settles and type(value) is Term else value
+
+    return check if may_be_low or may_be_high else None

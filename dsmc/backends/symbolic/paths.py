@@ -1,0 +1,314 @@
+"""Runs ordinary Python code on unknown integers, once for each path through it.
+
+A `Term` behaves like an `int`. Where code compares terms, the `Explorer` asks Z3 which outcomes are
+feasible. If both are, it takes one, and later runs the code again from its start to take the other.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from typing import Any, NamedTuple, TypeAlias, TypeVar
+
+from dsmc.base.limits import due, poll
+from dsmc.base.source import NOWHERE, Span
+from dsmc.ir.ops import RangeError
+from dsmc.ir.types import Type, Value
+from dsmc.smt.linear.constraints import (
+    AT_LEAST,
+    AT_MOST,
+    EQUAL,
+    Constraint,
+    Linear,
+    Relation,
+    collect_intervals,
+    constrain,
+    name_unknown,
+    select_connected,
+)
+from dsmc.smt.linear.solver import LinearSolver, OpenQueryError
+
+T = TypeVar("T")
+Number: TypeAlias = "int | Term"
+
+#: Where code needs a number and has a term, it tries each value of the term, if there are at most so many.
+MOST_VALUES = 256
+#: The most forks on unknowns along one path through a step.
+MOST_FORKS = 200
+OPEN_QUERY = "a query that Z3 left open"
+
+
+class UnsupportedError(Exception):
+    """The symbolic engine cannot execute an operation, which a noun phrase describes."""
+
+    def __init__(self, operation: str, span: Span = NOWHERE) -> None:
+        super().__init__(operation)
+        self.operation, self.span = operation, span
+
+
+class BlockedError(Exception):
+    """A choice has no value, so the path is no step."""
+
+
+class Condition:
+    """A satisfiable conjunction of constraints. It remembers the conditions that extend it."""
+
+    __slots__ = ("constraints", "fresh", "known")
+
+    def __init__(self, constraints: tuple[Constraint, ...] = (), fresh: int = 0) -> None:
+        self.constraints = constraints
+        #: The lowest number from which on no unknown is in use.
+        self.fresh = fresh
+        self.known: dict[object, Any] = {}
+
+
+class _Fork(NamedTuple):
+    """The conditions under which a constraint is true and false. One of them may be None."""
+
+    yes: Condition | None
+    no: Condition | None
+    is_pruned_by_solver: bool
+
+
+class Chosen(NamedTuple):
+    """The value of a wide choice. It contains terms."""
+
+    type: Type
+    value: Value
+
+
+class Path(NamedTuple):
+    """One way through some code. Its `result` may be a `RangeError` or an `UnsupportedError`."""
+
+    result: Any
+    condition: Condition
+    chosen: tuple[Chosen, ...]
+
+
+class Explorer:
+    """Enumerates the paths through code that calls its methods, directly or through terms.
+
+    With `trusts_intervals`, Z3 is not asked about constraints that all bound one unknown.
+    """
+
+    def __init__(self, solver: LinearSolver, *, trusts_intervals: bool = False) -> None:
+        self.solver, self._trusts_intervals = solver, trusts_intervals
+        self.condition = Condition()
+        self.chosen: tuple[Chosen, ...] = ()
+        #: The number of branches that Z3 has shown to be infeasible.
+        self.pruned = 0
+        #: The alternative taken at each fork of the current path, and how many alternatives it has.
+        self._taken: list[int] = []
+        self._counts: list[int] = []
+        self._passed = self._forks = 0
+        self._quotients: dict[tuple[Linear, int], Term] = {}
+
+    def explore(self, condition: Condition, code: Callable[..., Any], *args: Any) -> list[Path]:
+        """Run code along each feasible path. Paths on which it returns None are left out."""
+        paths: list[Path] = []
+        taken, counts = self._taken, self._counts = list[int](), list[int]()
+        while True:
+            if due:
+                poll()
+            self.condition, self.chosen, self._passed, self._forks = condition, (), 0, 0
+            self._quotients = {}
+            try:
+                result = code(*args)
+            except BlockedError:
+                result = None
+            except RangeError as error:
+                result = error.with_traceback(None)
+            except UnsupportedError as error:
+                return [*paths, Path(error, self.condition, self.chosen)]
+            except OpenQueryError:
+                return [*paths, Path(UnsupportedError(OPEN_QUERY), self.condition, self.chosen)]
+            if result is not None:
+                paths.append(Path(result, self.condition, self.chosen))
+            while taken and taken[-1] + 1 == counts[-1]:
+                taken.pop()
+                counts.pop()
+            if not taken:
+                return paths
+            taken[-1] += 1
+
+    def pick(self, alternatives: Sequence[T]) -> T:
+        """Fork into one path for each alternative."""
+        place = self._passed
+        if place < len(self._taken):
+            self._passed += 1
+            return alternatives[self._taken[place]]
+        if not alternatives:
+            raise BlockedError
+        self._passed += 1
+        self._taken.append(0)
+        self._counts.append(len(alternatives))
+        return alternatives[0]
+
+    def decide(self, value: Linear, relation: Relation) -> bool:
+        """Compare an expression with zero, and fork if both outcomes are feasible."""
+        if not value.form:
+            return constrain(value, relation) is True
+        condition = self.condition
+        if (fork := condition.known.get((value, relation))) is None:
+            fork = condition.known[value, relation] = self._split(constrain(value, relation))
+        yes, no, is_pruned_by_solver = fork
+        if yes is None or no is None:
+            # Code before the last fork has already run on an earlier path.
+            self.pruned += is_pruned_by_solver and self._passed == len(self._taken)
+            return no is None
+        self._forks += 1
+        if self._forks > MOST_FORKS:
+            raise UnsupportedError(f"a loop that compares unknowns more than {MOST_FORKS} times")
+        self.condition = self.pick((yes, no))
+        return self.condition is yes
+
+    def _split(self, constraint: Constraint | bool) -> _Fork:
+        condition = self.condition
+        if isinstance(constraint, bool):
+            return _Fork(condition, None, False) if constraint else _Fork(None, condition, False)
+        connected = select_connected(condition.constraints, constraint.form)
+        sides: list[Condition | None] = []
+        for side in (constraint, constraint.negate()):
+            if None in sides or self._is_feasible([*connected, side]):
+                sides.append(Condition((*condition.constraints, side), condition.fresh))
+            else:
+                sides.append(None)
+        return _Fork(sides[0], sides[1], not self._trusts_intervals)
+
+    def _is_feasible(self, constraints: Sequence[Constraint]) -> bool:
+        intervals = collect_intervals(constraints)
+        if len(intervals) == 1:
+            (interval,) = intervals.values()
+            if self._trusts_intervals or not interval.is_empty:
+                return not interval.is_empty
+        return self.solver.is_satisfiable(constraints)
+
+    def assume(self, value: Linear, relation: Relation) -> None:
+        """Add a comparison with zero that is known to be feasible."""
+        condition, key = self.condition, (relation, value)
+        if key not in condition.known:
+            constraint = constrain(value, relation)
+            added = (constraint,) if isinstance(constraint, Constraint) else ()
+            condition.known[key] = Condition((*condition.constraints, *added), condition.fresh)
+        self.condition = condition.known[key]
+
+    def _introduce(self) -> Term:
+        """Return an unknown without constraints."""
+        condition = self.condition
+        if None not in condition.known:
+            condition.known[None] = Condition(condition.constraints, condition.fresh + 1)
+        self.condition = condition.known[None]
+        return Term(name_unknown(condition.fresh), self)
+
+    def choose_between(self, low: Number, high: Number) -> Term:
+        """Return an unknown that stands for every integer of a range."""
+        if low > high:
+            raise BlockedError
+        unknown = self._introduce()
+        self.assume(unknown.linear.plus(linearise(low), -1), AT_LEAST)
+        self.assume(unknown.linear.plus(linearise(high), -1), AT_MOST)
+        return unknown
+
+    def divide(self, dividend: Term, divisor: int) -> Term:
+        """Return an unknown for the quotient by a positive number, rounded down."""
+        key = dividend.linear, divisor
+        if key not in self._quotients:
+            self._quotients[key] = quotient = self._introduce()
+            remainder = dividend.linear.plus(quotient.linear, -divisor)
+            self.assume(remainder, AT_LEAST)
+            self.assume(remainder.plus(Linear((), 1 - divisor)), AT_MOST)
+        return self._quotients[key]
+
+    def list_values(self, term: Term) -> list[int] | None:
+        """Return the values that a term can have on this path, or None if there are too many."""
+        condition = self.condition
+        if term.linear.form not in condition.known:
+            plain = Linear(term.linear.form)
+            values = self.solver.list_values(condition.constraints, plain, MOST_VALUES + 1)
+            condition.known[term.linear.form] = values
+        values = condition.known[term.linear.form]
+        return [v + term.linear.offset for v in values] if len(values) <= MOST_VALUES else None
+
+    def settle(self, term: Term, values: Sequence[int]) -> int:
+        """Fork into one path for each of the values that `list_values` has returned."""
+        value = self.pick(values)
+        self.assume(term.linear.plus(Linear((), -value)), EQUAL)
+        return value
+
+
+class Term:
+    """An integer that depends on unknowns.
+
+    It has no hash, so it cannot end up in a set or a dictionary, where it would be compared by identity.
+    """
+
+    __slots__ = ("explorer", "linear")
+    __hash__ = None  # type: ignore[assignment]
+
+    def __init__(self, linear: Linear, explorer: Explorer) -> None:
+        self.linear, self.explorer = linear, explorer
+
+    def _wrap(self, linear: Linear) -> Number:
+        return Term(linear, self.explorer) if linear.form else linear.offset
+
+    def _compare(self, other: Number, shift: int, relation: Relation) -> bool:
+        """Compare `self - other + shift` with zero."""
+        form, offset = self.linear
+        if isinstance(other, Term):
+            form, offset = self.linear.plus(other.linear, -1)
+        else:
+            offset -= other
+        return self.explorer.decide(Linear(form, offset + shift), relation)
+
+    def __add__(self, other: Number) -> Number:
+        return self._wrap(self.linear.plus(linearise(other)))
+
+    __radd__ = __add__
+
+    def __sub__(self, other: Number) -> Number:
+        return self._wrap(self.linear.plus(linearise(other), -1))
+
+    def __rsub__(self, other: int) -> Number:
+        return self._wrap(linearise(other).plus(self.linear, -1))
+
+    def __neg__(self) -> Number:
+        return self * -1
+
+    def __mul__(self, factor: int) -> Number:
+        return self._wrap(self.linear.times(factor))
+
+    __rmul__ = __mul__
+
+    def __eq__(self, other: object) -> bool:
+        assert isinstance(other, int | Term)
+        return self._compare(other, 0, EQUAL)
+
+    def __le__(self, other: Number) -> bool:
+        return self._compare(other, 0, AT_MOST)
+
+    def __lt__(self, other: Number) -> bool:
+        return self._compare(other, 1, AT_MOST)
+
+    def __ge__(self, other: Number) -> bool:
+        return self._compare(other, 0, AT_LEAST)
+
+    def __gt__(self, other: Number) -> bool:
+        return self._compare(other, -1, AT_LEAST)
+
+
+def linearise(number: Number) -> Linear:
+    """Return an integer or a term as a linear expression."""
+    return number.linear if isinstance(number, Term) else Linear((), number)
+
+
+def map_terms(value: Value, change: Callable[[Term], Number]) -> Value:
+    """Replace each term in a value, from left to right."""
+    if type(value) is tuple:
+        return tuple([map_terms(part, change) for part in value])
+    return change(value) if isinstance(value, Term) else value
+
+
+def list_terms(value: Value) -> list[Term]:
+    """Return the terms in a value, from left to right."""
+    if type(value) is tuple:
+        return [term for part in value for term in list_terms(part)]
+    return [value] if isinstance(value, Term) else []

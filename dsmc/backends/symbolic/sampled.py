@@ -1,0 +1,224 @@
+"""The reference engine for a system whose wide choices are too many to enumerate.
+
+Replay, minimisation, explanations and random runs need concrete steps. Here a wide choice takes only a few
+values: the ends of its range, those of the runs that the machine has been shown, and for each path through
+the step the smallest that take it, which Z3 finds. So every step is a step of the system. And whether an
+action is enabled, can change the state, or can fail is the same as with all values.
+
+The machine lacks most states, so no search of it proves anything. Searches use `exact`.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from contextlib import suppress
+from functools import partial
+from itertools import pairwise
+from random import Random
+from typing import Any, TypeAlias
+
+from dsmc.backends.choices import can_enumerate, check_count
+from dsmc.backends.codec import Register, encode, members
+from dsmc.backends.python.machine import PythonMachine
+from dsmc.backends.symbolic.machine import SymbolicMachine, Values
+from dsmc.backends.symbolic.paths import (
+    Condition,
+    Explorer,
+    Path,
+    UnsupportedError,
+    list_terms,
+    map_terms,
+)
+from dsmc.base.caching import cached_property
+from dsmc.base.limits import polled
+from dsmc.base.source import NOWHERE
+from dsmc.engine.judge import expand
+from dsmc.engine.machine import State
+from dsmc.ir import types as t
+from dsmc.ir.history import UNDECIDED
+from dsmc.ir.random_values import draw_between, draw_value
+from dsmc.ir.system import System
+from dsmc.ir.types import Type, Value
+from dsmc.ir.width import NARROW, chooses_widely
+from dsmc.smt.linear.constraints import Linear, collect_intervals
+from dsmc.smt.linear.solver import LinearSolver, OpenQueryError
+
+#: Some values for the choices of each type.
+Offers: TypeAlias = dict[Type, set[Register]]
+
+#: The random values of each choice in each state, and in the initialisation.
+_DRAWS, _INITIAL_DRAWS = 2, 6
+#: The number of states whose values are remembered.
+_REMEMBERED = 20_000
+
+
+class SampledMachine(PythonMachine):
+    """Machines with the same `offers` can repeat each other's runs. With `random`, each wide choice also
+    takes a few random values.
+    """
+
+    is_sampled = True
+
+    def __init__(
+        self, system: System, offers: Offers | None = None, random: Random | None = None
+    ) -> None:
+        super().__init__(system, self._sample)
+        self._offers, self._random = {} if offers is None else offers, random
+        #: The values for the paths from each state, and from None for those of the initialisation.
+        self._witnesses: dict[State | None, Offers] = {}
+        #: The states with a step that the symbolic engine cannot execute.
+        self._unsupported: set[State | None] = set()
+        #: The states in which all values are enumerated, because a known run needs one that is not found.
+        self._enumerated: set[State | None] = set()
+
+    @cached_property
+    def exact(self) -> PythonMachine:
+        """See `PythonMachine`."""
+        return PythonMachine(self.system)
+
+    def for_system(self, system: System) -> PythonMachine:
+        """See `PythonMachine`."""
+        return SampledMachine(system, self._offers)
+
+    def offer(self, of: Type, value: Value) -> None:
+        """See `PythonMachine`."""
+        self._offers.setdefault(of, set()).add(encode(of, value))
+
+    def admit(self, path: Sequence[State]) -> None:
+        """See `PythonMachine`."""
+        for here, there in pairwise((None, *path)):
+            if there not in self._list_successors(here):
+                self._add_choices(self._offers, self._list_paths_to(here, there))
+                if there not in self._list_successors(here) and self._may_miss(here):
+                    self._enumerated.add(here)
+
+    def count_samples(self) -> int:
+        """See `PythonMachine`."""
+        return sum(map(len, self._offers.values())) + len(self._enumerated)
+
+    def _list_successors(self, state: State | None) -> list[State]:
+        return self.initial()[0] if state is None else expand(self, state).successors
+
+    def _may_miss(self, here: State | None) -> bool:
+        """A value that only an observer sees, or that needs an unsupported operation, must be searched."""
+        may_be_missed = here in self._unsupported or self.system.observers
+        return bool(may_be_missed) and can_enumerate(self.system)
+
+    # ------------------------------------------------------------ the values of a choice
+
+    def _sample(self, of: Type, state: State | None, *ends: int) -> Iterable[Register]:
+        """Return the values of a wide choice in ascending order. Generated code calls this."""
+        low, high = ends or (0, (t.size(of) or 0) - 1)
+        if high - low < NARROW or state in self._enumerated:
+            check_count(high - low + 1, span=NOWHERE)
+            return polled(range(low, high + 1) if ends else members(of))
+        values = {*self._offers.get(of, ()), *self._find_witnesses(state).get(of, ())}
+        draws = range(0 if self._random is None else _INITIAL_DRAWS if state is None else _DRAWS)
+        if not ends:
+            values.update(encode(of, draw_value(of, self._random)) for _ in draws if self._random)
+            return sorted(values)
+        values.update(draw_between(low, high, self._random) for _ in draws if self._random)
+        return sorted({low, high, *(value for value in values if low <= value <= high)})
+
+    @cached_property
+    def _symbolic(self) -> SymbolicMachine:
+        explorer = Explorer(LinearSolver(), trusts_intervals=True)
+        return SymbolicMachine(self.system, explorer, observe=_skip_observer)
+
+    @cached_property
+    def _wide_actions(self) -> list[int]:
+        return [n for n, action in enumerate(self.system.actions) if chooses_widely(action)]
+
+    def _decode_values(self, state: State) -> Values:
+        values = self.decode(state)
+        return (
+            *(values[v.name] for v in self.system.variables),
+            t.default(self._symbolic.types[-1]),
+        )
+
+    def _list_paths(self, state: State | None) -> tuple[Values | None, list[Path]]:
+        """Return a state's values, and the paths through those of its steps that make a wide choice."""
+        machine, values = self._symbolic, None
+        if state is None:
+            paths = machine.list_initial()
+        else:
+            values, start = self._decode_values(state), Condition()
+            paths = [p for n in self._wide_actions for p in machine.list_steps(n, values, start)]
+        if any(isinstance(path.result, UnsupportedError) for path in paths):
+            self._unsupported.add(state)
+        return values, [path for path in paths if path.chosen]
+
+    def _compare(self, path: Path, other: Values | None, variables: Sequence[int]) -> list[Path]:
+        """Split a path by whether it leads to the `other` state."""
+        if other is None or isinstance(path.result, Exception):
+            return [path]
+        parts = self._symbolic.compare(path.result[0], other, path.condition, variables)
+        return [part._replace(chosen=path.chosen) for part in parts]
+
+    def _find_witnesses(self, state: State | None) -> Offers:
+        if (witnesses := self._witnesses.get(state)) is None:
+            if len(self._witnesses) >= _REMEMBERED:
+                self._witnesses.clear()
+            witnesses = self._witnesses[state] = {}
+            values, paths = self._list_paths(state)
+            every = range(len(self.system.variables))
+            self._add_choices(
+                witnesses, (p for one in paths for p in self._compare(one, values, every))
+            )
+        return witnesses
+
+    def _list_paths_to(self, here: State | None, there: State) -> Iterator[Path]:
+        observers = {observer.variable for observer in self.system.observers}
+        visible = [n for n, v in enumerate(self.system.variables) if v.name not in observers]
+        for path in self._list_paths(here)[1]:
+            parts = self._compare(path, self._decode_values(there), visible)
+            yield from (part for part in parts if part.result is True)
+
+    def _add_choices(self, offers: Offers, paths: Iterable[Path]) -> None:
+        """Add the smallest choices that take each path."""
+        for path in paths:
+            terms = list_terms(tuple(chosen.value for chosen in path.chosen))
+            with suppress(OpenQueryError):
+                smallest = self._find_smallest(path.condition, [term.linear for term in terms])
+                for of, value in path.chosen:
+                    known = map_terms(value, partial(_take_next, smallest))
+                    offers.setdefault(of, set()).add(encode(of, known))
+
+    def _find_smallest(self, condition: Condition, unknowns: Sequence[Linear]) -> Iterator[int]:
+        """Most paths only bound each unknown, which needs no solver."""
+        intervals = collect_intervals(condition.constraints)
+        if all(len(form) == 1 for form in intervals):
+            return (intervals[unknown.form].find_smallest() for unknown in unknowns)
+        values = self._symbolic.explorer.solver.minimise(condition.constraints, unknowns)
+        assert values is not None
+        return iter(values)
+
+    # ------------------------------------------------------------ states at rest
+
+    @cached_property
+    def rest_deciders(self) -> Mapping[int, Callable[[Any], bool]]:
+        """See `Machine`."""
+        return {n: partial(self._confirm_rest, n) for n in self.exact.rest_deciders}
+
+    @cached_property
+    def stuck_deciders(self) -> Mapping[int, Callable[[Any], bool]]:
+        """See `Machine`."""
+        return {n: partial(self._confirm_rest, n) for n in self.exact.stuck_deciders}
+
+    def _confirm_rest(self, number: int, state: State) -> bool:
+        """A state with an unsupported step may only seem to be at rest, because its values are missing."""
+        exact = self.exact
+        if state not in self._unsupported:
+            return bool({**exact.rest_deciders, **exact.stuck_deciders}[number](state))
+        return can_enumerate(self.system) and number in expand(exact, state).judge_end(
+            number.__eq__
+        )
+
+
+def _skip_observer(*_: object) -> int:
+    """An observer blocks no step, and takes only known values."""
+    return UNDECIDED
+
+
+def _take_next(values: Iterator[int], _: object) -> int:
+    return next(values)

@@ -1,0 +1,34 @@
+"""Decides whether a query goes to the explicit engines, to the symbolic one, or to both."""
+
+from __future__ import annotations
+
+from dsmc.backends.choices import can_enumerate
+from dsmc.base.frozen import replace
+from dsmc.checker.plan.requests import Query
+from dsmc.engine.outcome import SearchConfig
+from dsmc.ir.system import System
+from dsmc.ir.width import list_wide_choices, most_choices
+
+
+def choose_engine(system: System, query: Query) -> tuple[Query, tuple[str, ...]]:
+    """Return the query with its engine or its `width`, and notes on the settings that have no effect."""
+    if query.config.engine == "symbolic":
+        return switch_to_symbolic(query)
+    if query.config.engine != "auto" or not list_wide_choices(system):
+        return replace(query, width=0), ()
+    if not can_enumerate(system):
+        return switch_to_symbolic(query)
+    return replace(query, width=most_choices(system)), ()
+
+
+def switch_to_symbolic(query: Query) -> tuple[Query, tuple[str, ...]]:
+    """Return the query for the symbolic engine, and a note on the settings that it ignores."""
+    config = query.config
+    ignored = {
+        "writes no checkpoint": config.checkpoint,
+        "runs on this machine alone": config.cluster,
+        "stores whole states": config.fingerprints,
+        "searches breadth-first": config.depth_first,
+    }
+    notes = tuple(f"the symbolic engine {does}" for does, is_set in ignored.items() if is_set)
+    return replace(query, config=SearchConfig(engine="symbolic"), width=0), notes

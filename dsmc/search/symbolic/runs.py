@@ -1,0 +1,133 @@
+"""Turns a chain of symbolic states into a concrete run, with the smallest choices that work."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from typing import NamedTuple
+
+from dsmc.backends.python.machine import PythonMachine
+from dsmc.backends.symbolic.machine import SymbolicMachine, Values
+from dsmc.backends.symbolic.operations import sort_bags
+from dsmc.backends.symbolic.paths import Path, list_terms, map_terms
+from dsmc.engine.judge import expand
+from dsmc.engine.machine import State
+from dsmc.engine.outcome import Run
+from dsmc.ir.types import Value
+from dsmc.reduce.symmetry.permute import Named, Permutation, permuted
+from dsmc.search.space import LostTraceError
+from dsmc.search.symbolic.store import Node, Store
+from dsmc.smt.linear.constraints import EQUAL, Constraint, Linear, constrain
+from dsmc.smt.linear.solver import Exclusion, OpenQueryError
+
+
+class Hit(NamedTuple):
+    """Where a property was decided: on a `path` from a stored state, or through the initialisation.
+
+    The path is a step if `in_step`, and then leads to `target` if that matters. Otherwise it is a path
+    through the property. The `exclusions` hold there too.
+    """
+
+    node: Node | None
+    path: Path
+    in_step: bool = False
+    target: Values | None = None
+    exclusions: Sequence[Exclusion] = ()
+
+
+class RunBuilder:
+    """Builds runs of the `concrete` machine. It computes the `hidden` variables, such as observers."""
+
+    def __init__(
+        self, machine: SymbolicMachine, store: Store, concrete: PythonMachine, hidden: set[str]
+    ) -> None:
+        self._machine, self._store, self._concrete, self._hidden = machine, store, concrete, hidden
+
+    def build(self, hit: Hit, is_wanted: Callable[[Run], bool]) -> Run:
+        """Return a run to a hit that `is_wanted`. Raises `LostTraceError`."""
+        nodes = hit.node.list_ancestors() if hit.node else []
+        try:
+            states = self._solve(nodes, hit)
+        except OpenQueryError:
+            raise LostTraceError from None
+        for path in self._follow(states):
+            has_target = hit.target is not None
+            run = Run(path[:-1], True, path[-1]) if has_target else Run(path, hit.in_step)
+            if is_wanted(run):
+                return run
+        raise LostTraceError
+
+    def _solve(self, nodes: Sequence[Node], hit: Hit) -> list[dict[str, Value]]:
+        """Return the states along a run, and let the concrete machine make its choices."""
+        paths = [*(node.path for node in nodes), hit.path]
+        # Each step gets its own range of unknowns. The last keeps its numbers, for the exclusions.
+        starts = [sum(later.condition.fresh for later in paths[n + 1 :]) for n in range(len(paths))]
+        facts: list[Constraint | Exclusion] = [*hit.exclusions]
+        for path, start in zip(paths, starts, strict=True):
+            facts += (
+                c._replace(form=_shift(c.difference, start).form)
+                for c in path.condition.constraints
+            )
+        for node, before, after in zip(nodes, starts, starts[1:], strict=False):
+            for result, slot in zip(node.slots, node.region.slots, strict=True):
+                link = constrain(_shift(result, before).plus(_shift(slot, after), -1), EQUAL)
+                facts += [link] if isinstance(link, Constraint) else []
+        targets = [
+            _shift(term.linear, start)
+            for path, start in zip(paths, starts, strict=True)
+            for term in list_terms(tuple(chosen.value for chosen in path.chosen))
+        ]
+        for node, start in zip(nodes, starts, strict=False):
+            targets += (_shift(slot, start) for slot in node.slots)
+        targets += (term.linear for term in list_terms(hit.target))
+        if (values := self._machine.explorer.solver.minimise(facts, targets)) is None:
+            raise LostTraceError
+        return list(self._read(nodes, hit, iter(values)))
+
+    def _read(
+        self, nodes: Sequence[Node], hit: Hit, values: Iterator[int]
+    ) -> Iterator[dict[str, Value]]:
+        """Fill in the values in the order of `_solve`, and undo the permutations."""
+        undo: list[Permutation] = [{}]
+        for node in nodes:
+            undo.append(_compose_inverse(undo[-1], node.permutation))
+        for path, back in zip((*(node.path for node in nodes), hit.path), undo, strict=True):
+            for of, value in path.chosen:
+                known = map_terms(value, lambda _: next(values))
+                self._concrete.offer(of, permuted(of, known, back))
+        for node, back in zip(nodes, undo[1:], strict=True):
+            yield self._name(self._store.shapes.fill(node.shape, values), back)
+        if hit.target is not None:
+            yield self._name(map_terms(hit.target, lambda _: next(values)), undo[-1])
+
+    def _name(self, state: Values, back: Permutation) -> dict[str, Value]:
+        return {
+            v.name: sort_bags(v.type, permuted(v.type, value, back))
+            for v, value in zip(self._machine.system.variables, state, strict=False)
+            if v.name not in self._hidden
+        }
+
+    def _follow(self, states: Sequence[dict[str, Value]]) -> list[tuple[State, ...]]:
+        """Return the paths of the concrete machine through some states, one for each last state."""
+        machine = self._concrete
+        paths: list[tuple[State, ...]] = [()]
+        for wanted in states:
+            reached: dict[State, tuple[State, ...]] = {}
+            for path in paths:
+                for state in expand(machine, path[-1]).successors if path else machine.initial()[0]:
+                    if state not in reached and wanted.items() <= machine.decode(state).items():
+                        reached[state] = (*path, state)
+            paths = list(reached.values())
+        return paths
+
+
+def _shift(value: Linear, by: int) -> Linear:
+    return Linear(tuple((unknown + by, weight) for unknown, weight in value.form), value.offset)
+
+
+def _compose_inverse(undo: Permutation, applied: Permutation) -> Permutation:
+    """Return the permutation that reverses `applied`, and then does `undo`."""
+    composed: dict[Named, tuple[int, ...]] = dict(undo)
+    for of, names in applied.items():
+        earlier = undo.get(of, range(of.size))
+        composed[of] = tuple(earlier[names.index(name)] for name in range(of.size))
+    return composed

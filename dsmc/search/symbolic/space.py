@@ -1,0 +1,259 @@
+"""The state space of the symbolic engine.
+
+Like the Python engine it searches level by level, so its runs are shortest. It ends with `EXHAUSTED` only if
+it could execute every step, and if the audit has passed.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import suppress
+from functools import partial
+
+from dsmc.backends.python.machine import PythonMachine
+from dsmc.backends.symbolic.flow import find_unused_after_init
+from dsmc.backends.symbolic.machine import SymbolicMachine, Values, describe_unsupported
+from dsmc.backends.symbolic.paths import OPEN_QUERY, Explorer, Path, UnsupportedError
+from dsmc.base.source import NOWHERE, Span
+from dsmc.engine.judge import expand, judge_states
+from dsmc.engine.outcome import Engine, Pump, Run, Statistics
+from dsmc.engine.pumps import Pumps
+from dsmc.engine.stop import Cause, Stop, Stopped
+from dsmc.ir import expr as x
+from dsmc.ir import types as t
+from dsmc.ir.ops import RangeError
+from dsmc.ir.width import NARROW
+from dsmc.reduce.symmetry.permute import Symmetric
+from dsmc.search.goal import Goal
+from dsmc.search.space import Control, Counts, Event, LostTraceError, Recovered, StateSpace
+from dsmc.search.symbolic.audit import audit_search
+from dsmc.search.symbolic.properties import Judge
+from dsmc.search.symbolic.runs import Hit, RunBuilder
+from dsmc.search.symbolic.store import Node, Source, Store
+from dsmc.smt.linear.solver import LinearSolver, OpenQueryError
+
+#: The number of states that are expanded between two checks of the limits.
+BATCH = 32
+#: A loop does not close if one shape has this many regions, and a run to the last of them has been in
+#: that shape so many times.
+MOST_REGIONS, MOST_VISITS = 600, 12
+#: So many of the states with the most messages are made concrete, to look for unbounded growth.
+_SUSPECTS = 4
+#: The number in place of an action's for the initialisation.
+_INIT = -1
+
+
+class SymbolicSpace(StateSpace):
+    """The visited symbolic states of the system of a `concrete` machine, which also takes their runs.
+
+    Tests lower `narrow`, to make unknowns of choices that the reference engine can enumerate.
+    """
+
+    has_fixed_batches = True
+
+    def __init__(
+        self,
+        concrete: PythonMachine,
+        goal: Goal,
+        symmetric: tuple[Symmetric, ...],
+        requested: float,
+        narrow: int = NARROW,
+    ) -> None:
+        self._concrete, self._system = concrete, concrete.system
+        self.error, self.requested = concrete.error, requested
+        self.is_bounded = self._system.within != x.TRUE
+        self.machine = SymbolicMachine(self._system, Explorer(LinearSolver()), narrow)
+        self.states = Store(self.machine, symmetric)
+        self._judge = Judge(self.machine, goal)
+        self._is_within = self.machine.compile_test(self._system.within)
+        #: These would keep the initial values alive, and with them a relation that no loop can cover.
+        self._unused = find_unused_after_init(self._system)
+        #: The variables whose values differ from those in a concrete run.
+        self.hidden = self._unused | {observer.variable for observer in self._system.observers}
+        self._runs = RunBuilder(self.machine, self.states, concrete, self.hidden)
+        self._pumps = Pumps(concrete)
+        self._frontier: list[Node] = []
+        self._crowded: list[Node] = []
+        #: Why some successor is missing. The search then ends with its level.
+        self._unsupported = ""
+        self._initial = self._transitions = self._levels = self._expanded_levels = 0
+
+    # ------------------------------------------------------------ levels
+
+    def begin(self, control: Control) -> Event:
+        """Store and evaluate the initial states."""
+        variables = self._system.variables
+        for path in self._sort_out(None, _INIT, self.machine.list_initial()):
+            *values, reported = path.result[0]
+            pairs = zip(variables, values, strict=True)
+            kept = (t.default(v.type) if v.name in self._unused else value for v, value in pairs)
+            self._store(None, _INIT, path, (*kept, reported))
+            self._initial += 1
+            if self._initial % BATCH == 0:
+                control.end_batch(self.counts())
+        return self._begin_level()
+
+    def advance(self, control: Control) -> Event:
+        """Expand one level in batches, and evaluate the next."""
+        self._stop_if_unsupported()
+        level, self._frontier = self._frontier, []
+        for start in range(0, len(level), BATCH):
+            for node in level[start : start + BATCH]:
+                self._expand(self.states.open(node))
+            control.end_batch(self.counts()._replace(frontier=len(level)))
+        self._expanded_levels += not self._unsupported
+        return self._begin_level()
+
+    def _expand(self, source: Source) -> None:
+        node, state, _ = source
+        steps: list[tuple[int, Path]] = []
+        for action in range(len(self._system.actions)):
+            if paths := self.machine.list_steps(action, state, node.region.condition):
+                steps += ((action, path) for path in paths)
+                for path in self._sort_out(node, action, paths):
+                    self._transitions += 1
+                    self._judge.judge_step(source, action, path)
+                    self._store(source, action, path, path.result[0])
+        self._judge.judge_rest(source, steps)
+
+    def _sort_out(self, node: Node | None, action: int, paths: Sequence[Path]) -> Iterator[Path]:
+        """Record the errors and failed assertions of a step, and yield its paths that have a result."""
+        for path in paths:
+            if isinstance(path.result, UnsupportedError):
+                self._refuse(path.result, action)
+            elif isinstance(path.result, RangeError):
+                self._judge.hits.setdefault(self.error, Hit(node, path, in_step=True))
+            else:
+                for prop in path.result[1]:
+                    self._judge.hits.setdefault(prop, Hit(node, path, in_step=True))
+                yield path
+
+    def _store(self, source: Source | None, action: int, path: Path, state: Values) -> None:
+        """Store a step's result. As in the other engines, the part that is outside the state constraint is
+        evaluated, but not stored.
+        """
+        parts = self._is_within(state, path.condition) if self.is_bounded else [path]
+        for part in parts:
+            if isinstance(part.result, UnsupportedError):
+                self._refuse(part.result, action)
+                continue
+            is_outside = part.result is False or isinstance(part.result, RangeError)
+            whole = path._replace(condition=part.condition)
+            try:
+                for node in self.states.make_nodes(source, action, whole, state):
+                    if is_outside:
+                        self._judge.judge_state(node, self.states.load(node.shape, node.region))
+                    else:
+                        self.states.add(node)
+            except OpenQueryError:
+                self._refuse(UnsupportedError(OPEN_QUERY), action)
+
+    def _begin_level(self) -> Event:
+        """Evaluate the state properties on the new states, and look for signs of an endless search."""
+        self._frontier = self.states.end_level()
+        if not self._frontier:
+            self._stop_if_unsupported()
+            return self._finish()
+        self._levels += 1
+        loads = []
+        for node in self._frontier:
+            state = self.states.load(node.shape, node.region)
+            self._judge.judge_state(node, state)
+            self._check_loop(node)
+            loads.append(self.machine.count_messages(state))
+        order = sorted(range(len(loads)), key=lambda n: -loads[n])[:_SUSPECTS]
+        self._crowded = [self._frontier[n] for n in order if loads[n] > self._pumps.limit]
+        return Event.CROWDED if self._crowded else Event.EVALUATED
+
+    def _finish(self) -> Event:
+        claims = self._judge.list_open() | ({self.error} - self._judge.hits.keys())
+        if failure := audit_search(self.machine, self.states, self.hidden, claims):
+            raise Stopped(Stop(Cause.FAILED_AUDIT, detail=failure))
+        return Event.EXHAUSTED
+
+    # ------------------------------------------------------------ what the engine cannot do
+
+    def _locate(self, action: int) -> Span:
+        if action == _INIT:
+            return next((statement.span for statement in self._system.init), NOWHERE)
+        return self._system.actions[action].span
+
+    def _refuse(self, error: UnsupportedError, action: int) -> None:
+        self._unsupported = self._unsupported or describe_unsupported(error, self._locate(action))
+
+    def _stop_if_unsupported(self) -> None:
+        if self._unsupported:
+            raise Stopped(Stop(Cause.UNSUPPORTED, detail=self._unsupported))
+
+    def _check_loop(self, node: Node) -> None:
+        if not self._unsupported and len(self.states.visited[node.shape]) > MOST_REGIONS:
+            visits = sum(other.shape == node.shape for other in node.list_ancestors())
+            if visits >= MOST_VISITS:
+                what = f"a loop that gives new values in each of {visits} rounds and does not close"
+                self._refuse(UnsupportedError(what), node.action)
+
+    def find_pump(self, seconds: float) -> Pump | None:
+        """Look for an ever-growing channel on concrete runs to the states with the most messages."""
+        paths = {}
+        for node in self._crowded:
+            with suppress(LostTraceError):
+                run = self._runs.build(Hit(node, Path(None, node.region.condition, ())), bool)
+                paths[run.states[-1]] = run.states
+        if not paths:
+            return None
+        paths_to = partial(map, paths.__getitem__)
+        return self._pumps.among(list(paths), paths_to, self._levels, self.states.count)
+
+    def get_growth(self) -> Pump | None:
+        """Return the first growth that was seen."""
+        return self._pumps.first
+
+    # ------------------------------------------------------------ results
+
+    def counts(self) -> Counts:
+        """Return the size of the search so far."""
+        return Counts(self.states.count, self._transitions, self._levels, len(self._frontier))
+
+    def list_hits(self) -> list[int]:
+        """Return the properties that have been hit, in the order of their discovery."""
+        return list(self._judge.hits)
+
+    def list_refused(self) -> Mapping[int, str]:
+        """Return the properties that could not be evaluated in some state, each with the reason."""
+        return {n: Stop(Cause.UNSUPPORTED, detail=what) for n, what in self._judge.refused.items()}
+
+    def find_run(self, prop: int) -> Run:
+        """Return a concrete run to a hit, with the smallest choices."""
+        return self._runs.build(self._judge.hits[prop], partial(self._decides, prop))
+
+    def _decides(self, prop: int, run: Run) -> bool:
+        machine = self._concrete
+        if not run.states:
+            return prop in machine.initial()[1]
+        if prop in machine.state_deciders:
+            return any(judge_states(machine, run.states[-1:], prop.__eq__))
+        steps = expand(machine, run.states[-1])
+        if run.target is not None:
+            return bool(machine.step_deciders[prop](steps.state, [run.target]) >= 0)
+        return prop in (*steps.violated, *steps.judge_end(prop.__eq__))
+
+    def recover_runs(self, lost: frozenset[int]) -> Recovered:
+        """In the reference engine, a range error hides the later choices of its action. A run that needs
+        one of them is no run there.
+        """
+        has_error = self.error in self._judge.hits and self.error not in lost
+        return Recovered({}, lost if has_error else frozenset())
+
+    def measure(self, *, is_exhausted: bool) -> Statistics:
+        """Return the final counts."""
+        explorer = self.machine.explorer
+        return Statistics(
+            states=self.states.count,
+            transitions=self._transitions,
+            initial=self._initial,
+            depth=self._levels,
+            complete_depth=self._expanded_levels,
+            engine=Engine("symbolic"),
+            pruned=explorer.pruned,
+            queries=explorer.solver.queries,
+        )

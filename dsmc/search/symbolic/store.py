@@ -1,0 +1,127 @@
+"""The visited symbolic states. A new one is dropped if the regions of its shape already cover it."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import NamedTuple
+
+from dsmc.backends.symbolic.machine import SymbolicMachine, Values
+from dsmc.backends.symbolic.paths import Path, Term
+from dsmc.base.limits import polled
+from dsmc.reduce.symmetry.permute import Permutation, Symmetric
+from dsmc.search.symbolic.regions import Region, Regions
+from dsmc.search.symbolic.shapes import Piece, Shape, Shapes, Slots
+
+
+class Node(NamedTuple):
+    """A stored state, and the step that led to it. An initial state has no `parent`.
+
+    The step took `path` through an `action`. Its result, after the `permutation`, has these `slots`.
+    Their unknowns are those of the parent's region and of the step's choices.
+    """
+
+    shape: Shape
+    region: Region
+    parent: Node | None
+    action: int
+    path: Path
+    slots: Slots
+    permutation: Permutation
+
+    def list_ancestors(self) -> list[Node]:
+        """Return the states from an initial one to this one."""
+        nodes = [self]
+        while (parent := nodes[-1].parent) is not None:
+            nodes.append(parent)
+        return nodes[::-1]
+
+
+class Source(NamedTuple):
+    """A stored state, ready for steps. A step's result shares the pieces of the unchanged variables."""
+
+    node: Node
+    state: Values
+    pieces: list[Piece]
+
+
+class Store:
+    """The regions of each shape, and the states of the level that is being built."""
+
+    def __init__(self, machine: SymbolicMachine, symmetric: tuple[Symmetric, ...]) -> None:
+        self._explorer = machine.explorer
+        self.shapes = Shapes(machine, symmetric)
+        self.regions = Regions(machine.explorer.solver)
+        #: The stored regions of each shape, in a dictionary for its order.
+        self.visited: dict[Shape, dict[Region, None]] = {}
+        self._level: dict[Shape, list[Node]] = {}
+        self.count = 0
+
+    def load(self, shape: Shape, region: Region) -> Values:
+        """Return a stored state with terms in its blanks."""
+        explorer = self._explorer
+        numbers = [Term(slot, explorer) if slot.form else slot.offset for slot in region.slots]
+        return self.shapes.fill(shape, numbers)
+
+    def open(self, node: Node) -> Source:
+        """Prepare a stored state for its expansion."""
+        state = self.load(node.shape, node.region)
+        return Source(node, state, [self.shapes.split(*item) for item in enumerate(state)])
+
+    def make_nodes(
+        self, source: Source | None, action: int, path: Path, state: Values
+    ) -> Iterator[Node]:
+        """Yield symbolic states that together denote the result of a step."""
+        split = self.shapes.split
+        if source is None:
+            pieces = [split(*item) for item in enumerate(state)]
+        else:
+            items = enumerate(zip(state, source.state, source.pieces, strict=True))
+            pieces = [piece if new is old else split(n, new) for n, (new, old, piece) in items]
+        shape = tuple([piece.number for piece in pieces])
+        slots = tuple([slot for piece in pieces for slot in piece.slots])
+        permutation: Permutation = {}
+        if self.shapes.is_symmetric:
+            options = [
+                (tuple([slots[n] for n in one.positions]), one)
+                for one in self.shapes.arrange(shape)
+            ]
+            slots, (shape, _, permutation) = min(
+                options, key=lambda option: self._rank(option[0], path)
+            )
+        for region in self.regions.project(slots, path.condition):
+            yield Node(shape, region, source and source.node, action, path, slots, permutation)
+
+    def _rank(self, slots: Slots, path: Path) -> list[int]:
+        return [region.number for region in self.regions.project(slots, path.condition)]
+
+    def add(self, node: Node) -> None:
+        """Store a state for the next level, unless it is covered."""
+        earlier = self.visited.setdefault(node.shape, {})
+        region = node.region
+        if (
+            region in earlier
+            or region.tidied in earlier
+            or self.regions.is_covered(region, earlier)
+        ):
+            return
+        region = self.regions.tidy(region)
+        earlier[region] = None
+        stored = node._replace(region=region, path=node.path._replace(result=None))
+        self._level.setdefault(node.shape, []).append(stored)
+        self.count += 1
+
+    def end_level(self) -> list[Node]:
+        """Return the new states, without those that later states of the same level help to cover."""
+        level, self._level = self._level, {}
+        return [node for nodes in polled(level.values()) for node in self._drop_covered(nodes)]
+
+    def _drop_covered(self, nodes: Sequence[Node]) -> Iterator[Node]:
+        regions = self.visited[nodes[0].shape]
+        for node in nodes[:-1]:
+            others = (region for region in regions if region is not node.region)
+            if self.regions.is_covered(node.region, others):
+                del regions[node.region]
+                self.count -= 1
+            else:
+                yield node
+        yield nodes[-1]
