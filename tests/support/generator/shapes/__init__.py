@@ -9,6 +9,7 @@ from functools import partial
 from tests.support.generator.grafts import add_gate, add_helper, add_race, add_refusal, add_scan
 from tests.support.generator.properties import MIXES
 from tests.support.generator.shapes import (
+    amounts,
     availability,
     calls,
     closure,
@@ -158,6 +159,9 @@ SHAPES = {
     "late commits": Shape(transactions.write_late_commits, 2),
     "shared sessions": Shape(transactions.write_shared_sessions, 4, additions=0.4),
     "near misses": Shape(near_misses.write_near_miss, 14, mixes=(("true",), *_SAFETY)),
+    "amounts": Shape(amounts.write_amounts, 3, additions=0.5),
+    "transfers": Shape(amounts.write_transfers, 2, additions=0.5),
+    "valued history": Shape(amounts.write_valued_history, 2, additions=0.5),
     "plain": Shape(modelled.draw_plain, 1),
     "modelled voting": Shape(modelled.draw_voting, 1),
 }

@@ -1,0 +1,368 @@
+"""Protocols that calculate with chosen integers, for the symbolic engine.
+
+Their type `Amount` is `LOW..HIGH`. It has a few values, and the specs stay valid if these constants are
+given a real width. In a template, `$name` stands for a random entry of the table with that name.
+"""
+
+from __future__ import annotations
+
+import re
+
+from dsmc.histories.isolation.levels import LEVELS
+from tests.support.guarantees import GUARANTEES, OF_REGISTERS
+
+AMOUNT = "type Amount = LOW..HIGH"
+_RANGES = ((0, 3), (-2, 1), (-2, 2), (1, 4), (-3, 0), (0, 2), (-1, 1))
+
+_TABLES = {
+    "constant": ("0", "1", "2", "(-1)", "LOW", "HIGH", "(HIGH div 2)", "(HIGH - 1)"),
+    "divisor": ("2", "2", "3", "(-2)", "(-3)"),
+    "compare": ("<", "<=", "==", "!=", ">", ">="),
+    "int": (
+        *("$name",) * 5,
+        *("($name + $int)", "($int - $name)", "($name + $constant)") * 2,
+        "(-$name)",
+        "($divisor * $name)",
+        "(2 * $name - 3 * $name)",
+        *("($int div $divisor)", "($int mod $divisor)") * 2,
+        "($name * ($name mod 2))",
+        "($name div (1 + $name mod 2))",
+        "min($int, $name)",
+        "max($int, $constant)",
+        "(if $bool then $name else $int)",
+    ),
+    "bool": (
+        *("$int $compare $name", "$int $compare $constant") * 4,
+        "($bool and $bool)",
+        "($bool or $bool)",
+        "$name in $constant..$int",
+        "$name in {LOW, 1}",
+        "($name, $name) <= ($name, $constant)",
+    ),
+    "amount": (
+        *("$name",) * 4,
+        *("max(LOW, min(HIGH, $int))", "LOW + $int mod (HIGH - LOW + 1)") * 2,
+        "min($name, $name)",
+    ),
+    "domain": (
+        *("Amount",) * 6,
+        "LOW..$state",
+        "$state..HIGH",
+        "$state + 1..HIGH",
+        "$state..$state",
+        "Amount where $bool",
+    ),
+    "step": (
+        *("$target := $amount",) * 6,
+        *("if $int in Amount { $step }", "require $bool; $step", "flag := $bool") * 2,
+        *("if true { let t = $int; require t in Amount; $target := t }",) * 3,
+        "if $bool { $step } else { $step }",
+        "either { $step } or { $step }",
+        "assert $bool or $bool; $step",
+    ),
+    "risky step": (
+        "$target := $int",
+        "$target += 1",
+        "flag := 2 div $name > 0",
+        "flag := [1, 0][$name] == 1",
+        "assert $bool; $target -= 1",
+    ),
+}
+
+#: For a variable `box` of each type: its first value, the statements that change it, and tests of it.
+_CONTAINERS = {
+    "option<Amount>": (
+        "none",
+        ("box := some($amount)", "if box != none { $target := box?; box := none }"),
+        ("box == some($name)", "(box != none and box? $compare $int)"),
+    ),
+    "set<Amount>": (
+        "{}",
+        ("box += $name", "box -= $name", "box := box union {$name, $name}", "$loop", "$take"),
+        ("$name in box", "box.len == 2", "box subset {$name, LOW}", "box == {$name}", "$fold"),
+    ),
+    "set<(Amount, 0..9999)>": (
+        "{}",
+        ("box += ($name, 1)", "box -= ($name, 1)", "for e in box { $target := e.0 }"),
+        ("($name, 1) in box", "box.len == 2", "(exists e in box: e.0 $compare $name)"),
+    ),
+    "bag<Amount, 3>": (
+        "[]",
+        ("if box.len < 2 { box += $name }", "if x in box { box -= x }", "$loop", "$take"),
+        ("$name in box", "box == [$name, $name]", "$fold", "$fold"),
+    ),
+    "seq<Amount, 2>": (
+        "[]",
+        (
+            "if box.len < 2 { box += $name }",
+            "if box != [] { $target := box.first; box.remove(0) }",
+            "box := [$name, $name]",
+            "$loop",
+        ),
+        ("$name in box", "box == [$name]", "(x in 0..box.len - 1 and box[x] > y)", "$fold"),
+    ),
+    "seq<bag<Amount, 2>, 1>": (
+        "[]",
+        ("box := [[$name, $name]]", "if box != [] { for e in box.first { $target := e } }"),
+        ("box == [[$name, $name]]", "(exists e in box: $name in e)"),
+    ),
+    "map<bool, Amount>": (
+        "[k: LOW for k in bool]",
+        ("box[$bool] := $amount", "$target := box[flag]"),
+        ("box[true] $compare box[false]", "box[flag] $compare $int"),
+    ),
+    "partial_map<0..1, Amount>": (
+        "{}",
+        ("box[$name mod 2] := $amount", "box -= $name mod 2"),
+        ("box.get(0) == some($name)", "($name mod 2) in box"),
+    ),
+    "(Amount, Amount)": (
+        "(LOW, HIGH)",
+        ("box := ($amount, $name)", "box := max(box, ($name, $name))"),
+        ("box < ($name, $name)", "box.0 $compare $int"),
+    ),
+}
+_OF_CONTAINERS = {
+    "loop": ("for e in box { $target := e }", "for e in box where e > x { flag := not flag }"),
+    "take": ("if box.len > 0 { pick e in box; $target := e }",),
+    "fold": (
+        "sum(e for e in box) $compare $int",
+        "(forall e in box: e $compare $name)",
+        "count(e for e in box if e $compare $name) == 1",
+        "(box.len > 0 and max(e for e in box) $compare $name)",
+        "(box.len > 0 and (choose e in box: true) $compare $name)",
+    ),
+}
+_PROPERTIES = (
+    "invariant NAME { $claim }",
+    "reachable NAME { not ($claim) }",
+    "quiescent NAME { $claim }",
+    "quiescent NAME { $claim }",
+    "transition NAME { old($claim) implies ($claim) }",
+)
+
+
+class _Writer:
+    """Expands templates. `states` are the variables of type `Amount`, and `chosen` the local names."""
+
+    def __init__(self, rng, states, chosen=(), **tables):
+        self._rng = rng
+        names = {"name": (*states, *chosen, *chosen), "state": states, "target": states}
+        self._tables = _TABLES | _OF_CONTAINERS | names | tables
+
+    def expand(self, template, depth=3):
+        def fill(match):
+            table = match[1]
+            if depth <= 0 and table in ("int", "bool", "step"):
+                leaves = {"int": "$name", "bool": "$name $compare $name", "step": "skip"}
+                return self.expand(leaves[table], depth)
+            is_risky = table == "step" and self._rng.random() < 0.04
+            options = self._tables["risky step" if is_risky else table]
+            return self.expand(self._rng.choice(options), depth - 1)
+
+        return re.sub(r"\$([a-z]+)", fill, template)
+
+
+def _write_head(rng, name, most=5):
+    low, high = rng.choice([(low, high) for low, high in _RANGES if high - low < most])
+    return f"spec {name}\nconst LOW = {low}\nconst HIGH = {high}\n{AMOUNT}\n"
+
+
+def _write_properties(rng, writer):
+    """Return properties of each kind, most of which few states violate."""
+    templates = rng.sample(_PROPERTIES, rng.randint(2, 4))
+    lines = [one.replace("NAME", f"claim{n}") for n, one in enumerate(templates)]
+    lines += ["no deadlock\nfinal { $claim }"] * (rng.random() < 0.3)
+    lines += ["model bounded { explore while $bound }"] * (rng.random() < 0.12)
+    return writer.expand("".join(f"{line}\n" for line in lines))
+
+
+def write_amounts(rng, *, has_properties=False):
+    """Two or three actions on shared variables. Without a container, they may go on for ever."""
+    container = rng.choice([*_CONTAINERS, *[None] * 6])
+    start, updates, tests = _CONTAINERS.get(container, ("", (), ()))
+    tables = {
+        "step": (*_TABLES["step"], *updates * 5),
+        "bool": (*_TABLES["bool"], *tests * 2),
+        "claim": ("$bool or $bool", "$bool or $bool or flag", "$bool or $bool or $bool"),
+        "bound": ("$bool", "not flag", "flag"),
+    }
+    outside, inside = (_Writer(rng, ("x", "y"), chosen, **tables) for chosen in ((), ("v",)))
+    first = rng.choice(("= LOW", "= HIGH", "in Amount"))
+    text = _write_head(rng, "amounts", 4 if container else 5)
+    text += f"var steps: 0..2 = 0\nvar flag: bool = {rng.choice(('false', 'true'))}\n"
+    text += f"var x: Amount {first}\nvar y: Amount = {rng.choice(('LOW', 'HIGH', 'x'))}\n"
+    text += f"var box: {container} = {start}\n" * bool(container)
+    counts = "require steps < 2; steps += 1; " * (bool(container) or rng.random() < 0.6)
+    for number in range(rng.choice((2, 2, 3))):
+        domain = rng.choice(_TABLES["domain"])
+        update = rng.choice(updates) if updates and number == 0 else "$step"
+        template = rng.choice(
+            (
+                f"action act{number}(v in {domain}) {{ {counts}{update}; $step }}",
+                f"action act{number}(v in {domain}) when $bool {{ {counts}{update} }}",
+                f"action act{number} {{ {counts}$target := $state; pick v in {domain}; {update} }}",
+            )
+        )
+        text += inside.expand(template) + "\n"
+    return text + (_write_properties(rng, outside) if has_properties else "")
+
+
+def write_transfers(rng, *, has_properties=False):
+    """Symmetric peers send amounts to each other, through a network with faults."""
+    field, value, bound = rng.choice(
+        (
+            ("Amount", "$amount", "let v = sent"),
+            ("Amount", "v", "let v = sent"),
+            ("option<Amount>", "some(v)", "let v = sent?"),
+            ("(bool, Amount)", "($bool, v)", "let v = sent.1"),
+        )
+    )
+    faults = ("lose at most 1", "duplicate at most 1", "duplicate", "lose", "crash Peer at most 1")
+    fault = rng.choice((*faults, "restart Peer at most 1", "partition at most 1", *[""] * 5))
+    body = f"""message Transfer(sent: {field})
+network {rng.choice(("unordered", "unordered", "fifo"))}
+var offers: 0..2 = 0
+role Peer[2] {{
+  {rng.choice(("var", "stable"))} held: Amount = {rng.choice(("LOW", "HIGH"))}
+  var flag: bool = false
+  action offer(v in $domain) when offers < {1 if fault else 2} {{
+    offers += 1
+    broadcast Transfer({value}) to {rng.choice(("others", "others", "Peer" if fault else "{self}"))}
+    {rng.choice(("", "", "$step"))}
+  }}
+  on Transfer(sent) {{ {bound}; $step }}
+}}
+faults {{ {fault} }}
+"""
+    text = _write_head(rng, "transfers", 3) + _Writer(rng, ("held",), ("v",)).expand(body, 2)
+    claims = (
+        "forall p in Peer: forall q in Peer: $bool or $bool",
+        "exists p in Peer: forall q in Peer: p.flag or $bool",
+    )
+    outside = _Writer(rng, ("p.held", "q.held"), claim=claims, bound=("network.len < 2",))
+    return text + (_write_properties(rng, outside) if has_properties else "")
+
+
+# ---------------------------------------------------------------- histories
+
+_REGISTER = (
+    "pick v in Amount; begin h.write(v); $store; end h.write",
+    "begin h.read; end h.read -> $seen",
+)
+_ORDERS = ("linearizable", "linearizable", "sequential")
+_TRANSACTION = "h.begin; h.read($key, $seen); pick v in Amount; h.write($key, v); $store; h.commit"
+#: The guarantees of each history, and two operations on it. Some variations of them are wrong.
+_HISTORIES = {
+    "register<Amount> = LOW": ((*_ORDERS, *OF_REGISTERS), *_REGISTER),
+    "register<Amount> = HIGH": (_ORDERS, *_REGISTER),
+    "register<Amount>": ((*_ORDERS, *OF_REGISTERS), *_REGISTER),
+    "register<option<Amount>>": (
+        (*_ORDERS, *OF_REGISTERS),
+        "pick v in Amount; begin h.write(some(v)); $store; end h.write",
+        "begin h.read; end h.read -> if used then some($seen) else none",
+    ),
+    "cas_register<Amount> = LOW": (
+        _ORDERS,
+        "pick v in Amount; begin h.cas($seen, v); $store; end h.cas -> true",
+        _REGISTER[1],
+    ),
+    "kv<Amount, Amount> = LOW": (
+        (*_ORDERS, *OF_REGISTERS),
+        "pick v in Amount; begin h.put($key, v); $store; end h.put",
+        "begin h.get($key); end h.get -> $seen",
+    ),
+    "counter": (
+        _ORDERS,
+        "pick v in Amount; require not used; begin h.add(v); $store; end h.add",
+        "begin h.read; end h.read -> if used then $seen else 0",
+    ),
+    "queue<Amount>": (
+        _ORDERS,
+        "pick v in Amount; begin h.enqueue(v); $store; end h.enqueue",
+        "begin h.dequeue; end h.dequeue -> if used then some($seen) else none; used := false",
+    ),
+    "set<Amount>": (
+        _ORDERS,
+        "pick v in Amount; begin h.add(v); $store; end h.add",
+        "pick v in Amount; begin h.contains(v); end h.contains -> used and v == $seen",
+    ),
+    "set<Amount> = {HIGH}": (
+        _ORDERS,
+        "pick v in Amount; begin h.add(v); $store; end h.add",
+        "begin h.read; end h.read -> if used then {$seen, HIGH} else {HIGH}",
+    ),
+    "broadcast<Amount>": (
+        GUARANTEES,
+        "pick v in Amount; require not used or v != cell; h.send(v); $store; h.deliver(v)",
+        "require used; h.deliver($seen)",
+    ),
+    "saga": (
+        ("all_or_compensated",),
+        "pick v in Amount; h.step(v); $store",
+        "either { h.compensate($seen) } or { h.end }",
+    ),
+    "replicas<Amount, Amount>": (
+        ("strong_convergence", "convergent"),
+        "pick v in Amount; h.apply(v); $store; h.show($seen)",
+        "if used { h.apply(cell) }; h.show($seen)",
+    ),
+    "replicas<bool, Amount>": (
+        ("convergent",),
+        "pick v in Amount; require v $compare $constant; h.show(v)",
+        "skip",
+    ),
+    "transactions<Amount, Amount> = LOW": (
+        (*LEVELS, "no lost_update", "no write_skew"),
+        _TRANSACTION,
+        "h.begin; h.read($key, $seen); h.commit",
+    ),
+    "largest": (_ORDERS, *_REGISTER),
+}
+_LARGEST = """object largest {
+  var top: Amount = LOW
+  fun write(v: Amount) = max(top, v)
+  fun read -> v: Amount when v == top = top
+}
+"""
+
+
+def write_valued_history(rng, *, has_properties=False):
+    """Two clients report chosen amounts to a history. Its guarantee is the property in any case."""
+    del has_properties
+    history = rng.choice(list(_HISTORIES))
+    guarantees, update, query = _HISTORIES[history]
+    guarantee = rng.choice(guarantees)
+    clients = rng.choice(
+        (
+            f"role Client[2] {{ process {{ atomic {{ {update} }}; atomic {{ {query} }} }} }}",
+            f"role Writer {{ process {{ atomic {{ {update} }}; atomic {{ {query} }} }} }}\n"
+            f"role Reader {{ process {{ atomic {{ {query} }} }} }}",
+            f"role Writer {{ process {{ {update} }} }}\n"
+            f"role Reader {{ process {{ atomic {{ {query} }} }} }}",
+        )
+    )
+    writer = _Writer(
+        rng,
+        ("cell",),
+        store=(
+            *("cell := v; used := true",) * 3,
+            "cell := max(cell, v); used := true",
+            "if v != $constant { cell := v }; used := true",
+        ),
+        seen=(*("cell",) * 5, "min(cell, HIGH - 1)", "max(cell, LOW + 1)"),
+        key=("LOW", "LOW", "LOW", "cell"),
+    )
+    body = f"""{_LARGEST * (history == "largest")}history h: {history}
+var cell: Amount = {"HIGH" if history.endswith("= HIGH") else "LOW"}
+var used: bool = false
+{clients}
+guarantee {guarantee}(h)
+"""
+    return _write_head(rng, "valued", 4) + writer.expand(body)
+
+
+def write_spec(rng):
+    """Return a spec of any of these shapes, with random properties."""
+    write = rng.choice((*[write_amounts] * 6, *[write_transfers] * 2, *[write_valued_history] * 2))
+    return write(rng, has_properties=True)

@@ -1,0 +1,1 @@
+"""Compares the symbolic engine with the reference engine, on choices that both can make."""

@@ -1,0 +1,140 @@
+"""Searches one system with both engines, and compares their states, verdicts and shortest lengths."""
+
+from __future__ import annotations
+
+import time
+
+from dsmc.backends.python.machine import PythonMachine
+from dsmc.backends.symbolic.operations import sort_bags
+from dsmc.engine.judge import expand, is_within
+from dsmc.engine.outcome import Limits, SearchConfig
+from dsmc.engine.sampling import list_nearest
+from dsmc.engine.stop import Cause
+from dsmc.ir.history import BROKEN
+from dsmc.ir.system import APART
+from dsmc.reduce.symmetry.detect import symmetry
+from dsmc.reduce.symmetry.permute import list_permutations, permuted
+from dsmc.search.api import search
+from dsmc.search.goal import Goal
+from dsmc.search.loop import explore
+from dsmc.search.symbolic.space import SymbolicSpace
+from dsmc.smt.linear.constraints import Linear
+from dsmc.traces.runs.steps import ReplayError
+from dsmc.traces.runs.validate import validate
+from tests.support.skips import NotCompared
+from tests.support.symbolic.points import list_points
+
+MAX_STATES = 1_500
+
+
+class Mismatch(Exception):
+    """The engines disagree. Shrinking preserves the `kind`."""
+
+    def __init__(self, kind, detail):
+        super().__init__(f"{kind}: {detail}")
+        self.kind = kind
+
+
+def compare_engines(system, narrow=1, *, uses_symmetry=True, max_states=MAX_STATES):
+    """Return the symbolic space after its search. Raises `Mismatch` and `NotCompared`.
+
+    Each choice among more than `narrow` integers becomes an unknown.
+    """
+    machine, limits = PythonMachine(system), Limits(states=2 * max_states)
+    states = _list_reachable(machine, max_states)
+    wanted = (n for n, prop in enumerate(system.properties) if not isinstance(prop, APART))
+    goal = Goal(frozenset(wanted), exhaustive=True)
+    expected = search(machine, goal, SearchConfig(engine="python"), limits)
+    if not expected.statistics.complete:
+        raise NotCompared("too large")
+    group = symmetry(system).group if uses_symmetry else ()
+    space = SymbolicSpace(machine, goal, group, time.perf_counter(), narrow)
+    found = explore(space, goal, limits)
+    has_error = machine.error in expected.hit
+    if found.statistics.cause is Cause.UNSUPPORTED or found.refused:
+        raise NotCompared("unsupported")
+    if found.statistics.cause is Cause.STATE_LIMIT:
+        raise NotCompared("too many symbolic states")
+    if has_error and found.pump:
+        raise NotCompared("unbounded behind a range error")
+    if not found.statistics.complete:
+        raise Mismatch("stop", found.statistics.stopped)
+    _compare_states(space, group, map(machine.decode, states), has_error=has_error)
+    _compare_hits(machine, space, expected, found)
+    return space
+
+
+def _list_reachable(machine, most):
+    """Return the states that satisfy the state constraint and are reached without leaving it."""
+
+    def keep_within(states):
+        return [state for state in states if is_within(machine, state)]
+
+    initial = keep_within(machine.initial()[0])
+    states = list_nearest(initial, lambda s: keep_within(expand(machine, s).successors), most + 1)
+    if len(states) > most:
+        raise NotCompared("too large")
+    return states
+
+
+def _list_denoted(space):
+    """Yield the concrete states that the stored ones stand for."""
+    variables = space.machine.system.variables
+    for shape, regions in space.states.visited.items():
+        for region in regions:
+            points = list_points(tuple(region.slots), tuple(region.condition.constraints))
+            blanks = tuple(Linear(((n, 1),)) for n in range(len(region.slots)))
+            if not points or points != list_points(blanks, tuple(region.description)):
+                raise Mismatch("region", f"{region.description} is empty or differs from its slots")
+            for point in points:
+                values = zip(variables, space.states.shapes.fill(shape, point), strict=False)
+                yield {variable.name: value for variable, value in values}
+
+
+def _compare_states(space, group, expected, *, has_error):
+    """A range error hides the later choices of its action from the reference engine.
+
+    Observers receive tokens, so all that their states have in common is whether they are violated.
+    """
+    system = space.machine.system
+    visible = [variable for variable in system.variables if variable.name not in space.hidden]
+    permutations = list(list_permutations(group))
+
+    def collect_orbits(states):
+        return {
+            (
+                *(sort_bags(v.type, permuted(v.type, state[v.name], by)) for v in visible),
+                *(state[observer.variable] == BROKEN for observer in system.observers),
+            )
+            for state in states
+            for by in permutations
+        }
+
+    reachable, denoted = collect_orbits(expected), collect_orbits(_list_denoted(space))
+    differences = {"lost state": reachable - denoted}
+    if not has_error:
+        differences["invented state"] = denoted - reachable
+    for kind, states in differences.items():
+        if states:
+            names = (variable.name for variable in visible)
+            raise Mismatch(kind, dict(zip(names, min(states, key=repr), strict=False)))
+
+
+def _compare_hits(machine, space, expected, found):
+    """Behind a range error, the symbolic engine may find more, or find it sooner."""
+    has_error = machine.error in expected.hit
+    for number, prop in enumerate(machine.system.properties):
+        sort, is_exact = type(prop).__name__, not has_error or number == machine.error
+        if number in expected.hit and number not in (found.hit if is_exact else space.list_hits()):
+            raise Mismatch(f"lost hit of {sort}", prop.name)
+        if number not in found.hit:
+            continue
+        if number not in expected.hit:
+            raise Mismatch(f"invented hit of {sort}", prop.name)
+        try:
+            validate(machine, number, found.runs[number])
+        except ReplayError as error:
+            raise Mismatch(f"invalid run of {sort}", f"{prop.name}: {error}") from error
+        lengths = expected.runs[number].length, found.runs[number].length
+        if lengths[0] != lengths[1]:
+            raise Mismatch(f"length of {sort}", f"{prop.name}: {lengths[0]}, not {lengths[1]}")

@@ -1,0 +1,66 @@
+"""One comparison of the engines, on the spec of a seed or on a text."""
+
+from __future__ import annotations
+
+import time
+import traceback
+from pathlib import Path
+from random import Random
+from typing import NamedTuple
+
+from dsmc.base.diagnostics import Mistakes
+from dsmc.checker.api import compile_job
+from tests.support.generator import generate, load_text
+from tests.support.generator.shapes.amounts import write_spec
+from tests.support.skips import NotCompared
+from tests.support.symbolic.compare import Mismatch, compare_engines
+
+#: The largest share of generated specs that may be skipped.
+MAX_SKIPPED = 0.1
+#: One spec in so many gets the constructs, faults and sharp properties of the whole generator.
+_ELABORATE = 12
+_SHAPES = ["amounts", "amounts", "transfers", "valued history", "choosers"]
+_MAX_STATES = 600
+
+
+class Trial(NamedTuple):
+    """`kind` says how the engines differ. It is empty if they agree, or if the spec was `skipped`."""
+
+    text: str
+    kind: str = ""
+    message: str = ""
+    skipped: str = ""
+    seconds: float = 0.0
+
+
+def write_text(seed):
+    """Return the spec of a seed."""
+    if seed % _ELABORATE == _ELABORATE - 1:
+        return generate(seed, _SHAPES).text
+    return write_spec(Random(seed))
+
+
+def draw_settings(seed):
+    """Return the arguments of `compare_engines` for a seed."""
+    rng = Random(f"settings {seed}")
+    return {"narrow": rng.choice((1, 2, 2)), "uses_symmetry": rng.random() < 0.8}
+
+
+def run_trial(seed, text=None):
+    """Compare the engines with the settings of a seed, on its own spec or on another."""
+    began = time.process_time()
+    trial = Trial(text or write_text(seed))
+    try:
+        system = compile_job(load_text(trial.text))
+        compare_engines(system, max_states=_MAX_STATES, **draw_settings(seed))
+    except Mistakes as mistakes:
+        trial = trial._replace(skipped=f"invalid ({mistakes.diagnostics[0].code})")
+    except NotCompared as error:
+        trial = trial._replace(skipped=str(error))
+    except Mismatch as error:
+        trial = trial._replace(kind=error.kind, message=str(error))
+    except Exception as error:  # noqa: BLE001 - reported as a difference
+        frame = traceback.extract_tb(error.__traceback__)[-1]
+        kind = f"{type(error).__name__} in {Path(frame.filename).name}, {frame.name}"
+        trial = trial._replace(kind=kind, message=f"{kind}: {error}")
+    return trial._replace(seconds=time.process_time() - began)
