@@ -11,13 +11,13 @@ from typing import Any, assert_never
 from dsmc.backends.symbolic import operations as run
 from dsmc.ir import expr as x
 from dsmc.ir import types as t
-from dsmc.ir.evaluate import field
+from dsmc.ir.evaluate import evaluate, field, members
 from dsmc.ir.joining import ends_of
 from dsmc.ir.ops import OPS, Op
 from dsmc.ir.system import System
 from dsmc.ir.total import total
 from dsmc.ir.types import Type
-from dsmc.ir.width import has_wide_integer, is_wide_integer
+from dsmc.ir.width import count_elements, has_wide_integer, is_wide_integer
 
 #: The operators that Python's own syntax evaluates correctly, on terms too.
 _TEMPLATES = {
@@ -131,11 +131,15 @@ class Expressions:
 
     def list_elements(self, domain: x.Expr, *, is_ordered: bool) -> str:
         """Return the code for the elements of a domain as a sequence, in type order if `is_ordered`."""
+        if isinstance(domain, x.Apply | x.Lit) and _is_small_constant(domain):
+            return self.refer(tuple(members(domain.type, evaluate(domain))))
         if ends := ends_of(domain):
             return self.call(run.list_range, *map(self.write, ends), self.refer(domain.span))
         match domain, domain.type:
-            case x.Apply(Op.ALL), t.Set(of):
-                return self.call(run.list_type, self.refer(of), self.refer(domain.span))
+            case x.Apply(Op.ALL), _:
+                return self.call(
+                    run.refuse_loop, str(count_elements(domain)), self.refer(domain.span)
+                )
             case _, t.Set(of):
                 return self.call(run.sort_set, self.refer(of), self.write(domain))
             case _, t.Bag() if is_ordered:
@@ -251,6 +255,12 @@ class Expressions:
                 return self.call(
                     run.check_capacity, values, self.refer(getattr(e.type, "bound", None))
                 )
+
+
+def _is_small_constant(domain: x.Apply | x.Lit) -> bool:
+    return isinstance(domain, x.Lit) or (
+        domain.op is Op.ALL and count_elements(domain) <= t.MAX_DENSE
+    )
 
 
 def _list_chain(e: x.Apply) -> list[x.Expr]:

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import functools
 from collections.abc import Callable, Iterable, Sequence
-from typing import TypeAlias
+from typing import NoReturn, TypeAlias
 
 from dsmc.backends.limits import MAX_ROUNDS
 from dsmc.backends.symbolic.paths import MOST_VALUES, Number, Term, UnsupportedError, map_terms
@@ -82,8 +82,13 @@ def list_range(low: Number, high: Number, span: Span) -> Sequence[int]:
         return ()
     first, last = settle((low, high), "the end of a range to go through", span)
     if last - first >= t.MAX_DENSE:
-        raise UnsupportedError(f"a loop or quantifier over {last - first + 1:,} integers", span)
+        refuse_loop(last - first + 1, span)
     return range(first, last + 1)
+
+
+def refuse_loop(count: int, span: Span) -> NoReturn:
+    """Give up on code that goes through too many values."""
+    raise UnsupportedError(f"a loop or quantifier over {count:,} values", span)
 
 
 def index_sequence(edit: Callable[..., Value], count: int, span: Span, *args: Value) -> Value:
@@ -207,15 +212,6 @@ def rank_values(of: Type) -> dict[Value, int]:
     return {value: rank for rank, value in enumerate(t.values(of))}
 
 
-def list_type(of: Type, span: Span) -> Sequence[Value]:
-    """Return the values of a type that code goes through."""
-    if isinstance(of, t.NAMES):
-        return range(t.names_count(of))
-    if (count := t.size(of) or 0) > t.MAX_DENSE:
-        raise UnsupportedError(f"a loop, quantifier or choice over {count:,} values", span)
-    return tuple(rank_values(of))
-
-
 def check_capacity(elements: Iterable[Value], bound: int | None) -> Value:
     """Return the elements as a sequence or bag that has room for `bound` of them."""
     made = tuple(elements)
@@ -264,6 +260,8 @@ def make_converter(source: Type, target: Type, narrow: int, span: Span) -> Chang
             return None
         case t.Int(), t.Int():
             return _make_integer_converter(source, target, narrow, span)
+        case t.Role(_, _, first), t.NodeId():
+            return first.__add__
         case (t.Seq(), t.Seq()) | (t.Bag(), t.Bag()) | (t.Map(), t.Map()):
             each = make_converter(t.parts(source)[-1], t.parts(target)[-1], narrow, span)
             bound = getattr(target, "bound", None)

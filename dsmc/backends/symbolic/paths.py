@@ -143,13 +143,15 @@ class Explorer:
         self._counts.append(len(alternatives))
         return alternatives[0]
 
-    def decide(self, value: Linear, relation: Relation) -> bool:
-        """Compare an expression with zero, and fork if both outcomes are feasible."""
-        if not value.form:
-            return constrain(value, relation) is True
-        condition = self.condition
-        if (fork := condition.known.get((value, relation))) is None:
-            fork = condition.known[value, relation] = self._split(constrain(value, relation))
+    def decide(
+        self, left: Linear, relation: Relation, right: Linear | int, margin: int = 0
+    ) -> bool:
+        """Compare `left + margin` with `right`, and fork if both outcomes are feasible."""
+        condition, key = self.condition, (left, relation, right, margin)
+        if (fork := condition.known.get(key)) is None:
+            other = Linear((), right) if isinstance(right, int) else right
+            difference = Linear(left.form, left.offset + margin).plus(other, -1)
+            fork = condition.known[key] = self._split(constrain(difference, relation))
         yes, no, is_pruned_by_solver = fork
         if yes is None or no is None:
             # Code before the last fork has already run on an earlier path.
@@ -250,14 +252,9 @@ class Term:
     def _wrap(self, linear: Linear) -> Number:
         return Term(linear, self.explorer) if linear.form else linear.offset
 
-    def _compare(self, other: Number, shift: int, relation: Relation) -> bool:
-        """Compare `self - other + shift` with zero."""
-        form, offset = self.linear
-        if isinstance(other, Term):
-            form, offset = self.linear.plus(other.linear, -1)
-        else:
-            offset -= other
-        return self.explorer.decide(Linear(form, offset + shift), relation)
+    def _compare(self, other: Number, margin: int, relation: Relation) -> bool:
+        right = other.linear if isinstance(other, Term) else other
+        return self.explorer.decide(self.linear, relation, right, margin)
 
     def __add__(self, other: Number) -> Number:
         return self._wrap(self.linear.plus(linearise(other)))

@@ -11,14 +11,18 @@ from collections.abc import Iterable
 from contextlib import suppress
 
 from dsmc.backends.symbolic.paths import Condition
+from dsmc.base.caching import cached_property
 from dsmc.base.work import add_work
 from dsmc.search.symbolic.shapes import Slots
 from dsmc.smt.linear.constraints import (
     UNBOUNDED,
     Constraint,
+    Form,
+    Interval,
     collect_intervals,
     estimate_interval,
     list_unknowns,
+    name_unknown,
 )
 from dsmc.smt.linear.projection import Polyhedron, project
 from dsmc.smt.linear.solver import Exclusion, LinearSolver, OpenQueryError
@@ -36,19 +40,37 @@ class _Overlap(enum.Enum):
 
 
 class Region:
-    """The values that the blanks of a symbolic state may have. Regions are compared by identity."""
+    """The values that the blanks of a symbolic state may have: those of the `slots` under a condition.
 
-    __slots__ = ("condition", "description", "intervals", "number", "overlaps", "slots", "tidied")
+    Regions that differ only in their constants, or in how often a value occurs, share the condition and
+    all that is cached there. They are compared by identity.
+    """
 
-    def __init__(self, polyhedron: Polyhedron, number: int) -> None:
-        self.number, self.slots = number, polyhedron.slots
-        #: The constraints in which unknown `i` stands for blank `i`. Higher unknowns are hidden.
-        self.description = polyhedron.describe()
-        self.intervals = collect_intervals(self.description)
-        fresh = max(list_unknowns(self.description), default=-1) + 1
-        self.condition = Condition(polyhedron.constraints, max(fresh, len(self.slots)))
+    def __init__(self, slots: Slots, condition: Condition, number: int) -> None:
+        self.slots, self.condition, self.number = slots, condition, number
         self.overlaps: dict[Region, _Overlap] = {}
         self.tidied: Region | None = None
+
+    @cached_property
+    def description(self) -> tuple[Constraint, ...]:
+        """The constraints in which unknown `i` stands for blank `i`. Higher unknowns are hidden."""
+        numbers: dict[int, int] = {}
+        for index, slot in enumerate(self.slots):
+            if slot.form and slot == name_unknown(slot.form[0][0]):
+                numbers.setdefault(slot.form[0][0], index)
+        used = list_unknowns(self.condition.constraints).union(
+            *map(dict, (s.form for s in self.slots))
+        )
+        numbers |= {u: len(self.slots) + n for n, u in enumerate(sorted(used - numbers.keys()))}
+        renamed = (one.rename(numbers) for one in self.condition.constraints)
+        return Polyhedron(
+            tuple(slot.rename(numbers) for slot in self.slots), tuple(renamed)
+        ).describe()
+
+    @cached_property
+    def intervals(self) -> dict[Form, Interval]:
+        """What the description leaves for each of its forms."""
+        return collect_intervals(self.description)
 
 
 class Regions:
@@ -56,33 +78,54 @@ class Regions:
 
     def __init__(self, solver: LinearSolver) -> None:
         self._solver = solver
-        self._regions: dict[Polyhedron, Region] = {}
+        self._conditions: dict[tuple[tuple[Constraint, ...], int], Condition] = {}
+        self._regions: dict[tuple[Slots, Condition], Region] = {}
+        self._projected: dict[tuple[Slots, Condition], list[Region]] = {}
+        self._cores: dict[tuple[Slots, Condition], list[tuple[Slots, Condition]]] = {}
+        self._tidied: dict[Condition, Condition] = {}
         self._covered: dict[tuple[Region, ...], bool] = {}
 
-    def _intern(self, polyhedron: Polyhedron) -> Region:
-        if (region := self._regions.get(polyhedron)) is None:
-            region = self._regions[polyhedron] = Region(polyhedron, len(self._regions))
+    def _get_condition(self, constraints: tuple[Constraint, ...], fresh: int) -> Condition:
+        return self._conditions.setdefault((constraints, fresh), Condition(constraints, fresh))
+
+    def _get_region(self, slots: Slots, condition: Condition) -> Region:
+        if (region := self._regions.get((slots, condition))) is None:
+            region = self._regions[slots, condition] = Region(slots, condition, len(self._regions))
         return region
 
     def project(self, slots: Slots, condition: Condition) -> list[Region]:
         """Return regions whose union has exactly the values that the slots take under a condition."""
-        regions: list[Region] | None = condition.known.get((Region, slots))
-        if regions is None:
-            add_work(_PROJECTING * (len(slots) + len(condition.constraints)))
-            parts = project(slots, condition.constraints)
+        if (regions := self._projected.get((slots, condition))) is None:
+            terms = tuple(dict.fromkeys([slot for slot in slots if slot.form]))
+            regions = []
+            for values, projected in self._project_terms(terms, condition):
+                new = dict(zip(terms, values, strict=True))
+                regions.append(self._get_region(tuple([new.get(s, s) for s in slots]), projected))
+            self._projected[slots, condition] = regions
+        return regions
+
+    def _project_terms(self, terms: Slots, condition: Condition) -> list[tuple[Slots, Condition]]:
+        if (cores := self._cores.get((terms, condition))) is None:
+            add_work(_PROJECTING * (len(terms) + len(condition.constraints)))
+            parts = project(terms, condition.constraints)
             if len(parts) > 1:
                 parts = [part for part in parts if self._solver.is_satisfiable(part.constraints)]
-            regions = condition.known[Region, slots] = list(map(self._intern, parts))
-        return regions
+            cores = self._cores[terms, condition] = [
+                (part.slots, self._get_condition(part.constraints, part.count_unknowns()))
+                for part in parts
+            ]
+        return cores
 
     def tidy(self, region: Region) -> Region:
         """Return the same values without redundant constraints, which would multiply in later steps."""
-        if region.tidied is None:
-            constraints = region.condition.constraints
+        condition = region.condition
+        if condition not in self._tidied:
+            constraints = condition.constraints
             with suppress(OpenQueryError):
                 constraints = self._solver.drop_implied(constraints)
-            region.tidied = self._intern(Polyhedron(region.slots, constraints))
-            region.tidied.tidied = region.tidied
+            tidied = self._tidied[condition] = self._get_condition(constraints, condition.fresh)
+            self._tidied[tidied] = tidied
+        region.tidied = self._get_region(region.slots, self._tidied[condition])
         return region.tidied
 
     def is_covered(self, region: Region, others: Iterable[Region]) -> bool:

@@ -4,13 +4,14 @@ from __future__ import annotations
 
 import math
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from itertools import count
+from functools import partial
+from itertools import accumulate, count
 from typing import NamedTuple, TypeAlias
 
 from dsmc.backends.python.forms import make_permuter
 from dsmc.backends.symbolic.machine import SymbolicMachine, Values
 from dsmc.backends.symbolic.operations import has_bag
-from dsmc.backends.symbolic.paths import Number, linearise
+from dsmc.backends.symbolic.paths import Number, Term, linearise
 from dsmc.ir import types as t
 from dsmc.ir.types import Type, Value
 from dsmc.ir.width import has_wide_integer
@@ -25,6 +26,8 @@ Slots: TypeAlias = tuple[Linear, ...]
 _Blanker: TypeAlias = Callable[[Value, list[Linear]], Value]
 
 _BLANK = None
+#: The most entries in a cache of values.
+_REMEMBERED = 100_000
 #: A larger symmetry group loses its last types, because each permutation is tried.
 _MOST_PERMUTATIONS = 720
 
@@ -53,6 +56,8 @@ class Shapes:
         self._machine, system = machine, machine.system
         self._numbers: dict[Value, int] = {}
         self._values: list[Value] = []
+        self._blanks: list[int] = []
+        self._joined: dict[Piece, Value] = {}
         names = [variable.name for variable in system.variables]
         may_have_terms = [*(name in machine.flow.variables for name in names), True]
         self._blankers = list(map(self._make_blanker, machine.types, may_have_terms))
@@ -68,6 +73,7 @@ class Shapes:
         if (number := self._numbers.get(value)) is None:
             number = self._numbers[value] = len(self._values)
             self._values.append(value)
+            self._blanks.append(_count_blanks(value))
         return number
 
     # ------------------------------------------------------------ blanks
@@ -78,6 +84,23 @@ class Shapes:
             return Piece(self._number(value), ())
         slots: list[Linear] = []
         return Piece(self._number(blank(value, slots)), tuple(slots))
+
+    def cut(self, shape: Shape, slots: Slots) -> list[Piece]:
+        """Divide the slots of a state among its variables."""
+        ends = list(accumulate(map(self._blanks.__getitem__, shape), initial=0))
+        return [Piece(number, slots[ends[n] : ends[n + 1]]) for n, number in enumerate(shape)]
+
+    def join(self, piece: Piece) -> Value:
+        """Return the value of a variable, with terms in its blanks."""
+        if not piece.slots:
+            return self._values[piece.number]
+        if (value := self._joined.get(piece)) is None:
+            if len(self._joined) >= _REMEMBERED:
+                self._joined.clear()
+            explorer = self._machine.explorer
+            numbers = (Term(slot, explorer) if slot.form else slot.offset for slot in piece.slots)
+            value = self._joined[piece] = _fill(self._values[piece.number], numbers)
+        return value
 
     def fill(self, shape: Shape, numbers: Iterable[Number]) -> Values:
         """Return the state that has these integers in its blanks."""
@@ -106,21 +129,36 @@ class Shapes:
             )
         each = self._make_blanker(t.parts(of)[-1], may_have_terms)
         if isinstance(of, t.Bag):
-            return lambda value, slots: self._blank_bag(each, value, slots)
+            return partial(self._blank_bag, each, {})
         assert each
         return lambda value, slots: tuple([each(part, slots) for part in value])
 
-    def _blank_bag(self, each: _Blanker | None, bag: Value, slots: list[Linear]) -> Value:
-        """Sort the elements by their shapes. Those of one shape may stay in an arbitrary order."""
+    def _blank_bag(
+        self,
+        each: _Blanker | None,
+        known: dict[int, tuple[Piece, Value]],
+        bag: Value,
+        slots: list[Linear],
+    ) -> Value:
+        """Sort the elements by their shapes. Those of one shape may stay in an arbitrary order.
+
+        Most elements are `known` from an earlier state. That cache keeps them alive, so their ids are unique.
+        """
         if each is None:
             return tuple(sorted(bag, key=self._number))
-        elements = []
+        if len(known) >= _REMEMBERED:
+            known.clear()
+        pieces = []
         for element in bag:
-            own: list[Linear] = []
-            elements.append((self._number(each(element, own)), own))
-        elements.sort()
-        slots += [slot for _, own in elements for slot in own]
-        return tuple([self._values[number] for number, _ in elements])
+            if (entry := known.get(id(element))) is None:
+                own: list[Linear] = []
+                number = self._number(each(element, own))
+                entry = known[id(element)] = Piece(number, tuple(own)), element
+            pieces.append(entry[0])
+        pieces.sort()
+        for piece in pieces:
+            slots += piece.slots
+        return tuple([self._values[piece.number] for piece in pieces])
 
     # ------------------------------------------------------------ symmetry
 
@@ -168,6 +206,10 @@ class Shapes:
             piece = self.split(variable, value)
             self._permuted[key] = piece.number, tuple(slot.offset for slot in piece.slots)
         return self._permuted[key]
+
+
+def _count_blanks(value: Value) -> int:
+    return sum(map(_count_blanks, value)) if type(value) is tuple else int(value is _BLANK)
 
 
 def _blank_integer(value: Number, slots: list[Linear]) -> Value:

@@ -6,11 +6,11 @@ from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
 from dsmc.backends.symbolic.machine import SymbolicMachine, Values
-from dsmc.backends.symbolic.paths import Path, Term
+from dsmc.backends.symbolic.paths import Path
 from dsmc.base.limits import polled
 from dsmc.reduce.symmetry.permute import Permutation, Symmetric
 from dsmc.search.symbolic.regions import Region, Regions
-from dsmc.search.symbolic.shapes import Piece, Shape, Shapes, Slots
+from dsmc.search.symbolic.shapes import Arrangement, Piece, Shape, Shapes, Slots
 
 
 class Node(NamedTuple):
@@ -48,7 +48,6 @@ class Store:
     """The regions of each shape, and the states of the level that is being built."""
 
     def __init__(self, machine: SymbolicMachine, symmetric: tuple[Symmetric, ...]) -> None:
-        self._explorer = machine.explorer
         self.shapes = Shapes(machine, symmetric)
         self.regions = Regions(machine.explorer.solver)
         #: The stored regions of each shape, in a dictionary for its order.
@@ -58,14 +57,12 @@ class Store:
 
     def load(self, shape: Shape, region: Region) -> Values:
         """Return a stored state with terms in its blanks."""
-        explorer = self._explorer
-        numbers = [Term(slot, explorer) if slot.form else slot.offset for slot in region.slots]
-        return self.shapes.fill(shape, numbers)
+        return tuple(map(self.shapes.join, self.shapes.cut(shape, region.slots)))
 
     def open(self, node: Node) -> Source:
         """Prepare a stored state for its expansion."""
-        state = self.load(node.shape, node.region)
-        return Source(node, state, [self.shapes.split(*item) for item in enumerate(state)])
+        pieces = self.shapes.cut(node.shape, node.region.slots)
+        return Source(node, tuple(map(self.shapes.join, pieces)), pieces)
 
     def make_nodes(
         self, source: Source | None, action: int, path: Path, state: Values
@@ -81,18 +78,20 @@ class Store:
         slots = tuple([slot for piece in pieces for slot in piece.slots])
         permutation: Permutation = {}
         if self.shapes.is_symmetric:
-            options = [
-                (tuple([slots[n] for n in one.positions]), one)
-                for one in self.shapes.arrange(shape)
-            ]
-            slots, (shape, _, permutation) = min(
-                options, key=lambda option: self._rank(option[0], path)
-            )
+            slots, (shape, _, permutation) = self._arrange(shape, slots, path)
         for region in self.regions.project(slots, path.condition):
             yield Node(shape, region, source and source.node, action, path, slots, permutation)
 
-    def _rank(self, slots: Slots, path: Path) -> list[int]:
-        return [region.number for region in self.regions.project(slots, path.condition)]
+    def _arrange(self, shape: Shape, slots: Slots, path: Path) -> tuple[Slots, Arrangement]:
+        """Choose among the permutations that give the least shape. A poor choice only costs states."""
+        options = {tuple([slots[n] for n in a.positions]): a for a in self.shapes.arrange(shape)}
+        best = list(options)
+        if len(best) > 1:
+            patterns = list(map(_find_pattern, best))
+            best = [one for one, own in zip(best, patterns, strict=True) if own == min(patterns)]
+        if len(best) > 1:
+            best.sort(key=lambda one: [r.number for r in self.regions.project(one, path.condition)])
+        return best[0], options[best[0]]
 
     def add(self, node: Node) -> None:
         """Store a state for the next level, unless it is covered."""
@@ -125,3 +124,8 @@ class Store:
             else:
                 yield node
         yield nodes[-1]
+
+
+def _find_pattern(slots: Slots) -> list[tuple[bool, int]]:
+    """Return each constant, and for each term the position at which it first occurs."""
+    return [(True, slots.index(slot)) if slot.form else (False, slot.offset) for slot in slots]

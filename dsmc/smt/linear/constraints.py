@@ -27,27 +27,29 @@ class Linear(NamedTuple):
         weights = dict(self.form)
         for unknown, weight in other.form:
             weights[unknown] = weights.get(unknown, 0) + factor * weight
-        return Linear(tuple(sorted(item for item in weights.items() if item[1])), offset)
+        return Linear(tuple(sorted([item for item in weights.items() if item[1]])), offset)
 
     def times(self, factor: int) -> Linear:
         """Return `factor * self`."""
-        return ZERO.plus(self, factor)
+        form = tuple([(unknown, factor * weight) for unknown, weight in self.form if factor])
+        return Linear(form, factor * self.offset)
 
-    def substitute(self, unknown: int, value: Linear) -> Linear:
-        """Replace an unknown by an expression."""
-        weight = find_weight(self.form, unknown)
-        return self.plus(value.plus(name_unknown(unknown), -1), weight) if weight else self
+    def substitute(self, values: Mapping[int, Linear]) -> Linear:
+        """Replace some unknowns by expressions, all at once."""
+        weights: dict[int, int] = {}
+        offset = self.offset
+        for unknown, weight in self.form:
+            if (value := values.get(unknown)) is None:
+                weights[unknown] = weights.get(unknown, 0) + weight
+                continue
+            offset += weight * value.offset
+            for other, factor in value.form:
+                weights[other] = weights.get(other, 0) + weight * factor
+        return Linear(tuple(sorted([item for item in weights.items() if item[1]])), offset)
 
     def rename(self, numbers: Mapping[int, int]) -> Linear:
         """Give the unknowns other numbers. Those that are not listed keep theirs."""
         return Linear(tuple(sorted((numbers.get(u, u), w) for u, w in self.form)), self.offset)
-
-    def evaluate(self, values: Mapping[int, int]) -> int:
-        """Return the value of the expression."""
-        return self.offset + sum(weight * values[unknown] for unknown, weight in self.form)
-
-
-ZERO = Linear(())
 
 
 def name_unknown(unknown: int) -> Linear:
@@ -89,6 +91,12 @@ class Constraint(NamedTuple):
     def difference(self) -> Linear:
         """The expression that the constraint compares with zero."""
         return Linear(self.form, -self.bound)
+
+    def rename(self, numbers: Mapping[int, int]) -> Constraint:
+        """Give the unknowns other numbers, which must be distinct."""
+        renamed = constrain(self.difference.rename(numbers), self.relation)
+        assert isinstance(renamed, Constraint)
+        return renamed
 
     def negate(self) -> Constraint:
         """Return the constraint that is true exactly where this one is false."""

@@ -8,7 +8,7 @@ Any other unknown stays, as a hidden one.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import chain, product
 from typing import NamedTuple
 
@@ -20,6 +20,7 @@ from dsmc.smt.linear.constraints import (
     EQUAL,
     UNBOUNDED,
     Constraint,
+    Form,
     Linear,
     collect_intervals,
     constrain,
@@ -32,6 +33,8 @@ from dsmc.smt.linear.constraints import (
 #: An unknown stays hidden if its elimination would combine more pairs of bounds than this, or would
 #: split the result at more disequalities than that.
 _MOST_PAIRS, _MOST_SPLITS = 64, 3
+#: More than the number of any unknown.
+_OLD = 1 << 24
 
 
 class Polyhedron(NamedTuple):
@@ -42,6 +45,11 @@ class Polyhedron(NamedTuple):
 
     slots: tuple[Linear, ...]
     constraints: tuple[Constraint, ...]
+
+    def count_unknowns(self) -> int:
+        """Return the lowest number from which on no unknown occurs."""
+        forms = chain((slot.form for slot in self.slots), (one.form for one in self.constraints))
+        return max((form[-1][0] + 1 for form in forms if form), default=0)
 
     def describe(self) -> tuple[Constraint, ...]:
         """Return constraints in which unknown `i` stands for slot `i`, for every slot."""
@@ -54,14 +62,16 @@ def project(slots: Sequence[Linear], constraints: Iterable[Constraint]) -> list[
     """Return polyhedra whose union has exactly the values of the slots. If there are several, some of
     them may be empty.
     """
-    # The given unknowns get negative numbers, which sets them apart from those of the result.
-    old = [_make_old(slot) for slot in slots]
-    renamed = [constrain(_make_old(one.difference), one.relation) for one in constraints]
+    old = [Linear(_make_old(slot.form), slot.offset) for slot in slots]
+    renamed = [
+        Constraint(_make_old(form), relation, bound) for form, relation, bound in constraints
+    ]
     return list(_eliminate(old, renamed))
 
 
-def _make_old(value: Linear) -> Linear:
-    return Linear(tuple([(~u, weight) for u, weight in reversed(value.form)]), value.offset)
+def _make_old(form: Form) -> Form:
+    """Make the unknowns negative, which sets them apart from those of the result."""
+    return tuple([(unknown - _OLD, weight) for unknown, weight in form])
 
 
 def _eliminate(slots: list[Linear], given: Sequence[Constraint | bool]) -> Iterator[Polyhedron]:
@@ -113,41 +123,35 @@ def _isolate(zero: Linear, unknown: int) -> Linear:
     return name_unknown(unknown).plus(zero, -find_weight(zero.form, unknown))
 
 
-def _solve_equation(constraints: Sequence[Constraint]) -> list[tuple[int, Linear]]:
+def _solve_equation(constraints: Sequence[Constraint]) -> dict[int, Linear]:
     """Solve one equation for an old unknown, or else for that of the last slot."""
     for one in constraints:
         if one.relation is EQUAL and (units := [u for u, w in one.form if abs(w) == 1]):
             unknown = units[0] if units[0] < 0 else units[-1]
-            return [(unknown, _isolate(one.difference, unknown))]
-    return []
+            return {unknown: _isolate(one.difference, unknown)}
+    return {}
 
 
-def _solve_slots(slots: Sequence[Linear]) -> list[tuple[int, Linear]]:
-    """Replace old unknowns by those of the slots, in the order of the slots."""
-    solved: list[tuple[int, Linear]] = []
+def _solve_slots(slots: Sequence[Linear]) -> dict[int, Linear]:
+    """Express old unknowns by those of the slots, in the order of the slots."""
+    solved: dict[int, Linear] = {}
+    has_old = False  # whether some solution has an old unknown
     for index, given in enumerate(slots):
-        slot = _apply(solved, given)
+        slot = given.substitute(solved)
         if units := [u for u, weight in slot.form if u < 0 and abs(weight) == 1]:
-            solved.append((units[0], _isolate(slot.plus(name_unknown(index), -1), units[0])))
+            found = {units[0]: _isolate(slot.plus(name_unknown(index), -1), units[0])}
+            if has_old:
+                solved = {unknown: value.substitute(found) for unknown, value in solved.items()}
+            solved |= found
+            has_old |= len(slot.form) > 1
     return solved
 
 
-def _apply(solved: Sequence[tuple[int, Linear]], value: Linear) -> Linear:
-    for unknown, solution in solved if value.form else ():
-        value = value.substitute(unknown, solution)
-    return value
-
-
 def _substitute(
-    solved: Sequence[tuple[int, Linear]], slots: list[Linear], constraints: list[Constraint]
+    solved: Mapping[int, Linear], slots: list[Linear], constraints: list[Constraint]
 ) -> tuple[list[Linear], list[Constraint | bool]]:
-    forms = dict.fromkeys(one.form for one in constraints)
-    values = {form: _apply(solved, Linear(form)) for form in forms}
-    changed = [
-        constrain(Linear(values[form].form, values[form].offset - bound), relation)
-        for form, relation, bound in constraints
-    ]
-    return [_apply(solved, slot) for slot in slots], changed
+    changed = [constrain(one.difference.substitute(solved), one.relation) for one in constraints]
+    return [slot.substitute(solved) for slot in slots], changed
 
 
 # ---------------------------------------------------------------- Fourier-Motzkin elimination
@@ -227,6 +231,5 @@ def _number_hidden(slots: list[Linear], constraints: list[Constraint]) -> Polyhe
         hidden = dict.fromkeys(unknown for form in forms for unknown, _ in form if unknown < 0)
         numbers = {unknown: len(slots) + n for n, unknown in enumerate(hidden)}
         slots = [slot.rename(numbers) for slot in slots]
-        renamed = (constrain(one.difference.rename(numbers), one.relation) for one in constraints)
-        constraints = [one for one in renamed if isinstance(one, Constraint)]
+        constraints = [one.rename(numbers) for one in constraints]
     return Polyhedron(tuple(slots), tuple(sorted(constraints)))
