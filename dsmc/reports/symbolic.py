@@ -53,7 +53,7 @@ def describe_symbolic(report: Report) -> list[str]:
         holds = all(result.verdict is Verdict.HOLDS for result in report.results)
         listed = ", ".join(f"`{name}` in {values}" for name, values in choices)
         parts.insert(
-            0, f"{'holds' if holds and statistics.complete else 'searched'} for every {listed}"
+            0, f"{'holds for every' if holds and statistics.complete else 'wide choices:'} {listed}"
         )
     return ["; ".join(parts)]
 

@@ -29,6 +29,8 @@ from dsmc.smt.linear.solver import Exclusion, LinearSolver, OpenQueryError
 
 #: The work of projecting one constraint or slot, and of comparing two regions without Z3.
 _PROJECTING, _COMPARING = 2e-5, 1e-5
+#: The `effort` of such a comparison.
+_WITHOUT_SOLVER = 0.05
 
 
 class _Overlap(enum.Enum):
@@ -84,6 +86,8 @@ class Regions:
         self._cores: dict[tuple[Slots, Condition], list[tuple[Slots, Condition]]] = {}
         self._tidied: dict[Condition, Condition] = {}
         self._covered: dict[tuple[Region, ...], bool] = {}
+        #: The effort of `is_covered` so far. A region that is passed to Z3 counts as 1.
+        self.effort = 0.0
 
     def _get_condition(self, constraints: tuple[Constraint, ...], fresh: int) -> Condition:
         return self._conditions.setdefault((constraints, fresh), Condition(constraints, fresh))
@@ -137,6 +141,7 @@ class Regions:
         for other in others:
             if (overlap := overlaps.get(other)) is None:
                 overlap = overlaps[other] = _compare(region, other)
+                self.effort += _WITHOUT_SOLVER
             if overlap is _Overlap.INSIDE:
                 return True
             if overlap is _Overlap.UNCLEAR:
@@ -147,6 +152,7 @@ class Regions:
         if key not in self._covered:
             outside: list[Constraint | Exclusion] = [Exclusion(o.description) for o in unclear]
             self._covered[key] = False
+            self.effort += len(unclear)
             with suppress(OpenQueryError):
                 self._covered[key] = not self._solver.has_solution([*region.description, *outside])
         return self._covered[key]

@@ -34,9 +34,9 @@ from dsmc.smt.linear.solver import LinearSolver, OpenQueryError
 
 #: The number of states that are expanded between two checks of the limits.
 BATCH = 32
-#: A loop does not close if one shape has this many regions, and a run to the last of them has been in
-#: that shape so many times.
-MOST_REGIONS, MOST_VISITS = 600, 12
+#: A loop does not close if comparing the regions of one shape has taken this much effort, and the run to
+#: a new one has been in that shape so many times.
+MOST_EFFORT, MOST_VISITS = 15_000, 5
 #: So many of the states with the most messages are made concrete, to look for unbounded growth.
 _SUSPECTS = 4
 #: The number in place of an action's for the initialisation.
@@ -186,10 +186,10 @@ class SymbolicSpace(StateSpace):
             raise Stopped(Stop(Cause.UNSUPPORTED, detail=self._unsupported))
 
     def _check_loop(self, node: Node) -> None:
-        if not self._unsupported and len(self.states.visited[node.shape]) > MOST_REGIONS:
+        if not self._unsupported and self.states.effort[node.shape] > MOST_EFFORT:
             visits = sum(other.shape == node.shape for other in node.list_ancestors())
             if visits >= MOST_VISITS:
-                what = f"a loop that gives new values in each of {visits} rounds and does not close"
+                what = f"a loop that does not close within {visits} rounds"
                 self._refuse(UnsupportedError(what), node.action)
 
     def find_pump(self, seconds: float) -> Pump | None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
@@ -52,6 +53,8 @@ class Store:
         self.regions = Regions(machine.explorer.solver)
         #: The stored regions of each shape, in a dictionary for its order.
         self.visited: dict[Shape, dict[Region, None]] = {}
+        #: How much of `Regions.effort` the new states of each shape have taken.
+        self.effort = defaultdict[Shape, float](float)
         self._level: dict[Shape, list[Node]] = {}
         self.count = 0
 
@@ -96,12 +99,12 @@ class Store:
     def add(self, node: Node) -> None:
         """Store a state for the next level, unless it is covered."""
         earlier = self.visited.setdefault(node.shape, {})
-        region = node.region
-        if (
-            region in earlier
-            or region.tidied in earlier
-            or self.regions.is_covered(region, earlier)
-        ):
+        region, before = node.region, self.regions.effort
+        if region in earlier or region.tidied in earlier:
+            return
+        is_covered = self.regions.is_covered(region, earlier)
+        self.effort[node.shape] += self.regions.effort - before
+        if is_covered:
             return
         region = self.regions.tidy(region)
         earlier[region] = None
