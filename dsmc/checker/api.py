@@ -10,6 +10,8 @@ from collections.abc import Callable
 from contextlib import ExitStack, suppress
 from pathlib import Path
 
+from dsmc.backends.choices import can_enumerate
+from dsmc.backends.python.wide import needs_sampling
 from dsmc.base.aliases import forward
 from dsmc.base.diagnostics import Diagnostic, Mistakes
 from dsmc.base.frozen import replace
@@ -34,7 +36,7 @@ from dsmc.checker.options import Options, Report, SmallerInstance, apply_setting
 from dsmc.checker.plan.variants import MOST_ALIKE, Variant
 from dsmc.checker.results import LogEntry, Surprise, refuse_no_start
 from dsmc.checker.review.antecedents import confirm_antecedents
-from dsmc.checker.review.covering import find_uncovered, find_unused_handlers
+from dsmc.checker.review.covering import cover_symbolically, find_uncovered, find_unused_handlers
 from dsmc.checker.review.needs import find_vacuous_guarantees
 from dsmc.checker.review.warnings import add_basis, find_warnings
 from dsmc.checker.run.announcing import Listener
@@ -255,6 +257,12 @@ def _compare_expectations(report: Report, system: System) -> Report:
     return replace(report, surprises=(*surprises, *report.surprises))
 
 
+def _has_countless_steps(report: Report) -> bool:
+    """Did the check need the symbolic engine for wide choices?"""
+    is_symbolic = report.statistics.engine.name == "symbolic"
+    return needs_sampling(report.system) and (is_symbolic or not can_enumerate(report.system))
+
+
 @phase("coverage")
 @overtime()
 def _add_coverage(check: Check, report: Report) -> Report:
@@ -277,11 +285,15 @@ def _add_coverage(check: Check, report: Report) -> Report:
     if options.coverage and not runner.interrupted:
         bare = derive(check.job, properties=()).program
         with catch_stop(runner.notice) as caught, no_overtime():
-            counted = coverage(bare, runner.restrict(options.limits), runner.watch)
+            if _has_countless_steps(report):
+                counted = cover_symbolically(check)
+            else:
+                counted = coverage(bare, runner.restrict(options.limits), runner.watch)
         if caught.reason:
             return replace(report, notes=(*report.notes, f"coverage stopped: {caught.reason}"))
         s = counted.statistics
         runner.notice(s.stopped)
-        runner.log.append(LogEntry("coverage", "count steps by line", "coverage", s.seconds, s))
+        if counted.is_counted:
+            runner.log.append(LogEntry("coverage", "count steps by line", "coverage", s.seconds, s))
         report = replace(report, coverage=counted)
     return report

@@ -403,7 +403,7 @@ def record_scenario(scenario: y.Scenario, enacted: Enacted) -> Entry:
     if enacted.stuck is None:  # a run takes every step
         return CaseFound()
     if not enacted.complete:
-        return Open("a limit was reached")
+        return Open(enacted.doubt or "a limit was reached")
     is_open = enacted.is_cut_short or (scenario.impossible and enacted.vacuous)
     return Open(enacted.undefined[-1]) if is_open else Proved()
 

@@ -74,6 +74,7 @@ def retell(
     model: str, stuck: int | None = None,
 ) -> Trace:  # fmt: skip
     """The trace of a scenario's steps; `stuck` is the line of the script that is not possible."""
+    machine.admit(_run_of(first, steps).path)
     trace = _Teller(machine, prop, spec, model).tell(_run_of(first, steps), steps)
     if stuck is None:
         return trace

@@ -126,7 +126,7 @@ class PythonMachine:
     is_within = _define("is_within", "deciders")
 
     def __init__(self, system: System, sample: Sampler | None = None) -> None:
-        self.system = system
+        self.system, self.sample = system, sample
         self.layout = Layout(system)
         self._pool = Pool(functools.partial(_build_observation, system), sample)
         self._parts: dict[Part, dict[str, Any]] = {}
@@ -174,6 +174,13 @@ class PythonMachine:
 
     def admit(self, path: Sequence[State]) -> None:
         """Make sure that the machine has the steps of a run of its system."""
+
+    def aim(self, state: State | None, values: Mapping[str, Value]) -> None:
+        """Make sure that a step from a state, or the initialisation, assigns these values if it can."""
+
+    def has_all_steps(self, state: State | None) -> bool:
+        """Return whether it has every successor of a state, or with None every initial state."""
+        return True
 
     def count_samples(self) -> int:
         """Return a number that grows whenever `offer` or `admit` adds steps."""

@@ -5,7 +5,8 @@ values: the ends of its range, those of the runs that the machine has been shown
 the step the smallest that take it, which Z3 finds. So every step is a step of the system. And whether an
 action is enabled, can change the state, or can fail is the same as with all values.
 
-The machine lacks most states, so no search of it proves anything. Searches use `exact`.
+The machine lacks most states, so a search of it proves nothing unless it `has_all_steps` in each state that
+it visits. The engines use `exact`.
 """
 
 from __future__ import annotations
@@ -39,8 +40,8 @@ from dsmc.ir.history import UNDECIDED
 from dsmc.ir.random_values import draw_between, draw_value
 from dsmc.ir.system import System
 from dsmc.ir.types import Type, Value
-from dsmc.ir.width import NARROW, chooses_widely
-from dsmc.smt.linear.constraints import Linear, collect_intervals
+from dsmc.ir.width import NARROW, chooses_widely, has_wide_integer
+from dsmc.smt.linear.constraints import Linear, collect_intervals, estimate_interval, is_finite
 from dsmc.smt.linear.solver import LinearSolver, OpenQueryError
 
 #: Some values for the choices of each type.
@@ -91,6 +92,34 @@ class SampledMachine(PythonMachine):
                 self._add_choices(self._offers, self._list_paths_to(here, there))
                 if there not in self._list_successors(here) and self._may_miss(here):
                     self._enumerated.add(here)
+
+    def aim(self, state: State | None, values: Mapping[str, Value]) -> None:
+        """See `PythonMachine`. If no step gives all the variables their values, each is tried alone."""
+        variables = self.system.variables
+        wide = [n for n, v in enumerate(variables) if v.name in values and has_wide_integer(v.type)]
+        wanted, paths = tuple(values.get(v.name) for v in variables), self._list_paths(state)[1]
+
+        def list_agreeing(numbers: Sequence[int]) -> list[Path]:
+            parts = (part for path in paths for part in self._compare(path, wanted, numbers))
+            return [part for part in parts if part.result is True]
+
+        found = list_agreeing(wide) or [path for n in wide for path in list_agreeing([n])]
+        self._add_choices(self._offers, found)
+
+    def has_all_steps(self, state: State | None) -> bool:
+        """See `PythonMachine`. It has if all values that take one path lead to the same state."""
+        paths = self._list_paths(state)[1]
+        with suppress(OpenQueryError):
+            return state not in self._unsupported and all(map(self._has_one_target, paths))
+        return False
+
+    def _has_one_target(self, path: Path) -> bool:
+        if isinstance(path.result, Exception):
+            return True
+        observed = tuple(chosen.value for chosen in path.chosen) if self.system.observers else ()
+        solver, constraints = self._symbolic.explorer.solver, path.condition.constraints
+        terms = list_terms((path.result[0], observed))
+        return all(len(solver.list_values(constraints, term.linear, 2)) == 1 for term in terms)
 
     def count_samples(self) -> int:
         """See `PythonMachine`."""
@@ -165,6 +194,8 @@ class SampledMachine(PythonMachine):
             self._add_choices(
                 witnesses, (p for one in paths for p in self._compare(one, values, every))
             )
+            if state is None:  # a trace shows the initial values that could have been others
+                self._add_largest_choices(witnesses, paths)
         return witnesses
 
     def _list_paths_to(self, here: State | None, there: State) -> Iterator[Path]:
@@ -180,9 +211,20 @@ class SampledMachine(PythonMachine):
             terms = list_terms(tuple(chosen.value for chosen in path.chosen))
             with suppress(OpenQueryError):
                 smallest = self._find_smallest(path.condition, [term.linear for term in terms])
-                for of, value in path.chosen:
-                    known = map_terms(value, partial(_take_next, smallest))
-                    offers.setdefault(of, set()).add(encode(of, known))
+                _record(offers, path, smallest)
+
+    def _add_largest_choices(self, offers: Offers, paths: Iterable[Path]) -> None:
+        """Add the largest choices that take each path."""
+        for path in paths:
+            terms = list_terms(tuple(chosen.value for chosen in path.chosen))
+            constraints = path.condition.constraints
+            intervals = collect_intervals(constraints)
+            ends = [estimate_interval(term.linear.form, intervals).high for term in terms]
+            tops = [int(end) if is_finite(end) else 0 for end in ends]
+            gaps = [Linear(term.linear.form, -top) for term, top in zip(terms, tops, strict=True)]
+            with suppress(OpenQueryError):
+                if found := self._symbolic.explorer.solver.minimise(constraints, gaps):
+                    _record(offers, path, map(int.__add__, found, tops))
 
     def _find_smallest(self, condition: Condition, unknowns: Sequence[Linear]) -> Iterator[int]:
         """Most paths only bound each unknown, which needs no solver."""
@@ -213,6 +255,13 @@ class SampledMachine(PythonMachine):
         return can_enumerate(self.system) and number in expand(exact, state).judge_end(
             number.__eq__
         )
+
+
+def _record(offers: Offers, path: Path, values: Iterator[int]) -> None:
+    """Add the choices of a path, given a value for each of their terms."""
+    for of, value in path.chosen:
+        known = map_terms(value, partial(_take_next, values))
+        offers.setdefault(of, set()).add(encode(of, known))
 
 
 def _skip_observer(*_: object) -> int:

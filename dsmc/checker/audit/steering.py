@@ -65,7 +65,7 @@ class _Steering:
         inner = replace(e, binders=tuple(rest)) if rest else e.body
         is_existential = e.quantifier is x.Quantifier.EXISTS
         body = conj(first.where, inner) if is_existential else implies(first.where, inner)
-        elements = list(members(first.domain.type, self._trial.value(first.domain, self._at)))
+        elements = self._trial.list_candidates(first.domain, self._at)
         needs_witness = wanted is is_existential
         if needs_witness:
             elements = [self._random.choice(elements) if elements else self._trial.draw(first.type)]

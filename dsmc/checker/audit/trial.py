@@ -13,10 +13,12 @@ from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.evaluate import World, evaluate, members, rank
+from dsmc.ir.joining import ends_of
 from dsmc.ir.names import own
 from dsmc.ir.ops import Op, RangeError
-from dsmc.ir.random_values import draw_value
+from dsmc.ir.random_values import draw_between, draw_value
 from dsmc.ir.system import Function
+from dsmc.ir.width import count_elements, is_wide_domain
 from dsmc.smt.steps import is_in
 from dsmc.smt.workspace import cache_in_workspace
 
@@ -218,7 +220,7 @@ class Trial(World):
         if is_first and local in self.picked:
             point = _bind(at, pick.name, self.picked[local])
         else:
-            elements = [] if is_whole else self._list_elements(pick.domain, at)
+            elements = [] if is_whole else self.list_candidates(pick.domain, at)
             for _ in range(_CANDIDATES):
                 value = self.random.choice(elements) if elements else self.draw(pick.type)
                 point = _bind(at, pick.name, value)
@@ -227,6 +229,16 @@ class Trial(World):
             self.picked.setdefault(local, value)
         is_member = is_whole or self._require(is_in(local, pick.domain), point)
         return point if is_member and self._require(pick.where, point) else None
+
+    def list_candidates(self, domain: x.Expr, at: Point) -> list[t.Value]:
+        """Return the elements of a domain, or a few random ones if they are too many to list."""
+        if is_wide_domain(domain) and count_elements(domain) > t.MAX_DENSE:
+            if not (ends := ends_of(domain)):
+                return [self.draw(t.parts(domain.type)[0]) for _ in range(_CANDIDATES)]
+            low, high = (self.value(end, at) for end in ends)
+            if high - low >= t.MAX_DENSE:
+                return [draw_between(low, high, self.random) for _ in range(_CANDIDATES)]
+        return self._list_elements(domain, at)
 
     def _list_elements(self, domain: x.Expr, at: Point) -> list[t.Value]:
         return list(members(domain.type, self.value(domain, at)))

@@ -78,7 +78,7 @@ def as_data(coverage: Coverage) -> dict[str, Any]:
     s = coverage.statistics
     return {
         "states": s.states, "transitions": s.transitions, "complete": s.complete,
-        "stopped": s.stopped,
+        "stopped": s.stopped, **({} if coverage.is_counted else {"counted": False}),
         "points": [
             {"sort": p.sort.value, "name": p.name, "steps": n, **place(p.span)}
             for p, n in coverage.counts

@@ -10,7 +10,7 @@ from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.caching import cached_property
 from dsmc.base.frozen import Frozen
 from dsmc.base.source import Span
-from dsmc.checker.coverage.instrument import Guard, instrumented
+from dsmc.checker.coverage.instrument import Guard, Instrumented, instrumented
 from dsmc.checker.coverage.points import Point, Sort, marked
 from dsmc.engine.outcome import Limits, Statistics
 from dsmc.engine.progress import Watcher
@@ -34,6 +34,8 @@ class Coverage(Frozen):
     never_true: tuple[Span, ...]
     never_false: tuple[Span, ...]
     statistics: Statistics
+    #: If not, the steps are too many to count, and a count of 1 says only that some step passes.
+    is_counted: bool = True
 
 
 class Passed(Frozen):
@@ -54,11 +56,18 @@ def coverage(program: Program, limits: Limits, watch: Watcher | None = None) -> 
     asked = frozenset(n for guard in made.guards for n in (*guard.true, *guard.false))
     goal = Goal(asked, exhaustive=True)
     found = explore(PythonSpace(machine, goal), goal, limits, watch)
-    true, false = (
-        tuple(g.span for g in made.guards if _never(g, which, found.hit)) for which in (True, False)
-    )
     counts = tuple((point, machine.counts[number]) for point, number in made.points)
-    return Coverage(counts, true, false, found.statistics)
+    return Coverage(counts, *list_constant_guards(made, found.hit), found.statistics)
+
+
+def list_constant_guards(
+    made: Instrumented, hit: frozenset[int]
+) -> tuple[tuple[Span, ...], tuple[Span, ...]]:
+    """Return the conditions that are never true, and those that are never false."""
+    true, false = (
+        tuple(g.span for g in made.guards if _never(g, which, hit)) for which in (True, False)
+    )
+    return true, false
 
 
 def _never(guard: Guard, which: bool, decided: frozenset[int]) -> bool:

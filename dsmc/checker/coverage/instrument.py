@@ -18,9 +18,10 @@ from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
 from dsmc.ir import types as t
-from dsmc.ir.names import written
+from dsmc.ir.names import own, written
 from dsmc.ir.protocol import Program
 from dsmc.ir.simplify import simplify
+from dsmc.ir.width import is_wide_domain
 
 
 class Guard(Frozen):
@@ -39,9 +40,12 @@ class Instrumented(Frozen):
     guards: tuple[Guard, ...]
 
 
-def instrumented(marked: Marked, system: y.System) -> Instrumented:
-    """The system of a marked program, with assertions in the place of the marks."""
-    return Instrument(marked, system).done()
+def instrumented(marked: Marked, system: y.System, *, is_symbolic: bool = False) -> Instrumented:
+    """The system of a marked program, with assertions in the place of the marks.
+
+    If it `is_symbolic`, the questions about a guard with a wide parameter are steps without effect.
+    """
+    return Instrument(marked, system, is_symbolic=is_symbolic).done()
 
 
 def instrument_points(marked: Marked, system: y.System, spans: Container[Span]) -> Instrumented:
@@ -71,7 +75,8 @@ def instrument_points(marked: Marked, system: y.System, spans: Container[Span]) 
 class Instrument:
     """Knows which points the steps of a system pass. The system is lowered from the marked program."""
 
-    def __init__(self, marked: Marked, system: y.System) -> None:
+    def __init__(self, marked: Marked, system: y.System, *, is_symbolic: bool = False) -> None:
+        self._is_symbolic, self._probes = is_symbolic, list[y.Action]()
         self._program: Program = marked.program
         self._system = system
         self._hidden = {one.span for one in marked.program.instances}
@@ -120,6 +125,7 @@ class Instrument:
         for action in self._system.actions:
             if not action.origin.fault:
                 self._guard(action)
+        actions = y.order_actions((*actions, *self._probes)) if self._probes else actions
         init = self._init(self._system.init)
         system = replace(
             self._system, init=init, actions=actions, properties=tuple(self._properties)
@@ -220,6 +226,12 @@ class Instrument:
 
     def _asked(self, action: y.Action, parts: list[x.Expr]) -> int:
         e = x.conjunction(parts)
+        if self._is_symbolic and any(is_wide_domain(param.domain) for param in action.params):
+            number = len(self._properties)
+            name, body = own(f"guard {number}"), (s.Assert(x.FALSE, number),)
+            self._properties.append(y.Assertion(name, number))
+            self._probes.append(replace(action, name=name, guard=e, body=body))
+            return number
         for name, value in reversed(action.names):
             e = x.Let(name, value, e, t.BOOL)
         binders = tuple(x.Binder(p.name, p.type, p.domain, p.where) for p in action.params)

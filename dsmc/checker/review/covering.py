@@ -12,7 +12,7 @@ from itertools import islice
 from dsmc.backends.python.machine import ByAction, PythonMachine
 from dsmc.backends.python.wide import build_machine
 from dsmc.base.frozen import replace
-from dsmc.checker.coverage.count import REQUIRED, Passed
+from dsmc.checker.coverage.count import REQUIRED, Coverage, Passed, list_constant_guards
 from dsmc.checker.coverage.instrument import instrument_points, instrumented
 from dsmc.checker.coverage.points import Point, marked
 from dsmc.checker.nested import Check, run_nested
@@ -45,6 +45,22 @@ def find_uncovered(check: Check) -> Passed:
     machine = build_machine(replace(made.system, properties=properties))
     points = {n: point for point, n in made.points if point.sort in REQUIRED}
     return _search(check, machine, points, set(points), Purpose.COVERED)
+
+
+def cover_symbolically(check: Check) -> Coverage:
+    """Find which points are passed, where wide choices make the steps too many to count."""
+    marks = marked(derive(check.job, properties=()).program)
+    made = instrumented(marks, lower(marks.program), is_symbolic=True)
+    asked = {n for guard in made.guards for n in (*guard.true, *guard.false)}
+    sought = frozenset(asked.union(n for _, n in made.points))
+    found = run_nested(check, Probes(build_machine(made.system), sought), Purpose.COVERED)
+    hit = frozenset(found.ledger.runs)
+    counts = tuple((point, int(number in hit)) for point, number in made.points)
+    undecided = [entry.note for n, entry in found.ledger.open.items() if n in sought]
+    is_complete = sought <= found.ledger.decided
+    stopped = "" if is_complete else found.statistics.stopped or next(iter(undecided), "")
+    statistics = replace(found.statistics, complete=is_complete, stopped=stopped)
+    return Coverage(counts, *list_constant_guards(made, hit), statistics, is_counted=False)
 
 
 def find_unused_handlers(check: Check, report: Report) -> Passed | None:

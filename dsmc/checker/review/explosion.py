@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from contextlib import suppress
 from itertools import islice
 
-from dsmc.backends.python.machine import PythonMachine
+from dsmc.backends.python.wide import build_machine
 from dsmc.base.frozen import replace
 from dsmc.base.limits import LimitReached
 from dsmc.checker.configuration import format_flags, write_overrides
@@ -25,6 +25,7 @@ from dsmc.engine.stop import Cause
 from dsmc.frontend.project import Job
 from dsmc.ir import system as y
 from dsmc.ir.labels import label_variable
+from dsmc.ir.width import has_wide_integer
 from dsmc.reduce.symmetry.detect import explain_asymmetry
 
 #: A search that stopped with fewer states did not suffer from state explosion.
@@ -49,15 +50,21 @@ def explain_explosion(report: Report) -> Explosion | None:
     ]
     _, system = max(searches, key=lambda one: one[0], default=(0, report.system))
     with suppress(LimitReached, MemoryError):
-        sampler = _Sampler(system)
+        sampler = _Sampler(system, omits_wide=_is_symbolic(report))
         sample = sampler.walk()
         found = replace(found, sample=len(sample), values=sampler.count_values(sample))
     return found
 
 
+def _is_symbolic(report: Report) -> bool:
+    """Did the symbolic engine reach the limit? The width of a range is then not the cause."""
+    return report.statistics.engine.name == "symbolic"
+
+
 class _Sampler:
-    def __init__(self, system: y.System) -> None:
-        self._machine = PythonMachine(system)
+    def __init__(self, system: y.System, *, omits_wide: bool) -> None:
+        self._omits_wide = omits_wide
+        self._machine = build_machine(system)
 
     def walk(self) -> set[State]:
         machine, random = self._machine, SplitMix(0)
@@ -74,7 +81,8 @@ class _Sampler:
     def count_values(self, sample: set[State]) -> tuple[tuple[str, int], ...]:
         groups = defaultdict(list)
         for variable in self._machine.system.variables:
-            groups[label_variable(variable)].append(variable.name)
+            if not (self._omits_wide and has_wide_integer(variable.type)):
+                groups[label_variable(variable)].append(variable.name)
         states = list(map(self._machine.decode, sample))
         counts = [
             (label, len({tuple(state[name] for name in names) for state in states}))
@@ -101,7 +109,8 @@ def _advise(report: Report) -> Iterator[str]:
         )
         yield f"make {name} symmetric: {reason.text}{line}{gain}"
     if not decided:
-        yield "use fewer nodes or faults, or smaller ranges (-D sets a constant)"
+        remedy = "fewer operations" if _is_symbolic(report) else "smaller ranges"
+        yield f"use fewer nodes or faults, or {remedy} (-D sets a constant)"
     invariant = next((p for p in unknown if isinstance(p, y.Invariant)), None)
     if invariant and any(
         isinstance(p, y.Quiescent | y.NoDeadlock | y.Transition) for p in system.properties

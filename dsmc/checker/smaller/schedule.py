@@ -23,7 +23,7 @@ from dsmc.checker.run.costs import estimate_overhead
 from dsmc.checker.run.runner import Runner
 from dsmc.checker.verdicts import Evidence, build_results
 from dsmc.engine.outcome import Run, Statistics
-from dsmc.engine.stop import RESUMABLE, catch_stop, cause_of
+from dsmc.engine.stop import RESUMABLE, Cause, catch_stop, cause_of
 from dsmc.engine.time_left import TimeLeft
 from dsmc.frontend.project import Job
 
@@ -87,17 +87,25 @@ class Schedule:
         return self._trials.confirmed.list_runs(machine, numbers) if self._trials else {}
 
     def conclude(self, ledger: Ledger, own: Evidence, statistics: Statistics) -> Ledger:
-        """See `Companion`. If a limit has left a property open, check more instances first."""
+        """See `Companion`. If a limit or a refusal has left a property open, check more instances first."""
         stops = (statistics.stopped, *(entry.note for entry in ledger.open.values()))
-        if ledger.open and any(cause_of(stop) in RESUMABLE for stop in stops):
+        causes = set(map(cause_of, stops))
+        is_refused = Cause.UNSUPPORTED in causes
+        if ledger.open and (is_refused or causes & RESUMABLE):
             states = count_most_states(statistics, self._runner.log)
             # Runs were announced when they were found, but not every proof was.
             proofs = ledger.select(ledger.decided - ledger.with_run)
-            self.proceed_after_limit(states, lambda: build_results(proofs, own))
+            self.proceed_after_limit(
+                states, lambda: build_results(proofs, own), is_refused=is_refused
+            )
         return self._trials.confirmed.enter(ledger, own.system) if self._trials else ledger
 
     def proceed_after_limit(
-        self, states: int = 0, list_decided: Callable[[], Iterable[Result]] = tuple
+        self,
+        states: int = 0,
+        list_decided: Callable[[], Iterable[Result]] = tuple,
+        *,
+        is_refused: bool = False,
     ) -> None:
         """Check instances, unless the check was a quick look. What is decided is announced first.
 
@@ -105,7 +113,7 @@ class Schedule:
         """
         runner, limits, left = self._runner, self._options.limits, self._runner.seconds_left()
         is_long = (limits.seconds or 0) >= _LEAST_SECONDS and left == 0
-        if self._has_ended or not (is_long or states >= _LEAST_STATES):
+        if self._has_ended or not (is_long or is_refused or states >= _LEAST_STATES):
             return
         self._has_ended = True
         late = max(_LATE_SECONDS, 0 if runner.interrupted else _LATE_SHARE * (limits.seconds or 0))

@@ -70,10 +70,12 @@ class Memory:
         """Store final findings.
 
         Those from fingerprints would lose the note on their error bound. The note on a range error
-        in a scenario can give a line number, which the key omits.
+        in a scenario can give a line number, which the key omits. The steps of a scenario are stored by
+        their positions, which vary if wide choices are sampled.
         """
         cites_line = any(scenario.undefined for scenario in found.enacted.values())
-        if self._options.store == "exact" and found.is_final and not cites_line:
+        is_storable = not (cites_line or (found.enacted and self._subject.machine.is_sampled))
+        if self._options.store == "exact" and found.is_final and is_storable:
             self._cache.answers.put(self._key, as_data(found, self._steps_from))
 
     def still_violated(self) -> dict[int, Run]:

@@ -339,9 +339,14 @@ def coverage_text(report: Report) -> str:
         return ""
     s = found.statistics
     whole = "all" if s.complete else f"the first (stopped: {s.stopped})"
-    lines = [f"  steps by line, from {whole} {s.states:,} states, counted by the Python engine", ""]
+    title = f"steps by line, from {whole} {s.states:,} states, counted by the Python engine"
+    if not found.is_counted:
+        title = "lines that some step runs; wide choices make the steps too many to count"
+        title += "" if s.complete else f" (the search stopped: {s.stopped})"
+    lines = [f"  {title}", ""]
     for page in pages(found):
-        lines += [*([f"  {page.file}"] if page.file else []), *map(_row, page.rows), ""]
+        rows = (_row(row, is_counted=found.is_counted) for row in page.rows)
+        lines += [*([f"  {page.file}"] if page.file else []), *rows, ""]
     ends = {
         "never received": never_received(found),
         "never true": [f"`{said(span)}`{_at(span)}" for span in found.never_true],
@@ -351,8 +356,9 @@ def coverage_text(report: Report) -> str:
     return "\n".join(lines).rstrip() + "\n"
 
 
-def _row(row: Row) -> str:
-    text = f"{row.count or 'never':>9{',' if row.count else ''}}  {row.line or '':>4}  {row.text}"
+def _row(row: Row, *, is_counted: bool) -> str:
+    count = (f"{row.count:,}" if is_counted else "runs") if row.count else "never"
+    text = f"{count:>9}  {row.line or '':>4}  {row.text}"
     return text if row.count else click.style(text, fg="yellow")
 
 

@@ -32,6 +32,7 @@ from dsmc.traces.record.locations import describe_location
 from dsmc.traces.record.phrases import Code, Phrase, equate, fill, join, select
 from dsmc.traces.record.terms import Shown
 from dsmc.traces.record.threads import find_thread
+from dsmc.traces.runs.recorded import rebuild_machine
 
 #: A node takes at most so many other steps in place of one that a reversal has disabled.
 _DETOUR = 6
@@ -53,10 +54,14 @@ _ALIGNMENTS = (_Alignment(_DETOUR, True), _Alignment(_DETOUR, False), _Alignment
 
 
 class _Machine(PythonMachine):
-    """Runs an instrumented system with one decision `reversed`, and records those that it has `met`."""
+    """Runs an instrumented system with one decision `reversed`, and records those that it has `met`.
 
-    def __init__(self, system: y.System, decisions: list[Decision]) -> None:
-        super().__init__(system)
+    It makes the same choices as the `plain` machine of that system.
+    """
+
+    def __init__(self, plain: PythonMachine, decisions: list[Decision]) -> None:
+        super().__init__(plain.system, plain.sample)
+        self.is_sampled = plain.is_sampled
         self.decisions, self.reversed, self.met = decisions, -1, set[int]()
         self.redefine(DECIDE, self._decide)
 
@@ -225,7 +230,7 @@ def find_decision(trace: TraceData, job: Job, prop: y.Property) -> Reversal | No
     if not switches and not seeks_write:
         return None
     with suppress(Spent, Mistakes, RangeError):
-        machine = _Machine(lower(program), decisions)
+        machine = _Machine(rebuild_machine(trace.execution).for_system(lower(program)), decisions)
         numbers = {one.name: n for n, one in enumerate(machine.system.properties)}
         replays = _Replays(trace, machine, numbers[prop.name]) if prop.name in numbers else None
         if replays is None or not replays.reproduce():

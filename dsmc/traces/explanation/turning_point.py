@@ -25,7 +25,7 @@ TRANSITIONS = 10_000
 
 
 class _UndecidedError(Exception):
-    """The budget, the state constraint or a range error keeps a search from being complete."""
+    """The budget, the state constraint, a range error or a wide choice keeps a search from being complete."""
 
 
 def mark_turning_point(
@@ -89,7 +89,7 @@ class _Search:
 
     def escapes(self, start: State) -> bool:
         """Is there an escape from a state? Earlier calls must have found none."""
-        has_faults = False
+        has_faults, passed = False, []
         path: dict[State, None] = {}
         stack: list[Iterator[State]] = [iter([start])]
         while stack:
@@ -106,8 +106,11 @@ class _Search:
                     return True
                 has_faults |= found.faultless < len(found.successors)
                 onward = found.successors[: found.faultless] if verdict is None else []
+                passed += [state] if verdict is None else []
                 path[state] = None
                 stack.append(iter([one for one in onward if one != state]))
+        if not all(map(self._machine.has_all_steps, passed)):
+            raise _UndecidedError
         self.has_ignored_faults |= has_faults
         return False
 

@@ -12,12 +12,15 @@ from dsmc.base.limits import poll
 from dsmc.frontend.prelude.library import is_prelude
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
+from dsmc.ir import types as t
 from dsmc.ir.access import head_of, looked_at
 from dsmc.ir.evaluate import World, evaluate, members
 from dsmc.ir.execute import Ends, Interpreter, update_variable
+from dsmc.ir.joining import ends_of
 from dsmc.ir.ops import OPS, Op, RangeError
 from dsmc.ir.system import System
-from dsmc.ir.types import Value
+from dsmc.ir.types import Type, Value
+from dsmc.traces.record.domains import list_domain
 
 Values = Mapping[str, Value]
 #: A step with more paths or loop iterations is taken to access every variable in its code.
@@ -137,6 +140,17 @@ def _find_branch(statement: s.If | s.While, holds: bool, names: Values) -> Branc
     return Branch(statement, holds, names)
 
 
+def _list_parts(of: Type, value: Value) -> Iterator[tuple[Type, Value]]:
+    """Yield a value and all values inside it, each with its type."""
+    yield of, value
+    if isinstance(of, t.VARIANTS):
+        for part in zip(t.field_types(of, value[0]), value[1:], strict=True):
+            yield from _list_parts(*part)
+    elif isinstance(of, t.Map | t.Seq | t.Bag):
+        for element in value:
+            yield from _list_parts(of.value if isinstance(of, t.Map) else of.of, element)
+
+
 class Tracer(Interpreter[_Path]):
     """Lists the accesses of steps. Channels and observers are left out: messages and history events
     are dependencies of their own.
@@ -146,10 +160,19 @@ class Tracer(Interpreter[_Path]):
         super().__init__(_MAX_ROUNDS)
         self._functions = {function.name: function for function in system.functions}
         self._ignored = {*system.channels, *(o.variable for o in system.observers)}
+        self._variables = system.variables
+        #: What the current step has reported or written.
+        self._results: list[tuple[Type, Value]] = []
 
     def list_accesses(self, step: TracedStep, before: Values, after: Values | None) -> list[Access]:
         """Return the accesses of a step in program order. `after` is None if the step fails."""
         action = step.action
+        self._results = [pair for e in step.events for pair in zip(e.types, e.values, strict=False)]
+        self._results += (
+            (v.type, after[v.name])
+            for v in self._variables
+            if after and after[v.name] != before[v.name]
+        )
         start = _Path(before, {name: value for name, value, _ in step.labels})
         with suppress(RangeError, RecursionError):
             head = [Access(self._find_sources(e, start)) for e in head_of(action)]
@@ -194,8 +217,18 @@ class Tracer(Interpreter[_Path]):
         return _Path(at.state, names, (*at.accesses, access))
 
     def list_elements(self, statement: s.Pick | s.For, at: _Path) -> Sequence[Value]:
-        """Return the elements of the domain."""
-        return list(members(statement.domain.type, self._evaluate(statement.domain, at)))
+        """Return the elements of the domain. For a wide `pick`, those among the step's results."""
+        domain = statement.domain
+        if isinstance(statement, s.For):
+            return list(members(domain.type, self._evaluate(domain, at)))
+        if (values := list_domain(domain, self._make_world(at), at.names)) is not None:
+            return values
+        parts = [part for result in self._results for part in _list_parts(*result)]
+        if not (ends := ends_of(domain)):
+            return list(dict.fromkeys(value for of, value in parts if of == statement.type))
+        low, high = (self._evaluate(end, at) for end in ends)
+        numbers = (value for of, value in parts if isinstance(of, t.Int) and low <= value <= high)
+        return list(dict.fromkeys((*numbers, low, high)))
 
     def require(self, condition: x.Expr, at: _Path) -> _Path | None:
         """Record a condition that holds."""

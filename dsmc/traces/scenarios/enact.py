@@ -6,20 +6,33 @@ run can be in, each with the one that it came from.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import suppress
 from typing import Any, NamedTuple
 
+from dsmc.backends.choices import TooManyChoices, can_enumerate
 from dsmc.backends.python.machine import PythonMachine, TracedStep
-from dsmc.base.frozen import Frozen
+from dsmc.backends.python.wide import build_machine
+from dsmc.base.frozen import Frozen, replace
 from dsmc.base.limits import poll
 from dsmc.engine.machine import State
 from dsmc.ir import system as y
 from dsmc.ir.evaluate import World, evaluate
 from dsmc.ir.ops import RangeError
 from dsmc.ir.stmt import assigned
-from dsmc.traces.scenarios.matching import Remainder, can_be_copied, continue_step, find_matches
+from dsmc.ir.types import Value
+from dsmc.ir.width import is_wide_domain
+from dsmc.traces.scenarios.matching import (
+    Remainder,
+    can_be_copied,
+    continue_step,
+    find_matches,
+    list_beginning_actions,
+)
 
 CUT_SHORT = "a range error ends some runs that might follow the scenario"
+#: The most states that one `...` adds if wide choices are sampled.
+_SAMPLED_STATES = 1_000
 
 
 class Enacted(Frozen):
@@ -37,6 +50,8 @@ class Enacted(Frozen):
     #: in a step, or an `expect` had it in every state.
     undefined: tuple[str, ...] = ()
     vacuous: bool = False
+    #: Why it is not `complete`, unless that is a limit.
+    doubt: str = ""
 
     @property
     def is_cut_short(self) -> bool:
@@ -82,12 +97,44 @@ def enact(
     machine: PythonMachine, scenario: y.Scenario, *, within: Callable[[int], bool]
 ) -> Enacted:
     """Follow a script from the initial states. `within` says whether so many states may be seen."""
+    if machine.is_sampled:
+        return _enact_widely(machine.system, scenario, within)
     return _Play(machine, within).enact(scenario)
 
 
+def _enact_widely(system: y.System, scenario: y.Scenario, within: Callable[[int], bool]) -> Enacted:
+    """Try the script's own values and those that the solver suggests, and only then all values."""
+    from dsmc.traces.scenarios.guide import find_guidance
+
+    machine = build_machine(system)  # the values of one script would slow down every other replay
+    for line in scenario.steps:
+        if isinstance(line, y.Take) and line.sort == "action":
+            given, actions = dict(line.labels), list_beginning_actions(system, line)
+            for param in (param for action in actions for param in action.params):
+                if param.name in given and is_wide_domain(param.domain):
+                    machine.offer(param.type, given[param.name])
+    guidance = find_guidance(machine, scenario)
+    found = _Play(machine, within, guidance.states).enact(scenario)
+    if found.stuck is not None and guidance.doubt:
+        found = _Play(machine, within).enact(scenario)
+    if found.stuck is None or not guidance.doubt:
+        return found
+    if can_enumerate(system):
+        with suppress(TooManyChoices):
+            return _Play(machine.exact, within).enact(scenario)
+    return replace(found, complete=False, doubt=guidance.doubt)
+
+
 class _Play:
-    def __init__(self, machine: PythonMachine, within: Callable[[int], bool]) -> None:
-        self._machine = machine
+    """Follows one script. With a `route`, a `...` passes only through states that have its values."""
+
+    def __init__(
+        self,
+        machine: PythonMachine,
+        within: Callable[[int], bool],
+        route: Sequence[dict[str, Value]] | None = None,
+    ) -> None:
+        self._machine, self._route = machine, route
         self._within = within
         self._functions = {f.name: f for f in machine.system.functions}
         self._seen = 0
@@ -189,16 +236,26 @@ class _Play:
                 poll()
                 successors: list[State] = []
                 violated: list[int] = []
-                if self._may_go_on():
+                is_full = self._machine.is_sampled and len(found) >= _SAMPLED_STATES
+                if not is_full and self._may_go_on():
                     self._machine.expand(position.state, successors, violated)
                 self._has_error |= self._machine.error in violated
-                for target in (_Position(state, spent=position.spent) for state in successors):
+                for target in (
+                    _Position(state, spent=position.spent)
+                    for state in filter(self._is_on_route, successors)
+                ):
                     if target not in known and self._is_within_budget(target):
                         known.add(target)
                         found[target] = position
                         reached.append(target)
             level = reached
         return found
+
+    def _is_on_route(self, state: State) -> bool:
+        if self._route is None:
+            return True
+        values = self._machine.decode(state).items()
+        return any(one.items() <= values for one in self._route)
 
     def _may_go_on(self) -> bool:
         self._seen += 1

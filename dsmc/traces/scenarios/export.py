@@ -11,7 +11,8 @@ from collections.abc import Iterable, Iterator
 from itertools import takewhile
 from typing import NamedTuple
 
-from dsmc.backends.python.machine import PythonMachine, TracedStep
+from dsmc.backends.python.machine import TracedStep
+from dsmc.backends.python.wide import build_machine
 from dsmc.base.diagnostics import Mistakes
 from dsmc.base.frozen import replace
 from dsmc.base.source import Source
@@ -30,6 +31,7 @@ from dsmc.traces.record.code import is_path
 from dsmc.traces.record.data import Change, Step, TraceData
 from dsmc.traces.record.phrases import Part, Phrase, fill, map_values
 from dsmc.traces.record.terms import Shown, Term, expand
+from dsmc.traces.runs.recorded import rebuild_machine
 from dsmc.traces.scenarios.enact import enact, match_steps
 
 #: `reproduces` gives up after this many states.
@@ -100,7 +102,7 @@ def reproduces(job: Job, exported: str) -> bool:
     (name,) = (item.name.text for item in parsed.file.items if isinstance(item, ast.Scenario))
     system = compile_job(replace(job, files=(parsed, *job.files)), (name,))
     (scenario,) = (prop for prop in system.properties if isinstance(prop, y.Scenario))
-    return enact(PythonMachine(system), scenario, within=lambda n: n <= _STATE_LIMIT).stuck is None
+    return enact(build_machine(system), scenario, within=lambda n: n <= _STATE_LIMIT).stuck is None
 
 
 def _find_settings(job: Job, trace: TraceData) -> Iterator[ast.Setting]:
@@ -137,7 +139,7 @@ def _write_expectations(job: Job, trace: TraceData, name: str) -> list[str]:
 def _write_script(job: Job, trace: TraceData) -> list[str]:
     assert trace.execution is not None
     system, state = trace.execution.system, trace.execution.first
-    machine = PythonMachine(system)
+    machine = rebuild_machine(trace.execution)
     steps = list(zip(trace.execution.steps, trace.steps[1:], strict=True))
     candidates = [list(_propose(trace, taken, step)) for taken, step in steps]
     compiled = _compile(job, [line for lines in candidates for line in lines])

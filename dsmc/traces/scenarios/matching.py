@@ -87,6 +87,20 @@ def find_matches(
             yield from ((step, rest) for rest in continue_step(system, remainder, line))
 
 
+def list_beginning_actions(system: y.System, line: y.Take) -> list[y.Action]:
+    """Return the actions of which `find_matches` may yield a step, whatever the previous line is."""
+
+    def has_mark(action: y.Action, *kinds: str) -> bool:
+        return any(isinstance(st, s.Mark) and st.kind in kinds for st in s.walk(action.body))
+
+    if line.sort == "message":
+        return [action for action in system.actions if has_mark(action, "receive")]
+    if (line.sort, line.name) == ("fault", "fault"):
+        return list(system.actions)
+    inner = STOPPING if line.sort == "fault" and line.name in ("crash", "outage") else ()
+    return [a for a in system.actions if _may_fit(line, a) or has_mark(a, *inner)]
+
+
 def continue_step(system: y.System, remainder: Remainder, line: y.Take) -> Iterator[Remainder]:
     """Yield what is left of a step after each further part that a line matches."""
     for index, part in enumerate(remainder.parts):

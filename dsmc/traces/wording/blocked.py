@@ -11,13 +11,15 @@ from contextlib import suppress
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
-from dsmc.ir.evaluate import World, evaluate, members
+from dsmc.ir.evaluate import World, evaluate
 from dsmc.ir.names import FROM, MESSAGE, written
 from dsmc.ir.ops import RangeError
 from dsmc.ir.system import Action, Kind, Param, Purpose, System
 from dsmc.ir.types import Value
+from dsmc.ir.width import NARROW
 from dsmc.traces.explanation.why import Why
 from dsmc.traces.record.components import is_internal
+from dsmc.traces.record.domains import list_domain
 from dsmc.traces.record.phrases import Phrase, equate, join, quote
 from dsmc.traces.record.terms import Shown
 from dsmc.traces.wording.conditions import (
@@ -57,12 +59,16 @@ def _reads(action: Action, variables: set[str]) -> bool:
 
 
 def choices(world: World, action: Action) -> Iterator[Names]:
-    """The choices of its parameters, each with the names that the action gives to parts of them."""
+    """The choices of its parameters, each with the names that the action gives to parts of them.
+
+    A wide parameter gets no value, and neither does whatever depends on it.
+    """
     for chosen in _choices(world, list(action.params), {}):
         with suppress(RangeError):
             names = dict(chosen)
             for name, value in action.names:
-                names[name] = evaluate(value, world, names)
+                if _is_bound(value, names):
+                    names[name] = evaluate(value, world, names)
             yield names
 
 
@@ -71,10 +77,23 @@ def _choices(world: World, params: list[Param], names: Names) -> Iterator[Names]
         yield names
         return
     first, *rest = params
-    for value in members(first.domain.type, evaluate(first.domain, world, names)):
+    is_known = _is_bound(first.domain, names)
+    values = list_domain(first.domain, world, names, NARROW) if is_known else None
+    if values is None:
+        yield from _choices(world, rest, names)
+    for value in values or ():
         chosen = {**names, first.name: value}
-        if evaluate(first.where, world, chosen):
+        if not is_false(first.where, world, chosen):
             yield from _choices(world, rest, chosen)
+
+
+def _is_bound(e: x.Expr, names: Names) -> bool:
+    return x.free_names(e) <= names.keys()
+
+
+def is_false(condition: x.Expr, world: World, names: Names) -> bool:
+    """Is a condition false without the wide parameters that `choices` leaves out? Raises `RangeError`."""
+    return _is_bound(condition, names) and not evaluate(condition, world, names)
 
 
 class _Action:
@@ -89,19 +108,21 @@ class _Action:
         for names in choices(self._world, self._action):
             with suppress(RangeError):
                 guard = x.conjuncts(self._action.guard)
-                wrong = [part for part in guard if not evaluate(part, self._world, names)]
+                wrong = [part for part in guard if is_false(part, self._world, names)]
                 why = describe_inline(Why(self._world).explain(wrong[0], names)) if wrong else ""
                 if wrong and not why:
                     continue  # it waits for nothing that was written: a message that is not there
                 node, where = self._name_node(names), place(origin.span, self._system.file)
                 what = Phrase(quote(origin.title), self._of(names), where and f" ({where})")
-                found[join(": ", [node, what, why or self._explain_enabled()])] = node
+                found[join(": ", [node, what, why or self._explain_enabled(names)])] = node
         return found
 
-    def _explain_enabled(self) -> str:
+    def _explain_enabled(self, names: Names) -> str:
         """Why an action whose guard holds does not count as a further step."""
         if self._action.origin.kind is Kind.REQUEST:
             return "it never has to run"
+        if wide := [quote(written(p.name)) for p in self._action.params if p.name not in names]:
+            return Phrase("no value of ", join(", ", wide), " lets it run and change the state")
         if any(isinstance(st, s.Require | s.Pick) for st in s.walk(self._action.body)):
             return "its body blocks, or would not change the state"
         return "it would not change the state"
@@ -117,7 +138,7 @@ class _Action:
         """The message, or the values of the parameters."""
         parts = []
         for param in self._action.params:
-            if param.name == self._action.origin.node:
+            if param.name == self._action.origin.node or param.name not in names:
                 continue
             if isinstance(param.type, t.Record) and param.name == MESSAGE:
                 sender = t.field_types(param.type, 0)[0], names[param.name][1]

@@ -2,15 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-
 from dsmc.ir import stmt as s
-from dsmc.ir.evaluate import World, evaluate, members
+from dsmc.ir.evaluate import World, evaluate
 from dsmc.ir.ops import RangeError
 from dsmc.ir.system import Action
 from dsmc.ir.types import Value
 from dsmc.traces.explanation.why import Fact, Why
 from dsmc.traces.record.code import said
+from dsmc.traces.record.domains import list_domain
 from dsmc.traces.record.phrases import Phrase, join, quote
 from dsmc.traces.wording.conditions import (
     describe_fact,
@@ -54,7 +53,7 @@ def _first(world: World, block: s.Block, names: Names) -> list[Fact | str]:
                 found = list(flatten(Why(world).explain(condition, names)))
             case s.Require():
                 continue
-            case s.Pick() if not any(_picked(world, statement, names)):
+            case s.Pick() if _has_no_value(world, statement, names):
                 found = (
                     [Phrase(quote(said(statement.span)), " has no value to choose")]
                     if said(statement.span)
@@ -69,10 +68,12 @@ def _first(world: World, block: s.Block, names: Names) -> list[Fact | str]:
     return []
 
 
-def _picked(world: World, pick: s.Pick, names: Names) -> Iterator[bool]:
-    domain = evaluate(pick.domain, world, names)
-    for value in members(pick.domain.type, domain):
-        yield bool(evaluate(pick.where, world, {**names, pick.name: value}))
+def _has_no_value(world: World, pick: s.Pick, names: Names) -> bool:
+    """Is it certain that a `pick` blocks? The values of a wide one are not tried."""
+    values = list_domain(pick.domain, world, names)
+    return values is not None and not any(
+        evaluate(pick.where, world, {**names, pick.name: value}) for value in values
+    )
 
 
 def _somewhere(waits: list[s.Require | s.Pick]) -> str:

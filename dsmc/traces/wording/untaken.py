@@ -16,7 +16,7 @@ from dsmc.ir.types import Value
 from dsmc.traces.explanation.why import Why
 from dsmc.traces.record.data import Lane, Message
 from dsmc.traces.record.phrases import Phrase, fill, join
-from dsmc.traces.wording.blocked import Names, choices
+from dsmc.traces.wording.blocked import Names, choices, is_false
 from dsmc.traces.wording.conditions import (
     describe_inline,
 )
@@ -115,7 +115,7 @@ def _wrong(world: World, action: Action, names: Names) -> x.Expr | None:
     """The first condition that is false."""
     for part in x.conjuncts(action.guard):
         try:
-            if not evaluate(part, world, names):
+            if is_false(part, world, names):
                 return part
         except RangeError:
             return None
@@ -124,6 +124,8 @@ def _wrong(world: World, action: Action, names: Names) -> x.Expr | None:
 
 def _is_it(world: World, receipt: s.Mark, names: Names, message: Message) -> bool:
     """Does the step take the message?"""
+    if not all(x.free_names(part) <= names.keys() for part in receipt.args):
+        return False
     values: list[Value] = []
     try:
         values = [evaluate(part, world, names) for part in receipt.args]

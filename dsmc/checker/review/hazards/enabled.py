@@ -2,11 +2,17 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 
+from dsmc.backends.python.machine import Facts, PythonMachine
+from dsmc.base.frozen import replace
+from dsmc.engine.liveness.ltl import may_be
+from dsmc.engine.machine import State
 from dsmc.ir import expr as x
 from dsmc.ir.build import conj, exists
-from dsmc.ir.system import Action, Param
+from dsmc.ir.ops import Op
+from dsmc.ir.system import Action, Fairness, Kind, Origin, Param
+from dsmc.ir.width import is_wide_domain
 
 
 def inline_guard(action: Action) -> x.Expr:
@@ -27,3 +33,42 @@ def quantify(params: Iterable[Param], condition: x.Expr) -> x.Expr:
 def build_enabled(action: Action) -> x.Expr:
     """Return that the action's guard is true for some parameters."""
     return quantify(action.params, inline_guard(action))
+
+
+def compile_facts(machine: PythonMachine, conditions: Sequence[x.Expr]) -> Facts:
+    """Return `machine.facts`, without enumerating the wide parameters in the results of `quantify`.
+
+    Such a condition is true if a witness is found, and otherwise false.
+    """
+    wide = {n: e for n, e in enumerate(conditions) if machine.is_sampled and _ranges_widely(e)}
+    facts = machine.facts([x.FALSE if n in wide else e for n, e in enumerate(conditions)])
+    if not wide:
+        return facts
+    probes = {n: _list_probes(str(n), e) for n, e in wide.items()}
+    actions = tuple(action for found in probes.values() for action in found)
+    prober = machine.for_system(replace(machine.system, init=(), actions=actions))
+
+    def find_facts(state: State) -> int:
+        found = facts(state)
+        for number, own in probes.items():
+            if any(step.target is not None for step in prober.steps_from(state, own)):
+                found = found & ~may_be(number, False) | may_be(number, True)
+        return found
+
+    return find_facts
+
+
+def _ranges_widely(e: x.Expr) -> bool:
+    folds = (part for part in x.walk(e) if isinstance(part, x.Fold))
+    return any(is_wide_domain(binder.domain) for fold in folds for binder in fold.binders)
+
+
+def _list_probes(name: str, e: x.Expr, params: tuple[Param, ...] = ()) -> list[Action]:
+    """Return actions without effect, one of which is enabled where the condition is true."""
+    match e:
+        case x.Apply(Op.OR, (left, right)):
+            return _list_probes(f"{name}l", left, params) + _list_probes(f"{name}r", right, params)
+        case x.Fold(x.Quantifier.EXISTS, binders, body):
+            more = (Param(one.name, one.type, one.domain, one.where) for one in binders)
+            return _list_probes(name, body, (*params, *more))
+    return [Action(name, params, (), e, (), Fairness.NONE, Origin(Kind.ACTION, name))]

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from dsmc.backends.python.machine import PythonMachine
+from dsmc.backends.python.wide import build_machine
 from dsmc.base.diagnostics import Diagnostic
 from dsmc.checker.coverage.faults import describe_fault, instrument_faults
 from dsmc.checker.plan.variants import with_copies
@@ -71,4 +71,4 @@ def _search_merged(program: Program, chosen: list[Fault], searches: Searches) ->
     merged = with_copies(program, kinds)
     chosen = [fault for fault in chosen if fault.name != "reorder"]
     system, faults = instrument_faults(lower(merged), merged.faults, chosen)
-    return [faults[n] for n in searches.find_unviolated(PythonMachine(system), set(faults)) or ()]
+    return [faults[n] for n in searches.find_unviolated(build_machine(system), set(faults)) or ()]

@@ -9,7 +9,7 @@ from dsmc.backends.python.machine import PythonMachine, TracedStep
 from dsmc.base.diagnostics import Diagnostic
 from dsmc.base.frozen import Frozen, replace
 from dsmc.checker.results import Result
-from dsmc.checker.review.hazards.enabled import build_enabled
+from dsmc.checker.review.hazards.enabled import build_enabled, compile_facts
 from dsmc.checker.review.hazards.sample import build_machine, is_true
 from dsmc.checker.review.hazards.timelock import list_ticks
 from dsmc.engine.machine import State
@@ -51,7 +51,7 @@ def find_standstill(cycle: Cycle, deadlines: Collection[str]) -> Iterator[Diagno
     punctual = [complete_guard(a, numbers) for a in cycle.system.actions if a.origin.holds_time]
     declared = [a for a in cycle.system.actions if a.name in deadlines]
     guards = [build_enabled(a) for a in (*declared, *punctual)]
-    facts = machine.facts(guards)
+    facts = compile_facts(machine, guards)
     if all(
         any(is_true(facts(state), number) for number in range(len(guards)))
         or any(step.target not in (None, state) for step in machine.steps_from(state))

@@ -12,7 +12,7 @@ from itertools import islice, product
 from dsmc.base.diagnostics import Diagnostic
 from dsmc.base.source import Span
 from dsmc.checker.results import Result
-from dsmc.checker.review.hazards.enabled import inline_guard, quantify
+from dsmc.checker.review.hazards.enabled import compile_facts, inline_guard, quantify
 from dsmc.checker.review.hazards.sample import Sample, is_true, is_undefined
 from dsmc.checker.review.hazards.searches import Searches
 from dsmc.engine.outcome import Verdict
@@ -48,7 +48,7 @@ def keep_witnessed(suspects: Sequence[Suspect], system: y.System, sample: Sample
     conditions = {number: e for number, e in built if e is not None}
     unseen = {number: bit for bit, number in enumerate(conditions)}
     if unseen:
-        facts = sample.machine.facts(list(conditions.values()))
+        facts = compile_facts(sample.machine, list(conditions.values()))
         for found in map(facts, islice(sample, _SITUATION_STATES)):
             unseen = {n: bit for n, bit in unseen.items() if not _shows(suspects[n], found, bit)}
             if not unseen:

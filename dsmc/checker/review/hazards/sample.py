@@ -7,6 +7,7 @@ from collections.abc import Iterator, Sequence
 from itertools import pairwise
 from typing import Any
 
+from dsmc.backends.python import wide
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
 from dsmc.engine.growing import LOOK, some_of
@@ -24,12 +25,14 @@ SAMPLE_STEPS = 40_000
 _EXPANSION_STEPS, _WALK_LENGTH = 4, 1000
 #: Trying this many values of parameters is charged as one step, even if they give no successor.
 _CHOICES_PER_STEP = 20
+#: The least that expanding one state is charged if the solver finds the values of its wide choices.
+_SAMPLED_EXPANSION_STEPS = 100
 
 
 def build_machine(system: y.System) -> PythonMachine:
     """Return a machine that evaluates no property but assertions and range errors."""
     kept = tuple(p for p in system.properties if isinstance(p, y.NoError | y.Assertion))
-    return PythonMachine(replace(system, properties=kept))
+    return wide.build_machine(replace(system, properties=kept))
 
 
 def is_true(facts: int, number: int) -> bool:
@@ -57,6 +60,8 @@ class Sample:
         self.complete = False
         self._steps_left = SAMPLE_STEPS
         self._least_charge = max(_EXPANSION_STEPS, most_choices(system) // _CHOICES_PER_STEP)
+        if self.machine.is_sampled:
+            self._least_charge = _SAMPLED_EXPANSION_STEPS
         self._is_truncated = False
         self._parents: dict[State, State | None] = {}
         self._successors: dict[State, tuple[list[State], int]] = {}
@@ -103,7 +108,8 @@ class Sample:
             queue.extend(new)
             next(walks)
             yield True
-        self.complete = not (queue or self._is_truncated)
+        is_exhausted = not (queue or self._is_truncated)
+        self.complete = is_exhausted and all(map(self.machine.has_all_steps, (None, *self._states)))
 
     def _walk(self, initial: list[State]) -> Iterator[None]:
         """Every second walk avoids faults where it can, because they end most runs early."""

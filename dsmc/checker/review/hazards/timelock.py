@@ -14,7 +14,7 @@ from dsmc.backends.python.machine import Facts, PythonMachine
 from dsmc.base.caching import cached_property
 from dsmc.base.diagnostics import Diagnostic, Note
 from dsmc.base.frozen import replace
-from dsmc.checker.review.hazards.enabled import inline_guard, quantify
+from dsmc.checker.review.hazards.enabled import compile_facts, inline_guard, quantify
 from dsmc.checker.review.hazards.sample import SAMPLE_STEPS, Sample, build_machine, is_true
 from dsmc.engine.growing import LOOK
 from dsmc.engine.machine import State
@@ -90,7 +90,7 @@ class _Group:
     ) -> None:
         self._sample, self._deadlines, self._ticks = sample, deadlines, ticks
         self._guards = [quantify(a.params, conj(at, inline_guard(a))) for a in deadlines]
-        self._facts = sample.machine.facts(self._guards)
+        self._facts = compile_facts(sample.machine, self._guards)
         self._tried: set[State] = set()
         self._steps_left = SAMPLE_STEPS
 
@@ -118,7 +118,8 @@ class _Group:
                 locking.update(enabled)
                 seen.add(successor)
                 stack.append(successor)
-        return [self._deadlines[number] for number in sorted(locking)]
+        is_certain = all(map(machine.has_all_steps, seen))
+        return [self._deadlines[number] for number in sorted(locking) if is_certain]
 
     def _list_enabled(self, facts: int) -> list[int]:
         return [number for number in range(len(self._guards)) if is_true(facts, number)]
@@ -136,7 +137,7 @@ class _Group:
             properties=(*system.properties, *(y.Reachable("", guard) for guard in self._guards)),
         )
         machine = build_machine(slice_with_fairness(system, may_fail=False).system)
-        return machine, machine.facts(self._guards)
+        return machine, compile_facts(machine, self._guards)
 
 
 def _describe_way(steps: list[str]) -> str:

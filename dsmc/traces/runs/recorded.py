@@ -1,0 +1,67 @@
+"""Lets a machine that samples wide choices repeat those of a recorded run."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from contextlib import suppress
+
+from dsmc.backends.python.machine import PythonMachine, TracedStep
+from dsmc.backends.python.wide import build_machine
+from dsmc.ir import types as t
+from dsmc.ir.evaluate import convert
+from dsmc.ir.ops import RangeError
+from dsmc.ir.types import Type, Value
+from dsmc.ir.width import is_wide_domain
+from dsmc.traces.record.data import Execution, TraceData
+
+
+def rebuild_machine(run: Execution) -> PythonMachine:
+    """Return a machine for the system of a run that has all the run's steps."""
+    machine = build_machine(run.system)
+    for step in run.steps:
+        offer_arguments(machine, step)
+    machine.admit([run.first, *(step.target for step in run.steps if step.target is not None)])
+    return machine
+
+
+def offer_arguments(machine: PythonMachine, step: TracedStep) -> None:
+    """Offer the arguments of a step, which may be of another instance, to the action of the same name."""
+    given = {name: (value, of) for name, value, of in step.labels}
+    actions = (one for one in machine.system.actions if one.name == step.action.name)
+    for param in (param for action in actions for param in action.params):
+        if param.name in given and is_wide_domain(param.domain):
+            with suppress(RangeError):
+                machine.offer(param.type, _translate(*given[param.name], param.type))
+
+
+def translate_state(machine: PythonMachine, trace: TraceData, number: int) -> dict[str, Value]:
+    """Return the values after a step of a trace, as far as the machine's variables can have them."""
+    types, found = dict(trace.variables), {}
+    values: Mapping[str, Value] = trace.states[number] if number < len(trace.states) else {}
+    for variable in machine.system.variables:
+        if (name := variable.name) in values and name in types:
+            with suppress(RangeError):
+                found[name] = _translate(values[name], types[name], variable.type)
+    return found
+
+
+def _translate(value: Value, source: Type, target: Type) -> Value:
+    """Return a value in a type of another instance. Raises `RangeError` if it has no such value."""
+    match source, target:
+        case _ if source == target:
+            return value
+        case t.Int(), t.Int():
+            return convert(value, source, target)
+        case (t.Role(), t.Role()) | (t.Symbols(), t.Symbols()) if value < target.size:
+            return value
+        case t.Map(key, of), t.Map(other, to) if key == other:
+            return tuple(_translate(one, of, to) for one in value)
+        case (t.Seq(of), t.Seq(to)) | (t.Bag(of), t.Bag(to)):
+            return tuple(_translate(one, of, to) for one in value)
+        case (t.Option() | t.Tuple() | t.Record() | t.Message(), _) if type(source) is type(target):
+            assert isinstance(target, t.VARIANTS)
+            if len(t.cases(source)) == len(t.cases(target)):
+                old, new = t.field_types(source, value[0]), t.field_types(target, value[0])
+                if len(old) == len(new):
+                    return (value[0], *map(_translate, value[1:], old, new))
+    raise RangeError("the types differ")
