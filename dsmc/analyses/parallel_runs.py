@@ -18,11 +18,11 @@ from dsmc.engine.progress import Progress, Watcher
 from dsmc.engine.simulate import Bounds, Plan, Simulated
 from dsmc.engine.stop import Cause, catch_stop, cause_of, time_limit
 from dsmc.ir.system import System
-from dsmc.search.api import choose_walker, walk
+from dsmc.search.api import SAMPLING, choose_sampling, choose_walker, walk
 from dsmc.search.native.simulation import count_distinct
 
 #: The most steps in one task, by engine: a few seconds of work, which Ctrl-C loses.
-_TASK_STEPS = {"c": 10_000_000, "python": 100_000}
+_TASK_STEPS = {"c": 10_000_000, "python": 100_000, SAMPLING: 5_000}
 _NOTHING = Simulated({}, 0, 0, 0, 0, 0, Counter(), Counter())
 
 
@@ -38,10 +38,11 @@ def walk_on_workers(
     PCT adapts to earlier runs, and the hash of an observer's state differs between processes, so
     with either of them all runs stay together.
     """
+    engine = choose_sampling(machine.system, options.engine)
     is_divisible = plan.scheduler != "pct" and not machine.system.observers
     if not (is_divisible or options.cluster):
-        return walk(machine, wanted, plan, options.engine, watch)
-    engine, bounds, total = choose_walker(plan, options.engine), Bounds(plan), _NOTHING
+        return walk(machine, wanted, plan, engine, watch)
+    engine, bounds, total = choose_walker(plan, engine), Bounds(plan), _NOTHING
     with (
         catch_stop() as caught,
         overtime(),
@@ -112,4 +113,5 @@ def _merge(total: Simulated, part: Simulated, states: int) -> Simulated:
         total.taken + part.taken,
         total.enabled + part.enabled,
         engine=part.engine if part.runs or not total.runs else total.engine,
+        found_in={**total.found_in, **{n: run for n, run in part.found_in.items() if n in shorter}},
     )

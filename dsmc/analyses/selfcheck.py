@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from dsmc.analyses.selfcheck_smt import is_not_found, proof, runs
+from dsmc.backends.python.enumeration import is_too_wide
 from dsmc.base.frozen import Frozen, replace
 from dsmc.checker.api import Options, Report, check_program, program_of
 from dsmc.checker.results import Result
@@ -22,6 +23,7 @@ from dsmc.frontend.lower import lower
 from dsmc.frontend.project import Job
 from dsmc.ir.protocol import Program
 from dsmc.ir.system import NoError, Property, System, Temporal
+from dsmc.ir.width import list_wide_choices
 from dsmc.reduce.plan import FLAGS, NO_REDUCTIONS, SWITCHES, Reductions, at_once, only
 from dsmc.traces.runs.steps import ReplayError
 
@@ -39,6 +41,8 @@ class Way(Frozen):
     name: str
     options: Options
     formulas: str = ""
+    #: Whether it is only a second opinion, which has little time and may stay undecided.
+    is_optional: bool = False
 
     @property
     def is_shortest(self) -> bool:
@@ -85,6 +89,11 @@ WAYS = (
     Way("bounded model checking", Options(engine="z3"), "runs"),
     Way("proofs", Options(engine="z3"), "proof"),
 )
+#: For specs with a wide choice. The numbers of symbolic states are not compared.
+SYMBOLIC_WAYS = (
+    Way("symbolic", Options(engine="symbolic", reductions=NO_REDUCTIONS, minimise=False)),
+    _reduced("symbolic, all reductions", Reductions(), engine="symbolic"),
+)
 #: Formulas are asked about runs as long as those of the other ways, but of no more steps than this, …
 _DEEPEST = 10
 #: … and for so many seconds: what they say is compared, however far they have come.
@@ -109,7 +118,8 @@ class Found(Frozen):
     @property
     def is_idle(self) -> bool:
         """Did a reduction find nothing that can be left out?"""
-        searched = self.way.is_whole or self.way.formulas
+        way = self.way
+        searched = way.is_whole or way.formulas or way.options.reductions == NO_REDUCTIONS
         return self.report is not None and not (searched or self.report.statistics.applied)
 
     @property
@@ -158,7 +168,7 @@ class Comparison(Frozen):
     @property
     def is_open(self) -> bool:
         """Was something not compared?"""
-        return self.left > 0 or any(one.limit for one in self.found)
+        return self.left > 0 or any(one.limit and not one.way.is_optional for one in self.found)
 
     @property
     def interrupted(self) -> bool:
@@ -175,7 +185,7 @@ def selfcheck(
     plain = replace(job, expectations=())
     program = program_of(plain)
     system = lower(program)
-    ways = ways or WAYS
+    ways = ways or list_ways(system)
     before: list[Found] = []
 
     def compared(way: Way, limits: Limits) -> Found:
@@ -184,12 +194,23 @@ def selfcheck(
             failed = tuple(w.message for w in report.warnings if w.code == "D825")
             one = Found(way, report, "", failed)
         else:
+            if way.is_optional:
+                limits = replace(limits, seconds=min(_PATIENCE, limits.seconds or _PATIENCE))
             one = _found(plain, program, way, limits, _told(watch, way))
         before.append(replace(one, differences=(*one.differences, *differences(before, one))))
         return before[-1]
 
     found, stopped = ask_all(limits, ways, compared, lambda one: one.interrupted)
     return Comparison(job, system, found, len(ways) - len(found), stopped)
+
+
+def list_ways(system: System) -> Sequence[Way]:
+    """Return the ways that apply. The explicit engines are left out if the choices are too wide."""
+    if not list_wide_choices(system):
+        return WAYS
+    if is_too_wide(system):
+        return (*SYMBOLIC_WAYS, *(way for way in WAYS if way.formulas))
+    return (*WAYS, *(replace(way, is_optional=True) for way in SYMBOLIC_WAYS))
 
 
 def _found(job: Job, program: Program, way: Way, limits: Limits, watch: Watcher | None) -> Found:

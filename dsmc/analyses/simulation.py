@@ -30,7 +30,7 @@ from dsmc.frontend.project import Job
 from dsmc.frontend.typecheck.models import ExpectAll, ExpectProperty
 from dsmc.ir import system as y
 from dsmc.ir.system import Property, System
-from dsmc.search.api import walk
+from dsmc.search.api import choose_sampling, walk
 from dsmc.traces.minimal import Minimal, minimal
 from dsmc.traces.minimal.budget import SPENT
 
@@ -99,14 +99,16 @@ def simulate(
 
         simulated = walk_on_workers(machine, wanted, plan, replace(parallel, engine=engine), watch)
     else:
-        simulated = walk(machine, wanted, plan, engine, watch)
+        simulated = walk(machine, wanted, plan, choose_sampling(system, engine), watch)
     if not simulated.stopped:
         refuse_no_start(simulated.initial, simulated.decided)
+    with overtime():
+        replayers = _build_replayers(system, plan, simulated)
     smaller: dict[int, Minimal] = {}
     if minimise and simulated.stopped != INTERRUPTED:
         with catch_stop() as caught:
             for number, run in simulated.decided.items():
-                smaller[number] = _smaller(machine, number, run)
+                smaller[number] = _smaller(replayers.get(number, machine), number, run)
         if caught.reason:
             simulated = replace(simulated, stopped=caught.reason)
         minimised = {number: one.run for number, one in smaller.items()}
@@ -114,7 +116,13 @@ def simulate(
     notes = {number: SPENT for number, one in smaller.items() if one.spent}
     with overtime():
         results = tuple(
-            judge_run(job, machine, number, simulated.decided[number], notes.get(number, ""))
+            judge_run(
+                job,
+                replayers.get(number, machine),
+                number,
+                simulated.decided[number],
+                notes.get(number, ""),
+            )
             if number in simulated.decided
             else _explain_unknown(job, prop, simulated)
             for number, prop in enumerate(system.properties)
@@ -125,6 +133,19 @@ def simulate(
         if r.verdict is not Verdict.UNKNOWN or not isinstance(r.prop, y.NoError) or r.name in named
     )  # fmt: skip
     return Simulation(job, system, plan, told, simulated, _surprises(job, results))
+
+
+def _build_replayers(system: System, plan: Plan, simulated: Simulated) -> dict[int, PythonMachine]:
+    """Return a machine for each property that a run with sampled choices decided."""
+    if not simulated.found_in:
+        return {}
+    from dsmc.backends.symbolic.randomised import RandomisedMachine
+
+    machine, replayers = RandomisedMachine(system, plan.seed), {}
+    for number, run_number in simulated.found_in.items():
+        machine.begin_run(run_number)
+        replayers[number] = machine.build_replayer(number, simulated.decided[number])
+    return replayers
 
 
 def write_tests(

@@ -6,6 +6,7 @@ from itertools import pairwise
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from dsmc.backends.python.enumeration import refuse_too_wide
 from dsmc.backends.python.machine import PythonMachine, TracedStep
 from dsmc.base.diagnostics import Diagnostic, Mistakes
 from dsmc.base.escaping import escape_dot as quoted
@@ -46,6 +47,7 @@ class _States:
 
     def __init__(self, job: Job, limit: int, properties: tuple[str, ...] = ()) -> None:
         self.machine = PythonMachine(compile_job(job, properties))
+        refuse_too_wide(self.machine.system, "draw the state graph")
         self.number: dict[State, int] = {}
         self.steps: list[tuple[int, int, TracedStep]] = []
         self.complete = True

@@ -63,13 +63,19 @@ def check_actions(system: System) -> None:
         check_count(_count_fewest(domain), find_limit(domain), span=domain.span)
 
 
-def can_enumerate(system: System) -> bool:
+def check_listed(system: System) -> None:
+    """Raise `Mistakes` for a choice whose values are too many for a table in generated C."""
+    for choice in (one for step in _list_steps(system) for one in list_choices(*step)):
+        if (limit := find_limit(choice.domain)) < MAX_CHOICES:
+            check_count(_count_fewest(choice.domain), limit, span=choice.domain.span)
+
+
+def can_enumerate(system: System, most: int = _MOST_COMBINATIONS) -> bool:
     """Return whether the explicit engines may get through every step. A state may still prove them wrong."""
     domains = (choice.domain for step in _list_steps(system) for choice in list_choices(*step))
     is_allowed = all(_count_fewest(domain) <= find_limit(domain) for domain in domains)
     return is_allowed and all(
-        _count_combinations(param.domain for param in params) * _count_picks(block)
-        <= _MOST_COMBINATIONS
+        _count_combinations(param.domain for param in params) * _count_picks(block) <= most
         for params, block in _list_steps(system)
     )
 

@@ -151,18 +151,21 @@ MAX_STATES = max_states("model")
 JSON = click.option(
     "--json", "as_json", is_flag=True, callback=_prepare_json, help="Print the results as JSON."
 )
+_AUTO_ENGINE = (
+    "auto (default) starts in Python, switches to C for large models, and uses the symbolic engine"
+    " for wide ranges of integers."
+)
 ENGINE = click.option(
     "--engine",
-    type=click.Choice(["auto", "python", "c"]),
+    type=click.Choice(["auto", "python", "c", "symbolic"]),
     default="auto",
-    help="auto (default) starts in Python and switches to C for large models.",
+    help=_AUTO_ENGINE,
 )
 CHECK_ENGINE = click.option(
     "--engine",
     type=click.Choice(["auto", "python", "c", "symbolic", "z3"]),
     default="auto",
-    help="auto (default) starts in Python, switches to C for large models, and uses the symbolic engine"
-    " for wide ranges of integers. z3 runs bounded model checking up to --depth.",
+    help=f"{_AUTO_ENGINE} z3 runs bounded model checking up to --depth.",
 )
 THREADS = click.option(
     "--threads",

@@ -8,7 +8,7 @@ from __future__ import annotations
 import time
 from bisect import bisect
 from collections import Counter
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from hashlib import blake2b
 from itertools import accumulate
 from typing import Any, NamedTuple, Protocol, TypeAlias
@@ -105,16 +105,28 @@ class Simulated(Frozen):
     engine: Engine = Engine()
     #: The 64-bit hashes of the distinct states, if the plan keeps them.
     hashes: bytes = b""
+    #: If wide choices were sampled, the number of the run that decided each property.
+    found_in: Mapping[int, int] = {}
 
 
 def simulate(
-    machine: Walkable, wanted: frozenset[int], plan: Plan, watch: Watcher | None = None
+    machine: Walkable,
+    wanted: frozenset[int],
+    plan: Plan,
+    watch: Watcher | None = None,
+    begin_run: Callable[[int], None] | None = None,
 ) -> Simulated:
-    """Take the runs; those so far when Ctrl-C is pressed."""
+    """Take the runs; those so far when Ctrl-C is pressed.
+
+    A machine that samples its choices gets the number of each run through `begin_run`.
+    """
     runs = _Runs(machine, wanted, plan, watch)
     try:
         with catch_stop() as caught:
-            runs.all()
+            if begin_run:
+                runs.take_sampled(begin_run)
+            else:
+                runs.all()
     except EnoughError:
         pass  # a bound was met within a step
     runs.stopped = caught.reason or runs.stopped
@@ -223,6 +235,7 @@ class _Runs:
         self._taken: Counter[int] = Counter()
         self._enabled: Counter[int] = Counter()
         self._seen: set[bytes] = set()
+        self._found_in: dict[int, int] = {}
         self.stopped = ""
 
     def all(self) -> None:
@@ -230,10 +243,28 @@ class _Runs:
         initial = self._lookout.start(Growing(self._look))
         self._initial = len(initial)
         while initial and self._runs < self._plan.runs and not self.stopped:
-            random = SplitMix(self._plan.seed, self._plan.first + self._runs)
-            self._walk(random, random.choice(initial))
-            self._runs += not self.stopped
-            self._tell()
+            self._take_next(initial)
+
+    def take_sampled(self, begin_run: Callable[[int], None]) -> None:
+        """Take all runs, each with initial states of its own."""
+        while self._runs < self._plan.runs and not self.stopped:
+            number, known = self._plan.first + self._runs, dict(self._lookout.decided)
+            begin_run(number)
+            try:
+                initial = self._lookout.start(Growing(self._look))
+                self._initial = self._initial or len(initial)
+                if not initial:
+                    return
+                self._take_next(initial)
+            finally:
+                decided = self._lookout.decided.items()
+                self._found_in |= {n: number for n, run in decided if run is not known.get(n)}
+
+    def _take_next(self, initial: Sequence[State]) -> None:
+        random = SplitMix(self._plan.seed, self._plan.first + self._runs)
+        self._walk(random, random.choice(initial))
+        self._runs += not self.stopped
+        self._tell()
 
     def _walk(self, random: SplitMix, first: State) -> None:
         choose = SCHEDULERS[self._plan.scheduler](random, self._longest or self._plan.depth)
@@ -295,4 +326,5 @@ class _Runs:
             self._lookout.decided, self._runs, self._taken.total(), len(self._seen), self._initial,
             self._longest, self._taken, self._enabled, self.stopped,
             self._bounds.seconds, hashes=b"".join(self._seen if self._plan.keeps_hashes else ()),
+            found_in=self._found_in,
         )  # fmt: skip

@@ -10,6 +10,7 @@ from collections.abc import Iterator
 from contextlib import AbstractContextManager, ExitStack, closing, contextmanager
 
 from dsmc.backends.choices import check_actions
+from dsmc.backends.python.enumeration import is_too_wide
 from dsmc.backends.python.forms import forms
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
@@ -17,6 +18,7 @@ from dsmc.engine.outcome import Limits, SearchConfig
 from dsmc.engine.progress import Watcher
 from dsmc.engine.simulate import Plan, Simulated, simulate
 from dsmc.engine.stop import catch_stop, raise_stop
+from dsmc.ir.system import System
 from dsmc.reduce.symmetry.permute import Symmetric
 from dsmc.search.goal import Goal
 from dsmc.search.loop import explore
@@ -26,6 +28,9 @@ from dsmc.search.space import Control, Event, StateSpace
 
 #: Python takes random runs of up to this many steps in all sooner than C would be compiled.
 FEW_STEPS = 1_000
+#: The engine of random runs whose wide choices take only some of their values.
+SAMPLING = "sampling"
+_SAMPLING_NOTE = "wide ranges are sampled: their ends, the spec's thresholds, and random values"
 
 
 def search(
@@ -123,8 +128,22 @@ def _describe_fallback(error: Exception, config: SearchConfig = SearchConfig()) 
 # ---------------------------------------------------------------- random runs
 
 
+def choose_sampling(system: System, engine: str) -> str:
+    """Return `SAMPLING` if a simulation should sample wide choices, and otherwise the `engine` option.
+
+    Raises `Mistakes` if the engine that the user chose cannot enumerate them.
+    """
+    if engine == "auto":
+        return SAMPLING if is_too_wide(system) else engine
+    if engine == "c":  # compiled code does not count the values of a choice
+        check_actions(system)
+    return engine
+
+
 def choose_walker(plan: Plan, engine: str) -> str:
-    """Resolve the `engine` option for a random simulation to `python` or `c`."""
+    """Resolve the `engine` option for a random simulation to `python`, `c` or `SAMPLING`."""
+    if engine == SAMPLING:
+        return engine
     is_small = plan.runs * plan.depth <= FEW_STEPS
     return "python" if engine == "python" or (engine == "auto" and is_small) else "c"
 
@@ -137,6 +156,12 @@ def walk(
     watch: Watcher | None = None,
 ) -> Simulated:
     """Simulate random runs, and evaluate the `wanted` properties. Without a compiler, use Python."""
+    if engine == SAMPLING:
+        from dsmc.backends.symbolic.randomised import RandomisedMachine
+
+        sampled = RandomisedMachine(machine.system, plan.seed)
+        found = simulate(sampled, wanted, plan, watch, sampled.begin_run)
+        return replace(found, engine=replace(found.engine, note=_SAMPLING_NOTE))
     if choose_walker(plan, engine) == "python":
         return simulate(machine, wanted, plan, watch)
     from dsmc.backends.c.toolchain.tinycc import CompileError

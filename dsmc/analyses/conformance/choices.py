@@ -26,6 +26,8 @@ from dsmc.ir.ops import Op
 _Choice = TypeVar("_Choice", y.Param, s.Pick)
 #: A type with more values than this is wide.
 _WIDE = 100
+#: The limit on a choice is lifted only if it has at most this many values.
+_MOST_TRIED = 1 << 20
 _COMPARISONS = (Op.EQ, Op.NE, Op.LT, Op.LE, Op.GT, Op.GE)
 #: The operators that move the elements of a collection without looking at them.
 _COPYING = (Op.BAG_ADD, Op.BAG_LEN, Op.LEN, Op.FIRST, Op.LAST, Op.CONCAT)
@@ -44,6 +46,13 @@ class Choices:
     def is_exact(self) -> bool:
         """Do the logged values and their stand-ins give every run?"""
         return self._is_copied_only or not self._domains
+
+    @property
+    def can_offer_all(self) -> bool:
+        """Are the values of each choice few enough to try them all?"""
+        return all(
+            values.stop - values.start <= _MOST_TRIED for _, values in self._domains.values()
+        )
 
     def narrow(self, system: y.System) -> y.System:
         """Return the system whose wide choices call the functions. Its machine needs `attach`."""

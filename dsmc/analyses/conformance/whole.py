@@ -45,6 +45,11 @@ BASE_STATES, STATES_PER_EVENT = 100_000, 20
 #: How many steps a diagram shows.
 _DRAWN_STEPS = 30
 
+_UNTRIED_VALUES = (
+    "the logs do not fit with the logged values, but the spec computes with a choice whose other values"
+    " are too many to try (D306); use a smaller range"
+)
+
 
 class Result(NamedTuple):
     """A report, with the run if the lines conform, and whether a log may end early if that is unknown."""
@@ -190,12 +195,17 @@ class SystemChecker:
         decider, run, ends_early = self._make_decider(self.offer(timeline), most), None, False
         with catch_stop() as caught:
             outcome = decider.decide(self.advise(self, timeline))
-            if not (outcome.run or self.choices.is_exact):
+            may_lack_values = not (outcome.run or self.choices.is_exact)
+            if may_lack_values and self.choices.can_offer_all:
+                may_lack_values = False
                 self.choices.offer_all()
                 outcome = (decider := self._make_decider(timeline, most)).decide()
             if run := outcome.run:
                 report = replace(report, verdict=LogVerdict.CONFORMS)
                 report = self._describe_run(report, timeline, run) if draws else report
+            elif may_lack_values:
+                report = self._describe_failure(report, timeline, decider, outcome, draws=draws)
+                report = report.retract(_UNTRIED_VALUES)
             else:
                 cuts = self._blame_cuts(timeline, most) if outcome.finding is Finding.NO_RUN else ""
                 report = self._describe_failure(report, timeline, decider, outcome, draws=draws)

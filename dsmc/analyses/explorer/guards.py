@@ -98,18 +98,35 @@ def _explain_action(
         for node in _find_waiting(system, world, action, position) if position else ():
             yield common | {"lane": first + node, "title": origin.title}
     for names in instances:
-        if (action.name, *(names[param.name] for param in action.params)) in taken:
+        if _is_taken(action, names, taken):
             continue
         if not all(_test(part, world, names) for part in position):
             continue
         explained = (explain_conjunct(system, origin, part, world, names) for part in parts)
         conjuncts = [one for one in explained if one is not None]
-        if all(one["value"] for one in conjuncts):
+        if all(one["value"] for one in conjuncts) and not _lacks_values(action, names):
             why = impossible(world, action, names)
             conjuncts.append(_conjunct("needs its body to complete", False, why))
+        elif not any(one["value"] is False for one in conjuncts) and _lacks_values(action, names):
+            conjuncts.append(_conjunct("needs a value for each parameter", False))
         lane = first + names[origin.node] if origin.node else None
         title = _describe(system, world, action, names)
         yield common | {"lane": lane, "title": title, "conjuncts": conjuncts}
+
+
+def _is_taken(action: Action, names: Names, taken: set[tuple[object, ...]]) -> bool:
+    """A wide parameter has no value in `names`, and stands for any."""
+    arguments = [
+        (place, names[p.name]) for place, p in enumerate(action.params, 1) if p.name in names
+    ]
+    if len(arguments) == len(action.params):
+        return (action.name, *(value for _, value in arguments)) in taken
+    steps = (step for step in taken if step[0] == action.name)
+    return any(all(step[place] == value for place, value in arguments) for step in steps)
+
+
+def _lacks_values(action: Action, names: Names) -> bool:
+    return any(param.name not in names for param in action.params)
 
 
 def _find_waiting(
@@ -142,7 +159,8 @@ def explain_conjunct(
     """A condition that the spec does not contain is mentioned only if it is false."""
     value = _test(part, world, names)
     if not _is_tick(origin) and (text := said(part.span)):
-        return _conjunct(text, value, [] if value else _explain_false(part, world, names))
+        needs_reason = not value and _is_bound(part, names)
+        return _conjunct(text, value, _explain_false(part, world, names) if needs_reason else [])
     if value is not False:
         return None
     if lock := find_lock(part):
@@ -194,7 +212,7 @@ def _describe(system: System, world: World, action: Action, names: Names) -> str
     arguments = ", ".join(
         f"{n.written(p.name)} = {show(p.type, names[p.name])}"
         for p in action.params
-        if p.name != origin.node and not n.is_own(p.name)
+        if p.name != origin.node and not n.is_own(p.name) and p.name in names
     )
     return f"{origin.title} ({arguments})" if arguments else origin.title
 
@@ -217,7 +235,14 @@ def _read(expressions: Iterable[x.Expr]) -> set[str]:
     return {part.name for e in expressions for part in x.walk(e) if isinstance(part, x.Global)}
 
 
+def _is_bound(condition: x.Expr, names: Names) -> bool:
+    """It is not if it depends on a wide parameter."""
+    return x.free_names(condition) <= names.keys()
+
+
 def _test(condition: x.Expr, world: World, names: Names) -> bool | None:
+    if not _is_bound(condition, names):
+        return None
     try:
         return bool(evaluate(condition, world, names))
     except RangeError:

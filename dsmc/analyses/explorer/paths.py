@@ -11,6 +11,8 @@ import hashlib
 from collections import Counter
 from collections.abc import Sequence
 
+from dsmc.analyses.explorer.sampling import build_sampler, describe_values
+from dsmc.backends.python.enumeration import is_too_wide
 from dsmc.backends.python.machine import PythonMachine, TracedStep
 from dsmc.engine.machine import State
 from dsmc.ir.names import is_own
@@ -47,12 +49,21 @@ def find_key(steps: dict[str, TracedStep], key: str) -> str | None:
 
 
 def encode_path(execution: Execution) -> list[str]:
-    """Return the keys of a replayed run."""
-    machine, state = PythonMachine(execution.system), execution.first
-    keys = [str(list(machine.starts).index(state))]
+    """Return the keys of a replayed run. They end early if a sampled choice lacks one of its values."""
+    system, state, values = execution.system, execution.first, ""
+    if is_too_wide(system):
+        machine = build_sampler(system, values := describe_values(execution))
+    else:
+        machine = PythonMachine(system)
+    if state not in machine.starts:
+        return ["0"]
+    keys = [f"{list(machine.starts).index(state)}{values}"]
     for taken in execution.steps:
         choice, steps = _hash_choice(taken), list_steps(machine, state).items()
-        keys.append(next(k for k, s in steps if k.startswith(choice) and s.target == taken.target))
+        key = next((k for k, s in steps if k.startswith(choice) and s.target == taken.target), None)
+        if key is None:
+            break
+        keys.append(key)
         if taken.target is not None:
             state = taken.target
     return keys

@@ -10,6 +10,8 @@ from typing import NamedTuple
 from dsmc.analyses.explorer.expressions import Expression
 from dsmc.analyses.explorer.guards import list_disabled
 from dsmc.analyses.explorer.paths import find_key, list_steps
+from dsmc.analyses.explorer.sampling import build_sampler
+from dsmc.backends.python.enumeration import is_too_wide
 from dsmc.backends.python.machine import PythonMachine, TracedStep
 from dsmc.base.diagnostics import Diagnostic, Mistakes
 from dsmc.base.frozen import replace
@@ -31,12 +33,13 @@ from dsmc.traces.scenarios.export import export_scenario
 from dsmc.traces.wording.titles import where
 
 _UNDECIDED = y.Scenario("explored", (), False)
-_CACHED_STATES = 1024
+_CACHED_STATES, _CACHED_SAMPLES = 1024, 8
 
 
 class _Path(NamedTuple):
     """The enabled prefix of a requested path. A last step that fails adds no state."""
 
+    machine: PythonMachine
     keys: list[str]
     states: list[State]
     steps: list[TracedStep]
@@ -51,15 +54,17 @@ class Session:
 
     def __init__(self, job: Job) -> None:
         self._job, self._system = job, compile_job(job)
-        self._machine = PythonMachine(self._system)
+        self._is_sampled = is_too_wide(self._system)
+        self._sample = functools.lru_cache(_CACHED_SAMPLES)(
+            functools.partial(build_sampler, self._system)
+        )
+        self._machine = self._sample("") if self._is_sampled else PythonMachine(self._system)
         if error := self._machine.start_error:
             message = f"the initial state is undefined: {error.reason}"
             raise Mistakes((Diagnostic("D408", message, NOWHERE),))
         self._starts = list(self._machine.starts)
         refuse_no_start(len(self._starts), {})
-        self._enabled = functools.lru_cache(_CACHED_STATES)(
-            functools.partial(list_steps, self._machine)
-        )
+        self._enabled = functools.lru_cache(_CACHED_STATES)(list_steps)
         self._compile = functools.lru_cache(functools.partial(Expression, job, self._system))
 
     def describe(self) -> Data:
@@ -69,6 +74,7 @@ class Session:
         return {
             "title": self._system.title,
             "starts": len(self._starts),
+            "sampled": self._is_sampled,
             "sources": {source.name: highlight(source.text) for source in sources},
         }
 
@@ -86,8 +92,8 @@ class Session:
         violated = [prop.name for prop in self._find_violations(path)]
         if path.has_failed or len(path.keys) < len(keys):
             return {"enabled": [], "disabled": [], "violated": violated}
-        steps = self._enabled(path.states[-1])
-        previews = preview_steps(self._machine, path.states[0], path.steps, list(steps.values()))
+        steps = self._enabled(path.machine, path.states[-1])
+        previews = preview_steps(path.machine, path.states[0], path.steps, list(steps.values()))
         enabled = [
             view_step(trace, trace.steps[0]) | {"key": key, "source": locate(where(step))}
             for (key, step), trace in zip(steps.items(), previews, strict=True)
@@ -112,10 +118,14 @@ class Session:
         return {"scenario": export_scenario(self._job, trace, PurePath(self._system.file).name)}
 
     def _follow(self, keys: Sequence[str]) -> _Path:
-        start = min(int(keys[0]), len(self._starts) - 1) if keys and keys[0].isdecimal() else 0
-        path = _Path([str(start)], [self._starts[start]], [])
+        number, mark, values = (keys[0] if keys else "").partition("~")
+        machine, starts, values = self._machine, self._starts, (mark + values) * self._is_sampled
+        if values:
+            starts = list((machine := self._sample(values)).starts)
+        start = min(int(number), len(starts) - 1) if number.isdecimal() else 0
+        path = _Path(machine, [f"{start}{values}"], [starts[start]], [])
         for wanted in keys[1:]:
-            steps = self._enabled(path.states[-1])
+            steps = self._enabled(machine, path.states[-1])
             if path.has_failed or (key := find_key(steps, wanted)) is None:
                 break
             path.keys.append(key)
@@ -126,12 +136,12 @@ class Session:
 
     def _trace(self, path: _Path) -> Trace:
         prop = next(self._find_violations(path), _UNDECIDED)
-        return trace_path(self._machine, prop, path.states[0], path.steps)
+        return trace_path(path.machine, prop, path.states[0], path.steps)
 
     def _find_violations(self, path: _Path) -> Iterator[y.Property]:
         """Yield the safety properties that the last state or the last step violates."""
         last = path.states[-1]
-        events = path.steps[-1].events if path.steps else self._machine.starts[last]
+        events = path.steps[-1].events if path.steps else path.machine.starts[last]
         for number, prop in enumerate(self._system.properties):
             try:
                 match prop:

@@ -9,11 +9,12 @@ from __future__ import annotations
 
 from collections import Counter, defaultdict
 from collections.abc import Collection, Iterator, Mapping, Sequence
-from typing import NamedTuple, TypeAlias
+from typing import TYPE_CHECKING, NamedTuple, TypeAlias
 
 from dsmc.analyses.testgen.activations import Tracker
 from dsmc.analyses.testgen.probes import Probe, Routine
 from dsmc.analyses.testgen.steps import list_acting, mark_choices
+from dsmc.backends.python.enumeration import is_too_wide
 from dsmc.backends.python.machine import PythonMachine, RawStep, TracedStep
 from dsmc.base.frozen import Frozen, replace
 from dsmc.base.limits import poll
@@ -31,6 +32,9 @@ from dsmc.ir.access import summarise
 from dsmc.ir.faults import STOPPING
 from dsmc.ir.protocol import Program
 from dsmc.ir.types import Value
+
+if TYPE_CHECKING:
+    from dsmc.backends.symbolic.randomised import RandomisedMachine
 
 #: Once every point is covered, the search ends after this many runs in a row without a new goal.
 _PATIENCE = 50
@@ -95,7 +99,13 @@ class Walker:
         self._plan, self.bounds, self.tried = plan, Bounds(plan), 0
         marks = marked(replace(program, alike=MOST_ALIKE))
         system = mark_choices(compile_program(marks.program, properties))
-        self.machine, self._instrument = PythonMachine(system), Instrument(marks, system)
+        self._sampled: RandomisedMachine | None = None
+        if is_too_wide(system):
+            from dsmc.backends.symbolic import randomised
+
+            self._sampled = randomised.RandomisedMachine(system, plan.seed)
+        self.machine = self._sampled or PythonMachine(system)
+        self._instrument = Instrument(marks, system)
         self.points = self._instrument.list_points()
         self._uncovered = set(self.points)
         self._invariants = [
@@ -127,20 +137,29 @@ class Walker:
         self, probes: Mapping[str, Probe] | None = None, driven: Collection[Routine] = ()
     ) -> Iterator[tuple[PassingRun, bool]]:
         """Yield each run, and whether it covers a new goal. The `driven` routines are not interrupted."""
-        initial, idle = [state for state in self.machine.initial()[0] if self._may_start(state)], 0
+        initial, idle = self._list_starts(), 0
         while initial and self.tried < self._plan.runs and (self._uncovered or idle < _PATIENCE):
             if self.bounds.met():
                 return
             random, known = SplitMix(self._plan.seed, self.tried), self._count_goals()
+            if self._sampled:
+                self._sampled.begin_run(self.tried)
+                if not (initial := self._list_starts()):
+                    return
             first = random.choice(initial)
             tracker = Tracker(self.machine, probes or {}, driven)
             run = PassingRun(first, list(self._walk(first, random, tracker)))
             is_new = self._count_goals() > known
+            if is_new and self._sampled:
+                self._sampled.keep_start(first)
             self.tried, idle = self.tried + 1, 0 if is_new else idle + 1
             yield run, is_new
 
     def _count_goals(self) -> int:
         return sum(map(len, self._covered.values()))
+
+    def _list_starts(self) -> list[State]:
+        return [state for state in self.machine.initial()[0] if self._may_start(state)]
 
     def _may_start(self, state: State) -> bool:
         failed = any(event.kind == "assert" for event in self.machine.starts[state])

@@ -189,6 +189,8 @@ def _minimise(
     machine: PythonMachine, failure: _Failure, make_cluster: Callable[[], Cluster]
 ) -> _Failure:
     """Remove steps, with those that depend on them, until the failure needs each one that is left."""
+    for _, value, of in (label for step in failure.run.steps for label in step.labels):
+        machine.offer(of, value)
     while True:
         length = len(failure.run.steps)
         for number in reversed(range(length)):

@@ -18,6 +18,7 @@ class Page(Frozen):
 
 
 _VAR = "var x: 0..3 = 0\n"
+_MONEY = "type Money = 0..1000000000\nvar paid: Money = 0\naction pay(m in Money) { paid := m mod 500 }\n"
 _DATABASE = 'import "std/database.dsm"\nuse db: Database<0..0, bool>\n'
 _FLAG = "component Flag<T> { var value: T }\n"
 _BOUNDED = "const limit = 1\ncomponent Bounded { var n: 0..1 = limit }\n"
@@ -224,11 +225,14 @@ CODES: dict[str, Page] = {
         "var x: 1..3 = 2",
     ),
     "D306": Page(
-        "type too large",
+        "too many values",
         "A map is stored as one value per key, so the size of its key type is limited. So is the size"
-        " of a type whose values are enumerated.",
-        "var m: map<0..100000, bool>",
-        "var s: set<0..100000> = {}",
+        " of a type over which a quantifier or a loop runs. A parameter, a `pick` or an initial value may"
+        " range over billions of integers, because `check` treats it symbolically and `simulate` samples"
+        " it. That fails only where every value must be listed: with `--engine python` or `--engine c`,"
+        " in `graph`, and for some choices in `log check`. Use a smaller range there, for example with -D.",
+        _MONEY + "invariant i { forall m in Money: m == paid implies m < 500 }",
+        _MONEY + "invariant i { paid < 500 }",
     ),
     "D307": Page(
         "invalid operand types",

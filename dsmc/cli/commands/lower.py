@@ -47,7 +47,9 @@ def _c(system: System) -> str:
     """Without the headers that every such file begins with."""
     from dsmc.backends.c.codegen.generate import generate
     from dsmc.backends.c.codegen.layout import Layout
+    from dsmc.backends.choices import check_listed
 
+    check_listed(system)
     text = generate(system, Layout(system))
     return text[text.index("/* The system `") :]
 

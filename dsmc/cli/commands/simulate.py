@@ -14,7 +14,6 @@ import click
 from dsmc.base.limits import enforce
 from dsmc.cli.help import SectionedCommand
 from dsmc.cli.options import (
-    ENGINE,
     JSON,
     LIMIT,
     MAX_MEMORY,
@@ -80,7 +79,13 @@ if TYPE_CHECKING:
 @page_options
 @MAX_TIME
 @MAX_MEMORY
-@ENGINE
+@click.option(
+    "--engine",
+    type=click.Choice(["auto", "python", "c"]),
+    default="auto",
+    help="auto (default) uses C for long simulations, and samples wide ranges of integers in Python."
+    " python and c enumerate every range.",
+)
 @NO_MINIMISE
 @parallel_options
 @JSON

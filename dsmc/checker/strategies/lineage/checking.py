@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
+from dsmc.backends.python.enumeration import is_too_wide
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.diagnostics import Diagnostic, Mistakes
 from dsmc.base.frozen import replace
@@ -101,7 +102,9 @@ def _unfit(system: System) -> str:
         return "remote calls with `ENDLESS`"
     if any(observer.refines for observer in system.observers):
         return "refinement"
-    return "histories" if system.observers else ""
+    if system.observers:
+        return "histories"
+    return "choices among so many values" if is_too_wide(system) else ""
 
 
 def _problem(message: str) -> Diagnostic:

@@ -99,7 +99,7 @@ async function route() {
   setMessage("#notice", isCut && `Step ${missing} of this path is no longer enabled, so the path ends before it.`);
   showTabs();
   if (address.results && results) return showResults(results.sections, linkTo);
-  $("#start").value = Number(view.path[0]) + 1;
+  $("#start").value = parseInt(view.path[0], 10) + 1;
   $("#undo").disabled = !undoStack.length && view.path.length === 1;
   choices = null;
   viewer.show(view, spec.sources, { ...address, model: spec.model, results: null });
@@ -159,7 +159,8 @@ function showChoices(limit = CHOICE_PAGE) {
   });
   const more = html("button", { class: "more", onclick: () => showChoices(limit * 4) },
     `Show more (${list.length - limit} left)`);
-  fill($("#choice-list"), items, list.length > limit && more, !list.length && sentence("No steps.", "muted empty"));
+  const sampled = spec.sampled && !showsDisabled && sentence("Wide ranges show only a sample of their values.", "muted");
+  fill($("#choice-list"), items, list.length > limit && more, !list.length && sentence("No steps.", "muted empty"), sampled);
 }
 
 function takeChoice(index) {
