@@ -23,7 +23,7 @@ from dsmc.traces.record.changes import find_lock, shown
 from dsmc.traces.record.code import said
 from dsmc.traces.record.phrases import join
 from dsmc.traces.replay import lanes
-from dsmc.traces.wording.blocked import Names, choices
+from dsmc.traces.wording.blocked import Names, choices, is_bound
 from dsmc.traces.wording.conditions import describe_facts, list_operands
 from dsmc.traces.wording.impossible import impossible
 
@@ -159,7 +159,7 @@ def explain_conjunct(
     """A condition that the spec does not contain is mentioned only if it is false."""
     value = _test(part, world, names)
     if not _is_tick(origin) and (text := said(part.span)):
-        needs_reason = not value and _is_bound(part, names)
+        needs_reason = not value and is_bound(part, names)
         return _conjunct(text, value, _explain_false(part, world, names) if needs_reason else [])
     if value is not False:
         return None
@@ -235,13 +235,8 @@ def _read(expressions: Iterable[x.Expr]) -> set[str]:
     return {part.name for e in expressions for part in x.walk(e) if isinstance(part, x.Global)}
 
 
-def _is_bound(condition: x.Expr, names: Names) -> bool:
-    """It is not if it depends on a wide parameter."""
-    return x.free_names(condition) <= names.keys()
-
-
 def _test(condition: x.Expr, world: World, names: Names) -> bool | None:
-    if not _is_bound(condition, names):
+    if not is_bound(condition, names):  # it depends on a wide parameter
         return None
     try:
         return bool(evaluate(condition, world, names))

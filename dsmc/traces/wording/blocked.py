@@ -67,7 +67,7 @@ def choices(world: World, action: Action) -> Iterator[Names]:
         with suppress(RangeError):
             names = dict(chosen)
             for name, value in action.names:
-                if _is_bound(value, names):
+                if is_bound(value, names):
                     names[name] = evaluate(value, world, names)
             yield names
 
@@ -77,7 +77,7 @@ def _choices(world: World, params: list[Param], names: Names) -> Iterator[Names]
         yield names
         return
     first, *rest = params
-    is_known = _is_bound(first.domain, names)
+    is_known = is_bound(first.domain, names)
     values = list_domain(first.domain, world, names, NARROW) if is_known else None
     if values is None:
         yield from _choices(world, rest, names)
@@ -87,13 +87,15 @@ def _choices(world: World, params: list[Param], names: Names) -> Iterator[Names]
             yield from _choices(world, rest, chosen)
 
 
-def _is_bound(e: x.Expr, names: Names) -> bool:
-    return x.free_names(e) <= names.keys()
+def is_bound(e: x.Expr, names: Names) -> bool:
+    """Return whether every local that an expression reads, and does not bind itself, has a value."""
+    used = x.collect_names(e)
+    return set(used.locals) <= {*names, *used.bound}
 
 
 def is_false(condition: x.Expr, world: World, names: Names) -> bool:
     """Is a condition false without the wide parameters that `choices` leaves out? Raises `RangeError`."""
-    return _is_bound(condition, names) and not evaluate(condition, world, names)
+    return is_bound(condition, names) and not evaluate(condition, world, names)
 
 
 class _Action:
