@@ -19,7 +19,7 @@ from dsmc.ir import types as t
 from dsmc.ir.names import shown
 from dsmc.ir.show import show
 from dsmc.traces.model import Trace
-from dsmc.traces.runs.recorded import offer_arguments, translate_state
+from dsmc.traces.record.choices import offer_arguments, translate_state
 from dsmc.traces.runs.steps import ReplayError
 from dsmc.traces.runs.validate import validate
 

@@ -51,6 +51,9 @@ class ConfirmedRuns:
                     self._found[prop.name] = evidence, number
                     self._known.add(self._known.decided.get(prop.name, result))
 
+    def __contains__(self, name: str) -> bool:
+        return name in self._found
+
     def list_runs(self, machine: PythonMachine, numbers: Collection[int]) -> dict[int, Run]:
         """Return the confirmed runs as runs of a variant of the requested instance."""
         wanted = (n for n in numbers if machine.system.properties[n].name in self._found)

@@ -26,6 +26,7 @@ from dsmc.engine.outcome import Run, Statistics
 from dsmc.engine.stop import RESUMABLE, Cause, catch_stop, cause_of
 from dsmc.engine.time_left import TimeLeft
 from dsmc.frontend.project import Job
+from dsmc.ir import system as y
 
 if TYPE_CHECKING:
     from dsmc.checker.smaller.trials import Trials
@@ -42,6 +43,8 @@ _FINAL_WORK = 8.0
 _LEAST_STATES, _LEAST_SECONDS = 1_000, 5.0
 #: The time for instances if none is left: these seconds, or this share of the limit.
 _LATE_SECONDS, _LATE_SHARE = 1.5, 0.08
+#: No run of a smaller instance decides these.
+_UNCONFIRMED = (y.NoError, *y.APART)
 
 
 class Schedule:
@@ -89,23 +92,18 @@ class Schedule:
     def conclude(self, ledger: Ledger, own: Evidence, statistics: Statistics) -> Ledger:
         """See `Companion`. If a limit or a refusal has left a property open, check more instances first."""
         stops = (statistics.stopped, *(entry.note for entry in ledger.open.values()))
-        causes = set(map(cause_of, stops))
-        is_refused = Cause.UNSUPPORTED in causes
-        if ledger.open and (is_refused or causes & RESUMABLE):
+        if ledger.open and any(cause_of(stop) in RESUMABLE for stop in stops):
             states = count_most_states(statistics, self._runner.log)
             # Runs were announced when they were found, but not every proof was.
             proofs = ledger.select(ledger.decided - ledger.with_run)
-            self.proceed_after_limit(
-                states, lambda: build_results(proofs, own), is_refused=is_refused
-            )
+            self.proceed_after_limit(states, lambda: build_results(proofs, own))
+        elif ledger.open and Cause.UNSUPPORTED in map(cause_of, stops):
+            properties = (p for n, p in enumerate(own.system.properties) if n in ledger.open)
+            self._seek_runs([p.name for p in properties if not isinstance(p, _UNCONFIRMED)])
         return self._trials.confirmed.enter(ledger, own.system) if self._trials else ledger
 
     def proceed_after_limit(
-        self,
-        states: int = 0,
-        list_decided: Callable[[], Iterable[Result]] = tuple,
-        *,
-        is_refused: bool = False,
+        self, states: int = 0, list_decided: Callable[[], Iterable[Result]] = tuple
     ) -> None:
         """Check instances, unless the check was a quick look. What is decided is announced first.
 
@@ -113,7 +111,7 @@ class Schedule:
         """
         runner, limits, left = self._runner, self._options.limits, self._runner.seconds_left()
         is_long = (limits.seconds or 0) >= _LEAST_SECONDS and left == 0
-        if self._has_ended or not (is_long or is_refused or states >= _LEAST_STATES):
+        if self._has_ended or not (is_long or states >= _LEAST_STATES):
             return
         self._has_ended = True
         late = max(_LATE_SECONDS, 0 if runner.interrupted else _LATE_SHARE * (limits.seconds or 0))
@@ -124,6 +122,15 @@ class Schedule:
             for result in list_decided():
                 self._known.add(result)
             runner.notice(self._load().proceed(allowance, TimeLeft(seconds), needs_one=is_late))
+
+    def _seek_runs(self, names: list[str]) -> None:
+        """Look for runs that the symbolic engine cannot find, in instances that can be enumerated."""
+        if names and not self._has_ended:
+            self._has_ended = True
+            with catch_stop(self._runner.notice):
+                self._runner.notice(
+                    self._load().seek(names, _FINAL_WORK, self._runner.seconds_left)
+                )
 
     def explain(self, report: Report) -> Report:
         """Add what the instances say about the properties that are unknown."""

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import functools
 import math
-from collections.abc import Callable, Container, Iterator
+from collections.abc import Callable, Collection, Container, Iterator
 from contextlib import suppress
 
 from dsmc.base.caching import cached_property
@@ -29,6 +29,8 @@ from dsmc.frontend.typecheck.program import check_spec
 _COVERED = 0.2
 #: Below these, a lower bound on a growth factor says too little, and an exact factor is no growth.
 _LEAST_BOUND, _LEAST_FACTOR = 2.0, 1.1
+#: `seek` skips an instance with more choices in one step, because replaying its runs is no counted work.
+_WIDEST_SOUGHT = 1 << 16
 
 
 class Trials:
@@ -51,6 +53,8 @@ class Trials:
         self._is_valid = functools.cache(self._typecheck)
         #: The work of all instances and of the last, and the allowance at which the next is due.
         self.spent = self._last = self._due = 0.0
+        #: The properties for which `seek` needs runs.
+        self._sought: Collection[str] = ()
 
     def proceed(
         self, allowance: float, seconds_left: Callable[[], float | None], *, needs_one: bool = False
@@ -62,7 +66,8 @@ class Trials:
 
         def is_due() -> bool:
             is_needed = needs_one and not any(one.is_decided for one in self._instances.values())
-            return (is_needed or self._due <= allowance) and seconds_left() != 0
+            is_wanted = is_needed or self._due <= allowance
+            return is_wanted and seconds_left() != 0 and not self._has_found_enough()
 
         if not is_due():
             return ""
@@ -85,6 +90,17 @@ class Trials:
         if cause_of(caught.reason) not in (None, Cause.INTERRUPTED, Cause.TIME_LIMIT):
             self._due = max(self._due, 2 * allowance)  # the paused search may need the memory
         return caught.reason
+
+    def seek(
+        self, names: Collection[str], allowance: float, seconds_left: Callable[[], float | None]
+    ) -> str:
+        """Like `proceed`, but only until the named properties have runs in the requested instance."""
+        self._sought = names
+        return self.proceed(self.spent + allowance, seconds_left)
+
+    def _has_found_enough(self) -> bool:
+        found = [name in self.confirmed for name in self._sought]
+        return any(found) and (self._options.first or all(found))
 
     def explain(self, report: Report) -> Report:
         """Add the attempts, and the smaller instances if a property is unknown."""
@@ -129,6 +145,9 @@ class Trials:
         options = replace(self._options, limits=self._options.limits.with_left(seconds))
         try:
             trial = Trial(self._job, self._write(point), options, self._watch)
+            if self._sought and trial.width > _WIDEST_SOUGHT:
+                self._sizes[point, work] = Size(())
+                return
             found, size = trial.run(work)
         except Mistakes:
             self._sizes[point, work] = None

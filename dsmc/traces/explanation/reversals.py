@@ -25,6 +25,7 @@ from dsmc.traces.explanation.decisions import Decision, instrument
 from dsmc.traces.explanation.replays import Stepper, list_failed, list_routes
 from dsmc.traces.explanation.slicing import list_conditions, list_node_keys
 from dsmc.traces.minimal.budget import Spent
+from dsmc.traces.record.choices import rebuild_machine
 from dsmc.traces.record.code import list_tokens
 from dsmc.traces.record.data import Step, TraceData
 from dsmc.traces.record.findings import Reversal
@@ -32,7 +33,6 @@ from dsmc.traces.record.locations import describe_location
 from dsmc.traces.record.phrases import Code, Phrase, equate, fill, join, select
 from dsmc.traces.record.terms import Shown
 from dsmc.traces.record.threads import find_thread
-from dsmc.traces.runs.recorded import rebuild_machine
 
 #: A node takes at most so many other steps in place of one that a reversal has disabled.
 _DETOUR = 6

@@ -21,6 +21,7 @@ from dsmc.ir.system import Fairness, Purpose
 from dsmc.reduce.interface import Expand, Reduced
 from dsmc.reduce.symmetry.canonical import Canonical
 from dsmc.traces.lifting.lifter import Lifter, list_forgotten
+from dsmc.traces.record.choices import share_choices
 
 #: The most states that are expanded in search of the cycle. The check goes on without it after that.
 _CYCLE_STATES = 400
@@ -57,6 +58,7 @@ def follow_to_end(original: PythonMachine, sliced: PythonMachine, run: Run) -> s
         values = machine.decode(state)
         return [values[name] for name in shared]
 
+    share_choices(sliced, run.path)
     path: list[State] = []
     for wanted in (project(sliced, state) for state in run.states):
         steps = original.steps_from(path[-1]) if path else ()

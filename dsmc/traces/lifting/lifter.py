@@ -31,6 +31,7 @@ from dsmc.reduce.symmetry.permute import Permutation, list_permutations, permute
 from dsmc.traces.lifting.duplicates import consume_messages
 from dsmc.traces.lifting.expand import Expansion
 from dsmc.traces.lifting.stepwise import EventLift, Lift
+from dsmc.traces.record.choices import share_choices
 from dsmc.traces.runs.steps import ReplayError
 from dsmc.traces.runs.validate import decides, validate
 
@@ -71,7 +72,7 @@ class Lifter:
         return self._lift(run, name, is_path=True)
 
     def _lift(self, run: Run, name: str, *, is_path: bool) -> Run | Spurious:
-        self._searched.admit(run.path)
+        share_choices(self._searched, run.path)
         for place, stage in reversed(list(enumerate(self._stages))):
             full, less = self._machines[place : place + 2]
             try:

@@ -14,6 +14,7 @@ from dsmc.engine.machine import State
 from dsmc.engine.outcome import Run
 from dsmc.ir import types as t
 from dsmc.ir.types import Type, Value
+from dsmc.traces.record.choices import offer_arguments
 from dsmc.traces.runs.steps import ReplayError
 
 
@@ -68,12 +69,24 @@ class Lift:
 
     def _step(self, full: State, less: State, target: State) -> State | None:
         """Where the step leads in the full system that is one to the target in the reduced."""
+        if self._full.is_sampled:
+            return self._step_by_key(full, less, target)
         taken, possible = self._less.steps_from(less), self._full.steps_from(full, self._actions)
         if [step.key for step in taken] != [step.key for step in possible]:
             return None
         place = next(i for i, step in enumerate(taken) if step.target == target)
         above = possible[place].target
         return above if above is not None and self._alike(above, target) else None
+
+    def _step_by_key(self, full: State, less: State, target: State) -> State | None:
+        """Two systems sample different values of a wide choice, so their steps differ in position."""
+        taken = self._less.list_steps_between(less, target)[0]
+        offer_arguments(self._full, taken)
+        steps = sorted(
+            self._full.follow_key(full, taken.key), key=lambda s: s.events != taken.events
+        )
+        targets = (step.target for step in steps)
+        return next((to for to in targets if to is not None and self._alike(to, target)), None)
 
     def _alike(self, full: State, less: State) -> bool:
         """Are the states the same, in the variables that both have, but for what was forgotten?"""

@@ -229,7 +229,8 @@ class _Play:
 
     def _closure(self, level: list[_Position]) -> dict[_Position, _Position]:
         """What any steps lead to, breadth-first: each further position and the position before it."""
-        known, found = {_Position(p.state, spent=p.spent) for p in level}, {}
+        known = {_Position(p.state, spent=p.spent) for p in level}
+        found: dict[_Position, _Position] = {}
         while level:
             reached: list[_Position] = []
             for position in level:

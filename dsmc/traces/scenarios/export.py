@@ -27,11 +27,11 @@ from dsmc.ir.faults import REACTIONS, STOPPING, Trait, list_faults
 from dsmc.ir.names import is_own, make_identifier, split_qualified
 from dsmc.ir.types import NodeId, Role, node_role
 from dsmc.traces.record.changes import apart, chosen
+from dsmc.traces.record.choices import rebuild_machine
 from dsmc.traces.record.code import is_path
 from dsmc.traces.record.data import Change, Step, TraceData
 from dsmc.traces.record.phrases import Part, Phrase, fill, map_values
 from dsmc.traces.record.terms import Shown, Term, expand
-from dsmc.traces.runs.recorded import rebuild_machine
 from dsmc.traces.scenarios.enact import enact, match_steps
 
 #: `reproduces` gives up after this many states.

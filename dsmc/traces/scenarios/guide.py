@@ -67,7 +67,7 @@ def find_guidance(machine: PythonMachine, scenario: y.Scenario) -> Guidance:
         doubt = "a range error ends some runs that might follow the scenario"
     else:
         doubt = ""
-    return Guidance(states, doubt)
+    return Guidance(states, f"{doubt}")  # as plain text: it is no stop of the check
 
 
 class _Script:

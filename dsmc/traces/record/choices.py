@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
+from itertools import pairwise
 
 from dsmc.backends.python.machine import PythonMachine, TracedStep
 from dsmc.backends.python.wide import build_machine
+from dsmc.engine.machine import State
 from dsmc.ir import types as t
 from dsmc.ir.evaluate import convert
 from dsmc.ir.ops import RangeError
@@ -20,8 +22,15 @@ def rebuild_machine(run: Execution) -> PythonMachine:
     machine = build_machine(run.system)
     for step in run.steps:
         offer_arguments(machine, step)
-    machine.admit([run.first, *(step.target for step in run.steps if step.target is not None)])
+    share_choices(machine, [run.first, *(s.target for s in run.steps if s.target is not None)])
     return machine
+
+
+def share_choices(machine: PythonMachine, path: Sequence[State]) -> None:
+    """Let a machine, and those for related systems, make the choices along a path of its system."""
+    machine.admit(path)
+    for here, there in pairwise((None, *path)) if machine.is_sampled else ():
+        machine.aim(here, machine.decode(there))
 
 
 def offer_arguments(machine: PythonMachine, step: TracedStep) -> None:
@@ -52,7 +61,7 @@ def _translate(value: Value, source: Type, target: Type) -> Value:
             return value
         case t.Int(), t.Int():
             return convert(value, source, target)
-        case (t.Role(), t.Role()) | (t.Symbols(), t.Symbols()) if value < target.size:
+        case t.Role() | t.Symbols(), t.Role(_, size) | t.Symbols(_, size) if value < size:
             return value
         case t.Map(key, of), t.Map(other, to) if key == other:
             return tuple(_translate(one, of, to) for one in value)
