@@ -105,12 +105,15 @@ class Explorer:
     def explore(self, condition: Condition, code: Callable[..., Any], *args: Any) -> list[Path]:
         """Run code along each feasible path. Paths on which it returns None are left out."""
         paths: list[Path] = []
-        taken, counts = self._taken, self._counts = list[int](), list[int]()
+        taken: list[int]
+        counts: list[int]
+        taken, counts = self._taken, self._counts = [], []
         while True:
             if due:
                 poll()
             self.condition, self.chosen, self._passed, self._forks = condition, (), 0, 0
-            self._quotients = {}
+            if self._quotients:
+                self._quotients = {}
             try:
                 result = code(*args)
             except BlockedError:

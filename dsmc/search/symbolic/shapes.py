@@ -5,7 +5,7 @@ from __future__ import annotations
 import math
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import partial
-from itertools import accumulate, count
+from itertools import count
 from typing import NamedTuple, TypeAlias
 
 from dsmc.backends.python.forms import make_permuter
@@ -57,6 +57,7 @@ class Shapes:
         self._numbers: dict[Value, int] = {}
         self._values: list[Value] = []
         self._blanks: list[int] = []
+        self._without_slots: list[Piece] = []
         self._joined: dict[Piece, Value] = {}
         names = [variable.name for variable in system.variables]
         may_have_terms = [*(name in machine.flow.variables for name in names), True]
@@ -74,6 +75,7 @@ class Shapes:
             number = self._numbers[value] = len(self._values)
             self._values.append(value)
             self._blanks.append(_count_blanks(value))
+            self._without_slots.append(Piece(number, ()))
         return number
 
     # ------------------------------------------------------------ blanks
@@ -81,14 +83,20 @@ class Shapes:
     def split(self, variable: int, value: Value) -> Piece:
         """Split the value of one variable. A term outside its blanks raises `TypeError`."""
         if (blank := self._blankers[variable]) is None:
-            return Piece(self._number(value), ())
+            return self._without_slots[self._number(value)]
         slots: list[Linear] = []
         return Piece(self._number(blank(value, slots)), tuple(slots))
 
     def cut(self, shape: Shape, slots: Slots) -> list[Piece]:
         """Divide the slots of a state among its variables."""
-        ends = list(accumulate(map(self._blanks.__getitem__, shape), initial=0))
-        return [Piece(number, slots[ends[n] : ends[n + 1]]) for n, number in enumerate(shape)]
+        pieces, start = [], 0
+        for number in shape:
+            if blanks := self._blanks[number]:
+                pieces.append(Piece(number, slots[start : start + blanks]))
+                start += blanks
+            else:
+                pieces.append(self._without_slots[number])
+        return pieces
 
     def join(self, piece: Piece) -> Value:
         """Return the value of a variable, with terms in its blanks."""

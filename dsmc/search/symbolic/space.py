@@ -27,6 +27,7 @@ from dsmc.reduce.symmetry.permute import Symmetric
 from dsmc.search.goal import Goal
 from dsmc.search.space import Control, Counts, Event, LostTraceError, Recovered, StateSpace
 from dsmc.search.symbolic.audit import audit_search
+from dsmc.search.symbolic.loops import Loops
 from dsmc.search.symbolic.properties import Judge
 from dsmc.search.symbolic.runs import Hit, RunBuilder
 from dsmc.search.symbolic.store import Node, Source, Store
@@ -34,9 +35,6 @@ from dsmc.smt.linear.solver import LinearSolver, OpenQueryError
 
 #: The number of states that are expanded between two checks of the limits.
 BATCH = 32
-#: A loop does not close if comparing the regions of one shape has taken this much effort, and the run to
-#: a new one has been in that shape so many times.
-MOST_EFFORT, MOST_VISITS = 15_000, 5
 #: So many of the states with the most messages are made concrete, to look for unbounded growth.
 _SUSPECTS = 4
 #: The number in place of an action's for the initialisation.
@@ -71,6 +69,7 @@ class SymbolicSpace(StateSpace):
         #: The variables whose values differ from those in a concrete run.
         self.hidden = self._unused | {observer.variable for observer in self._system.observers}
         self._runs = RunBuilder(self.machine, self.states, concrete, self.hidden)
+        self._loops = Loops(self.machine, self.states)
         self._pumps = Pumps(concrete)
         self._frontier: list[Node] = []
         self._crowded: list[Node] = []
@@ -159,7 +158,8 @@ class SymbolicSpace(StateSpace):
         for node in self._frontier:
             state = self.states.load(node.shape, node.region)
             self._judge.judge_state(node, state)
-            self._check_loop(node)
+            if not self._unsupported and (loop := self._loops.find_open_loop(node)):
+                self._refuse(UnsupportedError(loop.description), loop.action)
             loads.append(self.machine.count_messages(state))
         order = sorted(range(len(loads)), key=lambda n: -loads[n])[:_SUSPECTS]
         self._crowded = [self._frontier[n] for n in order if loads[n] > self._pumps.limit]
@@ -184,13 +184,6 @@ class SymbolicSpace(StateSpace):
     def _stop_if_unsupported(self) -> None:
         if self._unsupported:
             raise Stopped(Stop(Cause.UNSUPPORTED, detail=self._unsupported))
-
-    def _check_loop(self, node: Node) -> None:
-        if not self._unsupported and self.states.effort[node.shape] > MOST_EFFORT:
-            visits = sum(other.shape == node.shape for other in node.list_ancestors())
-            if visits >= MOST_VISITS:
-                what = f"a loop that does not close within {visits} rounds"
-                self._refuse(UnsupportedError(what), node.action)
 
     def find_pump(self, seconds: float) -> Pump | None:
         """Look for an ever-growing channel on concrete runs to the states with the most messages."""
