@@ -19,14 +19,14 @@ def bind(
     condition: ast.Expr | None,
     env: Env,
     *,
-    is_choice: bool = False,
+    allows_wide: bool = False,
 ) -> tuple[tuple[x.Binder, ...], Env]:
-    """Typed binders, and the environment in which their names are bound. See `domain` for `is_choice`."""
+    """Typed binders, and the environment in which their names are bound. See `domain` for `allows_wide`."""
     binders: list[x.Binder] = []
     for i, binder in enumerate(written):
         last = condition if i == len(written) - 1 else None
         for j, ident in enumerate(binder.names):
-            of_domain = domain(scope, binder.domain, env, is_choice=is_choice)
+            of_domain = domain(scope, binder.domain, env, allows_wide=allows_wide)
             element = _element(of_domain.type)
             names.check_unused(scope, ident, env)
             name = scope.fresh(ident.text)
@@ -59,13 +59,18 @@ def _element(of: Type) -> Type:
 
 
 def domain(
-    scope: Scope, written: ast.Expr, env: Env, hint: Type | None = None, *, is_choice: bool = False
+    scope: Scope,
+    written: ast.Expr,
+    env: Env,
+    hint: Type | None = None,
+    *,
+    allows_wide: bool = False,
 ) -> x.Expr:
     """What can be gone through: a set, a sequence or a bag; a type stands for all its values.
 
-    If one value is chosen, the type may be wide, because the symbolic engine does not enumerate it.
+    A type may be wide where it is not enumerated: in a choice, and in a test of membership.
     """
-    found = _all_of_type(scope, written, env, is_choice)
+    found = _all_of_type(scope, written, env, allows_wide)
     if found is None:
         found = sparse_sets.unwrap(expressions.infer(scope, written, env, hint))
     match found.type:
@@ -90,7 +95,7 @@ def domain(
     return POISON
 
 
-def _all_of_type(scope: Scope, written: ast.Expr, env: Env, is_choice: bool) -> x.Expr | None:
+def _all_of_type(scope: Scope, written: ast.Expr, env: Env, allows_wide: bool) -> x.Expr | None:
     match written:
         case ast.GenericType():
             of = types.resolve(scope, written)
@@ -104,7 +109,7 @@ def _all_of_type(scope: Scope, written: ast.Expr, env: Env, is_choice: bool) -> 
     if isinstance(of, t.Unknown):
         return POISON
     values = t.size(of)
-    if is_choice and can_choose_symbolically(of):
+    if allows_wide and can_choose_symbolically(of):
         return make_domain(of).at(written.span)
     if values is None or values > t.MAX_DOMAIN:
         many = "no bound" if values is None else f"{values} values"

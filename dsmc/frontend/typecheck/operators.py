@@ -26,9 +26,11 @@ from dsmc.frontend.typecheck.scope import Env, Scope
 from dsmc.frontend.typecheck.sharing import share
 from dsmc.ir import expr as x
 from dsmc.ir import types as t
+from dsmc.ir.joining import ends_of
 from dsmc.ir.ops import OPS, WRITTEN, Form, Op
 from dsmc.ir.signatures import WIDEST
 from dsmc.ir.types import Type
+from dsmc.ir.width import count_elements
 
 
 def apply(scope: Scope, spelling: tuple[Form, str], args: list[x.Expr], span: Span) -> x.Expr:
@@ -185,7 +187,10 @@ def _membership(scope: Scope, e: ast.Binary, env: Env) -> x.Expr:
             return share(scope, lambda one: _is_between(scope, one, interval, env, e.span), left)
         case _:
             few = (t.size(left.type) or t.MAX_DENSE + 1) <= t.MAX_DENSE
-            right = binding.domain(scope, e.right, env, t.Set(left.type) if few else None)
+            hint, is_number = t.Set(left.type) if few else None, isinstance(left.type, t.Int)
+            right = binding.domain(scope, e.right, env, hint, allows_wide=is_number)
+            if is_number and count_elements(right) > t.MAX_DOMAIN and (ends := ends_of(right)):
+                return share(scope, lambda one: _compare_with_ends(scope, one, ends, e.span), left)
             if present := partial_maps.has_key(scope, left, right):
                 return present.at(e.span)
             if not few and isinstance(right.type, t.Set):
@@ -195,8 +200,20 @@ def _membership(scope: Scope, e: ast.Binary, env: Env) -> x.Expr:
 
 def _is_between(scope: Scope, value: x.Expr, ends: ast.Interval, env: Env, span: Span) -> x.Expr:
     low, high = (expressions.infer(scope, end, env) for end in (ends.low, ends.high))
-    above = apply(scope, (Form.INFIX, "<="), [low, value], ends.low.span)
-    below = apply(scope, (Form.INFIX, "<="), [value, high], ends.high.span)
+    spans = ends.low.span, ends.high.span
+    return _compare_with_ends(scope, value, (low, high), span, spans)
+
+
+def _compare_with_ends(
+    scope: Scope,
+    value: x.Expr,
+    ends: tuple[x.Expr, x.Expr],
+    span: Span,
+    spans: tuple[Span, Span] | None = None,
+) -> x.Expr:
+    low_span, high_span = spans or (span, span)
+    above = apply(scope, (Form.INFIX, "<="), [ends[0], value], low_span)
+    below = apply(scope, (Form.INFIX, "<="), [value, ends[1]], high_span)
     return apply(scope, (Form.INFIX, "and"), [above, below], span)
 
 

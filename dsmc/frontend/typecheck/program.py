@@ -284,7 +284,7 @@ def _started(
 
 
 def _choices(scope: Scope, domain: ast.Expr, env: Env, of: t.Type) -> x.Expr:
-    choices = binding.domain(scope, domain, env, t.set_of(of), is_choice=True)
+    choices = binding.domain(scope, domain, env, t.set_of(of), allows_wide=True)
     element = choices.type.of if isinstance(choices.type, t.Set | t.Seq | t.Bag) else t.UNKNOWN
     from dsmc.frontend.typecheck.conversion import POISON, convert
 

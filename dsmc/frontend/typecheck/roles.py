@@ -211,7 +211,7 @@ def parameters(
     scope: Scope, binders: tuple[ast.Binder, ...], env: Env
 ) -> tuple[tuple[Param, ...], Env]:
     """The parameters of an action or a law."""
-    bound, inner = binding.bind(scope, binders, None, env, is_choice=True)
+    bound, inner = binding.bind(scope, binders, None, env, allows_wide=True)
     declared = (id(ident) for binder in binders for ident in binder.names)
     scope.parameter_types.update(zip(declared, (b.type for b in bound), strict=False))
     return tuple(Param(b.name, b.type, b.domain, b.where).at(b.span) for b in bound), inner

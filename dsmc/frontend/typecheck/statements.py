@@ -285,7 +285,7 @@ def _destructure(
 
 def _pick(scope: Scope, written: ast.Pick, frame: Frame) -> tuple[tuple[s.Statement, ...], Frame]:
     binder = ast.Binder((written.name,), written.domain, written.where).at(written.span)
-    (bound,), env = binding.bind(scope, (binder,), None, frame.env, is_choice=True)
+    (bound,), env = binding.bind(scope, (binder,), None, frame.env, allows_wide=True)
     pick = s.Pick(bound.name, bound.type, bound.domain, bound.where)
     return (pick,), replace(frame, env=env)
 

@@ -16,7 +16,7 @@ from dsmc.search.symbolic.store import Node, Store
 #: A run must have gone through a loop this many times.
 MOST_ROUNDS = 6
 #: The effort for comparing the regions of one shape, and the work of a search whose collections grow.
-MOST_EFFORT, MOST_WORK = 15_000, 3.0
+MOST_EFFORT, MOST_WORK = 15_000, 2.0
 
 
 class OpenLoop(NamedTuple):
