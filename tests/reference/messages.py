@@ -86,8 +86,7 @@ def meet(run, letter):
     inner.callers, inner.is_initial = (*run.callers, run.node), run.is_initial
     handled = list(handle(inner.fork(), letter))
     for thread, continuation in enumerate(receiver.threads):
-        is_waiting = continuation and not isinstance(continuation, processes.Running)
-        if is_waiting and receiver.has_started:
+        if continuation and not isinstance(continuation, processes.Running):
             listening = inner.fork(offer=letter, satisfies={Fairness(inner.node, thread)})
             handled += processes.resume(listening, thread)
     runs = []
