@@ -4,13 +4,15 @@ import pytest
 
 from dsmc import Mistakes, load
 from dsmc.checker.run.corrections import list_corrections
-from dsmc.frontend.compile import compile_job
+from dsmc.frontend.compile import compile_job, unchosen
+from dsmc.frontend.pitfalls import find_pitfalls
 from tests.support.common import words
 from tests.support.meaning.compare import compare
 from tests.support.meaning.sample import open_text
 
 HEADER = """enum Mode { plain, backoff, jitter }
 const MODE = %s
+const ROUNDS = if MODE == plain then 0 else 1
 fun waits(mode: Mode): bool = mode != plain
 fun both(a: bool, b: bool): bool = a and b
 fun depth(n: 0..3): 0..3 = if n == 0 then 0 else min(depth(n - 1) + 1, 3)
@@ -40,10 +42,30 @@ WAITS = (
     "rest({0})",
     "receive {{ timeout after 1 when {0} {{ skip }} timeout {{ skip }} }}",
 )
+#: The constants make each `sleep` unreachable for `plain`, but not for `backoff`.
+SWITCHED = (
+    "match MODE { plain => { skip } else => { sleep 1 } }",
+    "while waits(MODE) { sleep 1; break }",
+    "for n in 1..ROUNDS { sleep 1 }",
+    "for n in 0..ROUNDS { if n > 0 { sleep 1 } }",
+    "for m in Mode where m == MODE and waits(m) { sleep 1 }",
+    "pick n in 0..ROUNDS; if n > 0 { sleep n }",
+    "either { pick n in 1..ROUNDS; sleep 1 } or { skip }",
+    "either { require waits(MODE); sleep 1 } or { skip }",
+    "either { atomic { require waits(MODE) }; sleep 1 } or { skip }",
+    "either { await waits(MODE) and not writing; sleep 1 } or { skip }",
+    "loop { if not waits(MODE) { break }; sleep 1; break }",
+    "rest_unless(MODE == plain)",
+    "try { if MODE == plain { throw }; sleep 1 } catch { skip }",
+    "try { if waits(MODE) { throw } } catch { sleep 1 }",
+    "if writing { while MODE == plain { writing := false }; sleep 1 }",
+    "if others.len + ROUNDS > 0 { sleep 1 }",
+)
 HOLDER = """role Holder {
   timer lease: 0..2 = 2
   var writing: bool = false
   proc rest(is_needed: bool) { if is_needed { sleep 1 } }
+  proc rest_unless(is_hurried: bool) { if is_hurried { return }; sleep 1 }
   process { %s; if lease > 0 { writing := true }; writing := false }
 }
 invariant within_lease { Holder.writing implies Holder.lease > 0 }
@@ -76,9 +98,24 @@ def test_a_wait_that_constants_turn_on_makes_its_thread_punctual(checked, condit
 
 
 @pytest.mark.parametrize(("mode", "verdict"), [("plain", "violated"), ("backoff", "holds")])
-def test_a_match_on_a_constant_selects_the_wait(checked, mode, verdict):
-    text = write_holder(mode, "match MODE { plain => { skip } else => { sleep 1 } }")
+@pytest.mark.parametrize("wait", SWITCHED)
+def test_a_wait_counts_only_if_the_constants_let_it_be_reached(checked, wait, mode, verdict):
+    text = write_holder(mode, wait)
     assert words(checked(text))["within_lease"] == verdict
+    assert_interpreter_agrees(text)
+
+
+@pytest.mark.parametrize(
+    "wait",
+    [
+        "try { work: skip } catch { sleep 1 }",
+        "while true { try { work: skip; break } catch { skip }; sleep 1 }",
+        "pick n in 0..1000 where n < 1; if n > 0 { sleep 1 }",
+    ],
+)
+def test_a_wait_counts_if_a_fault_or_one_of_many_values_may_lead_to_it(checked, wait):
+    text = write_holder("plain", wait)
+    assert words(checked(text))["within_lease"] == "holds"
     assert_interpreter_agrees(text)
 
 
@@ -113,6 +150,20 @@ def test_a_condition_that_is_costly_to_evaluate_is_left_to_the_search(lowered):
     assert lowered(text).actions
 
 
+@pytest.mark.parametrize(
+    ("code", "warns"),
+    [
+        ("if exists k in 0..900000: k == 3 { skip }", True),
+        ("let top = 900000; await x or (exists k in 0..top: k == 3)", True),
+        ("let found = exists k in 0..900000: k == 3; if found { skip }", True),
+        ("if exists k in 0..900: k == 3 { skip }", False),
+    ],
+)
+def test_a_costly_condition_in_a_role_gets_a_warning(spec, code, warns):
+    (job,) = load(spec(f"role A {{ var x: bool = false; process {{ {code} }} }}"))
+    assert [one.code for one in find_pitfalls(unchosen(job))] == ["D844"] * warns
+
+
 def test_an_explanation_still_names_the_constant_that_decided(explained):
     text = """const IS_SAFE = false
     role A { var locked: bool = false; var done: bool = false
@@ -128,9 +179,15 @@ def test_an_undefined_constant_condition_is_still_a_range_error(checked):
 
 
 @pytest.mark.parametrize(
-    ("condition", "is_affected"), [(CONSTANT[0], False), (CONSTANT[2], True), (MIXED[3], True)]
+    ("wait", "names"),
+    [
+        (WAITS[0].format(CONSTANT[0]), []),
+        (WAITS[0].format(CONSTANT[2]), ["constant-condition"]),
+        (WAITS[0].format(MIXED[3]), ["constant-condition", "unreachable-sleep"]),
+        ("for n in 1..ROUNDS { sleep 1 }", ["unreachable-sleep"]),
+        ("for n in 0..ROUNDS { sleep 1 }", []),
+    ],
 )
-def test_saved_work_is_discarded_only_if_it_may_be_wrong(spec, condition, is_affected):
-    (job,) = load(spec(write_holder("plain", WAITS[0].format(condition))))
-    names = [one.name for one in list_corrections(job, compile_job(job))]
-    assert names == ["constant-condition"] * is_affected
+def test_saved_work_is_discarded_only_if_it_may_be_wrong(spec, wait, names):
+    (job,) = load(spec(write_holder("plain", wait)))
+    assert [one.name for one in list_corrections(job, compile_job(job))] == names

@@ -86,7 +86,7 @@ SENDER = "role B { on start { send M to A } }\n"
             "",
             {0, 1, *LATE},
         ),
-        ("process { try { skip } catch { sleep 1 }; finish() }", "", {0}),
+        ("process { try { work: skip } catch { sleep 1 }; finish() }", "", {0}),
         (
             "process { if N > 0 { sleep N }; finish() }",
             "const N = 0; faults { misconfigure N in 0..1 at most 1 }",

@@ -53,7 +53,7 @@ faults { fail l }"""
         (TURNS % "", "violated"),
         (TURNS % "; if self.index == 0 { sleep 1 }", "holds"),
         (
-            SYNCHRONOUS % "process { loop { receive { Try { send No to A } } }; sleep 1 }",
+            SYNCHRONOUS % "process { sleep 0; loop { receive { Try { send No to A } } } }",
             "violated",
         ),
         (SYNCHRONOUS % "process { loop { receive { Try { send No to A } } } }", "holds"),

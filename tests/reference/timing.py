@@ -6,7 +6,7 @@ import networkx as nx
 
 from dsmc.frontend.syntax import ast
 from dsmc.ir.ops import RangeError
-from tests.reference import expressions, faults, messages, processes, roles, scopes, waits
+from tests.reference import expressions, faults, messages, processes, punctual, roles, scopes, waits
 from tests.reference.dispatch import Unsupported, list_children, walk
 from tests.reference.expressions import evaluate
 from tests.reference.state import WORK, Event, Fairness, make_fair_step, make_fault_step
@@ -23,7 +23,7 @@ def prepare(spec):
     drifts += [inf if c.limit is None else c.limit for c in faults.list_clauses(spec, "drift")]
     spec.drift = max(drifts, default=0) if spec.clocks else 0
     spec.monitors = [node for node in spec.nodes if has_detector(spec, node.group)]
-    spec.punctual = {role: waits.list_punctual(role) for role in spec.roles}
+    spec.punctual = {role: punctual.list_punctual(role) for role in spec.roles}
     parts = (part for role in spec.roles for routine in role.routines for part in routine.parts)
     can_wait = any(isinstance(part, ast.Sleep) or getattr(part, "after", None) for part in parts)
     spec.has_time = bool(

@@ -1,4 +1,4 @@
-"""`sleep`, `timeout after` and punctual threads (faults.md, "Time in sequential code").
+"""`sleep` and `timeout after` (faults.md, "Time in sequential code").
 
 While a thread waits in such a statement, a "countdown" frame below it has the ticks that are left.
 """
@@ -6,8 +6,8 @@ While a thread waits in such a statement, a "countdown" frame below it has the t
 from dsmc.frontend.syntax import ast
 from dsmc.ir.ops import RangeError
 from tests.reference import scopes
-from tests.reference.dispatch import STATEMENTS, Unsupported, list_children, walk
-from tests.reference.expressions import Context, evaluate, list_parameters, select_arm
+from tests.reference.dispatch import STATEMENTS, Unsupported, walk
+from tests.reference.expressions import Context, evaluate, list_parameters
 from tests.reference.state import Event
 
 # ---------------------------------------------------------------- what the text says
@@ -29,12 +29,15 @@ VARIES = object()
 
 
 def compute(node, scope, known):
-    """Return the value of a constant expression, or `VARIES`. `known` has the constant locals."""
-    if any(isinstance(part, ast.OwnNode | ast.OtherNodes) for part in walk(node)):
+    """Return the value of a constant expression, or `VARIES`. `known` has locals, and maybe `self`."""
+    own = known.get("self")
+    if not own and any(isinstance(part, ast.OwnNode | ast.OtherNodes) for part in walk(node)):
         return VARIES
-    free = (name for name in scopes.list_free_names(node) if not scope.find(name))
+    free = (
+        name for name in scopes.list_free_names(node) if not scope.find(name, own and own.group)
+    )
     try:
-        return evaluate(node, Context(scope, None, None, Unknown.fromkeys(free, VARIES) | known))
+        return evaluate(node, Context(scope, None, own, Unknown.fromkeys(free, VARIES) | known))
     except (Unsupported, RangeError):
         return VARIES
 
@@ -85,59 +88,11 @@ def compute_local(node, scope, known):
 
 def bind_arguments(fields, arguments, scope, known):
     given = fields.name_arguments(arguments)
-    return {
+    return {"self": known.get("self")} | {
         one.name.text: compute_local(given[one.name.text], scope, known)
         if one.name.text in given
         else compute_local(one.default, fields.scope, {})
         for one in fields.parameters
-    }
-
-
-def is_punctual(node, scope, role, known):
-    """Has some code, or a procedure that it calls, a timed wait that the constants do not turn off?"""
-    parts = list(list_children(node))
-    match node:
-        case ast.Sleep():
-            return True
-        case ast.Block(items):
-            for item in items:
-                if is_punctual(item, scope, role, known):
-                    return True
-                if isinstance(item, ast.Let):
-                    value = compute_local(item.value, scope, known)
-                    is_whole = len(item.names) == 1 or value is VARIES
-                    values = [value] * len(item.names) if is_whole else value
-                    known = known | {n.text: v for n, v in zip(item.names, values, strict=True)}
-            return False
-        case ast.IfStatement(condition, then, orelse):
-            parts = {True: [then], False: [orelse], None: parts}[decide(condition, scope, known)]
-        case ast.MatchStatement(subject, arms):
-            if (value := compute(subject, scope, known)) is not VARIES:
-                arm, bound = select_arm(arms, value, Context(scope))
-                return is_punctual(arm.body, scope, role, known | bound)
-        case ast.TimeoutArm() | ast.MessageArm() | ast.Collect():
-            if decide(node.when, scope, known) is False:
-                return False
-            if getattr(node, "after", None):
-                return True
-        case ast.Call(function, arguments):
-            callee = scope.resolve(function, role)
-            if isinstance(callee, scopes.Procedure) and callee.body:
-                inner = bind_arguments(callee.fields, arguments, scope, known)
-                if is_punctual(callee.body.node, callee.body.scope, role, inner):
-                    return True
-    return any(is_punctual(part, scope, role, known) for part in parts if part)
-
-
-def list_punctual(role):
-    """Return the numbers of a role's punctual threads. The `on start` hooks share one thread."""
-    starts = role.list_hooks("start")
-    return {
-        number
-        for number, (routine, _) in enumerate(role.threads)
-        for one in (starts if routine in starts else [routine])
-        if any(isinstance(part, ast.Sleep | ast.TimeoutArm) for part in one.parts)
-        and is_punctual(one.body.node, one.scope, role, {})
     }
 
 

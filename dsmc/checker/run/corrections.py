@@ -18,8 +18,9 @@ from dsmc.checker.run.inputs import list_own_files, list_settings, normalise
 from dsmc.frontend.compile import unchosen
 from dsmc.frontend.conditions import decide, fold_conditions
 from dsmc.frontend.guarantees import find_subject
-from dsmc.frontend.lower.flow.punctual import has_duration
-from dsmc.frontend.lower.procs import inline_procs
+from dsmc.frontend.lower.flow.punctual import has_duration, is_punctual
+from dsmc.frontend.lower.flow.waits import is_timed
+from dsmc.frontend.lower.procs import inline_procs, procs
 from dsmc.frontend.project import Job
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck.program import check_spec
@@ -27,7 +28,7 @@ from dsmc.frontend.typecheck.traffic import inside
 from dsmc.histories.declarations import Family, Subject, list_parts
 from dsmc.ir import stmt as s
 from dsmc.ir.evaluate import World, evaluate
-from dsmc.ir.expr import Lit
+from dsmc.ir.expr import FALSE, Lit
 from dsmc.ir.faults import BYZANTINE, CORRUPT, THROWING
 from dsmc.ir.ops import RangeError
 from dsmc.ir.simplify import simplify_block
@@ -174,6 +175,18 @@ def _may_miss_constant_condition(job: Job, _: System) -> bool:
     return False
 
 
+def _has_unreachable_wait(job: Job, _: System) -> bool:
+    """Earlier versions ignored only the waits in an `if` or an arm that is turned off."""
+    program = procs(unchosen(job))
+    for code in program.codes:
+        for process in code.processes:
+            waits = (st for st in s.walk(simplify_block(process.body)) if isinstance(st, s.Receive))
+            has_timer = any(is_timed(arm) and arm.when != FALSE for st in waits for arm in st.arms)
+            if has_timer and not is_punctual(process, code.role, program):
+                return True
+    return False
+
+
 def _may_wait_for_fault(job: Job, system: System) -> bool:
     """Time has never waited for the faults of the standard components."""
     if not any(action.origin.construct is Construct.TICK for action in system.actions):
@@ -276,6 +289,11 @@ CORRECTIONS: tuple[Correction, ...] = (
         "constant-condition",
         "some conditions over constants took a step, or did not turn off a `sleep` or `timeout after`",
         _may_miss_constant_condition,
+    ),
+    Correction(
+        "unreachable-sleep",
+        "a `sleep` or `timeout after` that the constants make unreachable made its thread punctual",
+        _has_unreachable_wait,
     ),
     Correction(
         "awaited-fault",

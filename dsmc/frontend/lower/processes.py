@@ -160,7 +160,7 @@ class _Lowered:
         self._idle = self._graph.entry if process.is_task else DONE
         self._pace = Pace.ORDINARY
         self._spinning: dict[tuple[int, Edge], Pace] = {}
-        if is_punctual(process, program):
+        if is_punctual(process, role, program):
             self._pace, self._spinning = Pace.PUNCTUAL, self._check_spins(program)
         names = tuple(self._graph.names())
         self._locations = t.Enum(f"{self._prefix}point", names)

@@ -85,7 +85,7 @@ class Spins:
     def find_certain(self) -> Edge | None:
         """Return a step of a cycle that the thread, once it has gone round, cannot leave by itself."""
         steps = {
-            number: [e for e in edges if not self._takes_time(e, certainly=False)]
+            number: [e for e in edges if not (self._takes_time(e, certainly=False) or _is_off(e))]
             for number, edges in self._urgent.items()
         }
         pending = list(_list_cycles(steps))
@@ -148,6 +148,10 @@ class Spins:
     def _waits_for_time(self, edge: Edge) -> bool:
         timers = x.free_names(edge.guard) & self._timers
         return any(self._graph.stored[name] != t.Int(0, 0) for name in timers)
+
+
+def _is_off(edge: Edge) -> bool:
+    return simplify(edge.guard) == x.FALSE
 
 
 def _is_positive(duration: x.Expr) -> bool:

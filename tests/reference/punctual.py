@@ -1,0 +1,165 @@
+"""Which threads are punctual (semantics.md, "Time"): those that the constants let reach a timed wait."""
+
+from typing import Any, NamedTuple
+
+from dsmc.frontend.syntax import ast
+from tests.reference import processes, scopes
+from tests.reference.dispatch import walk
+from tests.reference.expressions import Context, select_arm
+from tests.reference.values import list_elements
+from tests.reference.waits import VARIES, bind_arguments, compute, compute_local, decide
+
+MOST_CASES = 64
+#: The ends of a path, besides the jumps. A throw is the pair ("throw", error).
+NEXT, WAITS = "next", "waits"
+_JUMPS = {ast.BreakStatement: "break", ast.StopStatement: "stop", ast.ReturnStatement: "return"}
+
+
+class Place(NamedTuple):
+    """Where a statement stands. `known` has `self` and the locals."""
+
+    scope: Any
+    known: dict
+    cases: int = MOST_CASES
+
+    def bind(self, values):
+        return self._replace(known=self.known | values)
+
+    def decide(self, condition):
+        return decide(condition, self.scope, self.known)
+
+    def list_cases(self, binder):
+        """Return a place for each value of a `for` or `pick`."""
+        domain = compute(binder.domain, self.scope, self.known)
+        if domain is VARIES or len(values := list_elements(domain)) > self.cases:
+            values = [VARIES]
+        shared = self._replace(cases=self.cases // max(len(values), 1))
+        return [shared.bind({binder.name.text: value}) for value in values]
+
+    def list_calls(self, node):
+        """Yield the body of each procedure that a statement calls, and its place."""
+        for call, callee in processes.list_calls(self.scope.locate(node), self.known["self"]):
+            if callee.body:
+                given = bind_arguments(callee.fields, call.arguments, self.scope, self.known)
+                yield callee.body.node, self._replace(scope=callee.body.scope, known=given)
+
+
+def list_punctual(role):
+    """Return the numbers of a role's punctual threads. The `on start` hooks share one thread."""
+    starts = role.list_hooks("start")
+    return {
+        number
+        for number, (routine, _) in enumerate(role.threads)
+        for one in (starts if routine in starts else [routine])
+        if any(isinstance(part, ast.Sleep | ast.TimeoutArm) for part in one.parts)
+        and any(WAITS in follow(one.node.body, place) for place in list_starts(one, role))
+    }
+
+
+def list_starts(routine, role):
+    """Return the place at which each thread of a routine begins, unless its guard is false."""
+    node, places = routine.node, [Place(routine.scope, {"self": one}) for one in role.values]
+    if isinstance(node, ast.Process) and node.count:
+        numbers = [number for one, number in role.threads if one is routine]
+        places = [place.bind({node.name.text: n}) for place in places for n in numbers]
+    return [place for place in places if place.decide(getattr(node, "when", None)) is not False]
+
+
+def follow(node, place):
+    """Return the ends of the paths through a statement."""
+    if node is None:
+        return {NEXT}
+    if isinstance(node, ast.Block):
+        return follow_items(node.items, place)
+    ends = set()
+    for body, inner in place.list_calls(node):
+        ends = (ends - {NEXT}) | land(follow(body, inner), "return")
+        if NEXT not in ends:
+            return ends
+    return (ends - {NEXT}) | follow_parts(node, place)
+
+
+def land(ends, jump):
+    return {NEXT if end == jump else end for end in ends}
+
+
+def follow_items(items, place):
+    ends = set()
+    for position, item in enumerate(items):
+        own = follow(item, place)
+        ends |= own - {NEXT}
+        if NEXT not in own:
+            return ends
+        match item:
+            case ast.Let(names, value):
+                value = compute_local(value, place.scope, place.known)
+                values = [value] * len(names) if len(names) == 1 or value is VARIES else value
+                place = place.bind({n.text: v for n, v in zip(names, values, strict=True)})
+            case ast.Pick(where=where):
+                cases = (one for one in place.list_cases(item) if one.decide(where) is not False)
+                return ends.union(*(follow_items(items[position + 1 :], one) for one in cases))
+    return ends | {NEXT}
+
+
+def follow_parts(node, place):
+    def follow_all(parts):
+        return set().union(*(follow(part, place) for part in parts))
+
+    match node:
+        case ast.Sleep():
+            return {WAITS, NEXT}
+        case ast.ThrowStatement(error):
+            return {("throw", error and place.scope.resolve(error))}
+        case ast.Require(condition) | ast.AwaitStatement(condition):
+            return set() if place.decide(condition) is False else {NEXT}
+        case ast.IfStatement(condition, then, orelse):
+            taken = {True: [then], False: [orelse], None: [then, orelse]}
+            return follow_all(taken[place.decide(condition)])
+        case ast.Either(branches):
+            return follow_all(branches)
+        case ast.MatchStatement(subject, arms):
+            if (value := compute(subject, place.scope, place.known)) is VARIES:
+                return follow_all(arm.body for arm in arms)
+            arm, bound = select_arm(arms, value, Context(place.scope, None, None, place.known))
+            return follow(arm.body, place.bind(bound))
+        case ast.Receive(arms):
+            arms = [arm for arm in arms if place.decide(arm.when) is not False]
+            timed = {WAITS for arm in arms if getattr(arm, "after", None)}
+            return timed | follow_all(arm.body for arm in arms)
+        case ast.ForStatement(_, _, where, body):
+            cases = (one for one in place.list_cases(node) if one.decide(where) is not False)
+            return land({NEXT}.union(*(follow(body, one) for one in cases)), "break")
+        case ast.Loop() | ast.WhileStatement():
+            repeats = place.decide(getattr(node, "condition", None))
+            ends = set() if repeats is False else follow(node.body, place) - {NEXT}
+            return land(ends, "break") | (set() if repeats else {NEXT})
+        case ast.TryStatement():
+            return follow_try(node, place)
+        case ast.Interruptible(body, interrupt):
+            thrown = {("throw", None) if end == NEXT else end for end in follow(interrupt, place)}
+            return follow(body, place) | thrown
+        case ast.Labelled(_, inner) | ast.Atomic(inner) | ast.Lock(body=inner):
+            return follow(inner, place)
+    return {_JUMPS.get(type(node), NEXT)}
+
+
+def follow_try(node, place):
+    ends, code = follow(node.body, place), place.scope.locate(node)
+    caught = {end: code.find_handler(end[1]) for end in ends if isinstance(end, tuple)}
+    handlers = list(caught.values())
+    if may_fail(node.body, place.scope, place.known["self"].group):
+        handlers = [*(arm.body for arm in node.catches), node.handler]
+    ends = {end for end in ends if not caught.get(end)}
+    return ends.union(*(follow(handler, place) for handler in handlers if handler))
+
+
+def may_fail(node, scope, role):
+    """Has some code, or a procedure that it calls, a label or a component's failure?"""
+    for part in walk(node):
+        if isinstance(part, ast.Labelled) or (isinstance(part, ast.Describe) and part.word):
+            return True
+        callee = scope.resolve(part.function, role) if isinstance(part, ast.Call) else None
+        body = isinstance(callee, scopes.Procedure) and callee.body
+        if body and may_fail(body.node, body.scope, role):
+            return True
+    return False
