@@ -24,7 +24,7 @@ from dsmc.ir.total import Functions
 #: The values of the locals that are bound to constants.
 Known = Mapping[str, t.Value]
 
-#: The work that folding may spend on one expression. A costlier one is evaluated during the search.
+#: The work that folding may spend on one expression. A costlier one is left to the search (`D844`).
 _FOLDING_STEPS = 50_000
 #: A `let` of a larger collection keeps its expression, which makes shorter code.
 _LARGEST_COLLECTION = 64
@@ -47,6 +47,14 @@ def fold_constant(e: x.Expr, functions: Functions, known: Known) -> x.Lit | None
     with suppress(BudgetError), count_inner_steps(_FOLDING_STEPS):
         return evaluate_constant(e, functions, known)
     return None
+
+
+def is_too_costly(e: x.Expr, functions: Functions, known: Known) -> bool:
+    """Return whether an expression is constant, but `fold_constant` leaves it to the search."""
+    with suppress(BudgetError), count_inner_steps(_FOLDING_STEPS):
+        evaluate_constant(e, functions, known)
+        return False
+    return True
 
 
 def decide(condition: x.Expr, functions: Functions, known: Known) -> bool | None:

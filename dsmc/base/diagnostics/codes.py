@@ -1137,6 +1137,15 @@ CODES: dict[str, Page] = {
         'import "std/queue.dsm"\nrole A { use q: Queue<A, bool>\n  on q.deliver(_) { stop } }',
         'import "std/queue.dsm"\nrole A { use q: Queue<A, bool>\n  on q.deliver(_) { return } }',
     ),
+    "D844": Page(
+        "a constant condition that is too costly",
+        "A constant condition that needs more than about 400,000 operations is evaluated during the"
+        " search, like one that reads a variable. In a process its test then takes a step, and the code"
+        " that it turns off still counts for the rules of time and of `available`.",
+        "role A { process { if exists k in 0..900000: k * k == 9 { skip } } }",
+        "const IS_SQUARE = exists k in 0..900000: k * k == 9\n"
+        "role A { process { if IS_SQUARE { skip } } }",
+    ),
     "D850": Page(
         "a statement outside its transaction",
         "Outside a transaction a statement commits at once, which releases its lock, and an `on commit`"

@@ -12,6 +12,7 @@ from dsmc.base.diagnostics import Diagnostic
 from dsmc.base.frozen import replace
 from dsmc.frontend.lower.procs import map_all, procs
 from dsmc.frontend.pitfalls import (
+    constants,
     effects,
     faults,
     liveness,
@@ -30,6 +31,7 @@ def list_suspects(written: Program) -> Iterator[Suspect]:
     """Yield the possible pitfalls of a type-checked program."""
     inlined = procs(written)
     yield from map(Suspect, (*effects.check_histories(inlined), *effects.check_labels(inlined)))
+    yield from map(Suspect, constants.check_conditions(inlined))
     yield from map(Suspect, transactions.check_transactions(written))
     yield from map(Suspect, (*threads.check_sessions(inlined), *threads.check_holders(inlined)))
     for code in inlined.codes:

@@ -1,0 +1,60 @@
+"""Constant conditions that lowering cannot afford to evaluate, and therefore treats as variable."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from dsmc.base.diagnostics import Diagnostic
+from dsmc.frontend.conditions import Known, fold_constant, is_too_costly
+from dsmc.ir import expr as x
+from dsmc.ir import stmt as s
+from dsmc.ir import types as t
+from dsmc.ir.access import reads_state
+from dsmc.ir.fresh import list_blocks
+from dsmc.ir.protocol import Program
+from dsmc.ir.total import Functions
+
+
+def check_conditions(program: Program) -> Iterator[Diagnostic]:
+    """Warn of them in the code of roles, where a constant test has rules of its own. Needs: no procedures."""
+    functions = {function.name: function for function in program.functions}
+    for code in program.codes:
+        guards = [one.when for one in code.actions] + [one.when for one in code.handlers]
+        for block in (tuple(map(s.Require, guards)), *list_blocks(code)):
+            for test in _find_costly(block, functions, {}, frozenset()):
+                yield Diagnostic(
+                    "D844",
+                    "this constant condition is too costly to evaluate before the search",
+                    test.span,
+                    "treated as if it could change, which can affect a verdict",
+                    "compute it in a `const`, or use a smaller range",
+                )
+
+
+def _find_costly(
+    block: s.Block, functions: Functions, known: Known, costly: frozenset[str]
+) -> Iterator[x.Expr]:
+    """Yield such tests. `costly` has the locals whose constant value is not known for the same reason."""
+
+    def is_costly(e: x.Expr) -> bool:
+        free = x.find_usage(e).free
+        if reads_state(e) or not free <= known.keys() | costly:
+            return False
+        return bool(free & costly) or is_too_costly(e, functions, known)
+
+    def find_tests(e: x.Expr) -> Iterator[x.Expr]:
+        if e.type == t.BOOL and is_costly(e):
+            yield e
+        else:
+            yield from (test for part in x.children(e) for test in find_tests(part))
+
+    for statement in block:
+        match statement:
+            case s.Let(name, value) if is_costly(value):
+                costly |= {name}
+            case s.Let(name, value) if constant := fold_constant(value, functions, known):
+                known = {**known, name: constant.value}
+            case s.Let() | s.If() | s.While() | s.Require() | s.Await() | s.Pick() | s.Receive():
+                yield from (test for e in s.exprs_of(statement) for test in find_tests(e))
+        for inner in s.blocks_of(statement):
+            yield from _find_costly(inner, functions, known, costly)
