@@ -171,8 +171,10 @@ def follow_parts(node, place, facts, visit):
                 join({NEXT: facts}, go(body, place.bind([name.text], domain, where))), "break"
             )
         case ast.Loop() | ast.WhileStatement():
-            outcome = join({NEXT: facts}, go(node.body))
-            if isinstance(node, ast.Loop) or place.decide(node.condition):
+            repeats = place.decide(getattr(node, "condition", None))
+            body = go(node.body, facts=frozenset() if repeats is False else facts)
+            outcome = join({NEXT: facts}, body)
+            if repeats:
                 del outcome[NEXT]
             return land(outcome, "break")
         case ast.TryStatement():

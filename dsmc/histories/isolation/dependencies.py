@@ -61,9 +61,8 @@ def known_edges(facts: Facts, form: Form, orders: Orders) -> Graph:
     _add_nodes(facts, form, graph)
     _add_reads(facts, form, graph)
     _add_chains(facts, form, graph)
-    if (
-        facts.problems
-    ):  # otherwise each list is a prefix of the version order, which implies these edges
+    # Without problems, each list is a prefix of the version order, which implies these edges.
+    if facts.problems:
         add_earlier_elements(facts, form, graph)
     add_predicates(facts, form.start, form.commit, graph)
     if orders.sessions:

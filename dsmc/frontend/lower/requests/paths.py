@@ -84,11 +84,10 @@ class Paths(Generic[Fact]):
         self, loop: s.Loop | s.While | s.For, facts: set[Fact]
     ) -> tuple[s.Statement, set[Fact]]:
         outer = self._jumps.pop(s.Break(), set())
-        body, after = self._follow(loop.body, facts)
+        test = simplify(loop.condition) if isinstance(loop, s.While) else None
+        body, after = self._follow(loop.body, set() if test == x.FALSE else facts)
         breaks, self._jumps[s.Break()] = self._jumps[s.Break()], outer
-        is_endless = isinstance(loop, s.Loop) or (
-            isinstance(loop, s.While) and simplify(loop.condition) == x.TRUE
-        )
+        is_endless = isinstance(loop, s.Loop) or test == x.TRUE
         return replace(loop, body=body), breaks if is_endless else facts | after | breaks
 
     def _enter_try(self, statement: s.Try, facts: set[Fact]) -> tuple[s.Statement, set[Fact]]:
