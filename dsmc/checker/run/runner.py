@@ -82,11 +82,9 @@ if TYPE_CHECKING:
 class Runner:
     """Runs every search of one check."""
 
-    def __init__(
-        self, limits: Limits, watch: Watcher | None = None, companion: Companion | None = None
-    ) -> None:
-        self._limits = limits
-        self.watch, self.companion = watch, companion
+    def __init__(self, limits: Limits, watch: Watcher | None = None) -> None:
+        self._limits, self.watch = limits, watch
+        self.companion: Companion | None = None
         self.seconds_left = TimeLeft(limits.seconds)
         self.log: list[LogEntry] = []
         #: About the reductions that failed, each once.
