@@ -77,6 +77,7 @@ ABORTS = [
         "holds",
     ),
     ("either { tx.commit } or { end_with(none) }", MATCHING, "holds"),
+    ("either { tx.commit } or { while false { tx.commit }; tx.abort }", "", "holds"),
     ("either { finish(true) } or { finish(false) }", "", "holds"),
     ("either { tx.commit } or { try { lock guard { tx.abort } } catch { skip } }", "", "holds"),
     ("either { lock guard { tx.commit } } or { tx.abort }", "", "holds"),

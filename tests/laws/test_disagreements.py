@@ -5,6 +5,8 @@ import pytest
 from tests.support.laws import corpus
 from tests.support.laws.table import LAWS
 from tests.support.laws.trial import run_trial
+from tests.support.meaning.compare import compare
+from tests.support.meaning.sample import open_text
 
 CASES = [
     ("needs", "needs_range_error"),
@@ -48,3 +50,10 @@ def test_law_holds(law, name):
     trial = run_trial(spec, [LAWS[law]], seed=1)
     assert trial.list_failures() == []
     assert any(outcome.agrees for outcome in trial.outcomes[law])
+
+
+def test_the_interpreter_lets_a_process_receive_before_on_start():
+    (spec,) = corpus.list_small_specs("disagreements/receive_before_start")
+    with open_text(spec.text) as sample:
+        outcome = compare(sample)
+    assert outcome.agrees, str(outcome)

@@ -9,7 +9,7 @@ from tests.reference.expressions import Context, select_arm
 
 #: The key of the paths that reach the end of a statement. The others are those of jumps.
 NEXT = "next"
-_JUMPS = {ast.BreakStatement: "break", ast.StopStatement: "stop", ast.ReturnStatement: "return"}
+JUMPS = {ast.BreakStatement: "break", ast.StopStatement: "stop", ast.ReturnStatement: "return"}
 
 
 class Value(NamedTuple):
@@ -187,7 +187,7 @@ def follow_parts(node, place, facts, visit):
         place.stored[variable] = place.stored.get(variable, frozenset()) | place.trace(
             *list_inputs(node)
         )
-    return {_JUMPS.get(type(node), NEXT): facts}
+    return {JUMPS.get(type(node), NEXT): facts}
 
 
 def list_bound(pattern):

@@ -6,13 +6,15 @@ from dsmc.frontend.syntax import ast
 from tests.reference import processes, scopes
 from tests.reference.dispatch import walk
 from tests.reference.expressions import Context, select_arm
+from tests.reference.paths import JUMPS, NEXT
 from tests.reference.values import list_elements
 from tests.reference.waits import VARIES, bind_arguments, compute, compute_local, decide
 
 MOST_CASES = 64
-#: The ends of a path, besides the jumps. A throw is the pair ("throw", error).
-NEXT, WAITS = "next", "waits"
-_JUMPS = {ast.BreakStatement: "break", ast.StopStatement: "stop", ast.ReturnStatement: "return"}
+#: The end of a path that reaches a timed wait. The other ends are those of `paths`.
+WAITS = "waits"
+_STEPS = ast.Assign | ast.Send | ast.Broadcast | ast.Reply | ast.Sync | ast.Atomic | ast.Lock
+_STEPS |= ast.AwaitStatement | ast.Require | ast.Receive | ast.Sleep
 
 
 class Place(NamedTuple):
@@ -21,6 +23,8 @@ class Place(NamedTuple):
     scope: Any
     known: dict
     cases: int = MOST_CASES
+    #: Whether the `or` block of a `try` may take the place of a step.
+    is_interruptible: bool = False
 
     def bind(self, values):
         return self._replace(known=self.known | values)
@@ -71,7 +75,7 @@ def follow(node, place):
         return {NEXT}
     if isinstance(node, ast.Block):
         return follow_items(node.items, place)
-    ends = set()
+    ends = {("throw", None)} if place.is_interruptible and isinstance(node, _STEPS) else set()
     for body, inner in place.list_calls(node):
         ends = (ends - {NEXT}) | land(follow(body, inner), "return")
         if NEXT not in ends:
@@ -136,11 +140,13 @@ def follow_parts(node, place):
         case ast.TryStatement():
             return follow_try(node, place)
         case ast.Interruptible(body, interrupt):
-            thrown = {("throw", None) if end == NEXT else end for end in follow(interrupt, place)}
-            return follow(body, place) | thrown
-        case ast.Labelled(_, inner) | ast.Atomic(inner) | ast.Lock(body=inner):
+            is_allowed = place.is_interruptible or bool(follow(interrupt, place))
+            return follow(body, place._replace(is_interruptible=is_allowed))
+        case ast.Atomic(body):
+            return follow(body, place._replace(is_interruptible=False))
+        case ast.Labelled(_, inner) | ast.Lock(body=inner):
             return follow(inner, place)
-    return {_JUMPS.get(type(node), NEXT)}
+    return {JUMPS.get(type(node), NEXT)}
 
 
 def follow_try(node, place):
