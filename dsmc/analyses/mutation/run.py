@@ -9,7 +9,6 @@ from functools import partial
 from dsmc.analyses.mutation.edits import apply_mutation
 from dsmc.analyses.mutation.rules import Mutation
 from dsmc.analyses.mutation.sites import list_mutations
-from dsmc.backends.python.enumeration import is_too_wide
 from dsmc.base.diagnostics import Diagnostic, Mistakes
 from dsmc.base.executor import WorkerLost
 from dsmc.base.frozen import Frozen, replace
@@ -42,9 +41,6 @@ from dsmc.ir.system import System
 _SETTINGS = (*TIME_AND_MEMORY, "states", "order", "store")
 #: The expectations that the verdicts of one check do not decide.
 _FURTHER = (ExpectTolerance, ExpectCovered)
-#: A mutant with wide choices may have runs without end, whose search would never finish. So its default
-#: limit is a multiple of the original's time, and at least so many seconds.
-_SLOWDOWN, _LEAST_SECONDS = 20, 10
 
 
 class Fate(enum.Enum):
@@ -197,7 +193,6 @@ class _Model:
         self._key = key_of(original.system)
         self._properties = original.system.properties
         self._report = _check(original, options, None)
-        self._default_seconds = _find_time_limit(self._report)
         compared: tuple[type[Expectation], ...] = (ExpectAll, ExpectProperty, *_FURTHER)
         try:
             self._unmet = _check_further(self._job, options, None)
@@ -216,10 +211,6 @@ class _Model:
     ) -> Mutant | _Omission:
         """Return what becomes of a mutant in this model, or why the model has no such mutant."""
         job = apply_mutation(self._job, mutation)
-        given = apply_settings(job, options).limits
-        if self._default_seconds and given.states is None and given.seconds is None:
-            limits = replace(options.limits, seconds=self._default_seconds)
-            options = replace(options, limits=limits)
         mutant = derive(job, properties=self._names)
         try:
             if key_of(mutant.system) == self._key:
@@ -291,14 +282,6 @@ class _Model:
                 mutation, Fate.UNKNOWN, self.name, undecided.property, note=undecided.found
             )
         return Mutant(mutation, Fate.SURVIVED, self.name)
-
-
-def _find_time_limit(original: Report) -> int | None:
-    """Return the limit for the search of a mutant, for the case that the user sets none."""
-    statistics = original.statistics
-    if statistics.engine.name != "symbolic" and not is_too_wide(original.system):
-        return None
-    return max(round(_SLOWDOWN * (statistics.seconds + statistics.preparation)), _LEAST_SECONDS)
 
 
 def _list_missing(job: Job, system: System) -> list[ExpectProperty | ExpectTolerance]:
