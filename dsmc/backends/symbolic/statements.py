@@ -56,13 +56,15 @@ class Compiler:
         """Return a function of a state, and optionally of the one before it, that evaluates a condition."""
         old = self._variables.replace("variable", "old")
         head = [self._unpack(), f"[{old}_] = before or state"]
-        return self._define("state, before=None", chain(head, self._return(condition)))
+        # A stored state may have 0 for False, because equal values are stored once.
+        body = self._return(condition, "bool")
+        return self._define("state, before=None", chain(head, body))
 
     def _unpack(self) -> str:
         return f"[{self._variables}{self._reported}.values] = state"
 
-    def _return(self, value: x.Expr) -> Iterator[str]:
-        yield f"return {self._e.write(value)}"
+    def _return(self, value: x.Expr, conversion: str = "") -> Iterator[str]:
+        yield f"return {conversion}({self._e.write(value)})"
 
     def _compile_step(self, block: s.Block) -> Code:
         head = [self._unpack(), "failed = ()"]
