@@ -13,6 +13,7 @@ from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.parser import parse
 from tests.support import generator
 from tests.support.common import MODELS, ROOT
+from tests.support.generator.shapes.amounts import write_spec
 from tests.support.laws.extras import add_extras
 from tests.support.laws.subject import Spec, count_states
 from tests.support.meaning import tiny
@@ -118,13 +119,13 @@ def _name_setting(item):
 
 
 def generate(seed):
-    """Return the spec of a seed: one in ten is a protocol, and the others are tiny.
+    """Return the spec of a seed: of ten, one is a protocol, one has amounts, and the others are tiny.
 
     Most get extras. Drafts that are invalid or too large are drawn again.
     """
     rng, source = Random(f"laws {seed}"), generator if seed % 10 == 0 else tiny
     while True:
-        text = source.generate(rng.randrange(10**9)).text
+        text = write_spec(rng) if seed % 10 == 5 else source.generate(rng.randrange(10**9)).text
         if "std/" not in text and rng.random() < _WITH_EXTRAS:  # components are slow to compile
             text = add_extras(text, rng)
         spec = Spec(f"seed {seed}", text)

@@ -15,6 +15,7 @@ from tests.support.laws import (
     rewriting,
     spellings,
     waits,
+    widths,
 )
 
 _MODULES = (
@@ -30,5 +31,6 @@ _MODULES = (
     rewriting,
     spellings,
     waits,
+    widths,
 )
 LAWS = {law.name: law for module in _MODULES for law in module.LAWS}

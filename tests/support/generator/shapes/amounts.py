@@ -12,7 +12,7 @@ from dsmc.histories.isolation.levels import LEVELS
 from tests.support.guarantees import GUARANTEES, OF_REGISTERS
 
 AMOUNT = "type Amount = LOW..HIGH"
-_RANGES = ((0, 3), (-2, 1), (-2, 2), (1, 4), (-3, 0), (0, 2), (-1, 1))
+_RANGES = ((0, 3), (-2, 1), (-2, 2), (1, 4), (-3, 0), (0, 2), (-1, 1), (-4, 4), (0, 8), (-7, 1))
 
 _TABLES = {
     "constant": ("0", "1", "2", "(-1)", "LOW", "HIGH", "(HIGH div 2)", "(HIGH - 1)"),
@@ -25,6 +25,7 @@ _TABLES = {
         "($divisor * $name)",
         "(2 * $name - 3 * $name)",
         *("($int div $divisor)", "($int mod $divisor)") * 2,
+        *("((5 * $name - $name) div $divisor)", "((5 * $name + $name) mod $divisor)"),
         "($name * ($name mod 2))",
         "($name div (1 + $name mod 2))",
         "min($int, $name)",
@@ -54,8 +55,11 @@ _TABLES = {
     ),
     "step": (
         *("$target := $amount",) * 6,
-        *("if $int in Amount { $step }", "require $bool; $step", "flag := $bool") * 2,
-        *("if true { let t = $int; require t in Amount; $target := t }",) * 3,
+        *("if $int in LOW..HIGH { $step }", "require $bool; $step", "flag := $bool") * 2,
+        *("if true { let t = $int; require t in LOW..HIGH; $target := t }",) * 3,
+        *("if true { let t = $divisor * $name + $constant; require t in LOW..HIGH; $target := t }",)
+        * 2,
+        "require $name mod $divisor == 0; $step",
         "if $bool { $step } else { $step }",
         "either { $step } or { $step }",
         "assert $bool or $bool; $step",
@@ -163,7 +167,7 @@ class _Writer:
         return re.sub(r"\$([a-z]+)", fill, template)
 
 
-def _write_head(rng, name, most=5):
+def _write_head(rng, name, most):
     low, high = rng.choice([(low, high) for low, high in _RANGES if high - low < most])
     return f"spec {name}\nconst LOW = {low}\nconst HIGH = {high}\n{AMOUNT}\n"
 
@@ -185,18 +189,20 @@ def write_amounts(rng, *, has_properties=False):
         "step": (*_TABLES["step"], *updates * 5),
         "bool": (*_TABLES["bool"], *tests * 2),
         "claim": ("$bool or $bool", "$bool or $bool or flag", "$bool or $bool or $bool"),
-        "bound": ("$bool", "not flag", "flag"),
+        "bound": ("$bool", "$bool or $bool", "not flag", "steps < 1 or flag"),
     }
     outside, inside = (_Writer(rng, ("x", "y"), chosen, **tables) for chosen in ((), ("v",)))
-    first = rng.choice(("= LOW", "= HIGH", "in Amount"))
-    text = _write_head(rng, "amounts", 4 if container else 5)
+    first = rng.choice(("= LOW", "= HIGH", "in Amount", "in Amount"))
+    is_endless = not container and rng.random() < 0.4
+    text = _write_head(rng, "amounts", 4 if container or is_endless else 9)
     text += f"var steps: 0..2 = 0\nvar flag: bool = {rng.choice(('false', 'true'))}\n"
     text += f"var x: Amount {first}\nvar y: Amount = {rng.choice(('LOW', 'HIGH', 'x'))}\n"
     text += f"var box: {container} = {start}\n" * bool(container)
-    counts = "require steps < 2; steps += 1; " * (bool(container) or rng.random() < 0.6)
+    counts = "require steps < 2; steps += 1; " * (not is_endless)
     for number in range(rng.choice((2, 2, 3))):
         domain = rng.choice(_TABLES["domain"])
         update = rng.choice(updates) if updates and number == 0 else "$step"
+        update += "; $target := v" * (rng.random() < 0.4)
         template = rng.choice(
             (
                 f"action act{number}(v in {domain}) {{ {counts}{update}; $step }}",
@@ -240,7 +246,12 @@ faults {{ {fault} }}
         "forall p in Peer: forall q in Peer: $bool or $bool",
         "exists p in Peer: forall q in Peer: p.flag or $bool",
     )
-    outside = _Writer(rng, ("p.held", "q.held"), claim=claims, bound=("network.len < 2",))
+    outside = _Writer(
+        rng,
+        ("p.held", "q.held"),
+        claim=claims,
+        bound=("forall p in Peer: not p.flag", "exists p in Peer: p.held != HIGH"),
+    )
     return text + (_write_properties(rng, outside) if has_properties else "")
 
 
@@ -253,7 +264,7 @@ _REGISTER = (
 _ORDERS = ("linearizable", "linearizable", "sequential")
 _TRANSACTION = "h.begin; h.read($key, $seen); pick v in Amount; h.write($key, v); $store; h.commit"
 #: The guarantees of each history, and two operations on it. Some variations of them are wrong.
-_HISTORIES = {
+HISTORIES = {
     "register<Amount> = LOW": ((*_ORDERS, *OF_REGISTERS), *_REGISTER),
     "register<Amount> = HIGH": (_ORDERS, *_REGISTER),
     "register<Amount>": ((*_ORDERS, *OF_REGISTERS), *_REGISTER),
@@ -317,6 +328,11 @@ _HISTORIES = {
         _TRANSACTION,
         "h.begin; h.read($key, $seen); h.commit",
     ),
+    "transactions<bool, Amount> = LOW": (
+        tuple(LEVELS),
+        "h.begin; pick v in Amount; h.write(true, v); $store; h.commit",
+        "h.begin; h.read_where(true, $seen, {LOW + 1, HIGH}); h.commit",
+    ),
     "largest": (_ORDERS, *_REGISTER),
 }
 _LARGEST = """object largest {
@@ -327,11 +343,10 @@ _LARGEST = """object largest {
 """
 
 
-def write_valued_history(rng, *, has_properties=False):
-    """Two clients report chosen amounts to a history. Its guarantee is the property in any case."""
-    del has_properties
-    history = rng.choice(list(_HISTORIES))
-    guarantees, update, query = _HISTORIES[history]
+def write_valued_history(rng, history=None):
+    """Two clients report chosen amounts to a history, which has one guarantee."""
+    history = history or rng.choice(list(HISTORIES))
+    guarantees, update, query = HISTORIES[history]
     guarantee = rng.choice(guarantees)
     clients = rng.choice(
         (
@@ -364,5 +379,7 @@ guarantee {guarantee}(h)
 
 def write_spec(rng):
     """Return a spec of any of these shapes, with random properties."""
-    write = rng.choice((*[write_amounts] * 6, *[write_transfers] * 2, *[write_valued_history] * 2))
+    if rng.random() < 0.2:
+        return write_valued_history(rng)
+    write = write_transfers if rng.random() < 0.25 else write_amounts
     return write(rng, has_properties=True)
