@@ -286,4 +286,82 @@ CHOSEN_BLIND = {
         ),
     ),
 }
-FAULTS = HISTORICAL | FALSE_PROOFS | SIDE_CONDITIONS | CHOSEN_BLIND
+
+
+def _name_case(case: str) -> str:
+    return f"symbolic/test_against_reference.py::test_case[{case}]"
+
+
+_PROJECTION_TEST = "symbolic/test_regions.py::test_projection_keeps_exactly_the_values"
+_COVER_TEST = "symbolic/test_regions.py::test_a_covered_region_has_no_value_of_its_own"
+
+#: Faults of the symbolic engine.
+SYMBOLIC = {
+    "projection: a rational solution is enough": Fault(
+        _PROJECTION_TEST,
+        Edit("smt.linear.projection", "if a > 1 and b > 1:", "if False:"),
+    ),
+    "projection: a disequality excludes nothing": Fault(
+        _name_case("disequalities"),
+        Edit("smt.linear.projection", "chosen.disequalities and not _has_room(chosen)", "False"),
+    ),
+    "projection: a split loses its upper side": Fault(
+        _PROJECTION_TEST,
+        Edit("smt.linear.projection", "((AT_MOST, -1), (AT_LEAST, 1))", "((AT_MOST, -1),)"),
+    ),
+    "projection: a lower bound is rounded down": Fault(
+        _PROJECTION_TEST,
+        Edit("smt.linear.constraints", " + bool(remainder and relation is AT_LEAST)", ""),
+    ),
+    "subsumption: excluded values are ignored": Fault(
+        _name_case("growing_regions"),
+        Edit("search.symbolic.regions", " and own.excluded >= {*excluded}", ""),
+    ),
+    "subsumption: upper bounds are ignored": Fault(
+        _COVER_TEST,
+        Edit("search.symbolic.regions", " and high <= wanted.high", ""),
+    ),
+    "subsumption: overlapping regions cover": Fault(
+        _name_case("overlapping_regions"),
+        Edit(
+            "search.symbolic.regions", "overlap is _Overlap.INSIDE", "overlap is not _Overlap.APART"
+        ),
+    ),
+    "subsumption: a region covers itself": Fault(
+        _name_case("regions_apart"),
+        Edit("search.symbolic.store", " if region is not node.region", ""),
+    ),
+    "symbolic rest: a step anywhere is a step everywhere": Fault(
+        _name_case("partial_rest"),
+        Edit("search.symbolic.rest", "if outcome.condition is condition:", "if True:"),
+    ),
+    "symbolic rest: a step that changes nothing counts": Fault(
+        _name_case("steps_that_change_nothing"),
+        Edit("search.symbolic.rest", "if outcome.result is not True:", "if True:"),
+    ),
+    "symbolic rest: one choice stands for all": Fault(
+        _name_case("hidden_choices_at_rest"),
+        Edit("search.symbolic.rest", "if u >= start.fresh", "if False"),
+    ),
+    "symbolic rest: a fault is work": Fault(
+        _name_case("faults_at_rest"),
+        Edit("search.symbolic.properties", "kind.is_work if is_quiescent else kind.is_own", "True"),
+    ),
+    "tokens: all values share one": Fault(
+        _name_case("stale_reads"),
+        Edit(
+            "backends.symbolic.tokens",
+            "return table.tokens[len(earlier)]",
+            "return table.tokens[0]",
+        ),
+    ),
+    "tokens: one may equal the initial value": Fault(
+        _name_case("initial_values"),
+        Edit("backends.symbolic.tokens", " if value not in fixed", ""),
+    ),
+    "tokens: a counter only compares": Fault(
+        _name_case("counters"),
+        Edit("backends.symbolic.tokens", ' or history.object == "counter"', ""),
+    ),
+}
+FAULTS = HISTORICAL | FALSE_PROOFS | SIDE_CONDITIONS | CHOSEN_BLIND | SYMBOLIC

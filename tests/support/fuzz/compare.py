@@ -36,6 +36,7 @@ from tests.support.fuzz import independent
 from tests.support.generator import load_text
 from tests.support.generator.properties import STATES
 from tests.support.skips import NotCompared
+from tests.support.symbolic.compare import Mismatch, compare_engines
 
 _SECONDS = 60
 _PROOF_SECONDS = 2
@@ -51,7 +52,7 @@ _REFERENCE = Options(
 )
 
 
-_WAYS = ("reduced", "c", "prove", "oracle", "encoding")
+_WAYS = ("reduced", "c", "prove", "oracle", "encoding", "symbolic")
 #: The options of a reduced check, besides `no-SWITCH`.
 _OPTIONS = {
     "solver": "use partial-order reduction however little it saves, and slice with the solver",
@@ -66,7 +67,7 @@ _OPTIONS = {
 
 @dataclass(frozen=True)
 class Way:
-    """`reduced` with some options, `c`, `prove`, `oracle` or `encoding`."""
+    """`reduced` with some options, `c`, `prove`, `oracle`, `encoding` or `symbolic`."""
 
     name: str
     options: tuple[str, ...] = ()
@@ -111,6 +112,9 @@ class Comparison:
             return None
         if way.name == "encoding":
             _run(_compare_encoding, reference.system)
+            return None
+        if way.name == "symbolic":
+            _run(compare_engines, reference.system)
             return None
         if way.name == "prove":
             proof = _run(prove, self.job, (), 2, _PROOF_SECONDS)
@@ -226,6 +230,8 @@ def _run(function, *arguments):
             return function(*arguments)
     except (Mistakes, NotCompared):
         raise
+    except Mismatch as error:
+        raise Disagreement(error.kind, error.detail) from error
     except ReductionError as error:
         kind = f"{error.doubt.kind.name.lower().replace('_', ' ')} of {', '.join(error.doubt.suspects)}"
         raise Disagreement(kind, error.doubt.detail) from error

@@ -23,6 +23,7 @@ from tests.support.fuzz.coverage import find_constructs, find_reductions
 from tests.support.generator import GenerationError, generate
 from tests.support.generator.shapes import SHAPES
 from tests.support.skips import NotCompared
+from tests.support.symbolic.compare import has_integer_choice
 
 #: Proofs are slow, so only systems of at most this many actions get them.
 _PROOF_ACTIONS = 8
@@ -150,3 +151,5 @@ def _draw_ways(rng, shape, reference):
         yield Way("encoding")
     if rng.random() < 0.2:
         yield Way("reduced", ("side",))
+    if has_integer_choice(system) or rng.random() < 0.1:
+        yield Way("symbolic")

@@ -12,6 +12,7 @@ from dsmc.engine.sampling import list_nearest
 from dsmc.engine.stop import Cause
 from dsmc.ir.history import BROKEN
 from dsmc.ir.system import APART
+from dsmc.ir.width import is_wide_domain, list_choices
 from dsmc.reduce.symmetry.detect import symmetry
 from dsmc.reduce.symmetry.permute import list_permutations, permuted
 from dsmc.search.api import search
@@ -32,7 +33,13 @@ class Mismatch(Exception):
 
     def __init__(self, kind, detail):
         super().__init__(f"{kind}: {detail}")
-        self.kind = kind
+        self.kind, self.detail = kind, detail
+
+
+def has_integer_choice(system):
+    """Return whether some step of a system chooses among several integers."""
+    steps = [((), system.init), *((action.params, action.body) for action in system.actions)]
+    return any(is_wide_domain(one.domain, 1) for step in steps for one in list_choices(*step))
 
 
 def compare_engines(system, narrow=1, *, uses_symmetry=True, max_states=MAX_STATES):
