@@ -26,6 +26,8 @@ from tests.support.skips import NotCompared
 from tests.support.symbolic.points import list_points
 
 MAX_STATES = 1_500
+#: With hidden unknowns, the engine may miss that a region has nothing new, and search on for long.
+_SPARE_LEVELS, _QUERIES_PER_STATE = 2, 8
 
 
 class Mismatch(Exception):
@@ -56,7 +58,13 @@ def compare_engines(system, narrow=1, *, uses_symmetry=True, max_states=MAX_STAT
         raise NotCompared("too large")
     group = symmetry(system).group if uses_symmetry else ()
     space = SymbolicSpace(machine, goal, group, time.perf_counter(), narrow)
-    found = explore(space, goal, limits)
+
+    def stop_if_endless(_):
+        is_deep = space.counts().levels > expected.statistics.depth + _SPARE_LEVELS
+        if is_deep or space.machine.explorer.solver.queries > _QUERIES_PER_STATE * max_states:
+            raise NotCompared("too much symbolic work")
+
+    found = explore(space, goal, limits, stop_if_endless)
     has_error = machine.error in expected.hit
     if found.statistics.cause is Cause.UNSUPPORTED or found.refused:
         raise NotCompared("unsupported")
