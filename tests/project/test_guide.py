@@ -12,7 +12,8 @@ from tests.support.manual import find_blocks, read_page
 
 def test_excerpts_come_from_the_specs():
     files = [*ROOT.glob("specs/guide/*.dsm"), *ROOT.glob("models/guide/*.dsm")]
-    files += [ROOT / f"specs/{name}.dsm" for name in ("synchronous_backup", "read_replica")]
+    others = ("synchronous_backup", "read_replica", "refund_rounding")
+    files += [ROOT / f"specs/{name}.dsm" for name in others]
     known = {line.strip() for path in files for line in path.read_text().splitlines()}
     excerpts = [block for block in read_page("guide").split("```")[1::2] if block.startswith("\n")]
     assert excerpts

@@ -19,6 +19,7 @@ from tests.support.readme import PICTURE, README, ROOT, SPEC, TUTORIAL
 LIMITS = (ROOT / "docs/limits.md").read_text(encoding="utf-8")
 
 
+@pytest.mark.slow
 def test_the_readme_shows_the_spec() -> None:
     text = README.read_text(encoding="utf-8")
     assert readme.page(text) == text
@@ -32,6 +33,14 @@ def test_tutorial() -> None:
     assert readme.tutorial(text) == text
     assert "3 models, 0 not as expected" in text
     assert readme.TUTORIAL_PICTURE.read_text(encoding="utf-8") == readme.draw_tutorial_picture()
+
+
+@pytest.mark.slow
+def test_wide_ranges_page_shows_the_current_output() -> None:
+    text = readme.WIDE_RANGES.read_text(encoding="utf-8")
+    assert readme.tutorial(text, "payout.dsm") == text
+    assert "no_money_created  violated" in text
+    assert "holds for every `cents`" in text
 
 
 def test_picture() -> None:

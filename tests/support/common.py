@@ -28,6 +28,12 @@ from dsmc.ir.system import System
 ROOT = Path(__file__).parents[2]
 SPECS = sorted((ROOT / "specs").rglob("*.dsm"))
 MODELS = sorted((ROOT / "models").rglob("*.dsm"))
+#: The models whose choices cannot be enumerated, as `SPEC-MODEL`. Their files have small models too.
+WIDE_MODELS = {
+    f"{spec}-{model}"
+    for spec in ("approval_threshold", "commit_wait_ms", "refund_rounding")
+    for model in ("bug", "fixed")
+}
 
 
 def is_evening() -> bool:
@@ -86,7 +92,7 @@ def one_of_some_specs(way: str, limit: float = math.inf) -> list[Any]:
     """One small model of a third of the specs: others for each way to search, and always the same. All small
     models where there is time for everything.
     """
-    jobs = small_jobs(limit)
+    jobs = [job for job in small_jobs(limit) if job.id not in WIDE_MODELS]
     drawn = sorted(jobs, key=lambda job: sha256(f"{way} {job.id}".encode()).digest())
     one_of_each = list({job.id.partition("-")[0]: job for job in drawn}.values())
     return jobs if is_evening() else one_of_each[::3]

@@ -34,6 +34,9 @@ GALLERY = {
     "write_skew/bug/serializable": "Two doctors go off call at once.",
     "outbox/bug/shipped_once": "A crash separates a commit from its publication.",
     "fenced_lock/bug/no_stale_write": "A paused worker writes after its lease has expired.",
+    "refund_rounding/bug/within_charge": "Two rounded refunds exceed the charge by one cent.",
+    "approval_threshold/bug/large_payouts_approved": "An approval releases an amended payout.",
+    "commit_wait_ms/bug/external_consistency": "A commit waits out only one clock's error.",
     "two_phase_commit/unlogged_restart/agreement": "A restart loses the coordinator's decision.",
     "two_phase_commit/unfenced_no_faults/agreement": "A backup takes over from a slow coordinator.",
     "two_phase_commit_ends/logged_crash/not_blocked": "A coordinator crash blocks a participant.",
@@ -68,7 +71,7 @@ GALLERY = {
 _INTRODUCTION = """# Counterexamples
 
 A gallery of bugs in the shipped [models](../models), each as text, a space-time diagram (SVG), a Graphviz
-source (DOT) and JSON. Start with the first eight, which come from the [guide](../docs/guide.md). The text
+source (DOT) and JSON. Start with the first nine, which come from the [guide](../docs/guide.md). The text
 traces of all other violations are test data in [tests/golden/](../tests/golden).
 
 The traces and this page are generated, and the tests compare them with the checker's current output.

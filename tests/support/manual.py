@@ -13,11 +13,11 @@ def find_blocks(page: str, language: str) -> list[str]:
     return re.findall(rf"^```{language}\n(.*?)^```$", read_page(page), re.MULTILINE | re.DOTALL)
 
 
-#: Complete specs. The tutorial's are checked through the commands that it shows.
+#: Complete specs. Those of two pages are checked through the commands that the pages show.
 EXAMPLES = [
     text
     for path in sorted(ROOT.glob("docs/**/*.md"))
-    if path.stem != "tutorial"
+    if path.stem not in ("tutorial", "wide-ranges")
     for text in find_blocks(str(path.relative_to(ROOT / "docs").with_suffix("")), "dsm")
 ]
 #: Further specs in the same style, which are checked in the same ways.

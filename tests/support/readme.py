@@ -13,13 +13,14 @@ from pathlib import Path
 ROOT = Path(__file__).parents[2]
 README = ROOT / "README.md"
 TUTORIAL = ROOT / "docs/tutorial.md"
+WIDE_RANGES = ROOT / "docs/wide-ranges.md"
 PICTURE = ROOT / "docs/forgetful_voter.svg"
 TUTORIAL_PICTURE = ROOT / "docs/payment.svg"
 SPEC = ROOT / "specs/forgetful_voter.dsm"
 #: The arguments of `make demo`, which draws the picture.
 DEMO = 'check specs/forgetful_voter.dsm --faults "restart Voter at most 1"'
 #: Pages whose `console` blocks run from the repository root.
-GUIDES = [ROOT / "docs/analyses.md"]
+GUIDES = [ROOT / "docs/analyses.md", ROOT / "docs/guide.md"]
 
 _SPEC = re.compile(r"^```dsm\n(?:.*\n)*?```$", re.MULTILINE)
 _RUN = re.compile(r"^```console\n\$ dsmc (.*)\n((?:.*\n)*?)```$", re.MULTILINE)
@@ -53,14 +54,14 @@ def rerun_commands(text: str) -> str:
     return _RUN.sub(lambda run: f"```console\n$ dsmc {run[1]}\n{output(run[1])}```", text)
 
 
-def tutorial(text: str) -> str:
-    """The tutorial with what the tool says of the file that its reader writes."""
+def tutorial(text: str, file: str = "payment.dsm") -> str:
+    """Return a page with the current output for its specs, which the reader saves as `file`."""
     with tempfile.TemporaryDirectory() as name:
         folder = Path(name)
 
         def told(block: re.Match[str]) -> str:
             if block[1] == "dsm":
-                (folder / "payment.dsm").write_text(block[2], encoding="utf-8")
+                (folder / file).write_text(block[2], encoding="utf-8")
                 return block[0]
             command = block[2].splitlines()[0].removeprefix("$ dsmc ")
             return f"```console\n$ dsmc {command}\n{output(command, folder=folder)}```"
@@ -89,6 +90,8 @@ def draw_tutorial_picture() -> str:
 if __name__ == "__main__":
     README.write_text(page(README.read_text(encoding="utf-8")), encoding="utf-8")
     TUTORIAL.write_text(tutorial(TUTORIAL.read_text(encoding="utf-8")), encoding="utf-8")
+    wide_ranges = tutorial(WIDE_RANGES.read_text(encoding="utf-8"), "payout.dsm")
+    WIDE_RANGES.write_text(wide_ranges, encoding="utf-8")
     for guide in GUIDES:
         guide.write_text(rerun_commands(guide.read_text(encoding="utf-8")), encoding="utf-8")
     PICTURE.write_text(picture(), encoding="utf-8")

@@ -117,7 +117,7 @@ def _all_of_type(scope: Scope, written: ast.Expr, env: Env, allows_wide: bool) -
             "D306",
             written.span,
             f"cannot iterate over `{t.show(of)}`: it has {many}",
-            help="use a smaller type",
+            help="use a smaller type, or go through a collection of the values that occur",
         )
         return POISON
     return x.whole(of).at(written.span)

@@ -11,6 +11,7 @@ NAMES = [str(path.relative_to(ROOT / "specs").with_suffix("")) for path in SPECS
 _NONE = "faults {}"
 #: The lines of a model, for specs whose own models are large or do not state their size.
 SIZES = {
+    "approval_threshold": "const MAX_CENTS = 3; const THRESHOLD = 1",
     "async_paxos": "explore while network.len <= 6 and forall a in Acceptor: a.index == 0 or a.promised <= 1",
     "async_raft": "const TERMS = 1",
     "byzantine_vote": _NONE,
@@ -18,6 +19,7 @@ SIZES = {
     "causal_store": "const OPERATIONS = 1",
     "coffee_can": "const BEANS = 10",
     "commit_wait": "const UNCERTAINTY = 1",
+    "commit_wait_ms": "const MAX_MS = 3; const MAX_ERROR = 1; const WAIT_FOR_BOTH = false",
     "concurrent_sagas": "const SAGAS = 1; const STEPS = 2",
     "dedup_before_persist": "",
     "etcd_election": "const SERVERS = 2; const TERMS = 1; explore while network.len <= 3",
@@ -46,6 +48,7 @@ SIZES = {
     "quorum_store": "const N = 2",
     "raft": "const SERVERS = 2; const TERMS = 1",
     "redlock": "const NODES = 1; const TTL = 1",
+    "refund_rounding": "const MAX_CENTS = 1; const RATE = 1; const SCALE = 2",
     "retry_behind_queue": "",
     "saga_barrier": _NONE,
     "saga_late_compensation": "",
