@@ -1,0 +1,41 @@
+"""The benchmark of wide ranges reports what dsmc found, and fails on a wrong verdict."""
+
+import re
+
+import pytest
+
+from bench.wide import __main__ as wide
+from tests.support.common import list_models
+
+
+def run(monkeypatch, page, only):
+    monkeypatch.setattr(wide, "prepare", lambda *_: None)  # it only takes work out of the times
+    monkeypatch.setattr("sys.argv", ["bench", "--only", only, "--output", str(page)])
+    with pytest.raises(SystemExit) as end:
+        wide.main()
+    return end.value.code
+
+
+def test_every_design_expects_verdicts_of_its_bug_and_its_fix():
+    assert len(wide.FILES) >= 12
+    for path in wide.FILES.values():
+        assert {model.name for model in list_models(path) if model.expectations} >= {*wide.MODELS}
+
+
+@pytest.mark.slow
+def test_a_row_has_the_verdict_and_the_counts(tmp_path, monkeypatch):
+    page = tmp_path / "page.md"
+    assert run(monkeypatch, page, "approval_threshold fixed") == 0
+    assert re.search(r"\| fixed \| holds \| [\d,]+ \| [\d,]+ \| [\d.]+ \|", page.read_text())
+    assert "1 of 1 models are decided" in page.read_text()
+
+
+@pytest.mark.slow
+def test_a_wrong_verdict_fails(tmp_path, monkeypatch):
+    spec = tmp_path / "wrong.dsm"
+    spec.write_text(
+        "spec wrong\nvar x: 0..1000000000 in 0..1000000000\n"
+        "invariant low { x < 500 }\nmodel fixed { expect all hold }\n"
+    )
+    monkeypatch.setitem(wide.FILES, "wrong", spec)
+    assert run(monkeypatch, tmp_path / "page.md", "wrong fixed") == "wrong fixed: wrong verdict"
