@@ -8,7 +8,8 @@ from collections.abc import Iterable
 
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
-from dsmc.ir.expr import Apply, Expr, Lit, number, walk, whole
+from dsmc.ir.access import head_of, list_conditions
+from dsmc.ir.expr import Apply, Expr, Fold, Lit, number, walk, whole
 from dsmc.ir.joining import ends_of
 from dsmc.ir.ops import Op
 from dsmc.ir.signatures import UNBOUNDED
@@ -53,6 +54,15 @@ def count_elements(domain: Expr) -> int:
             return max(1, len(values))
         case _:
             return 1
+
+
+def count_widest_fold(system: System) -> int:
+    """Return the most values that one binder of a quantifier or comprehension goes through."""
+    roots = [*list_conditions(system), *(function.body for function in system.functions)]
+    for action in system.actions:
+        roots += (*head_of(action), *s.all_exprs(action.body))
+    folds = (part for root in roots for part in walk(root) if isinstance(part, Fold))
+    return max((count_elements(b.domain) for fold in folds for b in fold.binders), default=1)
 
 
 def _is_of_a_length(end: Expr) -> bool:

@@ -154,7 +154,7 @@ def test_unknown_says_what_was_verified_and_what_to_try(spec):
     assert report.explosion.advice[0].startswith("make A symmetric: `A.1` is named")
 
 
-def exceed_time(*_):
+def exceed_time(*_, **__):
     error = LimitReached()
     error.resource, error.limit = "time", 60
     raise error

@@ -25,7 +25,7 @@ from dsmc.engine.stop import Cause
 from dsmc.frontend.project import Job
 from dsmc.ir import system as y
 from dsmc.ir.labels import label_variable
-from dsmc.ir.width import has_wide_integer
+from dsmc.ir.width import NARROW, has_wide_integer
 from dsmc.reduce.symmetry.detect import explain_asymmetry
 
 #: A search that stopped with fewer states did not suffer from state explosion.
@@ -128,12 +128,19 @@ def _advise(report: Report) -> Iterator[str]:
 
 def _advise_lowering(report: Report) -> list[str]:
     """Rank the values by their factors. Unmeasured constants tend to matter more than faults."""
-    growth = [one for one in report.growth if one.factor >= _LEAST_GAIN]
+    wide = _list_wide_constants(report) if _is_symbolic(report) else []
+    growth = [one for one in report.growth if one.factor >= _LEAST_GAIN and one.name not in wide]
     lines = [f"lower {g.label}: {g.step} it multiplies the states by {g.text}" for g in growth]
-    if report.unmeasured:
+    if unmeasured := [name for name in report.unmeasured if name not in wide]:
         place = next((n for n, one in enumerate(growth) if one.fault), len(growth))
-        lines.insert(place, f"lower {' or '.join(report.unmeasured)}: the gain was not measured")
+        lines.insert(place, f"lower {' or '.join(unmeasured)}: the gain was not measured")
     return lines
+
+
+def _list_wide_constants(report: Report) -> list[str]:
+    """Return the constants that are too large to count nodes or operations."""
+    constants = report.configuration.constants
+    return [name for name, value in constants if value.isdecimal() and int(value) > NARROW]
 
 
 def _format_job(job: Job) -> str:

@@ -49,15 +49,21 @@ class Totals(Protocol):
 
 
 class Pauses:
-    """The work of the searches for one query, and of their pauses. `run` runs a supervisor's requests."""
+    """The work of the searches for one query, and of their pauses. `run` runs a supervisor's requests.
+
+    If the system `is_wide`, even the last level of a search can take very long.
+    """
 
     def __init__(
         self,
         totals: Totals,
         system: System,
         run: Callable[[Hunt | Preparation | SymbolicCheck], Any],
+        *,
+        is_wide: bool = False,
     ) -> None:
         self._totals, self._system, self._run = totals, system, run
+        self._is_wide = is_wide
         self._searched = self._hunted = self._side = 0.0
         #: The properties for which hunts have found a run.
         self._caught: frozenset[int] = frozenset()
@@ -79,9 +85,9 @@ class Pauses:
 
         def pause(now: Progress) -> bool:
             nonlocal growth, level
-            if has_levels and not now.frontier:
+            if has_levels and not now.frontier and not self._is_wide:
                 return False  # it is about to end
-            if has_levels and now.depth > level.depth:
+            if has_levels and now.frontier and now.depth > level.depth:
                 growth = (now.frontier / (level.frontier or 1)) ** (1 / (now.depth - level.depth))
                 level = now
             if ends_at_milestone(attempt) and (level is now or not has_levels):

@@ -180,7 +180,7 @@ class _Execution:
         #: which it was checked exhaustively.
         self._safe_steps: dict[int, int] = {}
         self._safe_faults: dict[int, str] = {}
-        self._pauses = Pauses(runner, machine.system, self.run)
+        self._pauses = Pauses(runner, machine.system, self.run, is_wide=bool(query.width))
         #: The wall time of all pauses.
         self._paused = 0.0
         self.searched_until = time.perf_counter()

@@ -27,7 +27,7 @@ from dsmc.engine.progress import Progress, Watcher
 from dsmc.engine.stop import Cause, cause_of
 from dsmc.frontend.project import Job, Overrides
 from dsmc.frontend.variants import derive
-from dsmc.ir.width import most_choices
+from dsmc.ir.width import count_widest_fold, most_choices
 from dsmc.smt.workspace import new_workspace
 from dsmc.traces.model import Trace
 
@@ -49,8 +49,8 @@ class Trial:
         smaller = derive(job, constants=overrides.constants, faults=faults, properties=selected)
         self._variant = ProgramVariant.compile(smaller, find_vacuous_guarantees)
         self.traits = self._variant.traits
-        #: The most choices of one step.
-        self.width = most_choices(self._variant.system)
+        #: The most choices of one step, times the most values that a quantifier goes through for each.
+        self.width = most_choices(self._variant.system) * count_widest_fold(self._variant.system)
         self._runner = Runner(options.limits, self._show)
         self._parent = Check(job, options, self._runner)
         self._searched, self._most, self._metered = 0.0, 0.0, measure_work()

@@ -14,16 +14,20 @@ from dsmc.search.symbolic.runs import Hit
 from dsmc.search.symbolic.store import Node, Source
 from dsmc.smt.linear.solver import OpenQueryError
 
+#: Of so many hits, the one with the simplest run is reported.
+_MOST_HITS = 6
 _WITH_CONDITION = (y.Invariant, y.Reachable, y.Transition, y.Quiescent, y.NoDeadlock)
 
 
 class Judge:
-    """Collects the first hit of each property of a goal."""
+    """Collects the first hits of each property of a goal."""
 
     def __init__(self, machine: SymbolicMachine, goal: Goal) -> None:
         self._machine, self._goal = machine, goal
         self._properties = machine.system.properties
-        self.hits: dict[int, Hit] = {}
+        #: The first few hits of each property. They are from one level, so their runs are equally long.
+        self.hits: dict[int, list[Hit]] = {}
+        self._closed: set[int] = set()
         #: The properties that could not be evaluated, each with what the engine cannot do.
         self.refused: dict[int, str] = {}
         self._tests = {
@@ -44,11 +48,23 @@ class Judge:
         """Return the properties that were evaluated everywhere so far, without a hit."""
         return self._goal.properties.difference(self.hits, self.refused)
 
+    def record(self, number: int, hit: Hit) -> None:
+        """Add a hit of a property, unless it has enough of them or shorter ones."""
+        if number not in self._closed:
+            self.hits.setdefault(number, []).append(hit)
+            if len(self.hits[number]) == _MOST_HITS:
+                self._closed.add(number)
+
+    def end_level(self) -> None:
+        """Stop evaluating the properties that have been hit."""
+        self._closed.update(self.hits)
+
     def _keep_open(self, numbers: Sequence[int]) -> list[int]:
-        return [n for n in numbers if n not in self.hits and n not in self.refused]
+        return [n for n in numbers if n not in self._closed and n not in self.refused]
 
     def _refuse(self, number: int, error: UnsupportedError) -> None:
-        self.refused[number] = describe_unsupported(error, self._properties[number].span)
+        if number not in self.hits:
+            self.refused[number] = describe_unsupported(error, self._properties[number].span)
 
     def _list_deciding(self, number: int, paths: Sequence[Path]) -> Iterator[Path]:
         """Yield the paths on which a witness is true, or on which another property is false or undefined."""
@@ -64,7 +80,7 @@ class Judge:
         for number in self._keep_open(self._of_states):
             paths = self._tests[number](state, node.region.condition)
             for path in self._list_deciding(number, paths):
-                self.hits.setdefault(number, Hit(node, path))
+                self.record(number, Hit(node, path))
 
     def judge_step(self, source: Source, action: int, step: Path) -> None:
         """Evaluate the transition properties, and whether an action fires."""
@@ -73,19 +89,19 @@ class Judge:
             prop = self._properties[number]
             if isinstance(prop, y.Fires):
                 if self._machine.system.actions[action].name in prop.actions:
-                    self.hits[number] = Hit(source.node, step)
+                    self.record(number, Hit(source.node, step))
                 continue
             paths = self._tests[number](target, step.condition, source.state)
             for path in self._list_deciding(number, paths):
                 hit = Hit(source.node, step._replace(condition=path.condition), True, target)
-                self.hits.setdefault(number, hit)
+                self.record(number, hit)
 
     def judge_rest(self, source: Source, steps: Sequence[tuple[int, Path]]) -> None:
         """Evaluate quiescence and deadlock, given every path through every action."""
         for number in self._keep_open(self._of_rest):
             try:
                 if hit := self._find_bad_rest(number, source, steps):
-                    self.hits[number] = hit
+                    self.record(number, hit)
             except UnsupportedError as error:
                 self._refuse(number, error)
             except OpenQueryError:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
+from contextlib import suppress
 from typing import NamedTuple
 
 from dsmc.backends.python.machine import PythonMachine
@@ -33,6 +34,19 @@ class Hit(NamedTuple):
     target: Values | None = None
     exclusions: Sequence[Exclusion] = ()
 
+    def list_nodes(self) -> list[Node]:
+        """Return the stored states on the way to it."""
+        return self.node.list_ancestors() if self.node else []
+
+
+class _Solution(NamedTuple):
+    """The `values` of the choices and then of the blanks along a run. `sizes` are those of the choices."""
+
+    faults: int
+    sizes: list[int]
+    hit: Hit
+    values: list[int]
+
 
 class RunBuilder:
     """Builds runs of the `concrete` machine. It computes the `hidden` variables, such as observers."""
@@ -42,22 +56,23 @@ class RunBuilder:
     ) -> None:
         self._machine, self._store, self._concrete, self._hidden = machine, store, concrete, hidden
 
-    def build(self, hit: Hit, is_wanted: Callable[[Run], bool]) -> Run:
-        """Return a run to a hit that `is_wanted`. Raises `LostTraceError`."""
-        nodes = hit.node.list_ancestors() if hit.node else []
-        try:
-            states = self._solve(nodes, hit)
-        except OpenQueryError:
-            raise LostTraceError from None
-        for path in self._follow(states):
-            has_target = hit.target is not None
-            run = Run(path[:-1], True, path[-1]) if has_target else Run(path, hit.in_step)
-            if is_wanted(run):
-                return run
+    def build(self, hits: Sequence[Hit], is_wanted: Callable[[Run], bool]) -> Run:
+        """Return the simplest run to one of the hits that `is_wanted`. Raises `LostTraceError`."""
+        solutions = []
+        for hit in hits:
+            with suppress(OpenQueryError, LostTraceError):
+                solutions.append(self._solve(hit))
+        for _, _, hit, values in sorted(solutions, key=lambda one: (one.faults, one.sizes)):
+            for path in self._follow(list(self._read(hit, iter(values)))):
+                has_target = hit.target is not None
+                run = Run(path[:-1], True, path[-1]) if has_target else Run(path, hit.in_step)
+                if is_wanted(run):
+                    return run
         raise LostTraceError
 
-    def _solve(self, nodes: Sequence[Node], hit: Hit) -> list[dict[str, Value]]:
-        """Return the states along a run, and let the concrete machine make its choices."""
+    def _solve(self, hit: Hit) -> _Solution:
+        """Find the smallest choices along the run to a hit, and the integers of its states."""
+        nodes = hit.list_nodes()
         paths = [*(node.path for node in nodes), hit.path]
         # Each step gets its own range of unknowns. The last keeps its numbers, for the exclusions.
         starts = [sum(later.condition.fresh for later in paths[n + 1 :]) for n in range(len(paths))]
@@ -76,17 +91,19 @@ class RunBuilder:
             for path, start in zip(paths, starts, strict=True)
             for term in list_terms(tuple(chosen.value for chosen in path.chosen))
         ]
+        choices = len(targets)
         for node, start in zip(nodes, starts, strict=False):
             targets += (_shift(slot, start) for slot in node.slots)
         targets += (term.linear for term in list_terms(hit.target))
         if (values := self._machine.explorer.solver.minimise(facts, targets)) is None:
             raise LostTraceError
-        return list(self._read(nodes, hit, iter(values)))
+        actions = self._machine.system.actions
+        faults = sum(not actions[node.action].origin.kind.is_own for node in nodes[1:])
+        return _Solution(faults, sorted(map(abs, values[:choices]), reverse=True), hit, values)
 
-    def _read(
-        self, nodes: Sequence[Node], hit: Hit, values: Iterator[int]
-    ) -> Iterator[dict[str, Value]]:
-        """Fill in the values in the order of `_solve`, and undo the permutations."""
+    def _read(self, hit: Hit, values: Iterator[int]) -> Iterator[dict[str, Value]]:
+        """Yield the states of a solution without permutations, and offer its choices to the machine."""
+        nodes = hit.list_nodes()
         undo: list[Permutation] = [{}]
         for node in nodes:
             undo.append(_compose_inverse(undo[-1], node.permutation))

@@ -121,10 +121,10 @@ class SymbolicSpace(StateSpace):
             if isinstance(path.result, UnsupportedError):
                 self._refuse(path.result, action)
             elif isinstance(path.result, RangeError):
-                self._judge.hits.setdefault(self.error, Hit(node, path, in_step=True))
+                self._judge.record(self.error, Hit(node, path, in_step=True))
             else:
                 for prop in path.result[1]:
-                    self._judge.hits.setdefault(prop, Hit(node, path, in_step=True))
+                    self._judge.record(prop, Hit(node, path, in_step=True))
                 yield path
 
     def _store(self, source: Source | None, action: int, path: Path, state: Values) -> None:
@@ -161,6 +161,7 @@ class SymbolicSpace(StateSpace):
             if not self._unsupported and (loop := self._loops.find_open_loop(node)):
                 self._refuse(UnsupportedError(loop.description), loop.action)
             loads.append(self.machine.count_messages(state))
+        self._judge.end_level()
         order = sorted(range(len(loads)), key=lambda n: -loads[n])[:_SUSPECTS]
         self._crowded = [self._frontier[n] for n in order if loads[n] > self._pumps.limit]
         return Event.CROWDED if self._crowded else Event.EVALUATED
@@ -190,7 +191,7 @@ class SymbolicSpace(StateSpace):
         paths = {}
         for node in self._crowded:
             with suppress(LostTraceError):
-                run = self._runs.build(Hit(node, Path(None, node.region.condition, ())), bool)
+                run = self._runs.build([Hit(node, Path(None, node.region.condition, ()))], bool)
                 paths[run.states[-1]] = run.states
         if not paths:
             return None
@@ -216,7 +217,7 @@ class SymbolicSpace(StateSpace):
         return {n: Stop(Cause.UNSUPPORTED, detail=what) for n, what in self._judge.refused.items()}
 
     def find_run(self, prop: int) -> Run:
-        """Return a concrete run to a hit, with the smallest choices."""
+        """Return a concrete run to a hit, with the fewest faults and the smallest choices."""
         return self._runs.build(self._judge.hits[prop], partial(self._decides, prop))
 
     def _decides(self, prop: int, run: Run) -> bool:

@@ -7,12 +7,12 @@ Z3's C interface, because its Python classes would take longer than Z3 itself.
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from typing import Any, NamedTuple
 
 import z3
 
-from dsmc.base.limits import poll
+from dsmc.base.limits import Interrupts, poll
 from dsmc.base.work import RESOURCE_UNITS, add_work
 from dsmc.smt.interrupts import heeded
 from dsmc.smt.linear.constraints import (
@@ -119,12 +119,13 @@ class LinearSolver:
         best, low = find(), 0
         assert best is not None
         middle = abs(best) - 1  # the first value is often the only one
-        while low < abs(best):
-            found = find(_compare(target, AT_MOST, middle), _compare(target, AT_LEAST, -middle))
-            best, low = (best, middle + 1) if found is None else (found, low)
-            middle = min((low + abs(best)) // 2, 256 * low)
-        if best < 0 and find(_compare(target, EQUAL, -best)) is not None:
-            best = -best
+        with suppress(OpenQueryError):  # a larger value is better than no solution
+            while low < abs(best):
+                found = find(_compare(target, AT_MOST, middle), _compare(target, AT_LEAST, -middle))
+                best, low = (best, middle + 1) if found is None else (found, low)
+                middle = min((low + abs(best)) // 2, 256 * low)
+            if best < 0 and find(_compare(target, EQUAL, -best)) is not None:
+                best = -best
         self._add([_compare(target, EQUAL, best)])
         return best
 
@@ -149,8 +150,10 @@ class LinearSolver:
         poll()
         self.queries += 1
         add_work(_WORK_PER_QUERY)
-        answer = z3.Z3_solver_check(self._ref, self._solver.solver)
+        with Interrupts(self._solver.interrupt):
+            answer = z3.Z3_solver_check(self._ref, self._solver.solver)
         if answer == z3.Z3_L_UNDEF:
+            poll()
             add_work(QUERY_WORK)
             raise OpenQueryError
         return bool(answer == z3.Z3_L_TRUE)

@@ -7,6 +7,7 @@ from itertools import pairwise
 from typing import TypeAlias
 
 from dsmc.ir.evaluate import sort_key
+from dsmc.ir.width import has_wide_integer
 from dsmc.traces.minimal.acts import Act
 
 #: The numbers of faults, steps, interrupted steps and switches between nodes; then the chosen values.
@@ -28,7 +29,9 @@ def switches(acts: Sequence[Act]) -> int:
 def _values(acts: Sequence[Act]) -> Iterator[int]:
     for act in acts:
         for _, value, of in act.labels:
-            yield from _numbers(sort_key(of, value))
+            numbers = _numbers(sort_key(of, value))
+            # A wide value is small if it is near zero, which the lowest value of its range seldom is.
+            yield from (2 * abs(n) - (n > 0) for n in numbers) if has_wide_integer(of) else numbers
 
 
 def _numbers(key: object) -> Iterator[int]:

@@ -15,6 +15,7 @@ from dsmc.ir.access import variables_in
 from dsmc.ir.evaluate import field
 from dsmc.ir.ops import Op
 from dsmc.ir.protocol import Program
+from dsmc.ir.width import has_wide_integer
 from dsmc.traces.model import Trace
 
 _OUT_OF_RANGE = re.compile(r"(-?\d+) is not in -?\d+\.\.(-?\d+)")
@@ -49,6 +50,8 @@ def advise_on_counter(program: Program, trace: Trace, system: y.System) -> Itera
         return
     counter, variable = max(found, key=lambda pair: pair[0].values[-1])
     increments = [e.value for one in sums for e in one.args if isinstance(e, x.Lit)]
+    if not increments and has_wide_integer(variable.type):  # the sum of some amounts, not a counter
+        return
     limit = high + 1 - max((wanted - counter.values[-1], *(n for n in increments if n <= high)))
     bound = (
         "".join(f"forall {binder}: " for binder in counter.binders) + f"{counter.path} < {limit}"
