@@ -51,7 +51,7 @@ print(any(name.startswith(prefixes) for name in sys.modules))"""
 @pytest.mark.parametrize("top", [100, 10_000])
 def test_a_moderate_range_keeps_its_explicit_counts(run, top):
     text = f"action put(v in 0..{top}) when n == 0 {{ n := 1; x := v }}\n"
-    report = run(text + f"invariant low {{ x + n <= {top + 1} }}", to_the_end=True)
+    report = run(text + f"invariant low {{ x + n <= {top + 1} }}")
     assert words(report) == {"low": "holds"}
     assert report.statistics.engine.name != "symbolic"
     assert size(report) == (top + 2, top + 1)

@@ -30,7 +30,7 @@ _COVERED = 0.2
 #: Below these, a lower bound on a growth factor says too little, and an exact factor is no growth.
 _LEAST_BOUND, _LEAST_FACTOR = 2.0, 1.1
 #: `seek` skips an instance with more choices in one step, because replaying its runs is no counted work.
-_WIDEST_SOUGHT = 1 << 16
+_WIDEST_SOUGHT = 1 << 10
 
 
 class Trials:

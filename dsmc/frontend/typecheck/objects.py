@@ -38,10 +38,15 @@ def _kv(key: Type, value: Type) -> tuple[Method, ...]:
     return Method("put", (key, value), None), Method("get", (key,), t.Option(value))
 
 
+def _set_of(element: Type) -> Type:
+    """A bit vector, unless the elements are too many to list."""
+    return t.Set(element) if (t.size(element) or 0) <= t.MAX_DOMAIN else t.set_of(element)
+
+
 def _set(element: Type) -> tuple[Method, ...]:
     return (
         Method("add", (element,), None), Method("remove", (element,), None),
-        Method("contains", (element,), t.BOOL), Method("read", (), t.Set(element)),
+        Method("contains", (element,), t.BOOL), Method("read", (), _set_of(element)),
     )  # fmt: skip
 
 
@@ -80,7 +85,7 @@ OBJECTS: dict[str, Object] = {
     "queue": Object(
         1, lambda of: (Method("enqueue", (of,), None), Method("dequeue", (), t.Option(of)))
     ),
-    "set": Object(1, _set, t.Set),
+    "set": Object(1, _set, _set_of),
     "lock": Object(0, lambda: (Method("acquire", (), None), Method("release", (), None))),
     "transactions": Object(2, _transactions, lambda _, value: t.Option(value), done=True),
     "broadcast": Object(

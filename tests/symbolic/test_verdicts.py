@@ -1,0 +1,123 @@
+"""Verdicts and counterexamples of the symbolic engine at real width, through a whole check."""
+
+import pytest
+
+from dsmc.checker.api import Options, check, load
+from dsmc.checker.plan import race
+from dsmc.engine.outcome import Limits, Verdict
+from dsmc.engine.stop import Cause, cause_of
+from dsmc.reports.commands.check import report_text
+from dsmc.reports.json import as_data
+from dsmc.search.symbolic import loops
+
+HEAD = "const TOP = 1000000000\ntype Money = 0..TOP\n"
+
+
+@pytest.fixture
+def run(spec):
+    def run(text, **options):
+        (job,) = load(spec(HEAD + text))
+        return check(job, Options(threads=1, handler_coverage=False, **options), on_smaller=None)
+
+    return run
+
+
+def test_the_report_shows_what_z3_did(run):
+    report = run("""var x: Money = 0
+        action add(cents in Money) when x + cents in Money { x += cents }
+        invariant fits { x <= TOP }""")
+    pruned = report.statistics.pruned
+    assert pruned > 0
+    line = f"holds for every `cents` in 0..1,000,000,000; 2 symbolic states; Z3 pruned {pruned} branches"
+    assert line in report_text(report)
+    data = as_data(report)["symbolic"]
+    assert data["choices"] == [{"name": "cents", "values": "0..1,000,000,000"}]
+    assert (data["states"], data["pruned"]) == (2, pruned)
+
+
+@pytest.mark.parametrize(
+    ("condition", "smallest"),
+    [("t > -500 and t < 900", -500), ("t > -900 and t < 500", 500), ("t mod 1000 != 999", -1)],
+)
+def test_a_counterexample_has_the_value_nearest_to_zero(run, condition, smallest):
+    report = run(f"""var t: -TOP..TOP = 0
+        action put(a in -TOP..TOP) when t == 0 {{ t := a }}
+        invariant i {{ {condition} }}""")
+    assert report.result("i").trace.states[-1]["t"] == smallest
+
+
+@pytest.mark.parametrize(("lost", "verdict"), [(-1, Verdict.HOLDS), (777777, Verdict.VIOLATED)])
+def test_a_set_of_wide_values_can_be_read(run, lost, verdict):
+    report = run(f"""history h: set<Money> = {{5}}
+        role C {{
+          var s: set<Money> = {{5}}
+          process {{
+            pick v in Money
+            begin h.add(v); if v != {lost} {{ s += v }}; end h.add
+            begin h.read; end h.read -> s
+          }}
+        }}
+        guarantee linearizable(h)""")
+    assert report.result("linearizable").verdict is verdict
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("limit", "verdict"), [("TOP", Verdict.HOLDS), (500000, Verdict.VIOLATED)])
+def test_liveness_is_decided_if_every_run_ends(run, limit, verdict):
+    report = run(f"""message Pay(cents: Money)
+        message Ok
+        role Client {{
+          var paid: bool = false
+          process {{ pick c in Money; send Pay(c) to Bank; receive {{ Ok {{ paid := true }} }} }}
+        }}
+        role Bank {{ on Pay(cents) {{ if cents <= {limit} {{ reply Ok }} }} }}
+        eventually done {{ Client.1.paid }}""")
+    assert report.result("done").verdict is verdict
+
+
+def test_other_liveness_is_unknown(run):
+    report = run("""var x: Money = 0
+        fair action put(v in Money) { x := v }
+        eventually done { x == 7 }
+        invariant fits { x + x <= 2 * TOP }""")
+    assert report.result("fits").verdict is Verdict.HOLDS
+    assert cause_of(report.result("done").note) is Cause.UNSUPPORTED
+
+
+def test_a_loop_that_collects_wide_values_is_unknown(run, monkeypatch):
+    monkeypatch.setattr(loops, "MOST_WORK", 0.0)
+    report = run("""var seen: set<Money> = {}
+        action add(v in Money) { seen += v }
+        invariant fits { forall v in seen: v + v <= 2 * TOP }""")
+    note = report.result("fits").note
+    assert "keeps adding wide values" in note
+    assert ":4" in note
+
+
+MILLION = """var a: 0..1000000 = 0
+    var b: 0..1000000 = 0
+    action put(v in 0..1000000) { b := a; a := v }
+    invariant apart { a - b != 1000001 }"""
+
+
+@pytest.mark.slow
+def test_the_symbolic_engine_takes_over_from_a_long_search(run, monkeypatch):
+    monkeypatch.setattr(race, "_STARTS", (race._Start(0, work=0.01, states=100_000, budget=5.0),))
+    report = run(MILLION)
+    assert report.result("apart").verdict is Verdict.HOLDS
+    assert report.attempts[0].statistics.engine.name == "python"
+    assert report.statistics.engine.name == "symbolic"
+
+
+def test_the_symbolic_engine_takes_over_at_a_limit_on_states(run):
+    report = run(MILLION, limits=Limits(100))
+    assert report.result("apart").verdict is Verdict.HOLDS
+    assert report.statistics.engine.name == "symbolic"
+
+
+def test_a_range_that_is_wide_only_in_some_state_goes_to_the_symbolic_engine(run):
+    report = run("""var left: Money = TOP
+        action spend(cents in 0..left) { left -= cents }
+        reachable odd { left == 12345 }""")
+    assert report.result("odd").steps == 1
+    assert report.statistics.engine.name == "symbolic"
