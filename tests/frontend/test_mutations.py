@@ -185,7 +185,9 @@ def test_a_mutated_model_is_understood_or_refused(
                         seen.add(_settings(job))
                         compile_job(job)
             except Mistakes as mistakes:
-                assert_good(mistakes.diagnostics)
+                # A file with a NUL byte is not text, so it has no line to show.
+                if "\0" not in mutant or mistakes.diagnostics[0].code != "D702":
+                    assert_good(mistakes.diagnostics)
 
 
 def _remember(monkeypatch: pytest.MonkeyPatch) -> None:
