@@ -14,7 +14,7 @@ from dsmc.checker.results import LogEntry, Result, Surprise
 from dsmc.engine.outcome import Limits, Rounds, SearchConfig, Statistics, Verdict
 from dsmc.engine.stop import RESUMABLE, Cause, cause_of
 from dsmc.frontend.project import Job
-from dsmc.ir.expr import TRUE, conjuncts
+from dsmc.ir.expr import list_written_conjuncts
 from dsmc.ir.system import System
 from dsmc.reduce.plan import Reductions
 
@@ -292,4 +292,4 @@ def count_most_states(reported: Statistics, attempts: Iterable[LogEntry]) -> int
 
 def within(system: System) -> str:
     """The bound of the states of a system, as it was written; empty without one."""
-    return " and ".join(c.span.text for c in conjuncts(system.within) if c != TRUE)
+    return " and ".join(part.span.text for part in list_written_conjuncts(system.within))

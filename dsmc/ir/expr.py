@@ -418,6 +418,17 @@ def conjuncts(e: Expr) -> list[Expr]:
     return [] if e == TRUE else [e]
 
 
+def list_written_conjuncts(e: Expr) -> list[Expr]:
+    """Return the parts that `and` joins in the spec. `x in 1..9` is one, although it becomes two."""
+    parts: list[Expr] = []
+    for part in conjuncts(e):
+        if parts and part.span.text and part.span == parts[-1].span:
+            parts[-1] = conjunction([parts[-1], part])
+        else:
+            parts.append(part)
+    return parts
+
+
 def negation(e: Expr) -> Expr:
     """`not e`"""
     return Apply(Op.NOT, (e,), t.BOOL).at(e.span)

@@ -22,6 +22,27 @@ def run(spec):
     return run
 
 
+def test_a_false_test_of_a_range_is_quoted_whole(spec):
+    (job,) = load(
+        spec("""const TOP = 9
+        role A {
+          var x: 0..3 = 0
+          var y: 0..3 = 0
+          process { await x + y in 5..TOP; x := 1; y := 1 }
+        }
+        no deadlock""")
+    )
+    assert "`x + y in 5..TOP` is false: `x + y` is 0" in check(job).results[0].trace.render("text")
+
+
+def test_a_range_is_quoted_whole_in_a_bound_and_in_the_coverage(run):
+    text = "var x: 0..9 = 3\naction reset when x in 0..1 { x := 0 }\nexplore while x in 0..8"
+    report = run(text, coverage=True)
+    assert "within `x in 0..8`\n" in report_text(report)
+    assert [span.text for span in report.coverage.never_true] == ["x in 0..1"]
+    assert not report.coverage.never_false
+
+
 def test_the_report_shows_what_z3_did(run):
     report = run("""var x: Money = 0
         action add(cents in Money) when x + cents in Money { x += cents }

@@ -85,7 +85,7 @@ def _explain_action(
         return
     control = {v.name for v in system.variables if v.purpose in (Purpose.COUNTER, Purpose.LOOP)}
     first = next((role.first for role in system.roles if role.name == origin.role), 0)
-    parts = x.conjuncts(action.guard)
+    parts = x.list_written_conjuncts(action.guard)
     position = [part for part in parts if _read([part]) & control and not part.span.text]
     if not instances and origin.kind is not Kind.FAULT:
         filters = [said(p.where.span) for p in action.params if not n.is_own(p.name)]

@@ -81,9 +81,21 @@ def mutate_node(node: Node) -> Iterator[Mutation]:
 
 
 def mutate_guard(guard: x.Expr) -> Iterator[Mutation]:
-    """Yield the removal of each conjunct of a guard."""
-    for part in x.conjuncts(guard):
-        yield _describe("guard", part, NOTHING, Edit.REMOVE_CONDITION)
+    """Yield the removal of each conjunct of a guard, and of each bound of `x in low..high`."""
+    for part in x.list_written_conjuncts(guard):
+        for site in _list_bounds(part) or (part,):
+            yield _describe("guard", site, NOTHING, Edit.REMOVE_CONDITION)
+
+
+def _list_bounds(test: x.Expr) -> tuple[x.Expr, ...]:
+    """Return the ends of the range in `x in low..high`, and nothing for any other condition."""
+    match x.conjuncts(test):
+        case [x.Apply(Op.LE, (low, _)), x.Apply(Op.LE, (_, high))] if (
+            low.span.source is test.span.source
+            and test.span.start < low.span.start < high.span.start < test.span.end
+        ):
+            return low, high
+    return ()
 
 
 def _describe(rule: str, node: Node, after: str, edit: Edit) -> Mutation:

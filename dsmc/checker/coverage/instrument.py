@@ -217,7 +217,7 @@ class Instrument:
     def _guard(self, action: y.Action) -> None:
         """For each condition that was written: is it true, and false, where those before are true?"""
         before: list[x.Expr] = []
-        for part in x.conjuncts(action.guard):
+        for part in x.list_written_conjuncts(action.guard):
             if part.span.source.name and part.span not in self._hidden:
                 yes, no = self._guards.setdefault(part.span, ([], []))
                 yes.append(self._asked(action, [*before, part]))

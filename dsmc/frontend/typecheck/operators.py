@@ -184,13 +184,16 @@ def _membership(scope: Scope, e: ast.Binary, env: Env) -> x.Expr:
         case ast.SetValue(items) if items and not isinstance(left.type, t.Unknown):
             return _one_of(scope, left, items, env, e.span)
         case ast.Interval() as interval if isinstance(left.type, t.Int):
-            return share(scope, lambda one: _is_between(scope, one, interval, env, e.span), left)
+            low, high = (
+                expressions.infer(scope, end, env) for end in (interval.low, interval.high)
+            )
+            return _compare_with_ends(scope, left, (low, high), e.span)
         case _:
             few = (t.size(left.type) or t.MAX_DENSE + 1) <= t.MAX_DENSE
             hint, is_number = t.Set(left.type) if few else None, isinstance(left.type, t.Int)
             right = binding.domain(scope, e.right, env, hint, allows_wide=is_number)
             if is_number and count_elements(right) > t.MAX_DOMAIN and (ends := ends_of(right)):
-                return share(scope, lambda one: _compare_with_ends(scope, one, ends, e.span), left)
+                return _compare_with_ends(scope, left, ends, e.span)
             if present := partial_maps.has_key(scope, left, right):
                 return present.at(e.span)
             if not few and isinstance(right.type, t.Set):
@@ -198,23 +201,16 @@ def _membership(scope: Scope, e: ast.Binary, env: Env) -> x.Expr:
             return apply(scope, (Form.INFIX, "in"), [left, right], e.span)
 
 
-def _is_between(scope: Scope, value: x.Expr, ends: ast.Interval, env: Env, span: Span) -> x.Expr:
-    low, high = (expressions.infer(scope, end, env) for end in (ends.low, ends.high))
-    spans = ends.low.span, ends.high.span
-    return _compare_with_ends(scope, value, (low, high), span, spans)
+def _compare_with_ends(scope: Scope, value: x.Expr, ends: Sequence[x.Expr], span: Span) -> x.Expr:
+    """Return that a value lies in a range. An explanation quotes the whole test for either comparison."""
+    low, high = ends
 
+    def compare(one: x.Expr) -> x.Expr:
+        above = apply(scope, (Form.INFIX, "<="), [low, one], span)
+        below = apply(scope, (Form.INFIX, "<="), [one, high], span)
+        return apply(scope, (Form.INFIX, "and"), [above, below], span)
 
-def _compare_with_ends(
-    scope: Scope,
-    value: x.Expr,
-    ends: tuple[x.Expr, x.Expr],
-    span: Span,
-    spans: tuple[Span, Span] | None = None,
-) -> x.Expr:
-    low_span, high_span = spans or (span, span)
-    above = apply(scope, (Form.INFIX, "<="), [ends[0], value], low_span)
-    below = apply(scope, (Form.INFIX, "<="), [value, ends[1]], high_span)
-    return apply(scope, (Form.INFIX, "and"), [above, below], span)
+    return share(scope, compare, value)
 
 
 def _narrowed(scope: Scope, left: x.Expr, right: x.Expr, span: Span) -> x.Expr:
