@@ -16,7 +16,7 @@ from dsmc.ir.types import Value
 from dsmc.traces.explanation.why import Why
 from dsmc.traces.record.data import Lane, Message
 from dsmc.traces.record.phrases import Phrase, fill, join
-from dsmc.traces.wording.blocked import Names, choices, is_false
+from dsmc.traces.wording.blocked import Names, choices, is_bound, is_false
 from dsmc.traces.wording.conditions import (
     describe_inline,
 )
@@ -124,7 +124,7 @@ def _wrong(world: World, action: Action, names: Names) -> x.Expr | None:
 
 def _is_it(world: World, receipt: s.Mark, names: Names, message: Message) -> bool:
     """Does the step take the message?"""
-    if not all(x.free_names(part) <= names.keys() for part in receipt.args):
+    if not all(is_bound(part, names) for part in receipt.args):
         return False
     values: list[Value] = []
     try:
