@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from dsmc.analyses.selfcheck_smt import is_not_found, proof, runs
-from dsmc.backends.python.enumeration import is_too_wide
+from dsmc.backends.python.enumeration import may_enumerate
 from dsmc.base.frozen import Frozen, replace
 from dsmc.checker.api import Options, Report, check_program, program_of
 from dsmc.checker.results import Result
@@ -205,10 +205,10 @@ def selfcheck(
 
 
 def list_ways(system: System) -> Sequence[Way]:
-    """Return the ways that apply. The explicit engines are left out if the choices are too wide."""
+    """Return the ways that apply. The explicit engines are left out if they cannot enumerate a choice."""
     if not list_wide_choices(system):
         return WAYS
-    if is_too_wide(system):
+    if not may_enumerate(system):
         return (*SYMBOLIC_WAYS, *(way for way in WAYS if way.formulas))
     return (*WAYS, *(replace(way, is_optional=True) for way in SYMBOLIC_WAYS))
 

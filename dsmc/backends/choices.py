@@ -70,7 +70,7 @@ def check_listed(system: System) -> None:
             check_count(_count_fewest(choice.domain), limit, span=choice.domain.span)
 
 
-def can_enumerate(system: System, most: int = _MOST_COMBINATIONS) -> bool:
+def can_enumerate(system: System, most: float = _MOST_COMBINATIONS) -> bool:
     """Return whether the explicit engines may get through every step. A state may still prove them wrong."""
     domains = (choice.domain for step in _list_steps(system) for choice in list_choices(*step))
     is_allowed = all(_count_fewest(domain) <= find_limit(domain) for domain in domains)

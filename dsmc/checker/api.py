@@ -10,7 +10,7 @@ from collections.abc import Callable
 from contextlib import ExitStack, suppress
 from pathlib import Path
 
-from dsmc.backends.choices import can_enumerate
+from dsmc.backends.python.enumeration import may_enumerate
 from dsmc.backends.python.wide import needs_sampling
 from dsmc.base.aliases import forward
 from dsmc.base.diagnostics import Diagnostic, Mistakes
@@ -260,7 +260,7 @@ def _compare_expectations(report: Report, system: System) -> Report:
 def _has_countless_steps(report: Report) -> bool:
     """Did the check need the symbolic engine for wide choices?"""
     is_symbolic = report.statistics.engine.name == "symbolic"
-    return needs_sampling(report.system) and (is_symbolic or not can_enumerate(report.system))
+    return needs_sampling(report.system) and (is_symbolic or not may_enumerate(report.system))
 
 
 @phase("coverage")

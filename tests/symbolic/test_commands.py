@@ -17,6 +17,7 @@ from dsmc.checker.api import Options, check, load
 from dsmc.cli import main
 from dsmc.engine.outcome import Limits, Verdict
 from dsmc.engine.simulate import Plan
+from dsmc.frontend.compile import compile_job
 
 MONEY = "const TOP = 1000000000\ntype Money = 0..TOP\n"
 PAY = f"""{MONEY}const LIMIT = 5000
@@ -131,6 +132,17 @@ def test_a_command_that_must_enumerate_says_so(spec, command, code):
     result = run(*command.split(), spec(PAY))
     assert result.exit_code == 2
     assert f"error[{code}]" in result.output
+
+
+def test_a_command_that_cannot_sample_enumerates_a_moderate_range(spec):
+    path = spec(
+        """var seen: bool = false
+        action put(m in 0..200000) when m mod 100000 == 7 { seen := true }
+        invariant never { not seen }"""
+    )
+    assert run("graph", path).exit_code == 0
+    assert "D720" not in run("check", "--strategy", "lineage", path).output
+    assert list_ways(compile_job(load(path)[0]))[: len(WAYS)] == WAYS
 
 
 def test_a_wide_record_is_not_lowered_to_a_table(spec):

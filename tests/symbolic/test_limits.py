@@ -57,6 +57,15 @@ def test_a_moderate_range_keeps_its_explicit_counts(run, top):
     assert size(report) == (top + 2, top + 1)
 
 
+@pytest.mark.slow
+@pytest.mark.parametrize("to_the_end", [False, True])
+def test_a_condition_on_the_first_choice_can_leave_few_combinations(run, to_the_end):
+    text = "action put(v in 0..70000, w in 0..70000) when n == 0 and v * v == 49 { n := 1; x := w mod 2 }\n"
+    report = run(text + "invariant low { x < 2 }", to_the_end=to_the_end)
+    assert words(report) == {"low": "holds"}
+    assert size(report) == (3, 70_001)
+
+
 UNSUPPORTED = {
     "a product of unknowns": "action put(v in 0..TOP, w in 0..TOP) when v * w <= 7 { x := v }",
     "a loop or quantifier over": (

@@ -249,6 +249,31 @@ def test_a_run_of_a_smaller_instance_is_replayed_by_its_choices(spec):
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize(
+    ("top", "guard", "is_fair"),
+    [
+        (10_000, "m > x * 100 and m < TOP", False),
+        (10**9, "m > x * 100 and m < TOP", False),
+        (10_000, "m * m == 10000", False),
+        (10_000, "m * m == 10001", True),
+        (10**9, "m > TOP + x", True),
+    ],
+)
+def test_a_lasso_must_be_fair_to_the_values_that_are_not_sampled(spec, top, guard, is_fair):
+    path = spec(
+        f"""const TOP = {top}
+        var x: 3..4 = 3
+        var done: bool = false
+        fair action flip when not done {{ x := 7 - x }}
+        fair action finish(m in 0..TOP) when not done and {guard} {{ done := true }}
+        ltl ends {{ eventually done }}"""
+    )
+    (small,), (large,) = load(path, Overrides(("TOP=6",))), load(path)
+    trace, machine = check(small).results[0].trace, build_machine(compile_job(large))
+    assert (retrace(machine, 0, trace) is not None) == is_fair
+
+
+@pytest.mark.slow
 def test_a_smaller_instance_finds_a_bug_behind_a_product(spec):
     text = """const TOP = 1000000
         var area: 0..TOP * TOP = 0

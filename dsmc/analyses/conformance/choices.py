@@ -13,6 +13,7 @@ from bisect import bisect_left
 from collections.abc import Hashable, Iterable, Iterator, Sequence
 from typing import TypeVar
 
+from dsmc.backends.choices import MAX_CHOICES
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
 from dsmc.ir import expr as x
@@ -26,8 +27,6 @@ from dsmc.ir.ops import Op
 _Choice = TypeVar("_Choice", y.Param, s.Pick)
 #: A type with more values than this is wide.
 _WIDE = 100
-#: The limit on a choice is lifted only if it has at most this many values.
-_MOST_TRIED = 1 << 20
 _COMPARISONS = (Op.EQ, Op.NE, Op.LT, Op.LE, Op.GT, Op.GE)
 #: The operators that move the elements of a collection without looking at them.
 _COPYING = (Op.BAG_ADD, Op.BAG_LEN, Op.LEN, Op.FIRST, Op.LAST, Op.CONCAT)
@@ -51,7 +50,7 @@ class Choices:
     def can_offer_all(self) -> bool:
         """Are the values of each choice few enough to try them all?"""
         return all(
-            values.stop - values.start <= _MOST_TRIED for _, values in self._domains.values()
+            values.stop - values.start <= MAX_CHOICES for _, values in self._domains.values()
         )
 
     def narrow(self, system: y.System) -> y.System:

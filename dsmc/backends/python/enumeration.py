@@ -1,17 +1,24 @@
-"""Decides whether the commands that list every step of a state can afford a system's wide choices."""
+"""Decides whether a command can afford to list every step of a system with wide choices.
+
+A command that could sample instead asks `is_too_wide`. One that has no other way asks `may_enumerate`.
+"""
 
 from __future__ import annotations
 
-from collections.abc import Sized
+import math
+from collections.abc import Iterable, Sized
 from contextlib import suppress
 from typing import Any
 
 from dsmc.backends.choices import TooManyChoices, can_enumerate
+from dsmc.backends.codec import Register, members
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.diagnostics import Diagnostic
 from dsmc.base.frozen import replace
+from dsmc.base.limits import polled
 from dsmc.engine.growing import EnoughError, Growing
 from dsmc.engine.splitmix import SplitMix
+from dsmc.ir import types as t
 from dsmc.ir.system import System
 from dsmc.ir.width import count_elements, list_wide_choices, most_choices
 
@@ -20,6 +27,8 @@ MOST_STEPS, MOST_STARTS = 1 << 17, 1 << 22
 #: The random runs that measure ranges whose ends depend on the state: their number, their length, and
 #: the most successors that they list in all.
 _RUNS, _DEPTH, _WORK = 10, 50, 200_000
+#: The most values that their wide choices may try in one state. The runs also end after so many in all.
+_MOST_TRIED = 1 << 23
 
 
 def is_too_wide(system: System) -> bool:
@@ -33,14 +42,28 @@ def is_too_wide(system: System) -> bool:
     if not (can_enumerate(steps, MOST_STEPS) and can_enumerate(starts, MOST_STARTS)):
         return True
     with suppress(EnoughError, TooManyChoices):
-        _take_trial_runs(PythonMachine(system))
+        _take_trial_runs(system)
         return False
     return True
 
 
+def may_enumerate(system: System) -> bool:
+    """Return whether the explicit engines are likely to get through each step, however slowly.
+
+    The choices of a step may have countless combinations, of which a condition on the first leaves few.
+    """
+    if can_enumerate(system):
+        return True
+    if not can_enumerate(system, math.inf):
+        return False
+    with suppress(EnoughError, TooManyChoices):
+        return _take_trial_runs(system) > 0
+    return False
+
+
 def refuse_too_wide(system: System, task: str) -> None:
-    """Raise `TooManyChoices` if the system is too wide for a task, such as "draw the state graph"."""
-    if is_too_wide(system):
+    """Raise `TooManyChoices` if wide choices rule out a task, such as "draw the state graph"."""
+    if list_wide_choices(system) and not may_enumerate(system):
         widest = max(list_wide_choices(system), key=lambda choice: count_elements(choice.domain))
         message = f"cannot {task}: this choice has too many values to list"
         help = (
@@ -50,21 +73,39 @@ def refuse_too_wide(system: System, task: str) -> None:
         raise TooManyChoices((Diagnostic("D306", message, widest.domain.span, "", help),))
 
 
-def _take_trial_runs(machine: PythonMachine) -> None:
-    """Raise `EnoughError` if a few random runs meet a state with too many steps."""
+class _ValueCounter:
+    """Counts the values that wide choices try. Raises `EnoughError` if one state needs too many."""
+
+    def __init__(self) -> None:
+        self.total = self.before_state = 0
+
+    def list_values(self, of: t.Type, _state: object, *ends: int) -> Iterable[Register]:
+        """Return all values of a choice. This is a `Sampler`."""
+        self.total += max(0, ends[1] - ends[0] + 1) if ends else t.size(of) or 0
+        if self.total - self.before_state > _MOST_TRIED:
+            raise EnoughError
+        return polled(range(ends[0], ends[1] + 1) if ends else members(of))
+
+
+def _take_trial_runs(system: System) -> int:
+    """Return how many wide values a few random runs try. Raises `EnoughError` if a state has too many."""
+    counter = _ValueCounter()
+    machine = PythonMachine(system, counter.list_values)
     starts, work = machine.initial(_make_bounded_list(MOST_STARTS))[0], 0
     for number in range(_RUNS if starts else 0):
         random = SplitMix(0, number)
         state = random.choice(starts)
         for _ in range(_DEPTH):
+            counter.before_state = counter.total
             choices = machine.choices(state, _make_bounded_list(MOST_STEPS))
             work += len(choices)
-            if work > _WORK:
-                return
+            if work > _WORK or counter.total > _MOST_TRIED:
+                return counter.total
             if not choices:
                 break
             action = random.choice(sorted({choice.action for choice in choices}))
             state = random.choice([one for one in choices if one.action == action]).target
+    return counter.total
 
 
 def _make_bounded_list(most: int) -> list[Any]:

@@ -182,6 +182,10 @@ class PythonMachine:
         """Return whether it has every successor of a state, or with None every initial state."""
         return True
 
+    def has_all_fair_steps(self, state: State) -> bool:
+        """Return whether its steps from a state show every fairness constraint that is enabled there."""
+        return True
+
     def count_samples(self) -> int:
         """Return a number that grows whenever `offer` or `admit` adds steps."""
         return 0

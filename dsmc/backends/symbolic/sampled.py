@@ -18,8 +18,9 @@ from itertools import pairwise
 from random import Random
 from typing import Any, TypeAlias
 
-from dsmc.backends.choices import can_enumerate, check_count
+from dsmc.backends.choices import check_count
 from dsmc.backends.codec import Register, encode, members
+from dsmc.backends.python.enumeration import may_enumerate
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.backends.symbolic.machine import SymbolicMachine, Values
 from dsmc.backends.symbolic.paths import (
@@ -38,9 +39,9 @@ from dsmc.engine.machine import State
 from dsmc.ir import types as t
 from dsmc.ir.history import UNDECIDED
 from dsmc.ir.random_values import draw_between, draw_value
-from dsmc.ir.system import System
+from dsmc.ir.system import Fairness, System
 from dsmc.ir.types import Type, Value
-from dsmc.ir.width import NARROW, chooses_widely, has_wide_integer
+from dsmc.ir.width import NARROW, chooses_widely, has_wide_integer, is_wide_domain
 from dsmc.smt.linear.constraints import Linear, collect_intervals, estimate_interval, is_finite
 from dsmc.smt.linear.solver import LinearSolver, OpenQueryError
 
@@ -121,6 +122,23 @@ class SampledMachine(PythonMachine):
         terms = list_terms((path.result[0], observed))
         return all(len(solver.list_values(constraints, term.linear, 2)) == 1 for term in terms)
 
+    def has_all_fair_steps(self, state: State) -> bool:
+        """See `PythonMachine`. A fair action has one constraint for each value of its parameters."""
+        values = self._decode_values(state)
+        for number in self._wide_actions:
+            action = self.system.actions[number]
+            if action.fairness is Fairness.NONE:
+                continue
+            paths = self._symbolic.list_steps(number, values, Condition())
+            if any(isinstance(path.result, UnsupportedError) for path in paths):
+                return False
+            has_wide_key = any(
+                is_wide_domain(p.domain) for p in action.params if p.name in action.key
+            )
+            if has_wide_key and any(s.target != state for s in self.steps_from(state, [action])):
+                return False
+        return True
+
     def count_samples(self) -> int:
         """See `PythonMachine`."""
         return sum(map(len, self._offers.values())) + len(self._enumerated)
@@ -128,10 +146,14 @@ class SampledMachine(PythonMachine):
     def _list_successors(self, state: State | None) -> list[State]:
         return self.initial()[0] if state is None else expand(self, state).successors
 
+    @cached_property
+    def _may_enumerate(self) -> bool:
+        return may_enumerate(self.system)
+
     def _may_miss(self, here: State | None) -> bool:
         """A value that only an observer sees, or that needs an unsupported operation, must be searched."""
         may_be_missed = here in self._unsupported or self.system.observers
-        return bool(may_be_missed) and can_enumerate(self.system)
+        return bool(may_be_missed) and self._may_enumerate
 
     # ------------------------------------------------------------ the values of a choice
 
@@ -252,9 +274,7 @@ class SampledMachine(PythonMachine):
         exact = self.exact
         if state not in self._unsupported:
             return bool({**exact.rest_deciders, **exact.stuck_deciders}[number](state))
-        return can_enumerate(self.system) and number in expand(exact, state).judge_end(
-            number.__eq__
-        )
+        return self._may_enumerate and number in expand(exact, state).judge_end(number.__eq__)
 
 
 def _record(offers: Offers, path: Path, values: Iterator[int]) -> None:

@@ -84,11 +84,13 @@ def _choose_engine(request: Request) -> str:
     """Keep the user's engine, except bounded model checking, which decides too little.
 
     If the choice is open and the parent needed C or the symbolic engine, a similar system begins with it.
+    But liveness may need an explicit engine, whatever the parent has used.
     """
     if request.options.engine not in ("auto", "z3"):
         return request.options.engine
     used = request.statistics.engine.name if request.statistics else ""
-    return used if used in ("c", "symbolic") else "auto"
+    is_kept = used == "c" or (used == "symbolic" and not request.traits.checks_liveness)
+    return used if is_kept else "auto"
 
 
 def _select_properties(request: Request) -> tuple[str, ...]:

@@ -67,6 +67,11 @@ class Query(Frozen):
     probes: frozenset[int] = frozenset()
     untraced: frozenset[int] = frozenset()
 
+    @property
+    def stays_explicit(self) -> bool:
+        """Whether it asks for something that only the explicit engines give."""
+        return self.is_counted or bool(self.config.checkpoint)
+
     def make_goal(self, properties: frozenset[int], *, exhaustive: bool = False) -> Goal:
         """Return the goal of a search for some of the properties."""
         return Goal(properties, self.stop_at_any, self.probes, self.untraced, exhaustive)

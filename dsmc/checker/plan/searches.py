@@ -73,7 +73,7 @@ def plan_searches(query: Query) -> Plan:
     if query.only_hunt:
         return (yield from _hunt_once(query, query.only_hunt))
     explicit = _check_explicitly(query)
-    may_race = query.width and not (query.is_counted or query.config.checkpoint)
+    may_race = query.width and not query.stays_explicit
     return (yield from race(query, explicit) if may_race else explicit)
 
 

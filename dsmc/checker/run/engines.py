@@ -3,9 +3,12 @@
 from __future__ import annotations
 
 from dsmc.backends.choices import can_enumerate
+from dsmc.backends.python.enumeration import may_enumerate
 from dsmc.base.frozen import replace
+from dsmc.checker.findings import Outcome
 from dsmc.checker.plan.requests import Query
 from dsmc.engine.outcome import SearchConfig
+from dsmc.engine.stop import Cause, cause_of
 from dsmc.ir.system import System
 from dsmc.ir.width import list_wide_choices, most_choices
 
@@ -16,9 +19,14 @@ def choose_engine(system: System, query: Query) -> tuple[Query, tuple[str, ...]]
         return switch_to_symbolic(query)
     if query.config.engine != "auto" or not list_wide_choices(system):
         return replace(query, width=0), ()
-    if not can_enumerate(system):
-        return switch_to_symbolic(query)
-    return replace(query, width=most_choices(system)), ()
+    if can_enumerate(system) or (query.stays_explicit and may_enumerate(system)):
+        return replace(query, width=most_choices(system)), ()
+    return switch_to_symbolic(query)
+
+
+def should_enumerate(system: System, found: Outcome) -> bool:
+    """Return whether to search explicitly after all, given the outcome of the symbolic engine."""
+    return Cause.UNSUPPORTED in map(cause_of, found.list_stops()) and may_enumerate(system)
 
 
 def switch_to_symbolic(query: Query) -> tuple[Query, tuple[str, ...]]:

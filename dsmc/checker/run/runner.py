@@ -6,6 +6,7 @@ import functools
 import itertools
 import time
 from collections.abc import Sequence
+from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from dsmc.backends.choices import TooManyChoices
@@ -44,7 +45,7 @@ from dsmc.checker.plan.supervisors import Deadline
 from dsmc.checker.results import LogEntry
 from dsmc.checker.run.announcing import Announcer
 from dsmc.checker.run.audits import run_audit
-from dsmc.checker.run.engines import choose_engine, switch_to_symbolic
+from dsmc.checker.run.engines import choose_engine, should_enumerate, switch_to_symbolic
 from dsmc.checker.run.hunts import choose_hunted, restrict_faults, run_randomly
 from dsmc.checker.run.incidents import warn
 from dsmc.checker.run.pacing import Companion, Pacer
@@ -110,16 +111,25 @@ class Runner:
         """
         began = time.perf_counter()
         query = replace(query, names=tuple(prop.name for prop in machine.system.properties))
-        query, notes = choose_engine(machine.system, query)
-        execution = _Execution(self, machine, query, variant, note or variant, announcer)
-        try:
-            found = follow(plan_searches(query), execution.run)
-        except TooManyChoices:  # a range has turned out to be wide in some state
-            if not query.width:
-                raise
-            query, notes = switch_to_symbolic(query)
+        chosen, notes = choose_engine(machine.system, query)
+
+        def execute(query: Query) -> tuple[_Execution, Outcome]:
             execution = _Execution(self, machine, query, variant, note or variant, announcer)
-            found = follow(plan_searches(query), execution.run)
+            return execution, follow(plan_searches(query), execution.run)
+
+        try:
+            execution, found = execute(chosen)
+        except TooManyChoices:  # a range has turned out to be wide in some state
+            if not chosen.width:
+                raise
+            chosen, notes = switch_to_symbolic(query)
+            execution, found = execute(chosen)
+        else:
+            is_switched = chosen.config.engine != query.config.engine
+            if is_switched and should_enumerate(machine.system, found):
+                with suppress(TooManyChoices):
+                    execution, explicit = execute(replace(query, width=0))
+                    found, notes = explicit.add(found.ledger.select(found.ledger.runs)), ()
         found = replace(found, notes=(*found.notes, *notes))
         before = execution.searched_until - began - found.statistics.seconds
         statistics = replace(found.statistics, preparation=max(0.0, before))

@@ -8,8 +8,11 @@ from __future__ import annotations
 
 import enum
 from collections.abc import Iterator, Sequence
+from contextlib import suppress
 from typing import Any
 
+from dsmc.backends.choices import TooManyChoices
+from dsmc.backends.python.enumeration import may_enumerate
 from dsmc.backends.python.machine import Owed, PythonMachine, TracedStep
 from dsmc.engine.machine import State
 from dsmc.engine.outcome import Run
@@ -110,6 +113,16 @@ def _list_cycle(run: Run) -> list[tuple[State, State]]:
 
 
 def _find_unmet_fairness(machine: PythonMachine, run: Run) -> Owed | None:
+    """A sample of the steps may lack an unmet constraint, so then all values must be tried."""
+    if all(machine.has_all_fair_steps(here) for here, _ in _list_cycle(run)):
+        return _find_unmet_constraint(machine, run)
+    if may_enumerate(machine.system):
+        with suppress(TooManyChoices):
+            return _find_unmet_constraint(machine.exact, run)
+    raise ReplayError("a fair action has too many values to tell whether the lasso is fair")
+
+
+def _find_unmet_constraint(machine: PythonMachine, run: Run) -> Owed | None:
     enabled: list[set[Owed]] = []
     strong: set[Owed] = set()
     taken: set[Owed] = set()

@@ -10,7 +10,8 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from typing import Any, NamedTuple
 
-from dsmc.backends.choices import TooManyChoices, can_enumerate
+from dsmc.backends.choices import TooManyChoices
+from dsmc.backends.python.enumeration import may_enumerate
 from dsmc.backends.python.machine import PythonMachine, TracedStep
 from dsmc.backends.python.wide import build_machine
 from dsmc.base.frozen import Frozen, replace
@@ -119,7 +120,7 @@ def _enact_widely(system: y.System, scenario: y.Scenario, within: Callable[[int]
         found = _Play(machine, within).enact(scenario)
     if found.stuck is None or not guidance.doubt:
         return found
-    if can_enumerate(system):
+    if may_enumerate(system):
         with suppress(TooManyChoices):
             return _Play(machine.exact, within).enact(scenario)
     return replace(found, complete=False, doubt=guidance.doubt)

@@ -145,7 +145,9 @@ class _Search:
                 name = part.system.properties[own].name
                 states = select_along(original, self._machine, part, self._lifter, name, result.run)
                 left = replace(limits, seconds=seconds_left(), states=None)
-                results[own] = find_lasso_among(original, name, states, left, fair=self._query.fair)
+                results[own] = find_lasso_among(
+                    original.exact, name, states, left, fair=self._query.fair
+                )
         return replace(checked, found=results)
 
     def _fills_spuriously(self) -> bool:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from dsmc.backends.python.enumeration import is_too_wide
+from dsmc.backends.python.enumeration import may_enumerate
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.diagnostics import Diagnostic, Mistakes
 from dsmc.base.frozen import replace
@@ -36,6 +36,7 @@ from dsmc.ir.access import find_observed_channels, find_renumbered_channels
 from dsmc.ir.expr import TRUE
 from dsmc.ir.faults import FAULTS, Trait, list_faults
 from dsmc.ir.system import System
+from dsmc.ir.width import list_wide_choices
 from dsmc.smt.solving import Clock, GaveUp
 from dsmc.traces.minimal import minimise_in_time
 
@@ -104,7 +105,8 @@ def _unfit(system: System) -> str:
         return "refinement"
     if system.observers:
         return "histories"
-    return "choices among so many values" if is_too_wide(system) else ""
+    is_too_wide = list_wide_choices(system) and not may_enumerate(system)
+    return "choices among so many values" if is_too_wide else ""
 
 
 def _problem(message: str) -> Diagnostic:
