@@ -273,6 +273,16 @@ def test_a_lasso_must_be_fair_to_the_values_that_are_not_sampled(spec, top, guar
     assert (retrace(machine, 0, trace) is not None) == is_fair
 
 
+def test_an_unfair_action_is_named_although_no_sampled_value_enables_it(spec):
+    (job,) = load(
+        spec("""var done: bool = false
+        action finish(m in 0..5000) when m * m == 49 { done := true }
+        ltl ends { eventually done }""")
+    )
+    text = check(job).results[0].trace.render("text")
+    assert "`finish (m = 7)` is enabled, but no fairness constraint requires it to run" in text
+
+
 @pytest.mark.slow
 def test_a_smaller_instance_finds_a_bug_behind_a_product(spec):
     text = """const TOP = 1000000

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
+from dsmc.backends.python.enumeration import is_too_wide
 from dsmc.backends.python.machine import PythonMachine, TracedStep
 from dsmc.base.frozen import Frozen, replace
 from dsmc.engine.outcome import Run
@@ -13,6 +14,7 @@ from dsmc.ir.names import CUT, UP
 from dsmc.ir.show import show
 from dsmc.ir.system import Construct, Fairness, Kind, Variant
 from dsmc.ir.types import Value
+from dsmc.traces.record.choices import offer_arguments
 from dsmc.traces.record.data import Lane, Message
 from dsmc.traces.record.messages import arrives_in_cycle, takes_message
 from dsmc.traces.record.phrases import Part, Phrase, StepRef, fill, join, quote
@@ -64,6 +66,7 @@ def sentences(machine: PythonMachine, told: ReplayedLasso) -> list[str]:
     """Why the lasso is fair: the steps that it never takes, and the messages that never arrive."""
     run = told.run
     assert run.start is not None
+    machine = _complete_steps(machine, run)
     states = [machine.decode(state) for state in run.states]
     missed = _missed(machine, told)
     said = [one.sentence for one in missed[:_MOST]]
@@ -73,6 +76,18 @@ def sentences(machine: PythonMachine, told: ReplayedLasso) -> list[str]:
         *_stuck(machine, run, states[-1]),
         *_undelivered(machine, told, [states[place] for place in _places(run)]),
     ]
+
+
+def _complete_steps(machine: PythonMachine, run: Run) -> PythonMachine:
+    """Return a machine that tries the same values of a wide parameter in each state of the cycle.
+
+    Otherwise an action would seem disabled in a state whose sample lacks its arguments.
+    """
+    if not (machine.is_sampled and is_too_wide(machine.system)):
+        return machine.exact
+    for step in list(_possible(machine, run)):
+        offer_arguments(machine, step)
+    return machine
 
 
 def _stuck(machine: PythonMachine, run: Run, last: dict[str, Value]) -> list[str]:
