@@ -55,6 +55,7 @@ def run(*arguments):
         ("var w: Money = TOP\naction a { pick m in 0..w; x := m }", True),
         ("var w: Money in Money", True),
         ("action a(m in 0..10000) { x := m }", False),
+        ("action a(m in 0..200000) when x == 0 and m * m == 49 { x := m }", False),
         ("action a(m in Money) when m == x + 1 { x := m }", False),
         ("var w: Money = 9\naction a { pick m in 0..w; x := m }", False),
     ],

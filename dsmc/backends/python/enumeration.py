@@ -22,10 +22,12 @@ from dsmc.ir import types as t
 from dsmc.ir.system import System
 from dsmc.ir.width import count_elements, list_wide_choices, most_choices
 
-#: The most choices of one step. Initial states may be more, because they are listed only once.
-MOST_STEPS, MOST_STARTS = 1 << 17, 1 << 22
-#: The random runs that measure ranges whose ends depend on the state: their number, their length, and
-#: the most successors that they list in all.
+#: The most steps from one state. Initial states may be more, because they are listed only once.
+_MOST_STEPS, _MOST_STARTS = 1 << 17, 1 << 22
+#: The most choices of one step, if its conditions reject enough of them.
+_MOST_FILTERED = 1 << 20
+#: The random runs that measure what the state and the conditions leave of the choices: their number,
+#: their length, and the most successors that they list in all.
 _RUNS, _DEPTH, _WORK = 10, 50, 200_000
 #: The most values that their wide choices may try in one state. The runs also end after so many in all.
 _MOST_TRIED = 1 << 23
@@ -36,14 +38,14 @@ def is_too_wide(system: System) -> bool:
 
     A range that its condition narrows counts as narrow. The answer depends on the system alone.
     """
-    if most_choices(system) <= MOST_STEPS or not list_wide_choices(system):
+    if most_choices(system) <= _MOST_STEPS or not list_wide_choices(system):
         return False
     steps, starts = replace(system, init=()), replace(system, actions=())
-    if not (can_enumerate(steps, MOST_STEPS) and can_enumerate(starts, MOST_STARTS)):
+    if not (can_enumerate(steps, _MOST_FILTERED) and can_enumerate(starts, _MOST_STARTS)):
         return True
     with suppress(EnoughError, TooManyChoices):
-        _take_trial_runs(system)
-        return False
+        has_tried_some = _take_trial_runs(system) > 0
+        return not (has_tried_some or can_enumerate(steps, _MOST_STEPS))
     return True
 
 
@@ -91,13 +93,13 @@ def _take_trial_runs(system: System) -> int:
     """Return how many wide values a few random runs try. Raises `EnoughError` if a state has too many."""
     counter = _ValueCounter()
     machine = PythonMachine(system, counter.list_values)
-    starts, work = machine.initial(_make_bounded_list(MOST_STARTS))[0], 0
+    starts, work = machine.initial(_make_bounded_list(_MOST_STARTS))[0], 0
     for number in range(_RUNS if starts else 0):
         random = SplitMix(0, number)
         state = random.choice(starts)
         for _ in range(_DEPTH):
             counter.before_state = counter.total
-            choices = machine.choices(state, _make_bounded_list(MOST_STEPS))
+            choices = machine.choices(state, _make_bounded_list(_MOST_STEPS))
             work += len(choices)
             if work > _WORK or counter.total > _MOST_TRIED:
                 return counter.total
