@@ -91,8 +91,12 @@ class SampledMachine(PythonMachine):
         for here, there in pairwise((None, *path)):
             if there not in self._list_successors(here):
                 self._add_choices(self._offers, self._list_paths_to(here, there))
-                if there not in self._list_successors(here) and self._may_miss(here):
+                if there not in self._list_successors(here):
+                    if not self._may_miss(here):
+                        return  # it is no run, so its later states may be no states
                     self._enumerated.add(here)
+                    if there not in self._list_successors(here):
+                        return
 
     def aim(self, state: State | None, values: Mapping[str, Value]) -> None:
         """See `PythonMachine`. If no step gives all the variables their values, each is tried alone."""

@@ -71,10 +71,12 @@ class Memory:
 
         Those from fingerprints would lose the note on their error bound. The note on a range error
         in a scenario can give a line number, which the key omits. The steps of a scenario are stored by
-        their positions, which vary if wide choices are sampled.
+        their positions, which vary if wide choices are sampled. So do the numbers of an observer's states.
         """
         cites_line = any(scenario.undefined for scenario in found.enacted.values())
-        is_storable = not (cites_line or (found.enacted and self._subject.machine.is_sampled))
+        is_observed = self._subject.system.observers and found.outcome.list_runs()
+        varies = self._subject.machine.is_sampled and (found.enacted or is_observed)
+        is_storable = not (cites_line or varies)
         if self._options.store == "exact" and found.is_final and is_storable:
             self._cache.answers.put(self._key, as_data(found, self._steps_from))
 
