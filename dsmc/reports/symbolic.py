@@ -7,12 +7,17 @@ from typing import Any, NamedTuple
 from dsmc.base.plurals import many
 from dsmc.checker.options import Report
 from dsmc.engine.outcome import Verdict
+from dsmc.engine.stop import Cause, cause_of
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.joining import ends_of
 from dsmc.ir.names import name_initial_choice, written
 from dsmc.ir.system import Param, System
 from dsmc.ir.width import list_wide_choices
+
+_HELP = (
+    "help: the manual's page on wide ranges has remedies, and `dsmc simulate` can still find bugs"
+)
 
 
 class WideChoice(NamedTuple):
@@ -55,7 +60,13 @@ def describe_symbolic(report: Report) -> list[str]:
         parts.insert(
             0, f"{'holds for every' if holds and statistics.complete else 'wide choices:'} {listed}"
         )
-    return ["; ".join(parts)]
+    return ["; ".join(parts), *_advise(report)]
+
+
+def _advise(report: Report) -> list[str]:
+    """Say what to do about an operation that the engine cannot handle."""
+    causes = (cause_of(result.note) for result in report.results)
+    return [_HELP] if Cause.UNSUPPORTED in causes else []
 
 
 def list_symbolic_data(report: Report) -> dict[str, Any]:

@@ -103,6 +103,16 @@ def test_case(name, monkeypatch):
     assert has_integer_choice(space.machine.system)
 
 
+@pytest.mark.parametrize(("limit", "is_violated"), [("x + y <= 8", False), ("x != 4", True)])
+def test_widening_proves_only_what_holds(limit, is_violated, monkeypatch):
+    monkeypatch.setattr("dsmc.search.symbolic.space.audit_search", lambda *_: "")
+    text = f"""action add(v in 0..1) when x + v in Amount {{ x += v; y += v }}
+        invariant low {{ x == y and {limit} }}\n"""
+    space = compare_engines(compile_job(load_text(HEAD + text)), narrow=1, widens=True)
+    assert space.is_widened
+    assert bool(space.list_hits()) == is_violated
+
+
 def assert_no_difference(trials):
     assert [(seed, trial.message) for seed, trial in trials.items() if trial.kind] == []
     skipped = Counter(trial.skipped for trial in trials.values() if trial.skipped)

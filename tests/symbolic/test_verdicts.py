@@ -1,5 +1,9 @@
 """Verdicts and counterexamples of the symbolic engine at real width, through a whole check."""
 
+import os
+import subprocess
+import sys
+
 import pytest
 
 from dsmc.checker.api import Options, check, load
@@ -113,6 +117,49 @@ def test_a_loop_that_collects_wide_values_is_unknown(run, monkeypatch):
     note = report.result("fits").note
     assert "keeps adding wide values" in note
     assert ":4" in note
+
+
+def test_widening_proves_a_loop_of_many_rounds(run):
+    report = run(
+        """var a: Money in 0..100
+        var b: Money = 0
+        var total: Money = a
+        action deposit(n in 1..10000) when total + n in Money { a += n; total += n }
+        action move(n in 1..5000) when n <= a { a -= n; b += n }
+        invariant conserved { a + b == total }""",
+        engine="symbolic",
+    )
+    assert report.result("conserved").verdict is Verdict.HOLDS
+    assert any("widened" in note for note in report.notes)
+
+
+@pytest.mark.slow
+def test_widening_does_not_prove_what_fails_after_many_rounds(run):
+    report = run(
+        """var now: Money = 0
+        action advance(ms in 1..1000) when now + ms in Money { now += ms }
+        invariant early { now < 900000000 }
+        invariant fits { now + now <= 2 * TOP }""",
+        engine="symbolic",
+    )
+    assert report.result("fits").verdict is Verdict.HOLDS
+    assert "does not close" in report.result("early").note
+
+
+@pytest.mark.slow
+def test_a_cached_run_with_an_observer_is_checked_again(spec, tmp_path):
+    path = spec(
+        HEAD
+        + """history h: register<Money> = 0
+        role C { process { pick v in Money; begin h.write(v); end h.write; begin h.read; end h.read -> 0 } }
+        guarantee linearizable(h)"""
+    )
+    command = [sys.executable, "-m", "dsmc", "check", str(path), "--threads", "1"]
+    env = os.environ | {"DSMC_CACHE": str(tmp_path / "cache")}
+    codes = [
+        subprocess.run(command, env=env, capture_output=True, check=False).returncode for _ in "12"
+    ]
+    assert codes == [1, 1]
 
 
 MILLION = """var a: 0..1000000 = 0

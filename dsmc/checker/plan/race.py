@@ -45,6 +45,7 @@ _MANY_STATES = 3_000_000
 _STARTS = (
     _Start(MAX_CHOICES, work=0.5, states=AFTER, budget=10.0),
     _Start(20_000, work=0.5, states=_MANY_STATES, budget=10.0),
+    _Start(2_000, work=4.0, states=_MANY_STATES, budget=4.0),
     _Start(0, work=4.0, states=None, budget=2.0),
 )
 #: The factor from one trial to the next.

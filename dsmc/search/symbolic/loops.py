@@ -17,6 +17,8 @@ from dsmc.search.symbolic.store import Node, Store
 MOST_ROUNDS = 6
 #: The effort for comparing the regions of one shape, and the work of a search whose collections grow.
 MOST_EFFORT, MOST_WORK = 15_000, 2.0
+#: The effort and the rounds after which a search tries a proof with widening.
+WIDENING_EFFORT, WIDENING_ROUNDS = 20, 4
 
 
 class OpenLoop(NamedTuple):
@@ -39,10 +41,17 @@ class Loops:
         ignored = self._unbounded | {n for n, v in variables if v.name in machine.flow.observers}
         self._control = [n for n, _ in variables if n not in ignored]
 
+    def may_need_widening(self, node: Node) -> bool:
+        """Return whether a state comes from a loop that is slow to close."""
+        return (
+            self._store.effort[node.shape] > WIDENING_EFFORT
+            and _count_rounds(node) >= WIDENING_ROUNDS
+        )
+
     def find_open_loop(self, node: Node) -> OpenLoop | None:
         """Return a loop on the run to a state that keeps giving new values or new unknowns."""
         if self._store.effort[node.shape] > MOST_EFFORT:
-            rounds = sum(other.shape == node.shape for other in node.list_ancestors())
+            rounds = _count_rounds(node)
             if rounds >= MOST_ROUNDS:
                 return OpenLoop(f"a loop that does not close within {rounds} rounds", node.action)
         if self._unbounded and measure_work() - self._began > MOST_WORK and _adds_blanks(node):
@@ -54,6 +63,10 @@ class Loops:
                     "a loop that keeps adding wide values to a collection or channel", node.action
                 )
         return None
+
+
+def _count_rounds(node: Node) -> int:
+    return sum(other.shape == node.shape for other in node.list_ancestors())
 
 
 def _adds_blanks(node: Node) -> bool:

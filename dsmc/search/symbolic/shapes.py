@@ -10,7 +10,7 @@ from typing import NamedTuple, TypeAlias
 
 from dsmc.backends.python.forms import make_permuter
 from dsmc.backends.symbolic.machine import SymbolicMachine, Values
-from dsmc.backends.symbolic.operations import has_bag
+from dsmc.backends.symbolic.operations import has_bag, list_part_types
 from dsmc.backends.symbolic.paths import Number, Term, linearise
 from dsmc.ir import types as t
 from dsmc.ir.types import Type, Value
@@ -118,6 +118,11 @@ class Shapes:
             for number, blank in zip(shape, self._blankers, strict=True)
         )
 
+    def list_blank_types(self, shape: Shape) -> list[t.Int]:
+        """Return the type of each blank of a shape."""
+        variables = zip(self._machine.types, shape, strict=True)
+        return [own for of, number in variables for own in _list_types(of, self._values[number])]
+
     def _make_blanker(self, of: Type, may_have_terms: bool) -> _Blanker | None:
         """Return None if the values of a type need neither blanks nor sorting."""
         if not (has_bag(of) or (may_have_terms and has_wide_integer(of, self._machine.narrow))):
@@ -214,6 +219,14 @@ class Shapes:
             piece = self.split(variable, value)
             self._permuted[key] = piece.number, tuple(slot.offset for slot in piece.slots)
         return self._permuted[key]
+
+
+def _list_types(of: Type, value: Value) -> Iterator[t.Int]:
+    if type(value) is tuple:
+        for own, part in zip(list_part_types(of, value), value, strict=True):
+            yield from _list_types(own, part)
+    elif value is _BLANK and isinstance(of, t.Int):
+        yield of
 
 
 def _count_blanks(value: Value) -> int:

@@ -31,6 +31,7 @@ from dsmc.search.symbolic.loops import Loops
 from dsmc.search.symbolic.properties import Judge
 from dsmc.search.symbolic.runs import Hit, RunBuilder
 from dsmc.search.symbolic.store import Node, Source, Store
+from dsmc.search.symbolic.widening import WideningStore
 from dsmc.smt.linear.solver import LinearSolver, OpenQueryError
 
 #: The number of states that are expanded between two checks of the limits.
@@ -39,12 +40,14 @@ BATCH = 32
 _SUSPECTS = 4
 #: The number in place of an action's for the initialisation.
 _INIT = -1
+_WIDENED = "the values of a loop were widened, so the states include some that may be unreachable"
 
 
 class SymbolicSpace(StateSpace):
     """The visited symbolic states of the system of a `concrete` machine, which also takes their runs.
 
-    Tests lower `narrow`, to make unknowns of choices that the reference engine can enumerate.
+    Tests lower `narrow`, to make unknowns of choices that the reference engine can enumerate. A space that
+    `widens` serves another one, which takes only its proofs.
     """
 
     has_fixed_batches = True
@@ -56,12 +59,15 @@ class SymbolicSpace(StateSpace):
         symmetric: tuple[Symmetric, ...],
         requested: float,
         narrow: int = NARROW,
+        *,
+        widens: bool = False,
     ) -> None:
+        self._goal, self._symmetric, self._widens = goal, symmetric, widens
         self._concrete, self._system = concrete, concrete.system
         self.error, self.requested = concrete.error, requested
         self.is_bounded = self._system.within != x.TRUE
         self.machine = SymbolicMachine(self._system, Explorer(LinearSolver()), narrow)
-        self.states = Store(self.machine, symmetric)
+        self.states = (WideningStore if widens else Store)(self.machine, symmetric)
         self._judge = Judge(self.machine, goal)
         self._is_within = self.machine.compile_test(self._system.within)
         #: These would keep the initial values alive, and with them a relation that no loop can cover.
@@ -75,6 +81,10 @@ class SymbolicSpace(StateSpace):
         self._crowded: list[Node] = []
         #: Why some successor is missing. The search then ends with its level.
         self._unsupported = ""
+        self._wants_widening = False
+        #: The search with widening, once it has been tried, and the properties that it has proved.
+        self._widened: SymbolicSpace | None = None
+        self._proved: frozenset[int] = frozenset()
         self._initial = self._transitions = self._levels = self._expanded_levels = 0
 
     # ------------------------------------------------------------ levels
@@ -94,6 +104,10 @@ class SymbolicSpace(StateSpace):
 
     def advance(self, control: Control) -> Event:
         """Expand one level in batches, and evaluate the next."""
+        if self._wants_widening and not (self._widens or self._widened):
+            self._widen(control)
+        if self._proved and (self._unsupported or self._list_needed() <= self._proved):
+            return self._take_proofs()
         self._stop_if_unsupported()
         level, self._frontier = self._frontier, []
         for start in range(0, len(level), BATCH):
@@ -151,13 +165,13 @@ class SymbolicSpace(StateSpace):
         """Evaluate the state properties on the new states, and look for signs of an endless search."""
         self._frontier = self.states.end_level()
         if not self._frontier:
-            self._stop_if_unsupported()
-            return self._finish()
+            return Event.EVALUATED if self._unsupported else self._finish()
         self._levels += 1
         loads = []
         for node in self._frontier:
             state = self.states.load(node.shape, node.region)
             self._judge.judge_state(node, state)
+            self._wants_widening = self._wants_widening or self._loops.may_need_widening(node)
             if not self._unsupported and (loop := self._loops.find_open_loop(node)):
                 self._refuse(UnsupportedError(loop.description), loop.action)
             loads.append(self.machine.count_messages(state))
@@ -170,6 +184,39 @@ class SymbolicSpace(StateSpace):
         claims = self._judge.list_open() | ({self.error} - self._judge.hits.keys())
         if failure := audit_search(self.machine, self.states, self.hidden, claims):
             raise Stopped(Stop(Cause.FAILED_AUDIT, detail=failure))
+        return Event.EXHAUSTED
+
+    # ------------------------------------------------------------ widening
+
+    def _list_needed(self) -> frozenset[int]:
+        return self._judge.list_open() - self._goal.probes
+
+    def _widen(self, control: Control) -> None:
+        """Search again with widening. That proves what it does not hit, unless it has a range error."""
+        goal = Goal(self._judge.list_open())
+        space = self._widened = SymbolicSpace(
+            self._concrete, goal, self._symmetric, self.requested, self.machine.narrow, widens=True
+        )
+        space._transitions = self._transitions
+        event = space.begin(control)
+        while event is not Event.EXHAUSTED and space._can_prove(self._list_needed()):
+            if event is Event.CROWDED and space.find_pump(control.seconds_left):
+                break
+            event = space.advance(control)
+        self._transitions = space._transitions
+        if event is Event.EXHAUSTED and self.error not in space._judge.hits:
+            self._proved = space._judge.list_open() | {self.error}
+
+    def _can_prove(self, needed: frozenset[int]) -> bool:
+        is_hopeless = needed and needed.isdisjoint(self._judge.list_open())
+        return not (is_hopeless or self._unsupported or self.error in self._judge.hits)
+
+    def _take_proofs(self) -> Event:
+        """End the search with the states of the widened one, which include all that are reachable."""
+        assert self._widened
+        for number in self._judge.list_open() - self._proved:
+            self._judge.refused[number] = self._unsupported or "a loop that does not close"
+        self.states, self._levels = self._widened.states, self._widened._levels
         return Event.EXHAUSTED
 
     # ------------------------------------------------------------ what the engine cannot do
@@ -216,6 +263,15 @@ class SymbolicSpace(StateSpace):
         """Return the properties that could not be evaluated in some state, each with the reason."""
         return {n: Stop(Cause.UNSUPPORTED, detail=what) for n, what in self._judge.refused.items()}
 
+    def list_notes(self) -> tuple[str, ...]:
+        """Say if the counts are those of the search with widening."""
+        return (_WIDENED,) if self.is_widened else ()
+
+    @property
+    def is_widened(self) -> bool:
+        """Whether the stored states include some that may be unreachable."""
+        return isinstance(self.states, WideningStore)
+
     def find_run(self, prop: int) -> Run:
         """Return a concrete run to a hit, with the fewest faults and the smallest choices."""
         return self._runs.build(self._judge.hits[prop], partial(self._decides, prop))
@@ -246,7 +302,7 @@ class SymbolicSpace(StateSpace):
             transitions=self._transitions,
             initial=self._initial,
             depth=self._levels,
-            complete_depth=self._expanded_levels,
+            complete_depth=min(self._expanded_levels, self._levels),
             engine=Engine("symbolic"),
             pruned=explorer.pruned,
             queries=explorer.solver.queries,

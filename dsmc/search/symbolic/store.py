@@ -104,10 +104,13 @@ class Store:
             return
         is_covered = self.regions.is_covered(region, earlier)
         self.effort[node.shape] += self.regions.effort - before
-        if is_covered:
-            return
-        region = self.regions.tidy(region)
-        earlier[region] = None
+        if not is_covered:
+            self.keep(node)
+
+    def keep(self, node: Node) -> None:
+        """Store a state that is not covered."""
+        region = self.regions.tidy(node.region)
+        self.visited[node.shape][region] = None
         stored = node._replace(region=region, path=node.path._replace(result=None))
         self._level.setdefault(node.shape, []).append(stored)
         self.count += 1

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import time
+from contextlib import nullcontext
+from unittest.mock import patch
 
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.backends.symbolic.operations import sort_bags
@@ -18,6 +20,7 @@ from dsmc.reduce.symmetry.permute import list_permutations, permuted
 from dsmc.search.api import search
 from dsmc.search.goal import Goal
 from dsmc.search.loop import explore
+from dsmc.search.symbolic import loops
 from dsmc.search.symbolic.space import SymbolicSpace
 from dsmc.smt.linear.constraints import Linear
 from dsmc.traces.runs.steps import ReplayError
@@ -44,10 +47,10 @@ def has_integer_choice(system):
     return any(is_wide_domain(one.domain, 1) for step in steps for one in list_choices(*step))
 
 
-def compare_engines(system, narrow=1, *, uses_symmetry=True, max_states=MAX_STATES):
+def compare_engines(system, narrow=1, *, uses_symmetry=True, widens=False, max_states=MAX_STATES):
     """Return the symbolic space after its search. Raises `Mismatch` and `NotCompared`.
 
-    Each choice among more than `narrow` integers becomes an unknown.
+    Each choice among more than `narrow` integers becomes an unknown. `widens` applies to any loop.
     """
     machine, limits = PythonMachine(system), Limits(states=2 * max_states)
     states = _list_reachable(machine, max_states)
@@ -64,7 +67,9 @@ def compare_engines(system, narrow=1, *, uses_symmetry=True, max_states=MAX_STAT
         if is_deep or space.machine.explorer.solver.queries > _QUERIES_PER_STATE * max_states:
             raise NotCompared("too much symbolic work")
 
-    found = explore(space, goal, limits, stop_if_endless)
+    eager = patch.multiple(loops, WIDENING_EFFORT=-1, WIDENING_ROUNDS=2)
+    with eager if widens else nullcontext():
+        found = explore(space, goal, limits, stop_if_endless)
     has_error = machine.error in expected.hit
     if found.statistics.cause is Cause.UNSUPPORTED or found.refused:
         raise NotCompared("unsupported")
@@ -74,7 +79,8 @@ def compare_engines(system, narrow=1, *, uses_symmetry=True, max_states=MAX_STAT
         raise NotCompared("unbounded behind a range error")
     if not found.statistics.complete:
         raise Mismatch("stop", found.statistics.stopped)
-    _compare_states(space, group, map(machine.decode, states), has_error=has_error)
+    has_more = has_error or space.is_widened
+    _compare_states(space, group, map(machine.decode, states), has_more=has_more)
     _compare_hits(machine, space, expected, found)
     return space
 
@@ -106,8 +112,8 @@ def _list_denoted(space):
                 yield {variable.name: value for variable, value in values}
 
 
-def _compare_states(space, group, expected, *, has_error):
-    """A range error hides the later choices of its action from the reference engine.
+def _compare_states(space, group, expected, *, has_more):
+    """A range error hides later choices from the reference engine, and widening adds states.
 
     Observers receive tokens, so all that their states have in common is whether they are violated.
     """
@@ -127,7 +133,7 @@ def _compare_states(space, group, expected, *, has_error):
 
     reachable, denoted = collect_orbits(expected), collect_orbits(_list_denoted(space))
     differences = {"lost state": reachable - denoted}
-    if not has_error:
+    if not has_more:
         differences["invented state"] = denoted - reachable
     for kind, states in differences.items():
         if states:

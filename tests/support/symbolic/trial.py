@@ -43,7 +43,11 @@ def write_text(seed):
 def draw_settings(seed):
     """Return the arguments of `compare_engines` for a seed."""
     rng = Random(f"settings {seed}")
-    return {"narrow": rng.choice((1, 2, 2)), "uses_symmetry": rng.random() < 0.8}
+    return {
+        "narrow": rng.choice((1, 2, 2)),
+        "uses_symmetry": rng.random() < 0.8,
+        "widens": rng.random() < 0.25,
+    }
 
 
 def run_trial(seed, text=None):
