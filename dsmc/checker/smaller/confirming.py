@@ -20,6 +20,8 @@ from dsmc.checker.verdicts import Evidence, build_results
 from dsmc.engine.outcome import Run
 from dsmc.frontend.project import Job
 from dsmc.ir import system as y
+from dsmc.ir.types import MAX_DOMAIN
+from dsmc.ir.width import count_widest_fold
 from dsmc.traces.minimal import minimal
 from dsmc.traces.model import Trace
 
@@ -39,6 +41,8 @@ class ConfirmedRuns:
         if not (any(traces.values()) and self._known.system):
             return
         machine = self._target.machine
+        if machine.is_sampled and count_widest_fold(machine.system) > MAX_DOMAIN:
+            return  # only choices are sampled, so each step would go through the whole quantifier
         for number, prop in enumerate(machine.system.properties):
             is_wanted = number not in self._target.expected_lengths
             if is_wanted and (run := _replay(machine, number, traces.get(prop.name))):
