@@ -76,8 +76,8 @@ HISTORICAL = {
         "traces/test_validate.py::test_a_synchronous_receipt_does_not_explain_a_message_in_flight",
         Edit(
             "traces.wording.untaken",
-            'if mark.kind in ("send", "receive"))',
-            'if mark.kind == "receive")',
+            "if not all(is_bound(part, names) for part in receipt.args):",
+            "if False:",
         ),
     ),
 }

@@ -30,6 +30,11 @@ def escape_c(text: str) -> str:
     return f"/* {line} */"
 
 
+def can_import(path: str) -> bool:
+    """Return whether a spec's `import` can name a path. The language's strings have no escapes."""
+    return not re.search(r'["\r\n\ud800-\udfff]', path)
+
+
 def escape_markup(text: str) -> str:
     """Escape text for an element or a quoted attribute of SVG or HTML."""
     return show_controls(text).translate(_ENTITIES)

@@ -134,8 +134,9 @@ def get_scenario_folder() -> Path | None:
 
 def save_scenarios(report: Report, folder: Path) -> None:
     """Write a file for each counterexample, never replacing one with other contents."""
+    from dsmc.base.escaping import can_import
     from dsmc.base.files import relate_path, write_new_file
-    from dsmc.traces.scenarios.export import UNIMPORTABLE, can_import, export_scenario, reproduces
+    from dsmc.traces.scenarios.export import UNIMPORTABLE, export_scenario, reproduces
 
     spec = relate_path(Path(report.system.file), folder).as_posix()
     for trace in (r.shown for r in report.results if r.shown and r.shown.verdict == "violated"):

@@ -95,8 +95,10 @@ def test_the_advice_for_a_wide_choice_works(spec):
     spec(
         f"var x: {wide} = 0\naction a(n in {wide}) {{ x := n }}\ninvariant low {{ x < 9 }}", "a.dsm"
     )
-    (command,) = re.findall("`dsmc ([^`]+)`", run("check a.dsm").stderr)
-    assert re.search("low +violated", run(command, "a.dsm").stdout)
+    commands = re.findall("`dsmc ([^`]+)`", run("check a.dsm --engine python").stderr)
+    assert commands
+    for command in commands:
+        assert re.search("low +violated", run(command, "a.dsm").stdout)
 
 
 @pytest.mark.parametrize(

@@ -52,7 +52,7 @@ def in_flight(program: Program) -> Program:
 
 def _drop_dead_reads(guard: x.Expr) -> x.Expr:
     """Remove the uses of `network` that constants turn off, because a channel that is read is not merged."""
-    return simplify(guard) if NETWORK in variables_in([guard]) else guard
+    return guard if variables_in([guard]).isdisjoint({NETWORK}) else simplify(guard)
 
 
 def is_observed(program: Program, decl: MessageDecl) -> bool:

@@ -6,7 +6,6 @@ matches the step, because not every value has a literal. `expect` lines resolve 
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterable, Iterator
 from itertools import takewhile
 from typing import NamedTuple
@@ -14,6 +13,7 @@ from typing import NamedTuple
 from dsmc.backends.python.machine import TracedStep
 from dsmc.backends.python.wide import build_machine
 from dsmc.base.diagnostics import Mistakes
+from dsmc.base.escaping import can_import
 from dsmc.base.frozen import replace
 from dsmc.base.source import Source
 from dsmc.frontend.compile import compile_job, unchosen
@@ -57,11 +57,6 @@ class _Line(NamedTuple):
 
 
 _ANY_STEPS = _Line("...", is_vague=True)
-
-
-def can_import(path: str) -> bool:
-    """Return whether an `import` can name a path. The language's strings have no escapes."""
-    return not re.search(r'["\r\n\ud800-\udfff]', path)
 
 
 def export_scenario(job: Job, trace: TraceData, spec_path: str) -> str:

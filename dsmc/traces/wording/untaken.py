@@ -102,13 +102,9 @@ def _reasons(
 
 
 def _find_receipt(action: Action) -> s.Mark | None:
-    """The receipt of the message in flight that an action takes, before any of its code runs.
-
-    A receipt after a send is that of a synchronous message, and may use names that the code binds.
-    """
+    """The first receipt of an action. That of a synchronous message may use names that the code binds."""
     marks = (st for st in s.walk(action.body) if isinstance(st, s.Mark))
-    first = next((mark for mark in marks if mark.kind in ("send", "receive")), None)
-    return first if first and first.kind == "receive" else None
+    return next((mark for mark in marks if mark.kind == "receive"), None)
 
 
 def _wrong(world: World, action: Action, names: Names) -> x.Expr | None:
