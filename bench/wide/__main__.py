@@ -27,6 +27,7 @@ MODELS = ("bug", "fixed")
 _GRACE = 30
 _COLUMNS = ("Design", "Model", "Verdict", "Symbolic states", "Pruned branches", "Seconds")
 _NOTES = """{decided} of {count} models are decided. The median time of all is {median:.1f} s.
+A model with a violation counts as decided only if its other expectations are met too.
 
 Each row is one `dsmc check` process with default options, from text to verdict. A dash means that the
 reported search is not symbolic. The designs are in `bench/wide/`, except for three in `specs/`. They are
