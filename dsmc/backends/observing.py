@@ -196,8 +196,8 @@ def plain(type: Type, value: t.Value, options: Container[Type] = ()) -> Value:
             return plain(of, value[1], options) if value[0] else None
         case t.Set(of):
             return frozenset(plain(of, element, options) for element in value)
-        case t.Record() if of := t.element_of(type):
-            return frozenset(plain(of, element, options) for element in value[1])
+        case t.Record() if member := t.element_of(type):
+            return frozenset(plain(member, element, options) for element in value[1])
         case t.Seq(of):
             return tuple(plain(of, element, options) for element in value)
         case _:

@@ -105,9 +105,8 @@ class Explorer:
     def explore(self, condition: Condition, code: Callable[..., Any], *args: Any) -> list[Path]:
         """Run code along each feasible path. Paths on which it returns None are left out."""
         paths: list[Path] = []
-        taken: list[int]
-        counts: list[int]
-        taken, counts = self._taken, self._counts = [], []
+        self._taken, self._counts = [], []
+        taken, counts = self._taken, self._counts
         while True:
             if due:
                 poll()
