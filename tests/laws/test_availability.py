@@ -19,3 +19,11 @@ def test_rewrites_keep_availability():
         assert trial.list_failures() == [], spec.text
         compared += sum(outcome.agrees for outcome in trial.outcomes["availability"])
     assert compared > 20
+
+
+@pytest.mark.slow
+def test_a_bound_on_the_search_skips_no_comparison():
+    text = write_availability(Random(0)) + "var b: bool = false\nexplore while b\n"
+    outcomes = run_trial(Spec("bounded", text), [LAWS["availability"]]).outcomes["availability"]
+    assert outcomes
+    assert all(outcome.agrees for outcome in outcomes)

@@ -120,9 +120,11 @@ def keep_availability(subject, rng):
     kinds = {
         one.type.span.text.partition("<")[0] for one in find_nodes(subject.syntax, ast.History)
     }
-    expected = {n: verdict for n, verdict in subject.verdicts.items() if n.startswith("available")}
-    if not expected or kinds.isdisjoint(("transactions", "replicas")):
+    names = [name for name in subject.verdicts if name.startswith("available")]
+    if not names or kinds.isdisjoint(("transactions", "replicas")):
         return
+    subject = subject.unbounded
+    expected = {name: subject.verdicts[name] for name in names}
     texts = list_rewritten(subject.text)
     for text in rng.sample(texts, min(3, len(texts))):
         change = " / ".join(line.strip() for line in text.splitlines() if line not in subject.text)

@@ -214,6 +214,7 @@ def _hide_machine(valuation, name):
 
 def compare_with_expansion(subject, _):
     """A timed instance and its expansion have the same valuations, steps and verdicts."""
+    subject = subject.unbounded if list_instances(subject) else subject
     for use in list_instances(subject):
         try:
             text = expand_calls(subject.text, use)

@@ -22,6 +22,8 @@ SIZES = Path(__file__).with_name("sizes.txt")
 _STORED = ROOT / "tests" / "data" / "laws"
 _WITH_EXTRAS = 0.7
 _GENERATED_STATES = 300
+#: The shapes for laws that hardly ever apply to other specs, by the last two digits of a seed.
+_RARE_SHAPES = {21: "availability", 71: "availability", 41: "timed calls"}
 
 
 def read_specs(path, label=None):
@@ -121,13 +123,21 @@ def _name_setting(item):
 def generate(seed):
     """Return the spec of a seed: of ten, one is a protocol, one has amounts, and the others are tiny.
 
-    Most get extras. Drafts that are invalid or too large are drawn again.
+    A few have a rare shape instead. Most get extras. Invalid or large drafts are drawn again.
     """
-    rng, source = Random(f"laws {seed}"), generator if seed % 10 == 0 else tiny
+    rng = Random(f"laws {seed}")
     while True:
-        text = write_spec(rng) if seed % 10 == 5 else source.generate(rng.randrange(10**9)).text
+        text = _write_draft(seed, rng)
         if "std/" not in text and rng.random() < _WITH_EXTRAS:  # components are slow to compile
             text = add_extras(text, rng)
         spec = Spec(f"seed {seed}", text)
         if 0 < count_states(spec, _GENERATED_STATES) <= _GENERATED_STATES:
             return spec
+
+
+def _write_draft(seed, rng):
+    if seed % 10 == 5:
+        return write_spec(rng)
+    if shape := _RARE_SHAPES.get(seed % 100):
+        return generator.generate(rng.randrange(10**9), [shape]).text
+    return (generator if seed % 10 == 0 else tiny).generate(rng.randrange(10**9)).text

@@ -20,9 +20,10 @@ from dsmc.checker.cache.store import Cache, Store
 from dsmc.cli import main
 from dsmc.engine.judge import expand, is_within
 from dsmc.engine.sampling import list_nearest
+from dsmc.frontend.syntax import ast
 from dsmc.ir.system import Assertion
 from dsmc.reduce.plan import NO_REDUCTIONS
-from tests.support.meaning.rewrites import parse_text
+from tests.support.meaning.rewrites import edit_text, find_nodes, parse_text, replace_node
 from tests.support.meaning.sample import ATTACHMENTS
 
 RANGE_ERROR = "no_range_error"
@@ -75,6 +76,15 @@ class Subject:
     @property
     def verdicts(self):
         return list_verdicts(self.report)
+
+    @functools.cached_property
+    def unbounded(self):
+        """The subject without `explore while`, which leaves liveness unknown, if it stays small."""
+        bounds = find_nodes(self.syntax, ast.Explore)
+        text = edit_text(self.text, [replace_node(bound, "") for bound in bounds])
+        if not bounds or self.check(text).is_limited:
+            return self
+        return Subject(Spec(self.spec.name, text, self.spec.files), self.folder)
 
     @functools.cached_property
     def cache(self):
