@@ -8,6 +8,7 @@ import pytest
 from dsmc import Limits, Options, check, load
 from dsmc.backends.symbolic.machine import SymbolicMachine
 from dsmc.engine.stop import Cause
+from dsmc.reduce.plan import Reductions
 from tests.support.common import ROOT, size, words
 from tests.support.interrupts import interrupted
 
@@ -143,3 +144,17 @@ for _ in range(2):
         lines += done.stdout.splitlines()
     assert lines == lines[:1] * 4
     assert "777" in lines[0]
+
+
+@pytest.mark.parametrize(("size", "is_noted"), [(3, False), (7, True)])
+def test_a_symmetry_that_is_too_large_is_noted(spec, size, is_noted):
+    text = f"""role R[{size}] {{
+      var v: 0..1000000000 = 0
+      action put(w in 1..1000000000) when idle {{ v := w; idle := false }}
+    }}
+    var idle: bool = true
+    invariant one {{ forall a in R, b in R: a == b or a.v == 0 or b.v == 0 }}"""
+    (job,) = load(spec(text))
+    report = check(job, Options(threads=1, reductions=Reductions(after=0)))
+    assert words(report) == {"one": "holds"}
+    assert any("symmetry of R was not used" in note for note in report.notes) == is_noted

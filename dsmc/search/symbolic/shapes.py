@@ -62,7 +62,10 @@ class Shapes:
         names = [variable.name for variable in system.variables]
         may_have_terms = [*(name in machine.flow.variables for name in names), True]
         self._blankers = list(map(self._make_blanker, machine.types, may_have_terms))
+        #: The names of the types whose symmetry is not used.
+        self.unpermuted: list[str] = []
         while math.prod(math.factorial(of.size) for of in symmetric) > _MOST_PERMUTATIONS:
+            self.unpermuted.insert(0, symmetric[-1].name)
             symmetric = symmetric[:-1]
         self.permutations = list(list_permutations(symmetric))
         self._permute_state = make_permuter(system, symmetric)

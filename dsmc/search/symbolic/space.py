@@ -264,8 +264,11 @@ class SymbolicSpace(StateSpace):
         return {n: Stop(Cause.UNSUPPORTED, detail=what) for n, what in self._judge.refused.items()}
 
     def list_notes(self) -> tuple[str, ...]:
-        """Say if the counts are those of the search with widening."""
-        return (_WIDENED,) if self.is_widened else ()
+        """Say if the counts are those of the search with widening, or lack some symmetry."""
+        notes = [_WIDENED] if self.is_widened else []
+        if names := ", ".join(self.states.shapes.unpermuted):
+            notes.append(f"the symmetry of {names} was not used: it has too many permutations")
+        return tuple(notes)
 
     @property
     def is_widened(self) -> bool:
