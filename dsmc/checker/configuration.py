@@ -119,7 +119,7 @@ def evaluate_configuration(job: Job) -> Configuration:
 
 
 def _describe_inference(inference: Inference) -> Iterator[tuple[str, str]]:
-    """Yield a heading and a text for the requests and for the refusals of a history, if it has any."""
+    """Yield a heading and a text for each kind of statement that was inferred for a history."""
     name = inference.history
 
     def cite(spans: tuple[Span, ...]) -> str:
@@ -128,6 +128,12 @@ def _describe_inference(inference: Inference) -> Iterator[tuple[str, str]]:
     if inference.requests:
         advice = f"to state the requests yourself, record `{name}.request`"
         yield f"inferred requests of {name}", f"{cite(inference.requests)}; {advice}"
+    if inference.gossip:
+        yield (
+            f"inferred gossip of {name}",
+            f"{cite(inference.gossip)}; `available` demands no update for this, so record"
+            f" `{name}.request` wherever a node asks for one",
+        )
     if inference.refusals:
         advice = f"to state the reason for an abort, record `{name}.cancel` or `{name}.refuse`"
         yield (

@@ -76,6 +76,7 @@ def _describe_inference(inference: Inference) -> dict[str, list[dict[str, Any]]]
     return {
         "requests": list(map(describe, inference.requests)),
         "refusals": list(map(describe, inference.refusals)),
+        "gossip": list(map(describe, inference.gossip)),
     }
 
 

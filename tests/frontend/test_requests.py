@@ -259,17 +259,18 @@ def run(*arguments):
     [
         ("versioned_request", "c", "requests", "send Edit(seen) to Master", 14),
         ("abort_beside_try", "tx", "refusals", "tx.abort", 12),
+        ("snapshot_gossip", "c", "gossip", "broadcast State(snapshot) to others", 10),
     ],
 )
 def test_reports_name_what_was_inferred(spec, command, name, history, key, statement, line):
-    text = read(name)
-    path = spec(text.replace("guarantee available", "# ") if command == "cap" else text)
+    text = read(name).replace("guarantee available", "# ")
+    path = spec(text if command == "cap" else f"{text}guarantee available({history})\n")
     output = " ".join(run(command, path).split())
     assert f"inferred {key} of {history}: `{statement}`" in output
     assert f"{path.name}:{line})" in output
     inferred = json.loads(run(command, path, "--json"))[0]["inferred"]
     found = [{"statement": statement, "file": str(path), "line": line}]
-    assert inferred == {history: {"requests": [], "refusals": [], key: found}}
+    assert inferred == {history: {"requests": [], "refusals": [], "gossip": [], key: found}}
 
 
 def test_nothing_is_inferred_from_stated_events(spec):

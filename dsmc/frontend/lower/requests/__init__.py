@@ -15,7 +15,7 @@ from dsmc.frontend.guarantees import find_subject
 from dsmc.frontend.lower.faults.fail import fail
 from dsmc.frontend.lower.procs import procs
 from dsmc.frontend.lower.requests.aborts import is_abort, mark_aborts
-from dsmc.frontend.lower.requests.updates import mark_requests
+from dsmc.frontend.lower.requests.updates import list_gossip, mark_requests
 from dsmc.frontend.lower.routines import Sending
 from dsmc.frontend.lower.topology import find_topology
 from dsmc.histories.declarations import Subject
@@ -35,6 +35,8 @@ class Inference(Frozen):
     requests: tuple[Span, ...]
     #: The aborts that can count as refusals during a partition.
     refusals: tuple[Span, ...]
+    #: The sends that can lead to an update, but count as passing on a replica's state.
+    gossip: tuple[Span, ...]
 
 
 def requests(program: Program) -> Program:
@@ -56,15 +58,17 @@ def list_inferences(program: Program, promises: Iterable[Promise]) -> tuple[Infe
     """Return the requests and refusals that some guarantees make lowering infer in a typed program."""
     found = []
     for history in _select_histories(program, promises):
-        marked = _MARKERS[find_subject(history)](procs(fail(program)), history.name)
+        inlined, subject = procs(fail(program)), find_subject(history)
+        marked = _MARKERS[subject](inlined, history.name)
+        gossip = list_gossip(inlined, history.name) if subject is Subject.REPLICAS else []
         sends, aborts = [], []
         for statement in (one for block in code_of(marked) for one in s.walk(block)):
             if isinstance(statement, Sending) and history.name in statement.requests:
                 sends.append(statement.span)
             elif is_abort(statement, history.name) and not _is_settled(statement):
                 aborts.append(statement.span)
-        if sends or aborts:
-            found.append(Inference(history.name, _sort(sends), _sort(aborts)))
+        if sends or aborts or gossip:
+            found.append(Inference(history.name, _sort(sends), _sort(aborts), _sort(gossip)))
     return tuple(found)
 
 

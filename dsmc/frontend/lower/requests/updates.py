@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dsmc.base.frozen import replace
+from dsmc.base.source import Span
 from dsmc.frontend.guarantees import has_requests
 from dsmc.frontend.lower.build import names_of, unique
 from dsmc.frontend.lower.requests.first_sends import LocalFlag, ThreadFlag, restrict_requests
@@ -27,6 +28,15 @@ from dsmc.ir.system import Purpose, Storage
 def mark_requests(program: Program, history: str) -> Program:
     """Mark the sends that request an update of a history."""
     return program if has_requests(program, history) else _Updates(program, history).mark_requests()
+
+
+def list_gossip(program: Program, history: str) -> list[Span]:
+    """Return the sends that are no requests only because they seem to pass on a replica's state."""
+    if has_requests(program, history):
+        return []
+    updates = _Updates(program, history)
+    updates.mark_requests()
+    return updates.gossip
 
 
 class _Sources:
@@ -79,6 +89,8 @@ class _Updates:
         self._state = frozenset[str]().union(*(s.assigned(one.body) for one in applying))
         #: The roles that apply updates on their own initiative.
         self._autonomous = {routine.role for routine in applying if not routine.patterns}
+        #: The sends that `mark_requests` has taken for gossip.
+        self.gossip: list[Span] = []
 
     def mark_requests(self) -> Program:
         """Mark the sends of actions and processes. Timeouts count only if nothing else starts an update."""
@@ -134,11 +146,12 @@ class _Updates:
                 return one, {True}
             if isinstance(one, Sending) and False in has_acted:
                 send, is_instead = sources.resolve(one), updates and True not in has_acted
-                if self._leads_to_update(send) and (
-                    is_instead or not self._is_gossip(send, sources)
-                ):
+                if not self._leads_to_update(send):
+                    return one, has_acted
+                if is_instead or not self._is_gossip(send, sources):
                     depends_on_path |= True in has_acted
                     return replace(one, requests=one.requests | {self._history}), has_acted
+                self.gossip.append(one.span)
             return one, has_acted
 
         marked, _ = Paths(visit).run(body, False)
