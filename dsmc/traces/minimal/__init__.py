@@ -21,7 +21,6 @@ from dsmc.traces.minimal.attempts import Attempts, Candidate
 from dsmc.traces.minimal.budget import SPENT, Budget, Spent
 from dsmc.traces.minimal.faults import crash_between_steps, fewer_faults
 from dsmc.traces.minimal.goals import goal_of
-from dsmc.traces.minimal.past import causal_past
 from dsmc.traces.minimal.steps import fewer_steps
 from dsmc.traces.minimal.switches import fewer_switches
 from dsmc.traces.minimal.values import smaller_values
@@ -29,8 +28,12 @@ from dsmc.traces.minimal.values import smaller_values
 Pass: TypeAlias = Callable[[Attempts, Candidate], Candidate]
 #: What leaves out most at once comes first.
 PASSES: tuple[Pass, ...] = (
-    causal_past, fewer_faults, fewer_steps, crash_between_steps, fewer_switches, smaller_values,
-)  # fmt: skip
+    fewer_faults,
+    fewer_steps,
+    crash_between_steps,
+    fewer_switches,
+    smaller_values,
+)
 
 
 class Minimal(Frozen):
