@@ -36,10 +36,10 @@ from dsmc.engine.doubts import DoubtKind
 from dsmc.engine.outcome import Run, Verdict
 from dsmc.engine.stop import CUT_OFF, FIRST_FOUND, Cause, cause_of
 from dsmc.frontend.project import Job
+from dsmc.frontend.syntax.spans import join_lines
 from dsmc.ir import system as y
 from dsmc.ir.system import Property
 from dsmc.traces.model import Need, Trace
-from dsmc.traces.record.code import said
 from dsmc.traces.replay import replay, retell
 from dsmc.traces.runs.validate import Artefact, starts_badly, validate
 from dsmc.traces.scenarios.matching import find_unmatchable
@@ -384,7 +384,7 @@ class Evidence:
     def _find_vacuity(self, scenario: y.Scenario, undefined: tuple[str, ...]) -> Vacuity | None:
         """Say why a scenario is impossible for a reason that its author may not intend."""
         lines = dict.fromkeys(
-            f"`{said(st.span)}`" for st in find_unmatchable(self.system, scenario)
+            f"`{join_lines(st.span)}`" for st in find_unmatchable(self.system, scenario)
         )
         missing = (f"no step of this model can match {' or '.join(lines)}",) if lines else ()
         reasons = (*missing, *undefined)

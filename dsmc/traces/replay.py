@@ -37,13 +37,13 @@ from dsmc.traces.record.changes import (
     list_bindings,
     turned,
 )
-from dsmc.traces.record.code import said
+from dsmc.traces.record.code import write_span
 from dsmc.traces.record.components import list_operations
 from dsmc.traces.record.cuts import cut
 from dsmc.traces.record.faulty import fault_in
 from dsmc.traces.record.forgery import find_forger
 from dsmc.traces.record.messages import MessageLog, Traffic
-from dsmc.traces.record.phrases import Code, Phrase, Start, StepRef, fill, join, quote
+from dsmc.traces.record.phrases import Name, Phrase, Start, StepRef, fill, join, quote
 from dsmc.traces.record.terms import Shown
 from dsmc.traces.record.threads import find_thread
 from dsmc.traces.runs.alike import arrive_as_one, goes_on_by_copies
@@ -81,7 +81,7 @@ def retell(
     return replace(
         trace, verdict="impossible", headline=f"{prop.name} is not possible",
         reasons=(fill("after {}, the scenario cannot continue with {}", StepRef(trace.length),
-            quote(said(prop.steps[stuck].span))),),
+            quote(write_span(prop.steps[stuck].span))),),
     )  # fmt: skip
 
 
@@ -319,9 +319,9 @@ def _said(events: Sequence[Event], *, others: Container[int]) -> tuple[str, ...]
         if entry.lane not in others:
             found.append(entry.phrase)
         elif entry.is_effect:  # the acting node performs it, in the saga of another
-            found.append(fill("{} for {}", entry.phrase, Code(str(entry.node))))
+            found.append(fill("{} for {}", entry.phrase, Name(str(entry.node))))
         else:
-            found.append(fill("{}: {}", Code(str(entry.node)), entry.phrase))
+            found.append(fill("{}: {}", Name(str(entry.node)), entry.phrase))
     return tuple(found)
 
 

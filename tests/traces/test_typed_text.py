@@ -6,8 +6,9 @@ import pickle
 import pytest
 
 from dsmc.backends.python.machine import PythonMachine
+from dsmc.base.source import Source, Span
 from dsmc.checker.api import Options, check, compile_job, load
-from dsmc.traces.record.code import join_lines
+from dsmc.frontend.syntax.spans import join_lines
 from dsmc.traces.record.terms import Shown, expand
 from dsmc.traces.story.build import build_story
 from dsmc.traces.wording.branches import describe_test
@@ -25,9 +26,8 @@ EXEMPT = {
     "render/": "wraps and serialises text",
     "page/document.py": "highlights source code",
     "page/names.py": "spells the name of a generated variable with spaces",
-    "record/code.py": "source code, and its tokens",
-    "wording/witness.py:_describe_count": "tokens of source code",
-    "wording/branches.py:_state": "the same",
+    "story/excerpts.py:_list_words": "a doc comment",
+    "wording/witness.py:_quote_if_long": "escapes text",
     "wording/words.py:summarise": "a doc comment",
     "wording/words.py:_quote_claim": "a doc comment",
 }
@@ -153,10 +153,9 @@ def test_a_trace_keeps_its_parts_when_pickled(explain):
 
 
 def test_lines_are_joined_around_strings_and_comments():
-    assert (
-        join_lines('on A {  # why\n  assert b, "#1; }"\n  c := 1\n}')
-        == 'on A { assert b, "#1; }"; c := 1 }'
-    )
+    text = 'on A {  # why\n  assert b, "#1;  }"\n  c := f(\n 1 +  # one\n 2\n)\n}'
+    span = Span(Source("a.dsm", text), 0, len(text))
+    assert join_lines(span) == 'on A { assert b, "#1;  }"; c := f(1 + 2) }'
 
 
 def test_a_name_that_contains_old_keeps_its_old(explain):

@@ -20,6 +20,7 @@ from dsmc.backends.limits import MAX_ROUNDS
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.limits import poll
 from dsmc.frontend.lower.network.fifo import QUEUES
+from dsmc.frontend.syntax.spans import join_lines
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
@@ -32,7 +33,6 @@ from dsmc.ir.show import show, show_message
 from dsmc.ir.system import Action, Origin, Param, Purpose, System
 from dsmc.ir.types import Value
 from dsmc.traces.explanation.why import Why
-from dsmc.traces.record.code import said
 from dsmc.traces.wording.conditions import describe_inline
 from dsmc.traces.wording.titles import place
 
@@ -237,7 +237,7 @@ class Explainer(Interpreter[_Execution]):
         for part in x.conjuncts(condition):
             found = explain_conjunct(self._system, at.origin, part, world, at.names)
             if found and not found["value"]:
-                text = f"`{found['text']}` is false" if said(part.span) else found["text"]
+                text = f"`{found['text']}` is false" if join_lines(part.span) else found["text"]
                 at = at.add(
                     _FALSE, ": ".join(filter(None, (text, "; ".join(map(str.strip, found["why"])))))
                 )

@@ -8,6 +8,7 @@ from itertools import product
 
 from dsmc.backends.python.machine import TracedStep
 from dsmc.base.frozen import replace
+from dsmc.frontend.syntax.spans import join_lines
 from dsmc.ir import expr as x
 from dsmc.ir import names as n
 from dsmc.ir import stmt as s
@@ -20,7 +21,6 @@ from dsmc.traces.explanation.why import Condition, Why
 from dsmc.traces.page.document import Data
 from dsmc.traces.page.trace_view import locate
 from dsmc.traces.record.changes import find_lock, shown
-from dsmc.traces.record.code import said
 from dsmc.traces.record.phrases import join
 from dsmc.traces.replay import lanes
 from dsmc.traces.wording.blocked import Names, choices, is_bound
@@ -88,7 +88,7 @@ def _explain_action(
     parts = x.list_written_conjuncts(action.guard)
     position = [part for part in parts if _read([part]) & control and not part.span.text]
     if not instances and origin.kind is not Kind.FAULT:
-        filters = [said(p.where.span) for p in action.params if not n.is_own(p.name)]
+        filters = [join_lines(p.where.span) for p in action.params if not n.is_own(p.name)]
         text = " and ".join(filter(None, filters)) or "needs a value for each parameter"
         if any(_read((p.domain, p.where)).intersection(system.channels) for p in action.params):
             text = _IMPLICIT[Purpose.CHANNEL]
@@ -158,7 +158,7 @@ def explain_conjunct(
 ) -> Data | None:
     """A condition that the spec does not contain is mentioned only if it is false."""
     value = _test(part, world, names)
-    if not _is_tick(origin) and (text := said(part.span)):
+    if not _is_tick(origin) and (text := join_lines(part.span)):
         needs_reason = not value and is_bound(part, names)
         return _conjunct(text, value, _explain_false(part, world, names) if needs_reason else [])
     if value is not False:
@@ -174,7 +174,11 @@ def _explain_false(part: x.Expr, world: World, names: Names) -> list[str]:
     lines: list[str] = []
     for fact in Why(world).explain(part, names, False):
         first, *details = describe_facts([fact])
-        if isinstance(fact, Condition) and fact.value is False and fact.text == said(part.span):
+        if (
+            isinstance(fact, Condition)
+            and fact.value is False
+            and fact.code == join_lines(part.span)
+        ):
             first = ", ".join(list_operands(fact))
         lines += [first, *details] if first else details
     return lines

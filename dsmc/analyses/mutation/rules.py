@@ -12,12 +12,12 @@ from collections.abc import Iterator
 
 from dsmc.base.frozen import Frozen, Node
 from dsmc.base.source import Span
+from dsmc.frontend.syntax.spans import join_lines
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.ops import Op
 from dsmc.ir.protocol import QuorumHandler
-from dsmc.traces.record.code import said
 
 #: The text after a removal.
 NOTHING = "nothing"
@@ -59,22 +59,22 @@ class Mutation(Frozen):
 def mutate_node(node: Node) -> Iterator[Mutation]:
     """Yield the mutations of an expression, statement or handler as a whole."""
     if isinstance(node, x.Apply) and _is_written_comparison(node):
-        left, right = (said(operand.span) for operand in node.args)
+        left, right = (join_lines(operand.span) for operand in node.args)
         after = f"{left} {SWAPPED[_SYMBOLS[node.op]]} {right}"
         yield _describe("comparison", node, after, Edit.SWAP_COMPARISON)
     match node:
         case x.Apply(Op.MAJORITY):
-            yield _describe("quorum", node, f"{said(node.span)} - 1", Edit.LOWER_MAJORITY)
+            yield _describe("quorum", node, f"{join_lines(node.span)} - 1", Edit.LOWER_MAJORITY)
         case QuorumHandler(count) | s.Collect(count) if not _is_one(count):
-            text = said(count.span)
+            text = join_lines(count.span)
             yield Mutation(
                 "quorum", count.span, f"{text} of", f"{text} - 1 of", Edit.LOWER_THRESHOLD
             )
         case x.Apply(Op.EQ, (some, x.Apply(Op.ALL) as whole)):
-            after = f"{said(some.span)} is all of {said(whole.span)} but one"
+            after = f"{join_lines(some.span)} is all of {join_lines(whole.span)} but one"
             yield _describe("quorum", node, after, Edit.ALLOW_MISSING_NODE)
         case x.Fold(x.Quantifier.FORALL, (x.Binder(_, t.Role(), x.Apply(Op.ALL)),)):
-            after = f"{said(node.span)}, with one exception"
+            after = f"{join_lines(node.span)}, with one exception"
             yield _describe("quorum", node, after, Edit.ALLOW_EXCEPTION)
         case _ if type(node) in _REMOVED and not _defines_local(node):
             yield _describe(_REMOVED[type(node)], node, NOTHING, Edit.REMOVE_STATEMENT)
@@ -99,7 +99,7 @@ def _list_bounds(test: x.Expr) -> tuple[x.Expr, ...]:
 
 
 def _describe(rule: str, node: Node, after: str, edit: Edit) -> Mutation:
-    return Mutation(rule, node.span, said(node.span), after, edit)
+    return Mutation(rule, node.span, join_lines(node.span), after, edit)
 
 
 def _is_written_comparison(node: x.Apply) -> bool:

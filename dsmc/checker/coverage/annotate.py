@@ -9,7 +9,7 @@ from dsmc.base.frozen import Frozen
 from dsmc.base.source import Source, Span
 from dsmc.checker.coverage.count import Coverage
 from dsmc.checker.coverage.points import Point, Sort
-from dsmc.traces.record.code import said
+from dsmc.frontend.syntax.spans import join_lines
 
 #: Longer lines are cut.
 _WIDTH = 90
@@ -61,7 +61,7 @@ def _rows(counted: list[tuple[Point, int]]) -> list[Row]:
 
 
 def _written(point: Point) -> str:
-    return point.name if point.sort is Sort.STEP else said(point.span)
+    return point.name if point.sort is Sort.STEP else join_lines(point.span)
 
 
 def _cut(text: str) -> str:
@@ -90,7 +90,7 @@ def as_data(coverage: Coverage) -> dict[str, Any]:
 
 
 def _condition(span: Span) -> dict[str, Any]:
-    return {"text": said(span), **place(span)}
+    return {"text": join_lines(span), **place(span)}
 
 
 def place(span: Span) -> dict[str, Any]:

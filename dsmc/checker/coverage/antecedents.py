@@ -12,13 +12,13 @@ from typing import TypeAlias
 
 from dsmc.base.frozen import Frozen, replace
 from dsmc.base.source import Span
+from dsmc.frontend.syntax.spans import join_lines
 from dsmc.ir import expr as x
 from dsmc.ir import temporal as f
 from dsmc.ir import types as t
 from dsmc.ir.build import disj
 from dsmc.ir.ops import Op
 from dsmc.ir.simplify import simplify
-from dsmc.traces.record.code import said
 
 
 class Condition(Frozen):
@@ -99,7 +99,7 @@ def _triggered(written: f.Formula, asked: f.Formula) -> Claim:
     """What is asked of runs, and how the spec says it."""
     span = written.expr.span if isinstance(written, f.Now) else written.span
     when = " at the start" if isinstance(asked, f.Now) else ""
-    return Claim((Trigger(asked, f"`{said(span)}` was never true{when}"),))
+    return Claim((Trigger(asked, f"`{join_lines(span)}` was never true{when}"),))
 
 
 def _ways(e: x.Expr, way: Way) -> Iterator[Way]:
@@ -148,14 +148,14 @@ def _case(condition: x.Expr, branch: x.Expr, *, wanted: bool) -> Condition:
     case = _condition(condition, wanted=wanted)
     while isinstance(branch, x.Let):
         branch = branch.body
-    if said(condition.span):
+    if join_lines(condition.span):
         return case
-    return replace(case, never=f"the case of `{said(branch.span)}` never occurred")
+    return replace(case, never=f"the case of `{join_lines(branch.span)}` never occurred")
 
 
 def _condition(e: x.Expr, *, wanted: bool = True) -> Condition:
     holds = e if wanted else x.negation(e)
-    return Condition(holds, f"`{said(e.span)}` was never {'true' if wanted else 'false'}")
+    return Condition(holds, f"`{join_lines(e.span)}` was never {'true' if wanted else 'false'}")
 
 
 def _none(fold: x.Fold) -> str:
@@ -163,7 +163,7 @@ def _none(fold: x.Fold) -> str:
     whole, body = fold.span, fold.body.span
     if body.source is whole.source and whole.start < body.start <= whole.end:
         whole = Span(whole.source, whole.start, body.start)
-    return f"`{said(whole).rstrip('(: ')}` always had an empty domain"
+    return f"`{join_lines(whole).rstrip('(: ')}` always had an empty domain"
 
 
 def _claim(way: Way) -> Claim:

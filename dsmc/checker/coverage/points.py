@@ -11,9 +11,9 @@ from collections.abc import Iterator
 
 from dsmc.base.frozen import Frozen, replace
 from dsmc.base.source import Span
+from dsmc.frontend.syntax.spans import join_lines
 from dsmc.ir import stmt as s
 from dsmc.ir.protocol import Hook, Proc, Process, Program, RoleCode
-from dsmc.traces.record.code import said
 
 #: What the marks are called.
 POINT = "point"
@@ -105,11 +105,15 @@ class _Marker:
         return replace(
             code,
             handlers=tuple(
-                replace(h, body=self.begun(Sort.ACTION, f"{role} {said(h.span)}", h.span, h.body))
+                replace(
+                    h, body=self.begun(Sort.ACTION, f"{role} {join_lines(h.span)}", h.span, h.body)
+                )
                 for h in code.handlers
             ),
             quorum_handlers=tuple(
-                replace(h, body=self.begun(Sort.ACTION, f"{role} {said(h.span)}", h.span, h.body))
+                replace(
+                    h, body=self.begun(Sort.ACTION, f"{role} {join_lines(h.span)}", h.span, h.body)
+                )
                 for h in code.quorum_handlers
             ),
             actions=tuple(
@@ -167,4 +171,4 @@ class _Marker:
         place = next((st.span for st in block if st.span.source.name), None)
         if place is None:
             return self._block(block)
-        return (self._mark(Sort.BRANCH, said(place), place), *self._block(block))
+        return (self._mark(Sort.BRANCH, join_lines(place), place), *self._block(block))

@@ -20,6 +20,7 @@ from dsmc.checker.nested.purposes import LABELS
 from dsmc.checker.results import LogEntry, Result, Surprise
 from dsmc.checker.unused import describe_unused
 from dsmc.engine.outcome import Engine, ReductionList, Verdict
+from dsmc.frontend.syntax.spans import join_lines
 from dsmc.frontend.typecheck.models import ExpectProperty
 from dsmc.ir import types as t
 from dsmc.ir.names import shown
@@ -41,7 +42,6 @@ from dsmc.reports.document import (
 )
 from dsmc.reports.symbolic import describe_symbolic
 from dsmc.reports.text import render_text, table
-from dsmc.traces.record.code import said
 from dsmc.traces.wording.forever import UNFAIR
 
 if TYPE_CHECKING:
@@ -349,8 +349,8 @@ def coverage_text(report: Report) -> str:
         lines += [*([f"  {page.file}"] if page.file else []), *rows, ""]
     ends = {
         "never received": never_received(found),
-        "never true": [f"`{said(span)}`{_at(span)}" for span in found.never_true],
-        "never false": [f"`{said(span)}`{_at(span)}" for span in found.never_false],
+        "never true": [f"`{join_lines(span)}`{_at(span)}" for span in found.never_true],
+        "never false": [f"`{join_lines(span)}`{_at(span)}" for span in found.never_false],
     }
     lines += [f"  {what}: {', '.join(which)}" for what, which in ends.items() if which]
     return "\n".join(lines).rstrip() + "\n"

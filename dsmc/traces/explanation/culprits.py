@@ -13,11 +13,11 @@ from dsmc.ir.show import show
 from dsmc.traces.explanation.races import find_race, has_faults, is_same_thread
 from dsmc.traces.explanation.replays import Replays
 from dsmc.traces.minimal.budget import Spent
-from dsmc.traces.record.code import begins_with, list_words
+from dsmc.traces.record.code import write_title
 from dsmc.traces.record.components import list_failures
 from dsmc.traces.record.data import AnyTrace, Step, TraceData
 from dsmc.traces.record.findings import Failure, Finding, Unfinished
-from dsmc.traces.record.phrases import Code, select
+from dsmc.traces.record.phrases import Name, select
 from dsmc.traces.record.threads import find_thread
 
 
@@ -54,14 +54,14 @@ def _test_pending(trace: TraceData, replays: Replays, pending: TracedStep) -> Un
         return None
     if thread and (thread != begun.thread or is_same_thread(begun, trace.steps[-1])):
         return None
-    if any(one.text in origin.starts_at for tag in trace.tags for one in select(tag.text, Code)):
+    if any(one.name in origin.starts_at for tag in trace.tags for one in select(tag.text, Name)):
         return None  # leaving a point that the property names would only erase the evidence
     for n in range(trace.length, since, -1):
         outcome = replays.run(n, (pending, *range(n, trace.length + 1)))
         if outcome and outcome.is_harmless and (thread or not outcome.skipped):
             if replays.erases_witness(pending, n) or not replays.ends_well(outcome):
                 return None
-            return Unfinished(n, origin.title, begun.lane, since)
+            return Unfinished(n, write_title(origin), begun.lane, since)
     return None
 
 
@@ -107,13 +107,7 @@ def _list_erased(trace: TraceData, step: Step) -> tuple[str, ...]:
 
 def _quote_statement(origin: y.Origin) -> str:
     """Return the title of a statement, with its body if that is on the same line."""
-    span = origin.span
-    is_one_line = span.source.position(span.end)[0] == span.line
-    return (
-        span.text
-        if is_one_line and begins_with(span.text, *list_words(origin.title))
-        else origin.title
-    )
+    return write_title(origin)
 
 
 def _is_on_node(trace: TraceData, step: TracedStep, lane: int) -> bool:

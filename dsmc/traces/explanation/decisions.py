@@ -19,7 +19,7 @@ from dsmc.ir.names import DECIDE
 from dsmc.ir.ops import Op
 from dsmc.ir.protocol import Program
 from dsmc.ir.simplify import simplify
-from dsmc.traces.record.code import cut_short, join_lines
+from dsmc.traces.record.code import abbreviate_span
 from dsmc.traces.record.phrases import Phrase, fill, join, quote
 
 _NUMBER = t.Int(0, 1 << 30)
@@ -148,8 +148,8 @@ def _quote(code: Any) -> str:
     """Return the text of a node or block on one line, or nothing if the user has not written it."""
     spans = [one.span for one in (code if isinstance(code, tuple) else (code,))]
     spans = [span for span in spans if _is_written(span)]
-    text = join_lines(spans[0].to(spans[-1]).text) if spans else ""
-    return text and quote(cut_short(text, _LONGEST))
+    text = abbreviate_span(spans[0].to(spans[-1]), _LONGEST) if spans else ""
+    return text and quote(text)
 
 
 def _is_written(span: Span) -> bool:

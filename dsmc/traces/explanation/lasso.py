@@ -14,7 +14,7 @@ from dsmc.ir.names import written
 from dsmc.ir.system import System
 from dsmc.ir.temporal import Formula
 from dsmc.traces.explanation.why import Binding, Condition, Fact, Why
-from dsmc.traces.record.code import said, substitute_names
+from dsmc.traces.record.code import list_names, replace_spans, write_span
 from dsmc.traces.record.phrases import Argument
 from dsmc.traces.record.terms import Shown
 from dsmc.traces.runs.lasso import Lasso, States
@@ -72,19 +72,23 @@ def find_goal(system: System, formula: Formula, states: States, start: int) -> G
     for claim in explain_lasso(system, formula, states, start):
         if claim.truth is Truth.NEVER and isinstance(now := claim.formula, f.Now):
             names = tuple(list_given(now))
-            text = substitute_names(quote_formula(now) or "the goal", dict(names))
+            code, values = quote_formula(now) or "the goal", dict(names)
+            uses = list_names(code).items()
+            text = replace_spans(
+                code, {span: values[name] for span, name in uses if name in values}
+            )
             goals.append(Goal(_bind(now.expr), claim.time, text, names))
     return goals[0] if len(goals) == 1 else None
 
 
 def quote_formula(formula: Formula) -> str:
     """Return the code of a formula, or nothing if the spec does not contain it."""
-    if not isinstance(formula, f.Now) or said(formula.span):
-        return said(formula.span)
+    if not isinstance(formula, f.Now) or write_span(formula.span):
+        return write_span(formula.span)
     e = formula.expr
     while isinstance(e, Let):
         e = e.body
-    return said(e.span)
+    return write_span(e.span)
 
 
 def list_given(formula: Formula) -> Iterator[Argument]:
@@ -165,7 +169,7 @@ class _Refuter(Lasso):
         facts: list[Fact] = []
         for fact in Why(world).explain(_bind(now.expr), {}):
             match fact:
-                case Condition(text=text, value=False, operands=[]) if text == said(now.span):
+                case Condition(code=code, value=False, operands=[]) if code == write_span(now.span):
                     facts += fact.details
                 case _:
                     facts.append(fact)
@@ -177,7 +181,8 @@ def _outline(facts: tuple[Fact, ...]) -> list[object]:
     found: list[object] = []
     for fact in facts:
         if isinstance(fact, Condition):
-            found.append((fact.text, fact.value, fact.operands, _outline(fact.details)))
+            operands = [(one.code, one.value, one.summands) for one in fact.operands]
+            found.append((fact.code, fact.value, operands, _outline(fact.details)))
         elif isinstance(fact, Binding):
             found.append((fact.values, _outline(fact.details)))
         else:

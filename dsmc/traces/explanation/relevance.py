@@ -9,16 +9,17 @@ from collections.abc import Iterator, Sequence
 from itertools import pairwise
 
 from dsmc.base.frozen import replace
+from dsmc.frontend.syntax import ast
+from dsmc.frontend.syntax.spans import list_syntax
 from dsmc.ir import system as y
 from dsmc.ir.access import looked_at
 from dsmc.ir.names import written
 from dsmc.traces.explanation.slicing import Slice, has_effects, list_conditions, list_node_keys
 from dsmc.traces.record.changes import HIDDEN, Values
-from dsmc.traces.record.code import list_words
 from dsmc.traces.record.components import is_deferral
 from dsmc.traces.record.data import STATE, AnyTrace, Change, Execution, Step, Tag, TraceData
 from dsmc.traces.record.locations import describe_location
-from dsmc.traces.record.phrases import Code, Phrase, list_terms
+from dsmc.traces.record.phrases import Name, Phrase, list_terms
 
 #: The properties that the last step decides.
 _DECIDED_BY_STEP = (y.Invariant, y.Transition, y.Reachable, y.Assertion, y.NoError)
@@ -98,8 +99,10 @@ def _list_named_labels(system: y.System, prop: y.Property) -> set[str]:
     """Return the labels that a property names in `.at( )`."""
     labels = set()
     for condition in list_conditions(system, prop):
-        words = list_words(condition.span.text)
-        labels |= {words[n + 3] for n in range(len(words)) if words[n : n + 3] == [".", "at", "("]}
+        for node in list_syntax(condition.span):
+            match node:
+                case ast.Call(ast.Member(name=ast.Ident("at")), (label,)):
+                    labels.add(label.span.text)
     return labels
 
 
@@ -112,7 +115,7 @@ def _list_arrivals(trace: TraceData, system: y.System, prop: y.Property) -> Iter
             for keys in list_node_keys(counter):
                 move = describe_location(counter, keys, before, after)
                 if reached := labels & (_count_labels(move.now) - _count_labels(move.was)).keys():
-                    yield Tag(step.number, move.owner, Phrase("at ", Code(min(reached))), STATE)
+                    yield Tag(step.number, move.owner, Phrase("at ", Name(min(reached))), STATE)
 
 
 def _count_labels(points: str) -> Counter[str]:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from contextlib import suppress
-from itertools import islice, pairwise
+from itertools import islice
 from typing import NamedTuple
 
 from dsmc.backends.python.machine import PythonMachine, TracedStep
@@ -26,11 +26,11 @@ from dsmc.traces.explanation.replays import Stepper, list_failed, list_routes
 from dsmc.traces.explanation.slicing import list_conditions, list_node_keys
 from dsmc.traces.minimal.budget import Spent
 from dsmc.traces.record.choices import rebuild_machine
-from dsmc.traces.record.code import list_tokens
+from dsmc.traces.record.code import list_names
 from dsmc.traces.record.data import Step, TraceData
 from dsmc.traces.record.findings import Reversal
 from dsmc.traces.record.locations import describe_location
-from dsmc.traces.record.phrases import Code, Phrase, equate, fill, join, select
+from dsmc.traces.record.phrases import Name, Phrase, equate, fill, join
 from dsmc.traces.record.terms import Shown
 from dsmc.traces.record.threads import find_thread
 
@@ -272,9 +272,7 @@ def _describe_switch(trace: TraceData, step: Step, decision: Decision) -> str:
     facts = join(
         " and ", [fill("{} is {}", text, str(value).lower()) for text, value in decision.facts]
     )
-    words = set()
-    for code in select(facts, Code):
-        words |= {word for before, word in pairwise(("", *list_tokens(code.text))) if before != "."}
+    words = set(list_names(facts).values())
     assert trace.execution is not None
     labels = trace.execution.steps[step.number - 1].labels
     known: dict[str, str] = {
@@ -294,7 +292,7 @@ def _describe_switch(trace: TraceData, step: Step, decision: Decision) -> str:
     ]
     facts = fill("{} ({})", facts, join(", ", short)) if short else facts
     constants = join(
-        " and ", [fill("{} is {}", Code(name), value) for name, value in decision.constants]
+        " and ", [fill("{} is {}", Name(name), value) for name, value in decision.constants]
     )
     return fill("{}, because {}", join(" although ", [decision.effect, facts]), constants)
 

@@ -5,13 +5,14 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import NamedTuple, TypeAlias, TypeGuard
 
-from dsmc.base.source import Span
+from dsmc.frontend.syntax import ast
+from dsmc.frontend.syntax.spans import find_expression, list_syntax
 from dsmc.ir import expr as x
 from dsmc.ir.evaluate import World, evaluate, members
 from dsmc.ir.names import written
 from dsmc.ir.ops import Op, RangeError
 from dsmc.ir.types import Map, Option, Value, is_sparse
-from dsmc.traces.record.code import begins_with, join_spaces, list_words, said
+from dsmc.traces.record.code import is_inside, replace_spans, write_expression, write_span
 from dsmc.traces.record.phrases import Argument
 from dsmc.traces.record.terms import Shown
 
@@ -20,6 +21,7 @@ Names = dict[str, Value]
 _DEPTH = 2
 #: A false `exists` is explained for so many values.
 _MOST = 3
+_CONNECTIVES = ("and", "or", "implies", "iff")
 
 
 class Summand(NamedTuple):
@@ -30,19 +32,23 @@ class Summand(NamedTuple):
 
 
 class Operand(NamedTuple):
-    """The code and value of an operand. A `count` or `sum` has its `summands` other than 0."""
+    """An operand, its `code` as a phrase, and its value. A `count` or `sum` has its nonzero `summands`."""
 
-    text: str
+    expr: x.Expr
+    code: str
     value: Shown
     summands: tuple[Summand, ...] = ()
 
 
 class Condition(NamedTuple):
-    """A condition, or the domain of a quantifier. Its `value` is None if it is undefined."""
+    """A condition, or the domain of a quantifier, with the values of its local `names`.
+
+    Its `code` is a phrase of spans, and its `value` is None if it is undefined.
+    """
 
     expr: x.Expr
     names: Names
-    text: str
+    code: str
     value: bool | None
     operands: list[Operand]
     details: tuple[Fact, ...] = ()
@@ -98,11 +104,13 @@ class Why:
                 facts = self.explain(condition, names, holds)
                 return facts + self.explain(yes if holds else no, names, wanted)
             case x.Apply(_, (left, x.Cond(condition, yes, no) as right)) if (
-                begins_with(right.span.text, "if") and self._test(condition, names) is not None
+                isinstance(find_expression(right.span), ast.Conditional)
+                and self._test(condition, names) is not None
             ):
                 branch = yes if self._test(condition, names) else no
                 taken = x.Apply(e.op, (left, branch), e.type).at(e.span)
-                facts = self._state(taken, names, text=_quote(e, _splice(e, right, branch)))
+                code = replace_spans(write_span(e.span), {right.span: write_span(branch.span)})
+                facts = self._state(taken, names, code=write_expression(e, code))
                 return facts + self._explain_value(condition, names)
             case x.Call():
                 return self._state(e, names, self._explain_call(e, names, wanted))
@@ -169,7 +177,7 @@ class Why:
                     if not (isinstance(domain, x.Apply) and domain.op is Op.RANGE):
                         operands = self._show_operand(domain, found)
                         self.conditions.append(
-                            Condition(domain, found, said(domain.span), True, operands)
+                            Condition(domain, found, write_span(domain.span), True, operands)
                         )
                 binding = self._explain_body(e, found, wanted)
                 return [binding] if binding.details else self._state(e, names)
@@ -190,16 +198,16 @@ class Why:
             return None
 
     def _state(
-        self, e: x.Expr, names: Names, details: list[Fact] | None = None, text: str = ""
+        self, e: x.Expr, names: Names, details: list[Fact] | None = None, code: str = ""
     ) -> list[Fact]:
         """Return a condition with its operands, or only its details if the spec does not contain it."""
-        text, value = text or _quote(e), self._test(e, names)
-        if not text:
+        code, value = code or write_expression(e), self._test(e, names)
+        if not code:
             return details or []
         operands: dict[object, Operand] = {}
         for one in [] if value is None else self._list_operands(e, names):
-            operands.setdefault((one.text, str(one.value), one.summands), one)
-        condition = Condition(e, names, text, value, list(operands.values()))
+            operands.setdefault((one.code, str(one.value), one.summands), one)
+        condition = Condition(e, names, code, value, list(operands.values()))
         self.conditions.append(condition)
         return [condition._replace(details=tuple(details or ()))]
 
@@ -225,13 +233,14 @@ class Why:
             return self._show_operand(e.args[0], names)
         if isinstance(e, x.Fold) and (of := _find_map(e)):
             return self._show_operand(of, names)
-        text, value, found = _quote(e), self._evaluate(e, names), []
+        code, value, found = write_expression(e), self._evaluate(e, names), []
         is_known = isinstance(e, x.Lit) or (isinstance(e, x.Local) and self._depth == 0)
-        if value is not None and text not in ("", str(value)) and not is_known:
-            found.append(Operand(text, value, self._list_summands(e, names) if _is_sum(e) else ()))
+        if value is not None and code not in ("", str(value)) and not is_known:
+            summands = self._list_summands(e, names) if _is_sum(e) else ()
+            found.append(Operand(e, code, value, summands))
         if isinstance(e, x.Call) or (isinstance(e, x.Apply) and any(map(_is_sum, x.walk(e)))):
             # The parts into which lowering splits a sum have the code of the whole sum.
-            found += [one for one in self._list_operands(e, names) if one.text != text]
+            found += [one for one in self._list_operands(e, names) if one.code != code]
         return found
 
     def _list_summands(self, e: x.Fold, names: Names) -> tuple[Summand, ...]:
@@ -260,31 +269,14 @@ def _is_sum(e: x.Expr) -> TypeGuard[x.Fold]:
     return isinstance(e, x.Fold) and e.quantifier is x.Quantifier.SUM
 
 
-def _quote(e: x.Expr, text: str = "") -> str:
-    """Return the code of an expression, with the `old( )` that stands around it."""
-    text = text or said(e.span)
-    is_old = any(isinstance(part, x.Global) and part.old for part in x.walk(e))
-    return f"old({text})" if text and is_old and "old" not in list_words(text) else text
-
-
-def _splice(whole: x.Expr, part: x.Expr, other: x.Expr) -> str:
-    """Return the code of an expression with that of another in place of a part."""
-    span = whole.span
-    if not _is_inside(part.span, span):
-        return said(span)
-    before, after = span._replace(end=part.span.start), span._replace(start=part.span.end)
-    return join_spaces(before.text + other.span.text + after.text)
-
-
 def _is_one_thing(e: x.Expr, parts: tuple[x.Expr, ...]) -> bool:
-    """Does a connective stand for one construct of the spec, such as `x in {a, b}`?"""
-    words = set(list_words(e.span.text))
-    is_joined = not words.isdisjoint(("and", "or", "implies", "iff", "let"))
-    return bool(words) and not is_joined and all(_is_inside(p.span, e.span) for p in parts)
+    """Does a connective or `let` stand for one construct of the spec, such as `x in {a, b}`?
 
-
-def _is_inside(part: Span, whole: Span) -> bool:
-    """Generated code has no place, and counts as inside everything."""
-    if not part.source.name:
-        return True
-    return part.source is whole.source and whole.start <= part.start and part.end <= whole.end
+    Generated parts have no span, and count as inside it.
+    """
+    for node in list_syntax(e.span):
+        is_connective = isinstance(node, ast.Binary) and node.op in _CONNECTIVES
+        if is_connective or isinstance(node, ast.ValueWithLocals):
+            return False
+    spans = [one.span for one in parts if one.span.source.name]
+    return bool(e.span.text) and all(is_inside(span, e.span) for span in spans)

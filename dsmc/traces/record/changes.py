@@ -17,7 +17,7 @@ from dsmc.ir.stmt import Mark, walk
 from dsmc.ir.system import Action, Construct, Storage, System, Variable
 from dsmc.ir.types import Type, Value
 from dsmc.traces.record.data import Change
-from dsmc.traces.record.phrases import Code, Phrase, Place, Quorum, join
+from dsmc.traces.record.phrases import Name, Phrase, Place, Quorum, join
 from dsmc.traces.record.terms import Shown
 
 Values = dict[str, Value]
@@ -94,7 +94,7 @@ def list_bindings(system: System, step: TracedStep, lane: int | None) -> Iterato
         elif event.kind == "set" and (
             event.text != "sender" or type(event.types[0]) is not t.NodeId
         ):
-            yield Change(Phrase(Code(event.text)), "", shown(event.types[0], event.values[0]), lane)
+            yield Change(Phrase(Name(event.text)), "", shown(event.types[0], event.values[0]), lane)
 
 
 def list_quorum_counts(system: System, action: Action) -> list[x.Expr]:

@@ -1,149 +1,79 @@
-"""Quotes the source code of a spec. It reads code only with the language's own lexer and parser."""
+"""Quotes the code of a spec in phrases, and finds or replaces the names in it by its syntax tree."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
-from functools import lru_cache
+from collections.abc import Mapping
 
-from dsmc.base.frozen import Node
-from dsmc.base.source import Source, Span
+from dsmc.base.source import NOWHERE, Span
+from dsmc.frontend.lower.flow.titles import LONG_BLOCK
 from dsmc.frontend.syntax import ast
-from dsmc.frontend.syntax.parser import parse, tokenize
-from dsmc.traces.record.phrases import Arguments, Code, Part, Phrase, list_parts, list_terms, quote
-
-#: A line that ends in one of the first words, or precedes one of the second, continues a statement.
-_CONTINUED, _CONTINUING = ("{", "(", ",", "and", "or"), ("}", "when", "and", "or")
-
-
-def said(span: Span) -> str:
-    """Return the code of a span on one line."""
-    return join_spaces(span.text)
+from dsmc.frontend.syntax.spans import find_head, list_syntax
+from dsmc.ir import expr as x
+from dsmc.ir.system import Construct, Kind, Origin
+from dsmc.traces.record.phrases import Code, Part, Phrase, fill, join, list_parts, select
 
 
-def join_spaces(code: str) -> str:
-    """Return code with one space for each stretch of white space."""
-    return " ".join(code.split())
+def write_span(span: Span) -> str:
+    """Return the code of a span as a phrase, on one line."""
+    return Phrase(Code(span)) if span.text else ""
 
 
-@lru_cache(maxsize=4096)
-def list_tokens(code: str) -> tuple[str, ...]:
-    """Return the tokens of some code, including its spaces and comments."""
-    return tuple(str(token) for token in tokenize(Source("", code)))
-
-
-def list_words(code: str) -> list[str]:
-    """Return the tokens of some code that are not white space."""
-    return [token for token in list_tokens(code) if not token.isspace()]
-
-
-def begins_with(code: str, *words: str) -> bool:
-    """Are these the first tokens of some code?"""
-    return tuple(list_words(code)[: len(words)]) == words
-
-
-def is_path(code: str) -> bool:
-    """Is some code only a name, which may be qualified?"""
-    tokens = list_tokens(code)
-    return bool(tokens) and all(token == "." or token.isidentifier() for token in tokens)
-
-
-def list_mentions(text: str) -> set[str]:
-    """Return the names in the code of a text, and its nodes and other simple values."""
-    found = {term.head for term in list_terms(text) if not term.items}
-    for part in list_parts(text):
-        if isinstance(part, Arguments):
-            found.update(one.name for one in part.items)
-        elif isinstance(part, Code):
-            tokens = list_tokens(part.text)
-            for n, token in enumerate(tokens):
-                is_numbered = is_dot_and_number(tokens[n + 1 : n + 3])
-                found.add("".join(tokens[n : n + 3]) if is_numbered else token)
-    return found
-
-
-def is_dot_and_number(tokens: Sequence[str]) -> bool:
-    """Do the tokens select a node of a role, as `.1` does?"""
-    return len(tokens) == 2 and tokens[0] == "." and tokens[1].isdigit()
-
-
-def substitute_names(code: str, names: Mapping[str, Part]) -> Phrase:
-    """Replace the names in some code, other than those of fields and of its own quantifiers."""
-    words = list_words(code)
-    bound = {
-        words[n + 1] for n, word in enumerate(words[:-1]) if word in ("for", "forall", "exists")
-    }
-    parts: list[Part] = []
-    pending, previous = "", ""
-    for token in list_tokens(code):
-        if token in names and token not in bound and previous != ".":
-            parts += [Code(pending), names[token]]
-            pending = ""
-        else:
-            pending += token
-        previous = token
-    return Phrase(*parts, Code(pending))
-
-
-def quote_if_long(code: str) -> str:
-    """Return code in backticks, unless it has no spaces."""
-    return quote(code) if any(map(str.isspace, code)) else code
-
-
-def join_lines(code: str) -> str:
-    """Return code on one line, without its comments."""
-    text, gap, previous = "", "", ""
-    for token in list_tokens(code):
-        if token in ("\n", ";"):
-            gap = "; "
-        elif token.isspace() or token[0] == "#":
-            gap = gap or " "
-        else:
-            if gap and (previous in _CONTINUED or token in _CONTINUING):
-                gap = " "
-            text += gap + token if text else token
-            gap, previous = "", token
-    return text
-
-
-def cut_short(code: str, length: int) -> str:
-    """Return code that is longer than `length` up to its last space that fits, and an ellipsis."""
-    if len(code) <= length:
+def abbreviate_span(span: Span, length: int) -> str:
+    """Return code that is longer than `length` up to the last node that fits, and an ellipsis."""
+    if len(code := write_span(span)) <= length:
         return code
-    end = max((n for n in range(length) if code[n].isspace()), default=0)
-    return f"{code[:end]} …"
+    starts = (span._replace(end=node.span.end) for node in list_syntax(span))
+    fitting = (code for code in map(write_span, starts) if len(code) < length)
+    return Phrase(max(fitting, key=len, default=""), " …")
 
 
-def find_syntax(span: Span) -> Node | None:
-    """Return the branch, loop or declaration with a body that begins where a span does."""
-    return _index_syntax(span.source).get(span.start) if span.source.name else None
+def write_expression(e: x.Expr, code: str = "") -> str:
+    """Return the `code` of an expression, by default all of it, with the `old( )` that is around it."""
+    code = code or write_span(e.span)
+    if not (code and reads_old_state(e)):
+        return code
+    has_old = any(isinstance(node, ast.OldValue) for node in list_syntax(e.span))
+    return code if has_old else fill("old({})", code)
 
 
-def find_head(node: Node) -> Span:
-    """Return the code of a statement before its first block, or all of it if it has none."""
-    starts = [one.span.start for one in _walk(node) if isinstance(one, ast.Block)]
-    return node.span._replace(end=min(starts, default=node.span.end))
+def reads_old_state(e: x.Expr) -> bool:
+    """Does an expression read a value from before the step?"""
+    return any(isinstance(part, x.Global) and part.old for part in x.walk(e))
 
 
-def list_statements(block: ast.Block) -> list[Node]:
-    """Return the statements of a block and of the blocks inside it, in the order of the source."""
-    found = [item for one in _walk(block) if isinstance(one, ast.Block) for item in one.items]
-    return sorted(found, key=lambda statement: statement.span.start)
+def write_code(origin: Origin) -> Code:
+    """Return the name of an action, or the statement of a thread without its blocks."""
+    span = origin.span if origin.kind is Kind.STEP and origin.text != LONG_BLOCK else NOWHERE
+    return Code(span if origin.construct is Construct.ATOMIC else find_head(span), origin.text)
 
 
-@lru_cache(maxsize=8)
-def _index_syntax(source: Source) -> dict[int, Node]:
-    found: dict[int, Node] = {}
-    for node in _walk(parse(source).file):
-        if isinstance(node, ast.IfStatement) or isinstance(getattr(node, "body", None), ast.Block):
-            found.setdefault(node.span.start, node)
-    return found
+def write_title(origin: Origin, text: str = "") -> str:
+    """Return `origin.title` as a phrase. A `text` takes the place of the code."""
+    variants = (one.value for one in origin.variants)
+    return Phrase(join(": ", [*origin.labels, text or write_code(origin)]), *variants)
 
 
-def _walk(syntax: object) -> Iterator[Node]:
-    if isinstance(syntax, Node):
-        yield syntax
-        for field in syntax._fields:
-            yield from _walk(getattr(syntax, field))
-    elif isinstance(syntax, tuple):
-        for one in syntax:
-            yield from _walk(one)
+def list_names(text: str) -> dict[Span, str]:
+    """Return each use of a name or of `self` in the code of a text. Field names are not among them."""
+    nodes = (node for code in select(text, Code) for node in list_syntax(code.span))
+    return {node.span: node.span.text for node in nodes if isinstance(node, ast.Name | ast.OwnNode)}
+
+
+def replace_spans(text: str, replacements: Mapping[Span, Part]) -> Phrase:
+    """Return a text with other parts in place of some spans of its code."""
+    parts: list[Part] = []
+    for part in list_parts(text):
+        if isinstance(part, Code) and not part.title:
+            rest = part.span
+            for span in sorted(replacements, key=lambda span: (span.start, -span.end)):
+                if is_inside(span, rest):
+                    parts += [write_span(rest._replace(end=span.start)), replacements[span]]
+                    rest = rest._replace(start=span.end)
+            part = write_span(rest)
+        parts.append(part)
+    return Phrase(*parts)
+
+
+def is_inside(part: Span, whole: Span) -> bool:
+    """Does one span lie within another?"""
+    return part.source is whole.source and whole.start <= part.start and part.end <= whole.end

@@ -10,11 +10,32 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from string import Formatter
 from typing import NamedTuple, Self, TypeAlias, TypeVar
 
+from dsmc.base.source import Span
+from dsmc.frontend.syntax.spans import join_lines
 from dsmc.traces.record.terms import Shown, Term, expand
 
 
 class Code(NamedTuple):
-    """Source code, or a name from it."""
+    """A span of source code. It is printed on one line, or as its `title` if it has one."""
+
+    span: Span
+    title: str = ""
+
+    def __str__(self) -> str:
+        return self.title or join_lines(self.span)
+
+
+class Name(NamedTuple):
+    """The name of a constant, local, label or node."""
+
+    name: str
+
+    def __str__(self) -> str:
+        return self.name
+
+
+class Prose(NamedTuple):
+    """A sentence that was not built from parts, such as a doc comment. It may contain names."""
 
     text: str
 
@@ -115,6 +136,8 @@ Part: TypeAlias = (
     | Shown
     | Term
     | Code
+    | Name
+    | Prose
     | StepRef
     | Place
     | Quorum
@@ -176,9 +199,9 @@ def join_with_and(items: Sequence[Part]) -> Phrase:
     return join(" and ", [join(", ", items[:-1]), *items[-1:]])
 
 
-def quote(code: str) -> Phrase:
+def quote(code: Part) -> Phrase:
     """Return source code in backticks."""
-    return Phrase("`", code if isinstance(code, Phrase) else Code(code), "`")
+    return Phrase("`", code, "`")
 
 
 def equate(name: Part, value: Part) -> Phrase:

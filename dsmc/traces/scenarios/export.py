@@ -28,7 +28,6 @@ from dsmc.ir.names import is_own, make_identifier, split_qualified
 from dsmc.ir.types import NodeId, Role, node_role
 from dsmc.traces.record.changes import apart, chosen
 from dsmc.traces.record.choices import rebuild_machine
-from dsmc.traces.record.code import is_path
 from dsmc.traces.record.data import Change, Step, TraceData
 from dsmc.traces.record.phrases import Part, Phrase, fill, map_values
 from dsmc.traces.record.terms import Shown, Term, expand
@@ -176,7 +175,8 @@ def _propose(trace: TraceData, taken: TracedStep, step: Step) -> Iterator[_Line]
     origin = taken.action.origin
     node = "" if step.lane is None else trace.lanes[step.lane].name
     title = "start" if origin.construct is y.Construct.START else origin.title
-    if origin.written_kind in (y.Kind.ACTION, y.Kind.REQUEST, y.Kind.TIMEOUT) and is_path(title):
+    is_named = origin.title == origin.text and (step.thread is None or step.starts_thread)
+    if origin.written_kind in (y.Kind.ACTION, y.Kind.REQUEST, y.Kind.TIMEOUT) and is_named:
         call = f"{node}.{title}" if node else title
         params = {p.name for p in taken.action.params if not is_own(p.name)} - {origin.node}
         arguments = [_write_values(Shown(of, v)) for n, v, of in taken.labels if n in params]

@@ -9,13 +9,12 @@ from typing import NamedTuple
 from dsmc.base.frozen import replace
 from dsmc.ir.faults import BYZANTINE
 from dsmc.ir.system import Purpose
-from dsmc.traces.record.code import list_mentions
 from dsmc.traces.record.data import Step, Tag, TraceData
 from dsmc.traces.record.phrases import StepRef, select
 from dsmc.traces.record.timers import Ending
 from dsmc.traces.story import captions
 from dsmc.traces.story.arrows import list_arrows
-from dsmc.traces.story.excerpts import describe_constants
+from dsmc.traces.story.excerpts import describe_constants, list_mentions
 from dsmc.traces.story.folding import describe_row, fold_steps
 from dsmc.traces.story.model import (
     RACE,

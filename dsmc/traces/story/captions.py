@@ -6,14 +6,14 @@ from collections.abc import Collection, Iterator
 from itertools import dropwhile, groupby, islice, takewhile
 
 from dsmc.traces.explanation.origins import Cause, find_origin
-from dsmc.traces.record.code import list_mentions
+from dsmc.traces.record.code import write_code
 from dsmc.traces.record.data import Change, Message, Need, Step, TraceData
 from dsmc.traces.record.locations import locate
 from dsmc.traces.record.messages import arrives_in_cycle
 from dsmc.traces.record.phrases import (
     Arguments,
-    Code,
     Phrase,
+    Prose,
     Quorum,
     Start,
     StepRef,
@@ -26,6 +26,7 @@ from dsmc.traces.record.phrases import (
     select,
 )
 from dsmc.traces.record.timers import Ending
+from dsmc.traces.story.excerpts import list_mentions
 from dsmc.traces.story.model import Caption
 from dsmc.traces.story.styles import BROWN, GREEN, GREY, INK, ORANGE, PURPLE, RED, Style
 from dsmc.traces.story.texts import Texts
@@ -111,7 +112,7 @@ def describe_step(
         (step.number,),
     )
     if code := texts.excerpts.get(step.number):
-        yield Caption(Phrase("code: ", Code(code)), CODE)
+        yield Caption(Phrase("code: ", code), CODE)
     is_idle = step.received and not any(change.was for change in step.changes)
     if is_idle or step.is_summary or step.number in find_marked(trace):
         yield from (Caption(text, DETAIL) for text in step.branches[-2:])
@@ -155,7 +156,7 @@ def describe_step(
         )
     yield from (Caption(text, Style(ORANGE, bold=True)) for text in _describe_causes(trace, step))
     if step.error:
-        yield Caption(Phrase("error: ", Code(step.error)), Style(RED, bold=True))
+        yield Caption(Phrase("error: ", Prose(step.error)), Style(RED, bold=True))
     if (abstract := step.abstract) is not None:
         action, *state = words.describe_abstract(step)
         colour = PURPLE if abstract.allowed else RED
@@ -241,7 +242,7 @@ def _write_title(trace: TraceData, texts: Texts, step: Step) -> str:
     title = texts.write_plain_title(step)
     if step.is_branch and trace.execution is not None:
         origin = trace.execution.steps[step.number - 1].action.origin
-        if list_parts(title)[0] == Code(origin.text) and not origin.is_false_edge:
+        if list_parts(title)[0] == write_code(origin) and not origin.is_false_edge:
             return Phrase(title, ": yes")
     return title
 

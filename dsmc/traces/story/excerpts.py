@@ -2,14 +2,19 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Collection, Iterable
 
+from dsmc.base.frozen import Node
 from dsmc.frontend.prelude.library import is_prelude
+from dsmc.frontend.syntax import ast
+from dsmc.frontend.syntax.spans import find_statement, list_syntax
 from dsmc.ir.names import split_qualified
 from dsmc.ir.system import Kind
-from dsmc.traces.record.code import find_syntax, join_lines, list_mentions
+from dsmc.traces.record.code import write_span
 from dsmc.traces.record.data import Step, TraceData
 from dsmc.traces.record.findings import Missed
+from dsmc.traces.record.phrases import Arguments, Code, Name, Prose, list_parts, list_terms
 
 #: A picture quotes at most so many pieces of code, each of at most so many characters.
 _MOST, _LONGEST = 3, 330
@@ -40,13 +45,45 @@ def _quote(trace: TraceData, step: Step) -> str:
     if is_prelude(span.source):
         return ""
     if step.is_summary:
-        code = span.text
-    elif is_declared and step.thread is None and not is_imported and (syntax := find_syntax(span)):
-        code = syntax.span.text
+        code = write_span(span)
+    elif (
+        is_declared and step.thread is None and not is_imported and (syntax := find_statement(span))
+    ):
+        code = write_span(syntax.span)
     else:
         return ""
-    code = join_lines(code)
     return code if len(code) <= _LONGEST else ""
+
+
+def list_mentions(text: str) -> set[str]:
+    """Return the names in a text, and its nodes and other simple values."""
+    found = {term.head for term in list_terms(text) if not term.items}
+    for part in list_parts(text):
+        match part:
+            case Name(name):
+                found.add(name)
+            case Arguments(items):
+                found.update(one.name for one in items)
+            case Code(span):
+                found.update(map(_read_name, list_syntax(span)))
+            case Prose():
+                found.update(_list_words(part))
+    return found - {""}
+
+
+def _read_name(node: Node) -> str:
+    """Return the name that some syntax is, or the actor of a line of a scenario. It may be qualified."""
+    match node:
+        case ast.Path((ast.Ident(role), ast.Number(number), *_)):
+            return f"{role}.{number}"
+        case ast.Path((ast.Ident(role), *_)):
+            return role
+    return node.span.text if isinstance(node, ast.Name | ast.Member | ast.Numbered) else ""
+
+
+def _list_words(prose: Prose) -> list[str]:
+    """Return the words of a sentence. The name of a node, such as `Client.1`, is one word."""
+    return re.findall(r"\w+(?:\.\d+)?", prose.text)
 
 
 def describe_constants(trace: TraceData, texts: Iterable[str]) -> tuple[str, ...]:

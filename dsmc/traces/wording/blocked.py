@@ -18,6 +18,7 @@ from dsmc.ir.system import Action, Kind, Param, Purpose, System
 from dsmc.ir.types import Value
 from dsmc.ir.width import NARROW
 from dsmc.traces.explanation.why import Why
+from dsmc.traces.record.code import write_title
 from dsmc.traces.record.components import is_internal
 from dsmc.traces.record.domains import list_domain
 from dsmc.traces.record.phrases import Phrase, equate, join, quote
@@ -115,7 +116,7 @@ class _Action:
                 if wrong and not why:
                     continue  # it waits for nothing that was written: a message that is not there
                 node, where = self._name_node(names), place(origin.span, self._system.file)
-                what = Phrase(quote(origin.title), self._of(names), where and f" ({where})")
+                what = Phrase(quote(write_title(origin)), self._of(names), where and f" ({where})")
                 found[join(": ", [node, what, why or self._explain_enabled(names)])] = node
         return found
 

@@ -5,9 +5,10 @@ from __future__ import annotations
 from contextlib import suppress
 
 from dsmc.backends.python.machine import TracedStep
-from dsmc.base.frozen import Node, replace
+from dsmc.base.frozen import replace
 from dsmc.frontend.prelude.library import is_prelude
 from dsmc.frontend.syntax import ast
+from dsmc.frontend.syntax.spans import find_expression, find_head, find_statement, list_syntax
 from dsmc.ir import expr as x
 from dsmc.ir.evaluate import World, evaluate
 from dsmc.ir.ops import Op, RangeError
@@ -15,17 +16,9 @@ from dsmc.ir.system import Construct, Origin
 from dsmc.ir.types import BOOL
 from dsmc.traces.explanation.why import Condition, Why
 from dsmc.traces.record.accesses import Branch
-from dsmc.traces.record.code import (
-    begins_with,
-    find_head,
-    find_syntax,
-    join_lines,
-    list_statements,
-    list_tokens,
-    said,
-)
+from dsmc.traces.record.code import list_names, write_span
 from dsmc.traces.record.data import AnyTrace, Step, TraceData
-from dsmc.traces.record.phrases import Code, Phrase, equate, fill, join, quote
+from dsmc.traces.record.phrases import Name, Phrase, equate, fill, join, quote
 from dsmc.traces.record.terms import Shown
 from dsmc.traces.wording.conditions import list_operands, name_truth
 
@@ -47,23 +40,23 @@ def add_outcomes(trace: AnyTrace) -> AnyTrace:
 def _describe_outcome(branch: Branch) -> str:
     """Return the value of a condition, and the short values of the local names in its code."""
     condition, span = branch.statement.condition, branch.statement.condition.span
-    if not begins_with(branch.statement.span.text, "if"):
+    syntax = find_statement(branch.statement.span)
+    if not isinstance(syntax, ast.IfStatement):
         return ""
     if is_prelude(span.source):  # an inlined function of a component
-        syntax = find_syntax(branch.statement.span)
-        span = syntax.condition.span if isinstance(syntax, ast.IfStatement) else span
-    if not (text := said(span)):
+        span = syntax.condition.span
+    if not (text := write_span(span)):
         return ""
-    tokens = ("", *list_tokens(text), "")
-    alone = {
-        tokens[n] for n in range(1, len(tokens) - 1) if "." not in (tokens[n - 1], tokens[n + 1])
+    owners = {
+        one.of.span for one in list_syntax(span) if isinstance(one, ast.Member | ast.Numbered)
     }
+    alone = {name for place, name in list_names(text).items() if place not in owners}
     bound = x.collect_names(condition).bound
     values: dict[str, str] = {}
     for e in x.walk(condition):
         if isinstance(e, x.Local) and e.span.text in alone - {text, "self"} and e.name not in bound:
             values[e.span.text] = Phrase(Shown(e.type, branch.names[e.name]))
-    short = [equate(Code(name), value) for name, value in values.items() if len(value) <= _SHORT]
+    short = [equate(Name(name), value) for name, value in values.items() if len(value) <= _SHORT]
     return join(
         " with ", [fill("{} is {}", quote(text), name_truth(branch.holds)), join(", ", short)]
     )
@@ -78,10 +71,12 @@ def describe_test(trace: TraceData, step: Step) -> str:
     may_test = step.is_branch or origin.construct in (Construct.CONTROL, Construct.LOOP_END)
     if not may_test or step.plain_title != origin.text:
         return ""
-    syntax, holds = find_syntax(origin.span), _passes(origin)
+    syntax, holds = find_statement(origin.span), _passes(origin)
     if isinstance(syntax, ast.ForStatement) and not holds and not _has_run(trace, step):
-        head = find_head(syntax)._replace(start=syntax.name.span.start)
-        return fill("there is no {}, so skips {}", quote(said(head)), _quote_block(syntax.body))
+        head = find_head(syntax.span)._replace(start=syntax.name.span.start)
+        return fill(
+            "there is no {}, so skips {}", quote(write_span(head)), _quote_block(syntax.body)
+        )
     if not isinstance(syntax, ast.IfStatement | ast.WhileStatement):
         return ""
     functions = {one.name: one for one in trace.execution.system.functions}
@@ -129,29 +124,30 @@ def _explain_test(
                 why.explain(e, names, holds)
                 break
     facts = join(" and ", map(_state, why.conditions))
-    return facts or fill("{} is {}", quote(said(syntax.condition.span)), name_truth(holds))
+    return facts or fill("{} is {}", quote(write_span(syntax.condition.span)), name_truth(holds))
 
 
 def _state(condition: Condition) -> str:
     """Return the value of a comparison's operand, or else of the condition with those of its parts."""
     values, e = join(" and ", list_operands(condition)), condition.expr
     if isinstance(e, x.Apply) and e.op in (Op.EQ, Op.NE) and len(condition.operands) == 1:
-        tokens, left = list_tokens(condition.text), list_tokens(condition.operands[0].text)
-        gap, sign, _, *right = (*tokens[len(left) :], "", "", "")
-        if tokens[: len(left)] == left and gap.isspace() and sign in ("==", "!="):
-            differs = condition.value == (sign == "!=")
-            return Phrase(values, ", not ", Code("".join(right))) if differs else values
-    truth = fill("{} is {}", quote(condition.text), name_truth(condition.value))
+        syntax = find_expression(e.span)
+        if isinstance(syntax, ast.Binary) and syntax.left.span == condition.operands[0].expr.span:
+            differs = condition.value == (e.op is Op.NE)
+            if syntax.op in ("==", "!="):
+                return Phrase(values, ", not ", write_span(e.args[1].span)) if differs else values
+    truth = fill("{} is {}", quote(condition.code), name_truth(condition.value))
     return fill("{} ({})", truth, values) if values else truth
 
 
 def _quote_block(block: ast.Block) -> str:
     """Return a short block, or its first statement that sends, or else the first that has an effect."""
-    inside = block.span._replace(start=block.span.start + 1, end=block.span.end - 1)
-    if len(text := join_lines(inside.text)) <= _LONGEST:
+    text = write_span(block.items[0].span.to(block.items[-1].span)) if block.items else ""
+    if len(text) <= _LONGEST:
         return quote(text)
-    statements = list_statements(block)
+    blocks = (one for one in list_syntax(block.span) if isinstance(one, ast.Block))
+    statements = sorted((st for one in blocks for st in one.items), key=lambda st: st.span.start)
     sends = [one for one in statements if isinstance(one, ast.Send | ast.Broadcast | ast.Reply)]
     effects = [one for one in statements if not isinstance(one, ast.Let | ast.LocalVariable)]
-    chosen: Node = (sends or effects or statements)[0]
-    return Phrase("the block with ", quote(join_lines(find_head(chosen).text)))
+    chosen = (sends or effects or statements)[0]
+    return Phrase("the block with ", quote(write_span(find_head(chosen.span))))

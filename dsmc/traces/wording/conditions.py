@@ -16,7 +16,7 @@ from dsmc.traces.explanation.why import (
     Summand,
     Why,
 )
-from dsmc.traces.record.phrases import Code, Phrase, equate, fill, join, quote
+from dsmc.traces.record.phrases import Name, Phrase, equate, fill, join, quote
 
 #: So many summands of a `count` or `sum` are named.
 _SUMMANDS = 6
@@ -67,14 +67,14 @@ def describe_fact(fact: Fact) -> str:
         case Likewise(others):
             return f"and likewise for {others} other{'' if others == 1 else 's'}"
         case Condition():
-            truth = fill("{} is {}", quote(fact.text), name_truth(fact.value))
+            truth = fill("{} is {}", quote(fact.code), name_truth(fact.value))
             return join(": ", [truth, join(", ", list_operands(fact))])
 
 
 def describe_binding(binding: Binding) -> str:
     """Return `with a = 1, b = 2`."""
     return Phrase(
-        "with ", join(", ", [equate(Code(one.name), one.value) for one in binding.values])
+        "with ", join(", ", [equate(Name(one.name), one.value) for one in binding.values])
     )
 
 
@@ -85,7 +85,7 @@ def name_truth(value: bool | None) -> str:
 
 def list_operands(condition: Condition) -> list[str]:
     """Return a clause on the value of each operand."""
-    return [fill("{} is {}", quote(one.text), show_operand(one)) for one in condition.operands]
+    return [fill("{} is {}", quote(one.code), show_operand(one)) for one in condition.operands]
 
 
 def show_operand(operand: Operand) -> str:

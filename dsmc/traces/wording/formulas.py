@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from dsmc.traces.explanation.lasso import Claim, Recurrence, Truth, list_given, quote_formula
-from dsmc.traces.record.phrases import Code, Phrase, StepRef, equate, fill, join, quote
+from dsmc.traces.record.phrases import Name, Phrase, StepRef, equate, fill, join, quote
 from dsmc.traces.wording.conditions import describe_facts
 
 _TRUTHS = {
@@ -34,7 +34,7 @@ def describe_claims(claims: Iterable[Claim]) -> list[str]:
 
 def describe_claim(claim: Claim) -> str:
     """Return a claim without its details."""
-    given = dict.fromkeys(equate(Code(one.name), one.value) for one in list_given(claim.formula))
+    given = dict.fromkeys(equate(Name(one.name), one.value) for one in list_given(claim.formula))
     subject = join(" with ", [quote(quote_formula(claim.formula) or "it"), join(", ", given)])
     sentence = fill(_TRUTHS[claim.truth], subject, describe_time(claim.time))
     return Phrase(sentence, _RECURRENCES[claim.recurrence])

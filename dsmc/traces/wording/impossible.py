@@ -8,7 +8,7 @@ from dsmc.ir.ops import RangeError
 from dsmc.ir.system import Action
 from dsmc.ir.types import Value
 from dsmc.traces.explanation.why import Fact, Why
-from dsmc.traces.record.code import said
+from dsmc.traces.record.code import write_span, write_title
 from dsmc.traces.record.domains import list_domain
 from dsmc.traces.record.phrases import Phrase, join, quote
 from dsmc.traces.wording.conditions import (
@@ -31,7 +31,7 @@ def list_obstacles(world: World, action: Action, names: Names) -> list[Fact | st
     """What the code waits for; that it would change nothing, if it waits for nothing."""
     waits = [st for st in s.walk(action.body) if isinstance(st, s.Require | s.Pick)]
     if not waits:
-        return [Phrase(quote(action.origin.title), " would not change the state")]
+        return [Phrase(quote(write_title(action.origin)), " would not change the state")]
     try:
         found = _first(world, action.body, dict(names))
     except (RangeError, KeyError):
@@ -55,8 +55,8 @@ def _first(world: World, block: s.Block, names: Names) -> list[Fact | str]:
                 continue
             case s.Pick() if _has_no_value(world, statement, names):
                 found = (
-                    [Phrase(quote(said(statement.span)), " has no value to choose")]
-                    if said(statement.span)
+                    [Phrase(quote(write_span(statement.span)), " has no value to choose")]
+                    if write_span(statement.span)
                     else []
                 )
             case s.Choose(branches):
@@ -79,7 +79,7 @@ def _has_no_value(world: World, pick: s.Pick, names: Names) -> bool:
 def _somewhere(waits: list[s.Require | s.Pick]) -> str:
     """What may be false further on, when the code has changed something."""
     spans = (st.condition.span if isinstance(st, s.Require) else st.span for st in waits)
-    texts = list(dict.fromkeys(quote(said(span)) for span in spans if said(span)))
+    texts = list(dict.fromkeys(quote(write_span(span)) for span in spans if write_span(span)))
     if not texts:
         return "its body cannot complete"
     return Phrase("its body blocks on ", "one of " if len(texts) > 1 else "", join(", ", texts))

@@ -13,7 +13,7 @@ from dsmc.ir.system import Property, System
 from dsmc.ir.types import Value
 from dsmc.traces.record.components import is_internal
 from dsmc.traces.record.data import Step
-from dsmc.traces.record.phrases import Code, Phrase, StepRef, fill
+from dsmc.traces.record.phrases import Phrase, Prose, StepRef, fill
 from dsmc.traces.wording.conditions import (
     explain,
 )
@@ -57,7 +57,7 @@ def reasons(
     match prop:
         case y.NoError():
             return (
-                [fill("{}: {}", StepRef(len(steps) - 1), Code(steps[-1].error))]
+                [fill("{}: {}", StepRef(len(steps) - 1), Prose(steps[-1].error))]
                 if steps[-1].error
                 else []
             )

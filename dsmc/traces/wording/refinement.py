@@ -21,8 +21,9 @@ from dsmc.ir.ops import RangeError
 from dsmc.ir.retype import retype
 from dsmc.traces.explanation.why import Binding, Fact, Why
 from dsmc.traces.record.changes import HIDDEN, Values, changes
+from dsmc.traces.record.code import write_title
 from dsmc.traces.record.data import AbstractStep, AnyTrace, Witness
-from dsmc.traces.record.phrases import Code, Contrast, Phrase, StepRef, equate, fill, join, quote
+from dsmc.traces.record.phrases import Contrast, Phrase, StepRef, equate, fill, join, quote
 from dsmc.traces.record.terms import Shown
 from dsmc.traces.wording.conditions import (
     describe_binding,
@@ -177,7 +178,7 @@ class _Explainer:
         node = Phrase(labels.pop(origin.node), " ") if origin.node in labels else ""
         chosen = [p.name for p in step.action.params if p.name in labels and not is_own(p.name)]
         arguments = join(", ", [equate(written(name), labels[name]) for name in chosen])
-        return Phrase(node, Code(origin.title), arguments and fill("({})", arguments))
+        return Phrase(node, write_title(origin), arguments and fill("({})", arguments))
 
     def _compare(self, values: Values, view: View) -> list[str]:
         """The entries in which a view differs from an abstract state."""

@@ -7,18 +7,20 @@ from pathlib import PurePath
 from dsmc.backends.python.machine import Event, TracedStep
 from dsmc.base.frozen import replace
 from dsmc.base.source import COMMAND_LINE, Span
+from dsmc.frontend.syntax import ast
+from dsmc.frontend.syntax.spans import find_statement
 from dsmc.ir import stmt as s
 from dsmc.ir.evaluate import World, evaluate
 from dsmc.ir.faults import BYZANTINE, CORRUPT, DELAY, OMIT_RECEIVE, OMIT_SEND, STOPPING
 from dsmc.ir.names import is_own, is_within, written
 from dsmc.ir.ops import RangeError
 from dsmc.ir.system import Construct, Kind, Origin, Variant
-from dsmc.traces.record.code import begins_with
+from dsmc.traces.record.code import write_code, write_title
 from dsmc.traces.record.components import describe_operations
 from dsmc.traces.record.data import Cut, Lane, Message, Step
 from dsmc.traces.record.marks import find_mark
 from dsmc.traces.record.messages import Traffic
-from dsmc.traces.record.phrases import Argument, Arguments, Code, Phrase, Updates, fill, join, quote
+from dsmc.traces.record.phrases import Argument, Arguments, Phrase, Updates, fill, join, quote
 from dsmc.traces.record.terms import Shown
 
 #: The statements of a process whose effects say more than their text.
@@ -79,28 +81,27 @@ def _title_by_code(
 ) -> Step:
     """Return a node's step with its code, its effects or the message that it receives as its title."""
     origin, stated = traced.action.origin, _summarise(lanes, traced, step, messages)
-    text = join("; ", stated) or Phrase(Code(origin.text), _show_subject(traced, before))
+    text = join("; ", stated) or Phrase(write_code(origin), _show_subject(traced, before))
     plain = replace(origin, text=text)
     origin = _of_a_node(lanes, traced, plain, traffic, messages)
     has_arguments = origin is plain or origin.construct is Construct.RECEIVE
     arguments = _list_arguments(traced) if has_arguments else ""  # they qualify the last effect
-    title = Phrase(_write_title(origin), arguments)
+    title = Phrase(write_title(origin, origin.text), arguments)
     step = replace(step, title=title, stated=stated[:-1] if arguments else stated)
     if step.thread and not origin.labels:
         is_summary = bool(stated) and not (step.said or step.sent)
-        is_branch = origin is plain and not stated and begins_with(traced.action.origin.text, "if")
+        is_branch = origin is plain and not stated and _is_if(origin)
         step = replace(step, is_branch=is_branch, is_summary=is_summary)
     if origin.is_interrupted:
         others = tuple(one for one in origin.variants if one is not Variant.INTERRUPTED)
-        step = replace(step, interrupted_in=_write_title(replace(origin, variants=others)))
+        step = replace(
+            step, interrupted_in=write_title(replace(origin, variants=others), origin.text)
+        )
     return step
 
 
-def _write_title(origin: Origin) -> str:
-    """Return `origin.title` as a phrase."""
-    return Phrase(
-        join(": ", [*origin.labels, origin.text]), *(one.value for one in origin.variants)
-    )
+def _is_if(origin: Origin) -> bool:
+    return isinstance(find_statement(origin.span), ast.IfStatement)
 
 
 def _show_subject(traced: TracedStep, before: World) -> str:

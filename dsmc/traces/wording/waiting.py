@@ -17,7 +17,7 @@ from dsmc.traces.explanation.queues import list_queues
 from dsmc.traces.explanation.waits import Attempt, Wait, find_cycle, list_blockers, list_waits
 from dsmc.traces.explanation.why import Fact, Names, Why
 from dsmc.traces.record.changes import find_lock
-from dsmc.traces.record.code import said
+from dsmc.traces.record.code import write_span, write_title
 from dsmc.traces.record.components import is_internal
 from dsmc.traces.record.phrases import Phrase, fill, join, join_with_and, quote
 from dsmc.traces.record.terms import Shown
@@ -56,7 +56,7 @@ def summarise_deadlock(system: System, world: World) -> str:
     waiters: dict[str, list[str]] = {}
     for wait in waits:
         if wait.attempts:
-            waiters.setdefault(quote(wait.attempts[0].action.origin.title), []).append(
+            waiters.setdefault(quote(write_title(wait.attempts[0].action.origin)), []).append(
                 wait.who.name
             )
     clauses = [
@@ -96,7 +96,7 @@ def _describe_wait(system: System, world: World, wait: Wait) -> str:
         point = wait.counter.point_titles[wait.point]
         return fill("{} is blocked forever ({})", wait.who.name, point)
     origins = [attempt.action.origin for attempt in wait.attempts]
-    statements = join(" or ", dict.fromkeys(quote(origin.title) for origin in origins))
+    statements = join(" or ", dict.fromkeys(quote(write_title(origin)) for origin in origins))
     places = join(", ", dict.fromkeys(place(origin.span, system.file) for origin in origins))
     process = wait.counter.subject and f" in `{wait.counter.subject}`"
     text = fill("{} waits{} at {}{}", wait.who.name, process, statements, places and f" ({places})")
@@ -149,7 +149,7 @@ def _name_lock(system: System, world: World, e: x.Expr, names: Names) -> str:
         case x.Global(name):
             return name
         case _:
-            return said(e.span) or "the lock"
+            return write_span(e.span) or "the lock"
 
 
 def _list_down(system: System, world: World) -> set[str]:

@@ -2,26 +2,30 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Sequence
 
 from dsmc.base.frozen import replace
+from dsmc.base.source import Span
+from dsmc.frontend.syntax import ast
+from dsmc.frontend.syntax.spans import find_expression, list_syntax
 from dsmc.ir import expr as x
 from dsmc.ir import system as y
+from dsmc.ir import temporal
 from dsmc.ir.access import looked_at
 from dsmc.ir.evaluate import World
 from dsmc.ir.names import split_qualified, written
 from dsmc.ir.ops import Op
-from dsmc.ir.types import BOOL, Map, Option
+from dsmc.ir.types import BOOL, Map, Role
 from dsmc.traces.explanation.lasso import Claim, Truth, find_goal
 from dsmc.traces.explanation.slicing import list_conditions
 from dsmc.traces.explanation.why import Condition, Operand, Why
-from dsmc.traces.record.code import list_tokens, list_words, quote_if_long, said, substitute_names
+from dsmc.traces.record.code import list_names, reads_old_state, replace_spans, write_span
 from dsmc.traces.record.components import is_internal
 from dsmc.traces.record.data import TraceData, Witness
 from dsmc.traces.record.phrases import (
     Argument,
-    Code,
     Contrast,
+    Name,
     Part,
     Phrase,
     StepRef,
@@ -29,7 +33,6 @@ from dsmc.traces.record.phrases import (
     fill,
     join,
     join_with_and,
-    list_parts,
     quote,
 )
 from dsmc.traces.record.terms import Form, Shown, expand
@@ -40,6 +43,17 @@ from dsmc.traces.wording.waiting import summarise_deadlock
 _COMPARISONS = (Op.EQ, Op.NE, Op.LT, Op.LE, Op.GT, Op.GE, Op.SUBSET)
 #: What a value is if it does not stand in a relation to another.
 _RELATIONS = {"==": "not", "<": "not below", "<=": "more than", ">": "not above", ">=": "less than"}
+#: The syntax of a domain that is only named, such as `Server` or `1..N`.
+_NAMED = (
+    ast.Name
+    | ast.Ident
+    | ast.OwnNode
+    | ast.OtherNodes
+    | ast.Member
+    | ast.Numbered
+    | ast.Number
+    | ast.Interval
+)
 
 
 def find_witness(
@@ -48,22 +62,23 @@ def find_witness(
     """Return the facts that violate a property, if its kind has any. Nodes are named like their lanes."""
     if (found := _find_facts(trace, system, prop, claims)) is None:
         return None
-    singles = {role.name for role in system.roles if role.size == 1}
-    sentence, context = (_omit_numbers(text, singles) for text in (found.sentence, found.context))
+    nodes = _find_single_nodes(system, prop)
+    sentence, context = (replace_spans(text, nodes) for text in (found.sentence, found.context))
     return replace(found, sentence=sentence, context=context)
 
 
-def _omit_numbers(text: str, roles: set[str]) -> str:
-    """Drop the `.1` after some roles in the code of a text."""
-    parts = list(list_parts(text))
-    for place, part in enumerate(parts):
-        if isinstance(part, Code):
-            tokens = list(list_tokens(part.text))
-            for n in reversed(range(len(tokens))):
-                if tokens[n] in roles and tokens[n + 1 : n + 3] == [".", "1"]:
-                    del tokens[n + 1 : n + 3]
-            parts[place] = Code("".join(tokens))
-    return Phrase(*parts)
+def _find_single_nodes(system: y.System, prop: y.Property) -> dict[Span, Part]:
+    """Return where a property or function writes `R.1` for the only node of a role."""
+    conditions = [*list_conditions(system, prop), *(one.body for one in system.functions)]
+    if shown := getattr(prop, "shown", None):
+        conditions += temporal.conditions(shown) if isinstance(prop, y.Temporal) else [shown]
+    nodes = (e for one in conditions for e in x.walk(one) if isinstance(e, x.Lit))
+    return {
+        e.span: Shown(e.type, e.value)
+        for e in nodes
+        if isinstance(e.type, Role) and e.type.size == 1
+        if isinstance(find_expression(e.span), ast.Numbered)
+    }
 
 
 def _find_facts(
@@ -89,7 +104,7 @@ def _find_facts(
             if is_internal(system, conditions, prop.span):
                 return None
             if not trace.reasons:  # the step has gone on to another state, or bound local names
-                code = quote(said(conditions[0].span))
+                code = quote(write_span(conditions[0].span))
                 return Witness(fill("{} is false in {}", code, StepRef(trace.length)))
             why.explain(conditions[0], {})
             return _describe_conditions(system, why.conditions, [])
@@ -148,7 +163,9 @@ def _describe_conditions(
     for n, (condition, own) in enumerate(zip(main, values, strict=True)):
         if not own or not (own in values[:n] or any(own < other for other in values)):
             clauses.append(_describe_condition(condition))
-        context += [fill("{} is {}", Code(name), value) for name, value in _list_kept(condition)]
+        context += [
+            fill("{} is {}", Name(name), value) for name, value in _find_kept(condition).items()
+        ]
     for one in found:
         if one not in main and (one.operands or one in conditions):
             context += _list_values(one, one.operands) or [_describe_condition(one)]
@@ -174,12 +191,16 @@ def _describe_members(
     """If only one set depends on the state, say which of its elements violate the property."""
     if any(_may_read_state(one.expr) for one in main):
         return ""
-    members = {equate(Code(name), value): None for one in main for name, value in _list_names(one)}
-    sets = {_substitute(one, one.text): None for one in domains}
+    members = {
+        equate(Name(name), value): None
+        for one in main
+        for name, value in _find_values(one, one.code).values()
+    }
+    sets = {_substitute(one, one.code): None for one in domains}
     if not members or len(sets) != 1:
         return ""
-    truths = [fill("{} is {}", quote(one.text), name_truth(one.value)) for one in conditions]
-    parts = quote_if_long(*sets), join_with_and(list(members)), join_with_and(truths)
+    truths = [fill("{} is {}", quote(one.code), name_truth(one.value)) for one in conditions]
+    parts = _quote_if_long(*sets), join_with_and(list(members)), join_with_and(truths)
     return fill("{} contains {}, for which {}", *parts)
 
 
@@ -187,7 +208,7 @@ def _describe_condition(condition: Condition) -> str:
     values, e = _list_values(condition, condition.operands), condition.expr
     if values and isinstance(e, x.Apply) and (sentence := _describe_comparison(condition, e)):
         return sentence
-    code = quote_if_long(_substitute(condition, condition.text))
+    code = _quote_if_long(_substitute(condition, condition.code))
     return join(
         ", so ", [join(" and ", values), fill("{} is {}", code, name_truth(condition.value))]
     )
@@ -197,56 +218,61 @@ def _describe_comparison(condition: Condition, e: x.Apply) -> str:
     """The values in a comparison speak for themselves."""
     if e.op not in _COMPARISONS:
         return ""
-    left, right = (said(side.span) for side in e.args)
-    texts = [_quote_content(side) for side in e.args]
-    operands = {one.text: one for one in condition.operands}
-    sides = [one for one in operands.values() if one.text in texts]
-    new, old = operands.get(left), operands.get(f"old({left})")
-    if new and old and new in sides and show_operand(new) != show_operand(old):
-        code = quote_if_long(_substitute(condition, left))
+    left, right = e.args
+    texts = [_find_content(side) for side in e.args]
+    sides = [one for one in condition.operands if one.code in texts]
+    versions = {
+        reads_old_state(one.expr): one
+        for one in condition.operands
+        if write_span(one.expr.span) == write_span(left.span)
+    }
+    new, old = versions.get(False), versions.get(True)
+    if new and old and show_operand(new) != show_operand(old):
+        code = _quote_if_long(_substitute(condition, new.code))
         return fill("{} goes from {} to {}", code, show_operand(old), show_operand(new))
     stated = _list_values(condition, sides)
     if len(stated) == 2 and bool(condition.value) == (e.op is Op.NE):
-        if e.op in (Op.EQ, Op.NE) and isinstance(e.args[0].type, Map):
+        if e.op in (Op.EQ, Op.NE) and isinstance(left.type, Map):
             stated = _list_values(condition, _narrow_to_entry(sides))
         return join(Contrast(), stated)
     if condition.value or e.op is Op.NE:
-        constants = {said(side.span) for side in e.args if not _may_read_state(side)}
-        varying = [one for one in condition.operands if one.text not in constants]
+        constants = {write_span(side.span) for side in e.args if not _may_read_state(side)}
+        varying = [one for one in condition.operands if one.code not in constants]
         shown = varying if _list_values(condition, varying) else condition.operands
         facts = [_describe_count(condition, one) or _state(condition, one) for one in shown]
         return join(" and ", facts)
-    if stated and [one.text for one in sides] == [left]:
-        for sign, relation in _RELATIONS.items():
-            if list_words(condition.text) == [*list_words(left), sign, *list_words(right)]:
-                fact = stated[0]
-                if counted := _describe_count(condition, sides[0]):
-                    fact = fill("{}: the count is {}", counted, sides[0].value)
-                return fill("{}, {} {}", fact, relation, _substitute(condition, texts[1]))
-    return ""
+    syntax = find_expression(e.span)
+    sign = syntax.op if isinstance(syntax, ast.Binary) and syntax.left.span == left.span else ""
+    is_plain = [one.code for one in sides] == [write_span(left.span)] and not reads_old_state(right)
+    if not (stated and is_plain and sign in _RELATIONS):
+        return ""
+    fact = stated[0]
+    if counted := _describe_count(condition, sides[0]):
+        fact = fill("{}: the count is {}", counted, sides[0].value)
+    return fill("{}, {} {}", fact, _RELATIONS[sign], _substitute(condition, texts[1]))
 
 
-def _quote_content(e: x.Expr) -> str:
+def _find_content(e: x.Expr) -> str:
     """Return the code of an expression, without the `some( )` around it."""
-    tokens = list_tokens(said(e.span))
-    is_some = tokens[:2] == ("some", "(") and isinstance(e.type, Option)
-    if is_some and isinstance(e, x.Make | x.Lit | x.Convert) and tokens[2] not in ("some", "none"):
-        return "".join(tokens[2:-1])
-    return said(e.span)
+    match find_expression(e.span):
+        case ast.Something(value) if not isinstance(value, ast.Something | ast.Nothing):
+            return write_span(value.span)
+    return write_span(e.span)
 
 
 def _describe_count(condition: Condition, operand: Operand) -> str:
     """Say for which elements of a named set the condition of a `count` holds, if it is such a count."""
-    tokens, words = list_tokens(operand.text), list_words(operand.text)
-    if not operand.summands or "if" not in words:
-        return ""
-    name, domain = words[2], words[6 : words.index("if")]
-    is_named = all(word in (".", "..") or word.isidentifier() or word.isdigit() for word in domain)
-    if words[:6] != ["count", "(", name, "for", name, "in"] or not is_named or "in" in domain:
-        return ""
-    names = {word: value for word, value in _find_names(condition).items() if word != name}
-    test = substitute_names("".join(tokens[tokens.index("if") + 2 : -1]), names)
-    return fill("{} holds for {} = {}", quote(test), name, describe_summands(operand.summands))
+    match find_expression(operand.expr.span):
+        case ast.Fold(
+            ast.Name(ast.Ident("count")),
+            ast.Name(counted),
+            ast.Comprehension((ast.Binder((name,), domain, None),), test),
+        ) if test and counted == name and operand.summands and not reads_old_state(operand.expr):
+            if all(isinstance(node, _NAMED) for node in list_syntax(domain.span)):
+                code = quote(_substitute(condition, write_span(test.span)))
+                elements = describe_summands(operand.summands)
+                return fill("{} holds for {} = {}", code, name.text, elements)
+    return ""
 
 
 def _narrow_to_entry(maps: list[Operand]) -> list[Operand]:
@@ -259,7 +285,9 @@ def _narrow_to_entry(maps: list[Operand]) -> list[Operand]:
     if len(pairs) != 1:
         return maps
     return [
-        Operand(f"{side.text}[{item.label}]", item.term.source or side.value)
+        side._replace(
+            code=fill("{}[{}]", side.code, item.label), value=item.term.source or side.value
+        )
         for side, item in zip(maps, pairs[0], strict=True)
     ]
 
@@ -272,55 +300,66 @@ def _list_values(
 
 def _state(condition: Condition, operand: Operand, given: Iterable[Argument] = ()) -> str:
     """Return the value of an operand, or nothing if its code with values for names already gives it."""
-    tokens = list_tokens(operand.text)
-    names: dict[str, Part] = {**dict(given), **_find_names(condition)}
-    code = substitute_names("".join(tokens[:-1] if tokens[-1] == "?" else tokens), names)
+    code = operand.code
+    if isinstance(syntax := find_expression(operand.expr.span), ast.Opened):
+        code = replace_spans(code, {syntax.span._replace(start=syntax.span.end - 1): ""})
+    code = _substitute(condition, code, given)
     value, term = show_operand(operand), expand(operand.value)
     if term.form is Form.SOME and term.items[0].term.form not in (Form.SOME, Form.NONE):
         value = Phrase(term.items[0].term)
-    return "" if code == value else fill("{} is {}", quote_if_long(code), value)
+    return "" if code == value else fill("{} is {}", _quote_if_long(code), value)
 
 
 def _may_read_state(e: x.Expr) -> bool:
     return any(isinstance(part, x.Global | x.Call) for part in x.walk(e))
 
 
-def _substitute(condition: Condition, code: str) -> str:
-    return substitute_names(code, _find_names(condition))
+def _quote_if_long(code: str) -> str:
+    """Return code in backticks if it has spaces, which would hide where it ends in a sentence."""
+    return quote(code) if any(map(str.isspace, code)) else code
 
 
-def _find_names(condition: Condition) -> dict[str, str]:
-    """Return the words of a condition to replace, each with its replacement."""
-    kept = dict(_list_kept(condition))
-    return {word: value for word, value in _list_names(condition) if word not in kept}
+def _substitute(condition: Condition, code: str, given: Iterable[Argument] = ()) -> str:
+    """Return some code of a condition with values in place of bound names."""
+    kept, uses = _find_kept(condition), _find_values(condition, code, given).items()
+    return replace_spans(code, {span: value for span, (name, value) in uses if name not in kept})
 
 
-def _list_kept(condition: Condition) -> Iterator[tuple[str, str]]:
-    """Yield the bound names that read better than their values: in `i - 1`, and before a field."""
-    words = list_words(condition.text)
+def _find_kept(condition: Condition) -> dict[str, Part]:
+    """Return the bound names that read better than their values: in `i - 1`, and before a field."""
+    uses, kept = _find_values(condition, condition.code), dict[str, Part]()
     for e in x.walk(condition.expr):
         match e:
-            case x.Field(x.Local() as name):
-                wanted = [said(name.span), "."]
-                part: x.Expr = name
-            case x.Apply(Op.ADD | Op.SUB, (x.Local(), x.Lit()) | (x.Lit(), x.Local())):
-                wanted, part = list_words(said(e.span)), e
+            case x.Field(x.Local() as local) if isinstance(
+                find_expression(e.span), ast.Member | ast.Numbered
+            ):
+                names = [local.span]
+            case x.Apply(Op.ADD | Op.SUB, (x.Local(), x.Lit()) | (x.Lit(), x.Local()) as args):
+                names = [arg.span for arg in args]
             case _:
                 continue
-        # The condition does not contain the body of an inlined function.
-        if any(words[n : n + len(wanted)] == wanted for n in range(len(words))):
-            yield from _list_names(condition._replace(expr=part))
+        kept.update(uses[span] for span in names if span in uses)
+    return kept
 
 
-def _list_names(condition: Condition) -> Iterator[tuple[str, str]]:
-    """Yield what words stand for: bound names, and the variables of an implicit `self`."""
-    names = condition.names
+def _find_values(
+    condition: Condition, code: str, given: Iterable[Argument] = ()
+) -> dict[Span, tuple[str, Part]]:
+    """Return the bound names in some code of a condition, and the variables of an implicit `self`,
+    each with what it stands for.
+    """
+    names, uses = condition.names, list_names(code)
+    by_name: dict[str, Part] = dict(given)
+    by_span: dict[Span, Part | None] = {}
     for e in x.walk(condition.expr):
+        value: Part | None = None
         match e:
             case x.Local(name, of) if name in names:
-                # The two differ in an inlined function.
-                for word in dict.fromkeys((written(name), e.span.text)):
-                    yield word, Phrase(Shown(of, names[name]))
+                value = by_name[written(name)] = Shown(of, names[name])
             case x.Apply(Op.GET, (x.Global(variable), x.Local(name, of))) if name in names:
-                if split_qualified(variable)[1] == e.span.text != variable:
-                    yield e.span.text, fill("{}.{}", Shown(of, names[name]), Code(e.span.text))
+                if split_qualified(variable)[1] == uses.get(e.span) != variable:
+                    value = fill("{}.{}", Shown(of, names[name]), Name(uses[e.span]))
+        by_span[e.span] = by_span.get(e.span) or value
+    # Inlining and constant folding leave no expression at the span of an argument.
+    found = {span: by_span.get(span, by_name.get(name)) for span, name in uses.items()}
+    return {span: (uses[span], value) for span, value in found.items() if value}

@@ -8,9 +8,9 @@ from collections.abc import Sequence
 from dsmc.ir.faults import BYZANTINE
 from dsmc.traces.record.data import Change, Message, Step, TraceData
 from dsmc.traces.record.phrases import (
-    Code,
     Contrast,
     Phrase,
+    Prose,
     Quorum,
     StepRef,
     equate,
@@ -34,7 +34,7 @@ def summarise(doc: str) -> str:
 def _quote_claim(doc: str) -> str:
     """Return the first sentence of a doc comment in quotation marks. It may name constants and nodes."""
     claim = summarise(doc).removesuffix(".")
-    return claim and fill("“{}”", Code(claim))
+    return claim and fill("“{}”", Prose(claim))
 
 
 def who(trace: TraceData, lane: int | None) -> str:
@@ -168,7 +168,7 @@ def title(trace: TraceData) -> str:
     """Return the heading of a picture: the anomaly, or the doc comment with the refuting values."""
     where = "In a smaller instance: " if trace.is_in_smaller_instance else ""
     if trace.diagnosis is not None:
-        return Phrase(where, Code(trace.diagnosis.sentence))
+        return Phrase(where, Prose(trace.diagnosis.sentence))
     if trace.witness is None:
         return trace.headline
     facts = trace.witness.sentence

@@ -11,7 +11,7 @@ from dsmc.ir.history import FAULT, RECOVERED
 from dsmc.ir.names import split_qualified
 from dsmc.ir.system import Observer
 from dsmc.traces.record.events import DOES, Entry, Story
-from dsmc.traces.record.phrases import Code, fill
+from dsmc.traces.record.phrases import Name, fill
 
 
 def observe(observer: Observer, story: Story) -> tuple[ObserverState, HistoryEvent | None, int]:
@@ -40,5 +40,5 @@ def observe(observer: Observer, story: Story) -> tuple[ObserverState, HistoryEve
 def list_events(entries: Iterable[Entry]) -> tuple[str, ...]:
     """The history, one line for each event."""
     return tuple(
-        e.phrase if e.lane is None else fill("{} {}", Code(str(e.node)), e.phrase) for e in entries
+        e.phrase if e.lane is None else fill("{} {}", Name(str(e.node)), e.phrase) for e in entries
     )

@@ -16,7 +16,7 @@ from dsmc.ir.system import Observer
 from dsmc.traces.record.causality import find_chain, find_future
 from dsmc.traces.record.data import CITED, CULPRIT, AnyTrace, Diagnosis, Message, Tag, TraceData
 from dsmc.traces.record.events import Entry, Story
-from dsmc.traces.record.phrases import Code, Phrase, StepRef, fill
+from dsmc.traces.record.phrases import Phrase, Prose, StepRef, fill
 from dsmc.traces.wording.diagnosis.observed import list_events, observe
 from dsmc.traces.wording.waiting import explain_standstill
 
@@ -78,7 +78,7 @@ def diagnose_events(
     causes = (e for e in cited if what is not None or e.method == "deliver")
     return replace(
         trace,
-        reasons=(*events, Phrase(Code(breach.sentence))),
+        reasons=(*events, Phrase(Prose(breach.sentence))),
         diagnosis=Diagnosis(breach.name, breach.sentence, details),
         tags=tuple(tags),
         chain=tuple(m.number for e in causes for m in _find_causes(trace, e, entries)),

@@ -1,0 +1,106 @@
+"""Finds what a span of a source file contains: its syntax, and its text on one line.
+
+Each file is read as a whole, once. A span that lowering has made up has text, but no syntax.
+"""
+
+from __future__ import annotations
+
+from bisect import bisect_left
+from collections.abc import Iterator
+from functools import lru_cache
+from operator import itemgetter
+
+from dsmc.base.frozen import Node
+from dsmc.base.source import Source, Span
+from dsmc.frontend.syntax import ast
+from dsmc.frontend.syntax.layout import Layout
+from dsmc.frontend.syntax.parser import parse, tokenize
+
+#: The number of files whose syntax is kept.
+_CACHED_FILES = 32
+#: A line break after one of the first tokens, or before one of the second, needs no space.
+_TIGHT_AFTER, _TIGHT_BEFORE = ("(", "[", "."), (")", "]", ".", ",")
+
+
+def list_syntax(span: Span) -> list[Node]:
+    """Return the nodes that lie inside a span, in the order of the source, outer ones first."""
+    return [node for node in _list_starting(span) if node.span.end <= span.end]
+
+
+def find_expression(span: Span) -> Node | None:
+    """Return the outermost node that has exactly this span."""
+    return next((node for node in _list_starting(span) if node.span == span), None)
+
+
+def find_statement(span: Span) -> Node | None:
+    """Return the branch, loop or declaration with a body that begins where a span does."""
+    for node in _list_starting(span._replace(end=span.start + 1)):
+        if isinstance(node, ast.IfStatement) or isinstance(getattr(node, "body", None), ast.Block):
+            return node
+    return None
+
+
+def find_head(span: Span) -> Span:
+    """Return the code of a statement before its first block, or all of it if it has none."""
+    starts = (node.span.start for node in list_syntax(span) if isinstance(node, ast.Block))
+    head = span._replace(end=next(starts, span.end))
+    return head._replace(end=head.start + len(head.text.rstrip()))
+
+
+def join_lines(span: Span) -> str:
+    """Return the code of a span on one line, without comments, with `;` between statements."""
+    text = span.text
+    if text.isprintable() and "  " not in text:
+        return text
+    gaps, joined, position = _list_gaps(span.source), "", span.start
+    first, last = (bisect_left(gaps, n, key=itemgetter(0)) for n in (span.start, span.end))
+    for start, end, replacement in gaps[first:last]:
+        joined += span.source.text[position:start] + replacement
+        position = end
+    return joined + span.source.text[position : span.end]
+
+
+@lru_cache(maxsize=_CACHED_FILES)
+def _list_gaps(source: Source) -> list[tuple[int, int, str]]:
+    """Return the start and end of the space between each two tokens, and its form on one line."""
+    gaps: list[tuple[int, int, str]] = []
+    previous, start, is_separator = "", 0, False
+    for token in Layout().arrange(tokenize(source)):
+        if token.type == "_SEP":
+            is_separator = True
+            continue
+        end = token.start_pos or 0
+        if start < end:
+            is_tight = previous in _TIGHT_AFTER or token in _TIGHT_BEFORE
+            is_removed = is_tight and "\n" in source.text[start:end]
+            gaps.append((start, end, "; " if is_separator else "" if is_removed else " "))
+        previous, start, is_separator = token, token.end_pos or 0, False
+    return gaps
+
+
+def _list_starting(span: Span) -> list[Node]:
+    """Return the nodes that begin inside a span."""
+    nodes = _list_nodes(span.source) if span.source.name else []
+    first, last = (bisect_left(nodes, n, key=_get_start) for n in (span.start, span.end))
+    return nodes[first:last]
+
+
+@lru_cache(maxsize=_CACHED_FILES)
+def _list_nodes(source: Source) -> list[Node]:
+    nodes = (node for node in _walk(parse(source).file) if node.span.source is source)
+    return sorted(nodes, key=_get_start)
+
+
+def _get_start(node: Node) -> int:
+    return node.span.start
+
+
+def _walk(syntax: object) -> Iterator[Node]:
+    waiting = [syntax]
+    while waiting:
+        part = waiting.pop()
+        if isinstance(part, Node):
+            yield part
+            part = part._key(part)
+        if isinstance(part, tuple):
+            waiting += reversed(part)
