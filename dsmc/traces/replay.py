@@ -27,6 +27,7 @@ from dsmc.ir.system import (
     Temporal,
     find_refinement,
 )
+from dsmc.traces.explanation.cone import Cone
 from dsmc.traces.explanation.lasso import Claim, explain_lasso
 from dsmc.traces.model import Change, Cut, Execution, Lane, Step, Trace
 from dsmc.traces.record.changes import (
@@ -145,7 +146,7 @@ class _Teller:
             verdict=_verdict(self._prop),
             headline=self._headline(run, len(steps)), doc=getattr(self._prop, "doc", ""),
             lanes=self._lanes, steps=tuple(told), messages=tuple(self._ledger.messages),
-            reasons=(*describe_claims(claims), *self._reasons(run, steps, states, told)),
+            reasons=(*describe_claims(claims), *self._reasons(run, steps, states, told, claims)),
             states=tuple(states),
             variables=self._variables(), loop=run.start,
             relevant=find_relevant(self._system, self._prop, states),
@@ -185,12 +186,19 @@ class _Teller:
         return headline(self._prop, steps)
 
     def _reasons(
-        self, run: Run, steps: list[TracedStep], states: list[Values], told: list[Step]
+        self,
+        run: Run,
+        steps: list[TracedStep],
+        states: list[Values],
+        told: list[Step],
+        claims: Sequence[Claim],
     ) -> list[str]:
         if isinstance(self._prop, Temporal):
             messages = tuple(self._ledger.messages)
             known = ReplayedLasso(run, tuple(steps), self._lanes, messages)
-            return sentences(self._machine, known)
+            return sentences(
+                self._machine, known, Cone(self._system, self._prop, claims, states[-1])
+            )
         found = reasons(self._system, self._prop, states, told)
         if isinstance(self._prop, Quiescent) and states:
             world = World({f.name: f for f in self._system.functions}, states[-1])

@@ -515,10 +515,10 @@ role T {
 
 
 def test_who_waits_has_the_name_of_who_holds(checked: Checked) -> None:
-    """The threads of a node are counted over all of its processes, by both."""
+    """A lock numbers its holders over all processes of a node, but both are named by their process."""
     trace = checked(CROSSED).result("no_deadlock").trace
     assert trace is not None
-    circle = "T (thread 1) waits for T (thread 2) waits for T (thread 1)"
+    circle = "T (w 0) waits for T (w 1) waits for T (w 0)"
     assert trace.reasons[-1].strip() == f"wait-for cycle: {circle}"
 
 

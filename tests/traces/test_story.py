@@ -96,7 +96,7 @@ def test_racing_threads_have_lanes_and_a_race(explain):
     assert early.title.startswith("let seen = n")
     assert story.steps[late.number].lane != story.steps[early.number].lane
     assert sum(line.startswith("reads n = 0") for line in list_lines(trace)) == 2
-    assert "n: 1 → 1" in list_lines(trace)
+    assert "n := 1 (unchanged)" in list_lines(trace)
 
 
 def test_unfinished_work_that_would_avert_the_violation_is_named(explain):

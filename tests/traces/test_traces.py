@@ -192,7 +192,7 @@ def test_an_update_is_lost(traced: Traced) -> None:
     seen, first, again = ("seen", "", "1"), ("balance", "1", "2"), ("balance", "2", "2")
     assert told == [seen, seen, first, again]
     assert "seen = 1\n" in render(trace)
-    assert "balance: 2 → 2\n" in render(trace)
+    assert "balance := 2 (unchanged)\n" in render(trace)
 
 
 def test_an_outage(traced: Traced) -> None:

@@ -69,7 +69,7 @@ def mark_relevance(trace: AnyTrace, prop: y.Property) -> AnyTrace:
 
 
 def _list_deferrals(steps: Sequence[Step], run: Execution) -> Iterator[int]:
-    """Yield the steps that defer code to a commit at which it has a bearing on the property."""
+    """Yield the steps that defer code to a commit at which it has a visible effect."""
     internal = {v.name for v in run.system.variables if v.is_in_component or v.is_hidden}
     for step in steps:
         if any(map(is_deferral, step.operations)) and (n := _find_commit(step.number, run)):
@@ -131,7 +131,7 @@ def _is_plain_tick(trace: TraceData, step: Step) -> bool:
 
 
 def _is_silent(origin: y.Origin, step: Step) -> bool:
-    """Is the step only the bookkeeping of a thread, or without bearing on the property?"""
+    """Is the step only the bookkeeping of a thread, or outside the slice?"""
     is_statement = step.thread is not None and origin.kind is y.Kind.STEP and not origin.labels
     if step.abstract is not None and (step.abstract.actions or not is_statement):
         return False

@@ -16,8 +16,10 @@ from dsmc.ir.system import Action, Kind, Purpose, System, Variable
 from dsmc.traces.explanation.holders import list_members
 from dsmc.traces.explanation.why import Names
 from dsmc.traces.record.changes import Holder, find_lock, is_lock, list_lock_holders
-from dsmc.traces.record.phrases import Phrase
+from dsmc.traces.record.data import Thread
+from dsmc.traces.record.phrases import Phrase, fill
 from dsmc.traces.record.terms import Shown
+from dsmc.traces.record.threads import name_thread
 
 #: The point of a program counter at which a process has ended.
 _STOPPED = 0
@@ -40,6 +42,8 @@ class Wait(NamedTuple):
     point: int
     attempts: list[Attempt]
     holders: list[Holder]
+    #: Its node, and its process or number if the node has several threads.
+    name: str
 
 
 def list_waits(
@@ -84,6 +88,11 @@ def _list_threads(
         else _STOPPED
     )
     idle = start[0] if isinstance(start, tuple) else start
+    every = [
+        Thread(one.subject, "", number, one.process_title)
+        for one in Purpose.COUNTER.select(system.variables).values()
+        for number in range(_count_threads(one) if one.owner == role else 0)
+    ]
     for node, held in enumerate(world.state[counter.name]):
         points = held if isinstance(held, tuple) else (held,)
         for thread, point in enumerate(points):
@@ -96,7 +105,9 @@ def _list_threads(
             for attempt in attempts:
                 for condition in attempt.false:
                     holders += list_blockers(world, condition, attempt.names)
-            yield Wait(who, counter, point, attempts, holders)
+            own = Thread(counter.subject, "", thread, counter.process_title)
+            name = fill("{} ({})", who.node, name_thread(own, every)) if every[1:] else who.node
+            yield Wait(who, counter, point, attempts, holders, name)
 
 
 def _list_attempts(

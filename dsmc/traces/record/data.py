@@ -204,7 +204,7 @@ class Step(Frozen):
     `sent`, `received`, `lost`, `dropped` are numbers of messages, `crashed` and `restarted` of
     lanes. `cut` is what is cut off from now on, None if that did not change. `said` is what clients
     asked and got, for histories. A `silent` step is only local bookkeeping, and `incidental` are the
-    changes that have no bearing on the property. `recovered` is the durable state that matters after a
+    changes outside the property's slice. `recovered` is the durable state that matters after a
     restart.
     """
 

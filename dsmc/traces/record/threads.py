@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Collection
 from functools import lru_cache
 
 from dsmc.backends.python.machine import TracedStep
@@ -21,6 +22,14 @@ def find_thread(system: System, step: TracedStep) -> Thread | None:
             number = next((value for label, value, _ in step.labels if label == index), 0)
             return Thread(variable.subject, written(index), number, variable.process_title)
     return None
+
+
+def name_thread(thread: Thread, threads: Collection[Thread]) -> str:
+    """Return what tells a thread from the other `threads` of its node."""
+    if len({one.process for one in threads}) == 1:
+        return f"thread {thread.number}"
+    is_only = sum(one.process == thread.process for one in threads) == 1
+    return thread.title if is_only else f"{thread.title} {thread.number}"
 
 
 @lru_cache(maxsize=1024)

@@ -28,7 +28,7 @@ from dsmc.traces.render.shapes import (
 from dsmc.traces.render.tags import Stack
 from dsmc.traces.story.build import build_story
 from dsmc.traces.story.model import RACE, Edge, Row, Story
-from dsmc.traces.story.styles import CHAR, GREY, ORANGE, RED, WHITE, Style
+from dsmc.traces.story.styles import BLUE, CHAR, GREY, ORANGE, PURPLE, RED, WHITE, Style
 from dsmc.traces.wording import words
 
 #: The legend entry for each class of group.
@@ -55,6 +55,8 @@ _LEGEND = {
     "dependency": "ww, wr, rw brackets: conflicting writes (w) and reads (r)",
     RACE: "race bracket: the other order avoids the violation",
 }
+#: The entries that name a colour which another mark of the same arrow may replace.
+_ARROW_COLOURS = {"chain": BLUE, "duplicate": PURPLE}
 
 
 def draw(trace: TraceData) -> Drawing:
@@ -217,6 +219,8 @@ def _draw_end(layout: Layout) -> Iterator[Group]:
 def write_legend(story: Story, groups: Sequence[Group]) -> list[str]:
     """Return the key to the marks in some groups."""
     kinds = {kind for group in groups for kind in group.kind.split()}
+    colours = {arrow.colour for arrow in story.arrows if not arrow.is_hidden}
+    kinds -= {kind for kind, colour in _ARROW_COLOURS.items() if colour not in colours}
     entries = ["time runs down", *filter(None, [story.clock])]
     legend = (
         _LEGEND if story.loop is None else _LEGEND | {"flying": "○ in flight when the cycle ends"}

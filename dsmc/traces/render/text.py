@@ -6,6 +6,7 @@ from collections.abc import Sequence
 
 from dsmc.base.frozen import replace
 from dsmc.traces.record.data import Change, Step, TraceData
+from dsmc.traces.story.thread_lanes import ThreadLanes
 from dsmc.traces.wording import words
 
 #: On a terminal, more consecutive ticks than this share one entry.
@@ -54,19 +55,20 @@ def _render(trace: TraceData, steps: Sequence[Step]) -> str:
 def render_steps(trace: TraceData, steps: Sequence[Step]) -> list[str]:
     """Return the lines of some of a trace's steps."""
     lines: list[str] = []
-    width = max((len(lane.name) for lane in trace.lanes), default=0)
+    lanes = ThreadLanes(trace, trace.steps)
+    width = max((len(track.name) for track in lanes.tracks), default=0)
     for step in steps:
-        lines += _step(trace, step, width)
+        lines += _step(trace, step, lanes.name_actor(step), width)
         if step.number == trace.loop:
             lines.append(f"       == {words.goes_on(trace)} ==")
     return lines
 
 
-def _step(trace: TraceData, step: Step, width: int) -> list[str]:
-    name = words.who(trace, step.lane)
+def _step(trace: TraceData, step: Step, name: str, width: int) -> list[str]:
+    title = step.title if name == words.who(trace, step.lane) else step.plain_title
     mark = "!" if step.fault else " "
     place = f"   [{step.place}]" if step.place else ""
-    head = f"{step.number:>4} {mark} {name:<{width}}  {step.title}{place}"
+    head = f"{step.number:>4} {mark} {name:<{width}}  {title}{place}"
     inside = [*(step.branches if step.is_summary else ())]
     inside += [*step.said, *words.marks(trace, step), *_changes(trace, step)]
     inside += [*words.sends(trace, step), *words.drops(trace, step)]

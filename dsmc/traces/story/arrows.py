@@ -76,8 +76,8 @@ def _colour(trace: TraceData, m: Message) -> str:
     emphasis = _emphasise(trace, m)
     if m.fate == "lost" or m.forger is not None or emphasis == "missed":
         return RED
-    if emphasis == "late":
-        return ORANGE
     if m.copy_of is not None:
         return PURPLE
+    if emphasis == "late":
+        return ORANGE
     return BLUE if emphasis == "chain" else INK if m.fate == "received" else GREY

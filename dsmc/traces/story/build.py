@@ -46,7 +46,7 @@ class _Rows(NamedTuple):
 
 
 def build_story(trace: TraceData) -> Story:
-    """Return the story of a picture: folded rows, without what has no bearing on the property."""
+    """Return the story of a picture: folded rows, with the steps of the property's slice."""
     needs = tuple(need for need in trace.needs if need.verdict != "unknown")
     trace = add_index_lanes(replace(trace, needs=needs))
     texts = DiagramTexts(trace, captions.find_marked(trace))

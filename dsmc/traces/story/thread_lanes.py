@@ -11,6 +11,7 @@ from dsmc.ir.system import NoDeadlock
 from dsmc.ir.types import Symbols
 from dsmc.traces.record.data import AnyTrace, Cut, Lane, Message, Step, Thread, TraceData
 from dsmc.traces.record.phrases import Arguments, Phrase, list_parts
+from dsmc.traces.record.threads import name_thread
 from dsmc.traces.story.model import Arrow, Partition, Track
 
 Lanes = tuple[int, ...]
@@ -55,15 +56,22 @@ class ThreadLanes:
         tracks = [Track(lane.name, lane.role, node) for node, lane in enumerate(trace.lanes)]
         for node, lane in enumerate(trace.lanes):
             threads = _list_racing([step.thread for step in drawn if step.lane == node], is_stuck)
+            every = {step.thread for step in trace.steps if step.lane == node and step.thread}
             for thread in threads:
                 self._numbers[node, thread] = len(tracks)
-                name = f"{lane.name} ({_name_thread(thread, threads)})"
+                name = f"{lane.name} ({name_thread(thread, every)})"
                 tracks.append(Track(name, lane.role, node))
         self.tracks = tuple(tracks)
 
     def locate(self, node: int | None, number: int | None) -> int | None:
         """Return the lane on which a node, if any, takes part in a step."""
         return None if node is None else self._move(node, number)
+
+    def name_actor(self, step: Step) -> str:
+        """Return the name of the lane on which a step is taken, or nothing if no node acts."""
+        if step.lane is None:
+            return ""
+        return self.tracks[self._numbers.get((step.lane, step.thread), step.lane)].name
 
     def move_message(self, m: Message) -> Message:
         """Return a message between the lanes of the threads that send and receive it."""
@@ -127,11 +135,3 @@ def _list_racing(threads: Iterable[Thread | None], is_stuck: bool) -> list[Threa
     found = sorted(set(turns), key=lambda thread: (thread.process, thread.number))
     most = 1 if is_stuck else len({thread.process for thread in found})
     return found if len(turns) > most else []
-
-
-def _name_thread(thread: Thread, threads: Sequence[Thread]) -> str:
-    """The process is named if there are several."""
-    if len({one.process for one in threads}) == 1:
-        return f"thread {thread.number}"
-    is_only = sum(one.process == thread.process for one in threads) == 1
-    return thread.title if is_only else f"{thread.title} {thread.number}"

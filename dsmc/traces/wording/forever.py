@@ -14,6 +14,7 @@ from dsmc.ir.names import CUT, UP
 from dsmc.ir.show import show
 from dsmc.ir.system import Construct, Fairness, Kind, Variant
 from dsmc.ir.types import Value
+from dsmc.traces.explanation.cone import Cone
 from dsmc.traces.record.choices import offer_arguments
 from dsmc.traces.record.data import Lane, Message
 from dsmc.traces.record.messages import arrives_in_cycle, takes_message
@@ -62,13 +63,16 @@ class ReplayedLasso(Frozen):
     messages: tuple[Message, ...]
 
 
-def sentences(machine: PythonMachine, told: ReplayedLasso) -> list[str]:
-    """Why the lasso is fair: the steps that it never takes, and the messages that never arrive."""
+def sentences(machine: PythonMachine, told: ReplayedLasso, cone: Cone | None = None) -> list[str]:
+    """Why the lasso is fair: the steps that it never takes, and the messages that never arrive.
+
+    Of a node that takes no part in the run, only the steps in the property's `cone` are named.
+    """
     run = told.run
     assert run.start is not None
     machine = _complete_steps(machine, run)
     states = [machine.decode(state) for state in run.states]
-    missed = _missed(machine, told)
+    missed = _missed(machine, told, cone)
     said = [one.sentence for one in missed[:_MOST]]
     said += [f"enabled but never taken: {len(missed) - _MOST} more"] if len(missed) > _MOST else []
     return [
@@ -133,12 +137,13 @@ class Missed(Frozen):
         return fill("{} {}", self.title, why)
 
 
-def _missed(machine: PythonMachine, told: ReplayedLasso) -> list[Missed]:
+def _missed(machine: PythonMachine, told: ReplayedLasso, cone: Cone | None) -> list[Missed]:
     """What is possible somewhere on the way round, and done nowhere on it."""
     run = told.run
     assert run.start is not None
     places = _places(run)
     done = {_identity(step) for step in told.steps[run.start :]}
+    involved = {"", *map(_node, told.steps), *(told.lanes[m.receiver].name for m in told.messages)}
     found: dict[object, tuple[TracedStep, list[int]]] = {}
     for place in places:
         here = run.states[place]
@@ -153,6 +158,7 @@ def _missed(machine: PythonMachine, told: ReplayedLasso) -> list[Missed]:
             Variant.SLOW in step.action.origin.variants,
         )
         for identity, (step, at) in found.items() if identity not in done
+        if cone is None or _node(step) in involved or cone.contains(step)
     ]  # fmt: skip
 
 

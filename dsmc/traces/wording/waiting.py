@@ -16,7 +16,7 @@ from dsmc.traces.explanation.holders import list_holders
 from dsmc.traces.explanation.queues import list_queues
 from dsmc.traces.explanation.waits import Attempt, Wait, find_cycle, list_blockers, list_waits
 from dsmc.traces.explanation.why import Fact, Names, Why
-from dsmc.traces.record.changes import find_lock
+from dsmc.traces.record.changes import Holder, find_lock
 from dsmc.traces.record.code import write_span, write_title
 from dsmc.traces.record.components import is_internal
 from dsmc.traces.record.phrases import Phrase, fill, join, join_with_and, quote
@@ -31,7 +31,7 @@ from dsmc.traces.wording.titles import place
 def waiting(system: System, world: World, enabled: Container[tuple[str, str]] = ()) -> list[str]:
     """Return a sentence for each waiting thread and blocked queue, and one for a wait-for cycle."""
     waits = list_waits(system, world, enabled)
-    lines = [_describe_wait(system, world, wait) for wait in waits]
+    lines = [_describe_wait(system, world, wait, waits) for wait in waits]
     return [*lines, *_list_blocked_queues(system, world), *_describe_cycle(waits)]
 
 
@@ -44,7 +44,7 @@ def stuck(system: System, world: World) -> list[str]:
 def explain_standstill(system: System, world: World, node: str) -> list[str]:
     """Return the sentences on the threads that wait at a statement, and on one node's actions."""
     waits = list_waits(system, world)
-    lines = [_describe_wait(system, world, wait) for wait in waits if wait.attempts]
+    lines = [_describe_wait(system, world, wait, waits) for wait in waits if wait.attempts]
     return [*lines, *_describe_cycle(waits), *blocked(system, world, node)]
 
 
@@ -52,12 +52,12 @@ def summarise_deadlock(system: System, world: World) -> str:
     """Return the wait-for cycle, or else who waits at which statement."""
     waits = list_waits(system, world)
     if len(cycle := find_cycle(waits)) > 2:
-        return join(" waits for ", [one.name for one in cycle])
+        return join(" waits for ", [_name_holder(one, waits) for one in cycle])
     waiters: dict[str, list[str]] = {}
     for wait in waits:
         if wait.attempts:
             waiters.setdefault(quote(write_title(wait.attempts[0].action.origin)), []).append(
-                wait.who.name
+                wait.name
             )
     clauses = [
         fill("{} {} at {}", join_with_and(names), "waits" if len(names) == 1 else "wait", statement)
@@ -66,8 +66,14 @@ def summarise_deadlock(system: System, world: World) -> str:
     return join("; ", clauses) or "no step is enabled"
 
 
+def _name_holder(holder: Holder, waits: list[Wait]) -> str:
+    """Return the name of the thread that holds something, if only one waiting thread can be meant."""
+    names = [wait.name for wait in waits if wait.who == holder]
+    return names[0] if len(names) == 1 and holder.thread is not None else holder.name
+
+
 def _describe_cycle(waits: list[Wait]) -> list[str]:
-    names = [one.name for one in find_cycle(waits)]
+    names = [_name_holder(one, waits) for one in find_cycle(waits)]
     if len(names) == 2:
         return [Phrase(names[0], " waits for itself")]
     return [Phrase("wait-for cycle: ", join(" waits for ", names))] if names else []
@@ -91,22 +97,26 @@ def _list_blocked_queues(system: System, world: World) -> Iterator[str]:
                     yield fill(template, name, head, queue.sender, join(", ", behind))
 
 
-def _describe_wait(system: System, world: World, wait: Wait) -> str:
+def _describe_wait(system: System, world: World, wait: Wait, waits: list[Wait]) -> str:
     if not wait.attempts:
         point = wait.counter.point_titles[wait.point]
-        return fill("{} is blocked forever ({})", wait.who.name, point)
+        return fill("{} is blocked forever ({})", wait.name, point)
     origins = [attempt.action.origin for attempt in wait.attempts]
     statements = join(" or ", dict.fromkeys(quote(write_title(origin)) for origin in origins))
     places = join(", ", dict.fromkeys(place(origin.span, system.file) for origin in origins))
-    process = wait.counter.subject and f" in `{wait.counter.subject}`"
-    text = fill("{} waits{} at {}{}", wait.who.name, process, statements, places and f" ({places})")
+    process = f" in `{wait.counter.subject}`" * (
+        wait.name == wait.who.node and bool(wait.counter.subject)
+    )
+    text = fill("{} waits{} at {}{}", wait.name, process, statements, places and f" ({places})")
     reasons: list[Fact | str] = []
     for attempt in wait.attempts:
-        reasons += _list_reasons(system, world, wait, attempt)
+        reasons += _list_reasons(system, world, wait, attempt, waits)
     return join(": ", [text, join_clauses(reasons)])
 
 
-def _list_reasons(system: System, world: World, wait: Wait, attempt: Attempt) -> list[Fact | str]:
+def _list_reasons(
+    system: System, world: World, wait: Wait, attempt: Attempt, waits: list[Wait]
+) -> list[Fact | str]:
     action, names = attempt.action, attempt.names
     if action.origin.kind is Kind.HANDLER:
         assert wait.counter.owner is not None
@@ -130,7 +140,7 @@ def _list_reasons(system: System, world: World, wait: Wait, attempt: Attempt) ->
             continue
         down = _list_down(system, world)
         held = [
-            Phrase(one.name, ", which is down" if one.node in down else "")
+            Phrase(_name_holder(one, waits), ", which is down" if one.node in down else "")
             for one in list_blockers(world, condition, names)
         ]
         code = quote(_name_lock(system, world, lock, names))

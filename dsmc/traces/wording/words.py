@@ -15,6 +15,7 @@ from dsmc.traces.record.phrases import (
     StepRef,
     equate,
     fill,
+    find_value,
     join,
     list_parts,
     select,
@@ -94,11 +95,14 @@ def _way(trace: TraceData, message: Message) -> str:
 
 
 def change(trace: TraceData, one: Change, lane: int | None) -> str:
-    """A change as `name: was → is`; another node's with the node's name."""
+    """A change as `name: was → is`, or an assignment if both are equal. Another node is named."""
     for quorum in select(one.name, Quorum):
         progress = "has a quorum" if quorum.is_reached else f"has {one.now} towards a quorum"
         return join(" ", ["" if one.owner == lane else who(trace, one.owner), progress])
     name = name_change(trace, one, lane)
+    if one.was == one.now:
+        is_same = find_value(one.was) == find_value(one.now)  # different values may look alike
+        return fill("{} := {}{}", name, one.now, " (unchanged)" * is_same)
     return fill("{}: {} → {}", name, one.was, one.now) if one.was else equate(name, one.now)
 
 

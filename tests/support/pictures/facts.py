@@ -203,6 +203,10 @@ class Comparison:
             sent = [one for n in steps for one in self.run.list_transfers(n, "send", "duplicate")]
             kinds = [one.content.head.split(".")[-1] for one in sent if one.receiver == found[2]]
             self._expect("message", found[1] in kinds, where)
+        elif found := re.fullmatch(rf"({_NAME}) := (.*) \(unchanged\)", text):
+            self._check_changes(
+                f"{found[1]}: {found[2]} → {found[2]}", actor, first - 1, last, where
+            )
         elif self._is_change(text):
             self._check_changes(text, actor, first - 1, last, where)
         elif re.match(rf"(recovers |{_NODE}\*?: )?{_NAME} = ", text):

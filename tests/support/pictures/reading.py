@@ -80,7 +80,7 @@ class Picture:
         self.ending = _unwrap(_read_texts(final))
         self.legend = self._read_prose("legend")
         self.prose = self._read_prose("heading", "verdict")
-        listed = re.search(r"not drawn \([^)]*\): steps? (\d+(?:, \d+)*)", self.legend)
+        listed = re.search(r"not drawn: steps? (\d+(?:, \d+)*)", self.legend)
         self.omitted = set(map(int, listed[1].split(", "))) if listed else set()
 
     def find_line(self, y):
