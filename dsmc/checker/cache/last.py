@@ -1,14 +1,14 @@
-"""The last counterexamples of a model: their actions, to be taken again in what the spec is now."""
+"""Repeats a counterexample in a related system: the spec after an edit, or another instance of it."""
 
 from __future__ import annotations
 
 import hashlib
-from collections.abc import Iterator, Mapping
+import json
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
-from functools import partial
-from typing import Any
+from typing import Any, NamedTuple
 
-from dsmc.backends.python.machine import PythonMachine, TracedStep
+from dsmc.backends.python.machine import PythonMachine
 from dsmc.checker.cache.store import Store
 from dsmc.engine.judge import is_within
 from dsmc.engine.lookout import Lookout
@@ -16,10 +16,9 @@ from dsmc.engine.machine import State
 from dsmc.engine.outcome import Run
 from dsmc.frontend.project import Job
 from dsmc.ir import types as t
-from dsmc.ir.names import shown
-from dsmc.ir.show import show
 from dsmc.traces.model import Trace
 from dsmc.traces.record.choices import offer_arguments, translate_state
+from dsmc.traces.record.following import Follower, Path, count_differences, encode_arguments
 from dsmc.traces.runs.steps import ReplayError
 from dsmc.traces.runs.validate import validate
 
@@ -27,24 +26,39 @@ from dsmc.traces.runs.validate import validate
 _MOST = 64
 
 
+class _Step(NamedTuple):
+    """The name of an action, and its arguments as `encode_arguments` gives them."""
+
+    action: str
+    arguments: str
+
+
 def remember(store: Store, job: Job, decided: Mapping[str, Trace | None]) -> None:
-    """Store the actions of the counterexamples. An undecided property keeps its earlier ones."""
-    before = _kept(store, job)
-    now = {name: actions for name, actions in before.items() if name not in decided}
+    """Store the steps of the counterexamples. An undecided property keeps its earlier ones."""
+    before = _read_stored(store, job)
+    now = {name: steps for name, steps in before.items() if name not in decided}
     for name, trace in decided.items():
         if trace is not None and trace.verdict == "violated":
-            now[name] = _acts(trace)
+            now[name] = list(map(list, _list_steps(trace)))
     if now != before:
-        store.put(_key(job), now)
+        store.put(_build_key(job), now)
 
 
-def _acts(trace: Trace) -> list[Any]:
-    return [[step.action, list(map(list, step.labels))] for step in trace.steps[1:]]
+def still_violated(store: Store, job: Job, machine: PythonMachine) -> Iterator[tuple[int, Run]]:
+    """Yield the properties that the last counterexample still violates, with the run that does."""
+    stored = _read_stored(store, job)
+    for number, prop in enumerate(machine.system.properties):
+        if prop.name in stored:
+            steps = list(map(_Step._make, stored[prop.name]))
+            _offer_numbers(machine, steps)
+            if run := _find_run(machine, number, steps):
+                yield number, run
 
 
 def taken(machine: PythonMachine, number: int, trace: Trace) -> Run | None:
-    """A run by the actions of a trace, which may be of another system, that decides the property."""
-    return _taken(machine, number, _acts(trace), trace)
+    """Return a run by the steps of a trace, which may be of another system, that decides a property."""
+    _offer_choices(machine, trace)
+    return _find_run(machine, number, _list_steps(trace), trace)
 
 
 def retrace(machine: PythonMachine, number: int, trace: Trace, *, fair: bool = True) -> Run | None:
@@ -57,37 +71,33 @@ def retrace(machine: PythonMachine, number: int, trace: Trace, *, fair: bool = T
     return None
 
 
-def _list_lassos(machine: PythonMachine, trace: Trace) -> Iterator[Run]:
-    """Yield the candidates for a lasso by the actions of another. They must still be validated."""
-    assert trace.execution is not None
-    owed = tuple(step.owed for step in trace.execution.steps)
-    _prepare(machine, trace)
-    paths = _follow(machine, machine.initial()[0], _acts(trace), trace)
-    return (Run(path, start=trace.loop, owed=owed) for path in paths if len(path) > len(owed))
+def _list_steps(trace: Trace) -> list[_Step]:
+    steps = trace.execution.steps if trace.execution else ()
+    return [_Step(step.action.name, encode_arguments(step)) for step in steps]
 
 
-def still_violated(store: Store, job: Job, machine: PythonMachine) -> Iterator[tuple[int, Run]]:
-    """The properties that the last counterexample still violates, with the run that does."""
-    kept = _kept(store, job)
-    for number, prop in enumerate(machine.system.properties):
-        steps = kept.get(prop.name)
-        _offer_numbers(machine, steps or ())
-        run = _taken(machine, number, steps) if steps is not None else None
-        if run is not None:
-            yield number, run
+def _read_stored(store: Store, job: Job) -> dict[str, Any]:
+    data = store.get(_build_key(job))
+    return data if isinstance(data, dict) else {}
 
 
-def _offer_numbers(machine: PythonMachine, steps: Any) -> None:
+def _build_key(job: Job) -> str:
+    """The key names the format, so that an entry of an earlier one is never read."""
+    return hashlib.sha256(f"steps\n{job.path.resolve()}\n{job.name}".encode()).hexdigest()
+
+
+def _offer_numbers(machine: PythonMachine, steps: Sequence[_Step]) -> None:
     """Offer the integer arguments of stored steps to the wide parameters."""
-    actions = {shown(action.name): action for action in machine.system.actions}
-    for name, labels in steps if machine.is_sampled else ():
-        for param in actions[name].params if name in actions else ():
-            text = dict(labels).get(shown(param.name), "")
-            if isinstance(param.type, t.Int) and text.removeprefix("-").isdecimal():
-                machine.offer(param.type, int(text))
+    params = {action.name: action.params for action in machine.system.actions}
+    for step in steps if machine.is_sampled else ():
+        for param, value in zip(
+            params.get(step.action, ()), json.loads(step.arguments), strict=False
+        ):
+            if isinstance(param.type, t.Int) and isinstance(value, int):
+                machine.offer(param.type, value)
 
 
-def _prepare(machine: PythonMachine, trace: Trace) -> None:
+def _offer_choices(machine: PythonMachine, trace: Trace) -> None:
     """Let the machine choose the initial values and the arguments of a trace."""
     if machine.is_sampled and trace.execution:
         machine.aim(None, translate_state(machine, trace, 0))
@@ -95,57 +105,48 @@ def _prepare(machine: PythonMachine, trace: Trace) -> None:
             offer_arguments(machine, step)
 
 
-def _kept(store: Store, job: Job) -> dict[str, Any]:
-    data = store.get(_key(job))
-    return data if isinstance(data, dict) else {}
+def _list_lassos(machine: PythonMachine, trace: Trace) -> Iterator[Run]:
+    """Yield the candidates for a lasso by the steps of another. They must still be validated."""
+    assert trace.execution is not None
+    owed = tuple(step.owed for step in trace.execution.steps)
+    _offer_choices(machine, trace)
+    *_, paths = _follow(machine, machine.initial()[0], _list_steps(trace), trace)
+    return (Run(path.list_states(), start=trace.loop, owed=owed) for path in paths)
 
 
-def _key(job: Job) -> str:
-    return hashlib.sha256(f"{job.path.resolve()}\n{job.name}".encode()).hexdigest()
-
-
-def _taken(
-    machine: PythonMachine, number: int, steps: Any, trace: Trace | None = None
+def _find_run(
+    machine: PythonMachine, number: int, steps: Sequence[_Step], trace: Trace | None = None
 ) -> Run | None:
-    """A run by the same actions, with the same labels, that violates the property."""
-    lookout = Lookout(machine, frozenset((number,)))
-    if trace:
-        _prepare(machine, trace)
-    for path in _follow(machine, lookout.start(), steps, trace):
-        lookout.look(path)
+    """Return the shortest run that decides a property within one step after a prefix of the steps."""
+    wanted = frozenset((number,))
+    lookout = Lookout(machine, wanted)
+    for paths in _follow(machine, lookout.start(), steps, trace):
+        if lookout.decided:
+            break
+        for path in paths:
+            probe = Lookout(
+                machine, wanted
+            )  # listing the states of every prefix would be quadratic
+            probe.look([path.state])
+            if probe.decided:
+                lookout.look(path.list_states())
     return lookout.decided.get(number)
 
 
 def _follow(
-    machine: PythonMachine, starts: list[State], steps: Any, trace: Trace | None
-) -> Iterator[tuple[State, ...]]:
-    """Yield the paths by each prefix of the steps. Of too many, keep those nearest to the trace."""
-    paths: list[tuple[State, ...]] = [(state,) for state in starts]
-    for number, (name, labels) in enumerate([*steps, ("", ())]):
-        paths = [path for path in paths if is_within(machine, path[-1])]
+    machine: PythonMachine, starts: list[State], steps: Sequence[_Step], trace: Trace | None
+) -> Iterator[list[Path]]:
+    """Yield the runs by each prefix of the steps. Of too many, keep those nearest to the trace."""
+    follower, paths = Follower(machine, encode_arguments), list(map(Path, starts))
+    for number in range(len(steps) + 1):
+        paths = [path for path in paths if is_within(machine, path.state)]
         if trace and len(paths) > _MOST:
             recorded = translate_state(machine, trace, number)
-            paths.sort(key=partial(_count_differences, machine, recorded))
+            paths.sort(key=lambda path: count_differences(machine, path.state, recorded))
         paths = paths[:_MOST]
-        yield from paths
-        for path in paths if trace and name and machine.is_sampled else ():
-            assert trace is not None
-            machine.aim(path[-1], translate_state(machine, trace, number + 1))
-        paths = [
-            (*path, step.target) for path in paths for step in machine.steps_from(path[-1])
-            if step.target is not None and _is(step, name, labels)
-        ]  # fmt: skip
-
-
-def _count_differences(
-    machine: PythonMachine, recorded: Mapping[str, t.Value], path: tuple[State, ...]
-) -> int:
-    values = machine.decode(path[-1])
-    return sum(values[name] != value for name, value in recorded.items())
-
-
-def _is(step: TracedStep, name: str, labels: Any) -> bool:
-    """A trace has the names as they are shown."""
-    return shown(step.action.name) == name and labels == [
-        [shown(label), show(of, value)] for label, value, of in step.labels
-    ]
+        yield paths
+        if number < len(steps):
+            if trace and machine.is_sampled:
+                for path in paths:
+                    machine.aim(path.state, translate_state(machine, trace, number + 1))
+            paths = follower.advance(paths, *steps[number])

@@ -4,47 +4,42 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from itertools import pairwise
-from typing import NamedTuple
 
-from dsmc.backends.python.machine import PythonMachine, StepKey
+from dsmc.backends.python.machine import PythonMachine, StepKey, TracedStep
 from dsmc.engine.machine import State
 from dsmc.engine.outcome import Run
 from dsmc.reduce.late import pair_deliveries
+from dsmc.traces.record.following import Follower, count_differences
 from dsmc.traces.runs.validate import decides
-
-
-class _Choice(NamedTuple):
-    """A step: its key, and its place among the steps that have this key."""
-
-    key: StepKey
-    place: int
 
 
 def consume_messages(machine: PythonMachine, number: int, run: Run) -> Run:
     """The run with each message consumed unless it is needed again to decide the property."""
     consuming = {a.name: b.name for a, b in pair_deliveries(machine.system).items()}
-    states = run.path
-    choices = [_find_choice(machine, *step) for step in pairwise(states)] if consuming else []
-    for n, (key, place) in reversed(list(enumerate(choices))):
+    states, follower = run.path, Follower(machine)
+    steps = [machine.list_steps_between(*pair)[0] for pair in pairwise(states)] if consuming else []
+    keys = [step.key for step in steps]
+    for n, key in reversed(list(enumerate(keys))):
         if key.action not in consuming:
             continue
-        rest = [_Choice(StepKey(consuming[key.action], key.labels), place), *choices[n + 1 :]]
-        path = _replay(machine, list(states[: n + 1]), rest)
-        if path and decides(machine, number, other := run.with_path(path)):
-            run, choices[n:] = other, rest
+        rest = [key._replace(action=consuming[key.action]), *keys[n + 1 :]]
+        later = _list_targets(follower, states[n], rest, steps[n:])
+        if later and decides(machine, number, other := run.with_path([*states[: n + 1], *later])):
+            run, keys[n:] = other, rest
     return run
 
 
-def _find_choice(machine: PythonMachine, state: State, target: State) -> _Choice:
-    key = machine.list_steps_between(state, target)[0].key
-    return _Choice(key, [step.target for step in machine.follow_key(state, key)].index(target))
-
-
-def _replay(machine: PythonMachine, path: list[State], choices: Sequence[_Choice]) -> list[State]:
-    """The path with more steps; empty if one of them is not enabled."""
-    for key, place in choices:
-        steps = machine.follow_key(path[-1], key)
-        if place >= len(steps) or (target := steps[place].target) is None:
+def _list_targets(
+    follower: Follower, state: State, keys: Sequence[StepKey], originals: Sequence[TracedStep]
+) -> list[State]:
+    """Return the states after some steps, which choose like the originals; none if one is disabled."""
+    machine, states = follower.machine, [state]
+    for key, original in zip(keys, originals, strict=True):
+        targets = [step.target for step in follower.repeat(states[-1], *key)]
+        if not targets:
             return []
-        path = [*path, target]
-    return path
+        if len(targets) > 1:
+            recorded = machine.decode(original.target)
+            targets.sort(key=lambda target: count_differences(machine, target, recorded))
+        states.append(targets[0])
+    return states[1:]

@@ -4,18 +4,16 @@ from __future__ import annotations
 
 import functools
 from collections.abc import Iterable, Sequence
-from typing import NamedTuple
 
-from dsmc.backends.python.machine import PythonMachine, StepKey, TracedStep
+from dsmc.backends.python.machine import PythonMachine, TracedStep
 from dsmc.base.frozen import Frozen
-from dsmc.engine.judge import is_within
-from dsmc.engine.machine import State
 from dsmc.engine.outcome import Run
 from dsmc.ir.system import Property
 from dsmc.traces.minimal.acts import Act, act_of
 from dsmc.traces.minimal.budget import Budget
-from dsmc.traces.minimal.goals import Goal, Path
+from dsmc.traces.minimal.goals import Goal
 from dsmc.traces.minimal.order import Rank, rank
+from dsmc.traces.record.following import Follower, Path
 
 
 class Candidate(Frozen):
@@ -27,16 +25,6 @@ class Candidate(Frozen):
     rank: Rank
 
 
-class _Way(NamedTuple):
-    """One way to take some acts: where it has led, what was done, how many faults were in it. There is one
-    for each initial state, so they are made as fast as may be.
-    """
-
-    path: Path
-    acts: tuple[Act, ...] = ()
-    faults: int = 0
-
-
 class Attempts:
     """What the reference makes of lists of acts, within a budget."""
 
@@ -44,7 +32,8 @@ class Attempts:
         self.machine = machine
         self.prop = prop
         self._goal = goal
-        self._known: dict[tuple[State, Act], list[tuple[State, Act]]] = {}
+        self._follower = Follower(machine, charge=budget.step)
+        self._find_act = functools.cache(functools.partial(act_of, machine.system))
         self._initial = machine.initial()[0]
         self._budget = budget
         self.best: Candidate
@@ -69,18 +58,19 @@ class Attempts:
     def reorder(self, acts: Sequence[Act]) -> bool:
         """Make the run with the acts in this order the best one, if it reaches the same state."""
         run = self.best.run
-        ways = [_Way(run.states[:1])]
+        paths = [Path(run.states[0])]
         for act in acts:
-            ways = self._onwards(ways, act)
-        same = (w for w in ways if w.path[-1] == run.states[len(acts)] and w.acts == tuple(acts))
-        found = next(filter(None, (self._goal.run(way.path) for way in same)), None)
+            paths = self._advance(paths, act)
+        ended = (path for path in paths if path.state == run.states[len(acts)])
+        same = (path.list_states() for path in ended if self._list_acts(path) == tuple(acts))
+        found = next(filter(None, map(self._goal.run, same)), None)
         if found is not None:
             self.best = self._candidate(found)
         return found is not None
 
     def _candidate(self, run: Run) -> Candidate:
         steps = self._goal.steps(run)
-        acts = tuple(act_of(self.machine.system, step) for step in steps)
+        acts = tuple(map(self._find_act, steps))
         return Candidate(
             run, tuple(steps), acts[: len(self._goal.body(steps))], rank(acts)
         )  # fmt: skip
@@ -95,44 +85,23 @@ class Attempts:
         def is_small(found: tuple[Act, ...]) -> bool:
             return found != best and rank(found) <= most
 
-        for way in self._ways(acts):
-            if is_small(way.acts):
-                run = self._goal.run(way.path)
+        for path in self._list_paths(acts):
+            if is_small(self._list_acts(path)):
+                run = self._goal.run(path.list_states())
                 if run is not None:
                     yield run
 
-    def _ways(self, acts: Sequence[Act]) -> Iterable[_Way]:
-        """For each state in which the acts can end, a way there with as few faults as any."""
-        first = self.best.run.states[0]
-        starts = dict.fromkeys([first, *self._initial])
-        ways = [_Way((state,)) for state in starts]
+    def _list_paths(self, acts: Sequence[Act]) -> list[Path]:
+        """For each state in which the acts can end, a run to it with as few faults as any."""
+        paths = list(map(Path, dict.fromkeys([self.best.run.states[0], *self._initial])))
         for act in acts:
-            ways = self._onwards(ways, act) or ways
-        return ways
+            paths = self._advance(paths, act) or paths
+        return paths
 
-    def _onwards(self, ways: list[_Way], act: Act) -> list[_Way]:
-        found: dict[State, _Way] = {}
-        for way in ways:
-            for target, done in self._targets(way.path[-1], act):
-                faults = way.faults + bool(done.fault)
-                known = found.get(target)
-                if known is None or faults < known.faults:
-                    found[target] = _Way((*way.path, target), (*way.acts, done), faults)
-        return list(found.values())
+    def _advance(self, paths: list[Path], act: Act) -> list[Path]:
+        for _ in paths:
+            self._budget.follow()
+        return self._follower.advance(paths, act.action, act.labels)
 
-    def _targets(self, state: State, act: Act) -> list[tuple[State, Act]]:
-        """Where an act leads from a state, and what was done on the way: perhaps without its fault."""
-        key = (state, act)
-        self._budget.follow()
-        if key not in self._known:
-            self._budget.step(act.action)
-            self._known[key] = list(self._taken(state, act))
-        return self._known[key]
-
-    def _taken(self, state: State, act: Act) -> Iterable[tuple[State, Act]]:
-        if not is_within(self.machine, state):
-            return
-        for step in self.machine.follow_key(state, StepKey(act.action, act.labels)):
-            if step.target is not None:
-                done = act_of(self.machine.system, step)
-                yield step.target, act if done == act else done
+    def _list_acts(self, path: Path) -> tuple[Act, ...]:
+        return tuple(map(self._find_act, path.list_steps()))

@@ -1,0 +1,146 @@
+"""Takes recorded steps again: from other states, in another order, or in a related system.
+
+A step is recognised by its action and the values of its parameters. These leave the choices inside
+the action open, so one recorded step may lead to several states.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Callable, Hashable, Iterable, Mapping
+from dataclasses import dataclass
+
+from dsmc.backends.python.machine import PythonMachine, TracedStep
+from dsmc.engine.judge import is_within
+from dsmc.engine.machine import State
+from dsmc.ir import types as t
+from dsmc.ir.names import DUE
+from dsmc.ir.types import Type, Value
+from dsmc.traces.record.faulty import fault_in
+
+
+@dataclass(slots=True, eq=False)
+class Path:
+    """A run that ends in `state`. It links to its prefix, so extending it copies nothing."""
+
+    state: State
+    step: TracedStep | None = None
+    previous: Path | None = None
+    faults: int = 0
+
+    def extend(self, step: TracedStep) -> Path:
+        """Return the run with one more step."""
+        return Path(step.target, step, self, self.faults + bool(fault_in(step)))
+
+    def list_states(self) -> tuple[State, ...]:
+        """Return the states from the first to the last."""
+        return tuple(path.state for path in self._list_prefixes())
+
+    def list_steps(self) -> tuple[TracedStep, ...]:
+        """Return the steps from the first to the last."""
+        return tuple(path.step for path in self._list_prefixes() if path.step)
+
+    def _list_prefixes(self) -> list[Path]:
+        prefixes = [self]
+        while previous := prefixes[-1].previous:
+            prefixes.append(previous)
+        return prefixes[::-1]
+
+
+class Follower:
+    """Finds the steps of a machine that repeat recorded ones.
+
+    `identify` gives what must be equal in two steps of an action; by default, all their parameters.
+    `charge` is called with the name of an action before its steps from a state are first computed.
+    """
+
+    def __init__(
+        self,
+        machine: PythonMachine,
+        identify: Callable[[TracedStep], Hashable] = lambda step: step.labels,
+        charge: Callable[[str], None] = lambda _: None,
+    ) -> None:
+        self.machine, self._identify, self._charge = machine, identify, charge
+        self._actions = {action.name: action for action in machine.system.actions}
+        self._known: dict[tuple[State, str], dict[Hashable, list[TracedStep]]] = {}
+        self._samples = machine.count_samples()
+
+    def forget(self) -> None:
+        """Compute all steps anew, because the machine has changed."""
+        self._known.clear()
+        self._samples = self.machine.count_samples()
+
+    def list_steps(self, state: State, action: str) -> list[TracedStep]:
+        """Return all steps of an action from a state."""
+        return [step for group in self._group_steps(state, action).values() for step in group]
+
+    def repeat(self, state: State, action: str, identity: Hashable) -> list[TracedStep]:
+        """Return the steps from a state that repeat a recorded one."""
+        return self._group_steps(state, action).get(identity, [])
+
+    def advance(self, paths: Iterable[Path], action: str, identity: Hashable) -> list[Path]:
+        """Extend runs by a recorded step, and drop those in which it is not enabled."""
+        return extend_paths(paths, lambda state: self.repeat(state, action, identity))
+
+    def _group_steps(self, state: State, name: str) -> dict[Hashable, list[TracedStep]]:
+        """A step with a range error, or from outside the state constraint, is part of no run."""
+        if self.machine.count_samples() != self._samples:
+            self.forget()
+        if (groups := self._known.get((state, name))) is None:
+            groups = {}
+            if name in self._actions and is_within(self.machine, state):
+                self._charge(name)
+                for step in self.machine.steps_from(state, [self._actions[name]]):
+                    if step.target is not None:
+                        groups.setdefault(self._identify(step), []).append(step)
+            self._known[state, name] = groups
+        return groups
+
+
+def extend_paths(
+    paths: Iterable[Path], list_steps: Callable[[State], Iterable[TracedStep]]
+) -> list[Path]:
+    """Extend each run by some steps. Of the runs to one state, keep the first with the fewest faults."""
+    found: dict[State, Path] = {}
+    for path in paths:
+        for longer in map(path.extend, list_steps(path.state)):
+            known = found.get(longer.state)
+            if known is None or longer.faults < known.faults:
+                found[longer.state] = longer
+    return list(found.values())
+
+
+def count_differences(machine: PythonMachine, state: State, recorded: Mapping[str, Value]) -> int:
+    """Return how many of the recorded variables have another value in a state."""
+    values = machine.decode(state)
+    return sum(values[name] != value for name, value in recorded.items())
+
+
+def encode_arguments(step: TracedStep) -> str:
+    """Return the parameters of a step as a JSON list that is the same in every instance of a spec."""
+    return json.dumps([_encode_value(of, value) for _, value, of in step.labels])
+
+
+def _encode_value(of: Type, value: Value) -> object:
+    """Leave out what depends on the instance: the numbering of all nodes and messages, the size of a
+    map, and the remaining delay of a message.
+    """
+    match of:
+        case t.Enum(_, members):
+            return members[value]
+        case t.NodeId():
+            role, ordinal = t.node_role(of, value)
+            return [role.name, ordinal]
+        case t.Option() | t.Tuple() | t.Record() | t.Message():
+            name, fields = t.cases(of)[value[0]]
+            pairs = zip(fields, value[1:], strict=True)
+            return [name, *(_encode_value(kind, v) for (field, kind), v in pairs if field != DUE)]
+        case t.Map(key, element):
+            entries = zip(t.values(key), value, strict=True)
+            given = ((k, v) for k, v in entries if v != t.default(element))
+            return [[_encode_value(key, k), _encode_value(element, v)] for k, v in given]
+        case t.Seq(element):
+            return [_encode_value(element, one) for one in value]
+        case t.Set(element) | t.Bag(element):
+            return sorted((_encode_value(element, one) for one in value), key=json.dumps)
+    return value
