@@ -89,6 +89,7 @@ bench: $(DEV)
 	$(BIN)/python -m bench.speed
 	$(BIN)/python -m bench.start
 	$(BIN)/python -m bench.lsp
+	$(BIN)/python -m bench.watch
 	$(BIN)/python -m bench.peers --limit 60
 	$(BIN)/python -m bench.reductions --limit 60
 	$(BIN)/python -m bench.reductions.ablation

@@ -13,6 +13,7 @@ from contextlib import suppress
 from itertools import count
 from pathlib import Path
 
+from dsmc.base.accesses import Temporary, Write, announce
 from dsmc.base.limits import poll
 
 _CREATE = os.O_WRONLY | os.O_CREAT | os.O_EXCL | getattr(os, "O_BINARY", 0)
@@ -36,10 +37,13 @@ def home() -> Path | None:
 def write_file(path: Path, text: str | bytes) -> None:
     """Write a file atomically, keeping its mode and owner. Raises `OSError`, which names it."""
     temporary = path.parent / f".{path.name[:80]}.{os.urandom(4).hex()}"
+    data = _encode(text)
+    announce(Temporary(temporary))
+    announce(Write(path, data))
     try:
         with os.fdopen(os.open(temporary, _CREATE, 0o666), "wb") as file:
             _copy_permissions(path, temporary)
-            file.write(_encode(text))
+            file.write(data)
         temporary.replace(path)
     except OSError as error:
         raise OSError(error.errno, error.strerror, str(path)) from error

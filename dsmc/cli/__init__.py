@@ -41,6 +41,7 @@ from dsmc.cli.options import BUG, CLOSED_PIPE, LIMIT, MISTAKE, OK, describe_stop
 from dsmc.cli.process.encoding import tolerate_encoding
 from dsmc.cli.process.streams import flush_output, guard_streams
 from dsmc.cli.process.supervisor import supervise
+from dsmc.cli.watch.option import ARGUMENTS, is_watching
 from dsmc.cli.writing import INCOMPLETE
 from dsmc.engine.stop import catch_stop
 
@@ -88,6 +89,7 @@ class _Commands(click.Group):
 
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
         """Parse the arguments, which prints --help and --version."""
+        ctx.meta[ARGUMENTS] = tuple(args)
         with _exit_on_closed_pipe():
             return super().parse_args(ctx, args)
 
@@ -145,10 +147,10 @@ def entry() -> None:
     code = BUG
     try:
         with catch_stop() as caught:
-            if sys.argv[1:] and sys.argv[1] in _SUPERVISED and supervise():
+            if sys.argv[1:] and sys.argv[1] in _SUPERVISED and not is_watching() and supervise():
                 # It runs last. Freeing the modules would copy the pages shared with the supervisor.
                 atexit.register(lambda: _exit_at_once(code))
-            if sys.platform == "win32" and _SERVERS.isdisjoint(sys.argv[1:2]):
+            if sys.platform == "win32" and _SERVERS.isdisjoint(sys.argv[1:2]) and not is_watching():
                 from dsmc.cli.process.unsupervised import run_unsupervised
 
                 code = run_unsupervised(_exit_code)

@@ -11,6 +11,7 @@ from importlib import resources
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from dsmc.base.accesses import Read, announce
 from dsmc.base.diagnostics import Diagnostic, Mistakes, Problems, did_you_mean
 from dsmc.base.frozen import Frozen, replace
 from dsmc.base.source import COMMAND_LINE, NOWHERE, Source, Span
@@ -187,10 +188,15 @@ class _Loader:
         return self._files[path]
 
     def _read(self, path: Path, asked_at: Span) -> Parsed | None:
+        announce(Read(path))
         text = self._texts[path] if path in self._texts else text_of(path, asked_at, self._problems)
         # Only the library has names that begin with `prelude/`.
         name = f"./{path}" if path.parts[:1] == ("prelude",) else str(path)
         return None if text is None else _parsed(name, text)
+
+    def _exists(self, path: Path) -> bool:
+        announce(Read(path))
+        return path in self._texts or os.path.exists(path)  # noqa: PTH110 - `Path.exists` may raise
 
     def _with_imports(self, path: Path, parsed: Parsed) -> tuple[Parsed, ...]:
         """A file after the files that it imports, each once; what it needs of the library first."""
@@ -207,11 +213,7 @@ class _Loader:
             if not isinstance(item, ast.ImportFile):
                 continue
             wanted = Path(os.path.normpath(path.parent / item.path.text))
-            if (
-                item.path.text in STANDARD_FILES
-                and wanted not in self._texts
-                and not os.path.exists(wanted)  # noqa: PTH110 - `Path.exists` may raise
-            ):
+            if item.path.text in STANDARD_FILES and not self._exists(wanted):
                 wanted = Path("prelude", item.path.text)
                 found.setdefault(_identify(wanted), _prelude(item.path.text))
             if _identify(wanted) in (*open_, here):
@@ -312,6 +314,12 @@ def _mentions(files: dict[Path, Parsed], types: tuple[str, ...]) -> bool:
     likely = (one for one in files.values() if any(name in one.source.text for name in types))
     nodes = (node for parsed in likely for node in inside(parsed.file))
     return any(isinstance(node, ast.GenericType) and node.name in types for node in nodes)
+
+
+def parse_library() -> None:
+    """Parse the files of the library now, so that later loads find them parsed."""
+    for name in (*_PRELUDE, *STANDARD_FILES):
+        _prelude(name)
 
 
 def _prelude(name: str) -> Parsed:

@@ -20,6 +20,7 @@ IMPORTS_BY_NAME = {
     "__init__.py": "loads the public names on first use",
     "base/aliases.py": "resolves old import paths",
     "base/cluster.py": "sends the package to Ray",
+    "cli/watch/preload.py": "imports the lower packages before a check is forked",
 }
 LOADERS = {"import_module", "__import__"}
 

@@ -767,6 +767,11 @@ CODES: dict[str, Page] = {
         "optional dependency is missing",
         "The command needs a library that is not installed by default. The message names it.",
     ),
+    "D733": Page(
+        "cannot be watched",
+        "`--watch` repeats a check after each save, so it needs regular files. It cannot be combined"
+        " with `--open`, `--save-scenarios`, `--checkpoint` or `--cluster`.",
+    ),
     "D740": Page(
         "cannot use the Ray cluster",
         "`--cluster` takes `local`, `auto`, or the HOST:PORT of a Ray head node. Run dsmc on a node of"

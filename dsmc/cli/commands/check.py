@@ -35,6 +35,7 @@ from dsmc.cli.options import (
 from dsmc.cli.pictures import TRACE_FORMAT, Pictures, update_smaller_traces, update_traces
 from dsmc.cli.running import Reporter, run
 from dsmc.cli.viewing import SAVE_SCENARIOS, page_options
+from dsmc.cli.watch.option import WATCH, start_watching
 from dsmc.cli.workers import CLUSTER, load_quietly, stay_connected
 
 if TYPE_CHECKING:
@@ -52,7 +53,7 @@ def _folder(_: click.Context, __: click.Parameter, value: str | None) -> str:
 
 #: How many rounds are looked at with `--strategy lineage`.
 _ROUNDS = 10
-_COMMON = "--model --property -D --faults --out --open --json --max-time"
+_COMMON = "--model --property -D --faults --watch --out --open --json --max-time"
 _EXAMPLES = """\b
 Example:
   # Allow one crash, and write counterexample diagrams to traces/
@@ -66,6 +67,7 @@ Example:
 @PROPERTY
 @DEFINE
 @FAULTS
+@WATCH
 @OUT
 @TRACE_FORMAT
 @page_options
@@ -166,7 +168,7 @@ def check(
     to_the_end: bool, first: bool, no_cache: bool, no_minimise: bool, no_narrowing: bool, fairness: str,
     as_json: bool, engine: str, strategy: str, rounds: int | None, fault_rounds: int | None,
     depth: int | None, threads: int, reductions: Reductions, explain_reductions: bool, coverage: bool,
-    no_hunt: bool, cluster: str, workers: int,
+    no_hunt: bool, cluster: str, workers: int, watch: bool,
 ) -> None:  # fmt: skip
     """Check safety and liveness properties exhaustively.
 
@@ -196,7 +198,6 @@ def check(
     except ValueError as error:
         raise click.UsageError(str(error)) from None
     overrides = Overrides(define, faults)
-    stay_connected(cluster, workers, load_quietly(files, model, overrides))
 
     def build(report: Report) -> Document:
         document = build_check_document(
@@ -209,4 +210,7 @@ def check(
         return update_traces(pictures, report) + update_smaller_traces(pictures, report)
 
     reporter = Reporter(build, as_data, as_json, out, write)
+    if watch:
+        sys.exit(start_watching(files, out))
+    stay_connected(cluster, workers, load_quietly(files, model, overrides))
     sys.exit(run(files, model, overrides, options, reporter, None if no_cache else known_answers()))

@@ -27,6 +27,7 @@ from pathlib import Path
 from dsmc.backends.c import RUNTIME
 from dsmc.backends.c.toolchain import objects, probe, selftest
 from dsmc.backends.c.toolchain.tinycc import CompileError
+from dsmc.base.accesses import Temporary, announce
 from dsmc.base.lifeline import kill_on_close
 from dsmc.base.limits import Interrupts, poll
 
@@ -144,6 +145,7 @@ class Compiling:
         self._test: probe.Request | None = None
         try:
             self._folder = objects.work_folder()
+            announce(Temporary(self._folder))
             self._object = self._folder / "made.so"
             self._process = self._begun(text, flags)
         except OSError as error:

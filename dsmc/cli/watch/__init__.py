@@ -1,0 +1,1 @@
+"""`dsmc check --watch`. Start reading at `loop.py`."""
