@@ -14,9 +14,11 @@ from itertools import count
 from pathlib import Path
 
 from dsmc.base.accesses import Temporary, Write, announce
-from dsmc.base.limits import poll
+from dsmc.base.limits import poll, polled
 
 _CREATE = os.O_WRONLY | os.O_CREAT | os.O_EXCL | getattr(os, "O_BINARY", 0)
+#: The items of a longer JSON list are not indented.
+_LONG_LIST = 1000
 
 
 def home() -> Path | None:
@@ -95,14 +97,36 @@ def _encode(text: str | bytes) -> bytes:
 
 
 def format_json(data: object) -> str:
-    """Return indented JSON and a newline. `json.dumps` needs far more memory, and never polls."""
+    """Return indented JSON and a newline. Each item of a long list has one line, which is ten times
+    as fast to write. `json.dumps` needs far more memory, and never polls.
+    """
     import json
 
-    text = io.StringIO()
-    for chunk in json.JSONEncoder(indent=1, ensure_ascii=False).iterencode(data):
+    text, encode = io.StringIO(), json.JSONEncoder(ensure_ascii=False).encode
+
+    def write(value: object, indent: str) -> None:
         poll()
-        text.write(chunk)
-    return text.getvalue() + "\n"
+        inner = indent + " "
+        if isinstance(value, dict) and value:
+            for n, (key, item) in enumerate(value.items()):
+                name = encode(key if isinstance(key, str) else encode(key))
+                text.write(f"{',' if n else '{'}{inner}{name}: ")
+                write(item, inner)
+            text.write(indent + "}")
+        elif isinstance(value, list | tuple) and value:
+            for n, item in enumerate(polled(value)):
+                text.write(f"{',' if n else '['}{inner}")
+                if len(value) > _LONG_LIST:
+                    text.write(encode(item))
+                else:
+                    write(item, inner)
+            text.write(indent + "]")
+        else:
+            text.write(encode(value))
+
+    write(data, "\n")
+    text.write("\n")
+    return text.getvalue()
 
 
 def rewrite_file(path: Path, data: bytes) -> None:

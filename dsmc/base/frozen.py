@@ -185,6 +185,23 @@ def replace(node: T, /, **changes: Any) -> T:
     return copy
 
 
+def build_copier(record: F) -> Callable[..., F]:
+    """Return a function like `replace` for one record. With many fields it is far faster, because it
+    checks no names and leaves out the defaults.
+    """
+    of, defaults = type(record), record._defaults
+    pairs = zip(record._fields, record._key(record), strict=True)
+    fields = {name: value for name, value in pairs if value is not defaults.get(name, _MISSING)}
+
+    def copy(**changes: Any) -> F:
+        poll()
+        made = object.__new__(of)
+        _set(made, "__dict__", fields | changes)
+        return made
+
+    return copy
+
+
 def cache_on_node(function: Callable[[F], T]) -> Callable[[F], T]:
     """Keep the result of a function on its argument, so that it lives as long and no equal node gets it.
 

@@ -40,7 +40,8 @@ from dsmc.frontend.syntax.spans import join_lines
 from dsmc.ir import system as y
 from dsmc.ir.system import Property
 from dsmc.traces.model import Need, Trace
-from dsmc.traces.replay import replay, retell
+from dsmc.traces.record.stretches import expand_stretches
+from dsmc.traces.replay import record, retell
 from dsmc.traces.runs.validate import Artefact, starts_badly, validate
 from dsmc.traces.scenarios.matching import find_unmatchable
 from dsmc.traces.wording.beginning import beginning
@@ -321,7 +322,7 @@ class Evidence:
             if not run.states and isinstance(prop, y.Transition):  # it fails in an initial state
                 run = Run((next(s for s in machine.starts if starts_badly(machine, prop, s)),))
             spec, model = self.system.title, self._job.name
-            trace = replay(machine, prop, run, spec=spec, model=model) if run.states else None
+            trace = record(machine, prop, run, spec=spec, model=model) if run.states else None
             self._replays[number] = _Replay(trace, artefacts)
         return self._replays[number]
 
@@ -341,7 +342,7 @@ class Evidence:
         )
         if found := self.findings.faultless.get(number):
             validate(self._machine, number, found.run, fair=self._options.fair)
-            other = replay(self._machine, prop, found.run, spec=trace.spec, model=trace.model)
+            other = record(self._machine, prop, found.run, spec=trace.spec, model=trace.model)
             result = replace(result, faultless=self._explain(other, prop, found.needs))
         return result
 
@@ -355,7 +356,8 @@ class Evidence:
             add_causes(trace, self._machine, prop, self._job) if is_tested else drop_untested(trace)
         )
         constants = read_configuration(self._job).constants
-        return replace(add_lanes(state_causes(trace)), constants=constants, needs=needs)
+        trace = expand_stretches(add_lanes(state_causes(trace)))
+        return replace(trace, constants=constants, needs=needs)
 
     def _replay_scenario(self, number: int, scenario: y.Scenario) -> Trace | None:
         """Return the steps that follow a scenario. One that is impossible as required has none."""

@@ -45,6 +45,7 @@ from dsmc.traces.record.faulty import fault_in
 from dsmc.traces.record.forgery import find_forger
 from dsmc.traces.record.messages import MessageLog, Traffic
 from dsmc.traces.record.phrases import Name, Phrase, Start, StepRef, fill, join, quote
+from dsmc.traces.record.stretches import expand_stretches, find_stretches
 from dsmc.traces.record.terms import Shown
 from dsmc.traces.record.threads import find_thread
 from dsmc.traces.runs.alike import arrive_as_one, goes_on_by_copies
@@ -60,6 +61,11 @@ __getattr__ = forward(__name__, "dsmc.traces.runs.steps", "ReplayError")
 
 def replay(machine: PythonMachine, prop: Property, run: Run, *, spec: str, model: str) -> Trace:
     """The trace of a run that decided a property. Raises `ReplayError` if it cannot be taken."""
+    return expand_stretches(record(machine, prop, run, spec=spec, model=model))
+
+
+def record(machine: PythonMachine, prop: Property, run: Run, *, spec: str, model: str) -> Trace:
+    """Like `replay`, but with one element for each stretch of ticks. Expand it before it is shown."""
     teller = _Teller(machine, prop, spec, model)
     if not isinstance(prop, Temporal):
         return teller.tell(run)
@@ -76,7 +82,7 @@ def retell(
 ) -> Trace:  # fmt: skip
     """The trace of a scenario's steps; `stuck` is the line of the script that is not possible."""
     machine.admit(_run_of(first, steps).path)
-    trace = _Teller(machine, prop, spec, model).tell(_run_of(first, steps), steps)
+    trace = _Teller(machine, prop, spec, model).tell_steps(first, steps)
     if stuck is None:
         return trace
     return replace(
@@ -90,7 +96,7 @@ def trace_path(
     machine: PythonMachine, prop: Property, first: State, steps: list[TracedStep]
 ) -> Trace:
     """Return the trace of the given steps, explained as a run that decides the property."""
-    return _Teller(machine, prop, machine.system.title, "").tell(_run_of(first, steps), steps)
+    return _Teller(machine, prop, machine.system.title, "").tell_steps(first, steps)
 
 
 def preview_steps(
@@ -123,6 +129,9 @@ class _Teller:
         self._ledger = MessageLog()
         self._goes_on_by_copies = False
 
+    def tell_steps(self, first: State, steps: list[TracedStep]) -> Trace:
+        return expand_stretches(self.tell(_run_of(first, steps), steps))
+
     def tell(
         self, run: Run, steps: list[TracedStep] | None = None, claims: Sequence[Claim] = ()
     ) -> Trace:
@@ -135,12 +144,9 @@ class _Teller:
         story = [begun, *(step.events for step in steps)]
         round_ = [] if run.start is None else story[run.start + 1 :]
         self._goes_on_by_copies = goes_on_by_copies(round_)
-        told = [self._start(begun, states[:1], others)]
-        for number, step in enumerate(steps, start=1):
-            after = self._machine.decode(step.target) if step.target is not None else None
-            told.append(self._step(number, step, states[number - 1], after))
-            if number == len(states) and after is not None:
-                states.append(after)
+        if len(steps) == len(states) > 0 and steps[-1].target is not None:
+            states.append(self._machine.decode(steps[-1].target))
+        told = [self._start(begun, states[:1], others), *self._list_steps(run, steps, states)]
         trace = Trace(
             spec=self._spec, model=self._model, name=self._prop.name,
             verdict=_verdict(self._prop),
@@ -169,6 +175,21 @@ class _Teller:
 
             trace = replace(trace, witness=find_witness(trace, self._system, self._prop, claims))
         return add_outcomes(mark_relevance(trace, self._prop))
+
+    def _list_steps(
+        self, run: Run, steps: Sequence[TracedStep], states: Sequence[Values]
+    ) -> list[Step]:
+        """Return the steps from number 1 on. A refinement has an abstract step for every tick."""
+        has_stretches = steps and not find_refinement(self._prop)
+        stretches = find_stretches(run.states[0], steps, run.start) if has_stretches else []
+        last = {number: numbers[-1] for numbers in stretches for number in numbers}
+        recorded = {}
+        for number, step in enumerate(steps, start=1):
+            if last.get(number, number) == number:
+                after = None if step.target is None else states[number]
+                one = self._step(number, step, states[number - 1], after)
+                recorded[number] = replace(one, is_merged=True) if number in last else one
+        return [recorded[last.get(number, number)] for number in range(1, len(steps) + 1)]
 
     def _beginning(self, first: State) -> tuple[tuple[Event, ...], Iterable[State]]:
         """What happened in the making of a first state; others that there might have been."""

@@ -16,7 +16,7 @@ from dsmc.frontend.project import Job
 from dsmc.ir import system as y
 from dsmc.traces.minimal import minimal
 from dsmc.traces.model import Need, Trace
-from dsmc.traces.replay import replay
+from dsmc.traces.replay import record
 from dsmc.traces.runs.validate import validate
 
 
@@ -97,7 +97,7 @@ class _Settling:
 
     def _told(self, number: int, run: Run) -> Trace:
         prop = self._machine.system.properties[number]
-        return replay(self._machine, prop, run, spec=self._machine.system.title, model="")
+        return record(self._machine, prop, run, spec=self._machine.system.title, model="")
 
     def _takes(self, number: int, trace: Trace) -> bool:
         """Take a run that was found without some of the faults, if it is one with them, too. It has fewer:

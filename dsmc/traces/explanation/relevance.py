@@ -50,22 +50,24 @@ def mark_relevance(trace: AnyTrace, prop: y.Property) -> AnyTrace:
     if trace.execution is None:
         return trace
     run = trace.execution
-    steps = list(trace.steps)
     if not isinstance(prop, y.Scenario | y.NoError | y.Fires):
         cone = Slice(trace, prop)
-        steps = [cone.extend(step) for step in reversed(steps)][::-1]
+        trace = trace.with_steps(map(cone.extend, reversed(trace.recorded)))
         run = replace(run, accesses=tuple(cone.accesses))
         trace = replace(trace, unrelated=cone.list_unrelated(), execution=run)
     arrivals = {tag.step: tag for tag in _list_arrivals(trace, run.system, prop)}
-    kept = {*arrivals, *_list_deferrals(steps, run)}
-    for step, taken in zip(steps[1:], run.steps, strict=True):
-        is_silent = step.number not in kept and _is_silent(taken.action.origin, step)
-        steps[step.number] = replace(step, silent=is_silent)
-    for step, following in pairwise(steps):
+    kept = {*arrivals, *_list_deferrals(trace.steps, run)}
+    steps = {}
+    for step in trace.recorded[1:]:
+        origin = run.steps[step.number - 1].action.origin
+        is_silent = step.number not in kept and _is_silent(origin, step)
+        steps[step.number] = replace(step, silent=is_silent or step.is_merged)
+    for step in trace.recorded[1:-1]:
+        following = trace.steps[step.number + 1]
         is_boundary = step.number == trace.loop or step.lane != following.lane
         if _is_plain_tick(trace, step) and _is_plain_tick(trace, following) and not is_boundary:
             steps[step.number] = replace(step, silent=True, is_merged=True)
-    return replace(trace, steps=tuple(steps), tags=(*trace.tags, *arrivals.values()))
+    return replace(trace.with_steps(steps.values()), tags=(*trace.tags, *arrivals.values()))
 
 
 def _list_deferrals(steps: Sequence[Step], run: Execution) -> Iterator[int]:

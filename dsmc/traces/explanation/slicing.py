@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
-from itertools import starmap
 
 from dsmc.backends.python.machine import TracedStep
 from dsmc.base.frozen import replace
@@ -36,9 +35,7 @@ class Slice:
         self._trace = trace
         self._variables = {v.name: v for v in system.variables}
         self._has_crashes = any(step.crashed for step in trace.steps)
-        afters = (*trace.states[1:], None)
-        moves = zip(self._taken, trace.states, afters, strict=False)
-        self.accesses = [[], *starmap(Tracer(system).list_accesses, moves)]
+        self.accesses = _list_accesses(trace)
         functions = {function.name: function for function in system.functions}
         conditions = list_conditions(system, prop)
         #: The variables whose every change matters.
@@ -309,6 +306,18 @@ class Slice:
             found |= waiting
             waiting = {source for name in waiting for source in flows.get(name, ())} - found
         return found
+
+
+def _list_accesses(trace: TraceData) -> list[list[Access]]:
+    """Return the accesses of each step, the start included. The ticks of a stretch share them."""
+    assert trace.execution is not None
+    tracer, states = Tracer(trace.execution.system), (*trace.states, None)
+    found: dict[int, list[Access]] = {0: []}
+    for n in (step.number for step in trace.recorded[1:]):
+        found[n] = tracer.list_accesses(
+            trace.execution.steps[n - 1], trace.states[n - 1], states[n]
+        )
+    return [found[step.number] for step in trace.steps]
 
 
 def _find_own_key(variable: y.Variable, step: TracedStep) -> tuple[object, ...]:

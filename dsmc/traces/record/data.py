@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any, TypeVar
+from collections.abc import Iterable
+from typing import TYPE_CHECKING, Any, Self, TypeVar
 
-from dsmc.base.frozen import Frozen
+from dsmc.base.caching import cached_property
+from dsmc.base.frozen import Frozen, replace
 from dsmc.ir.descriptions import Description
 from dsmc.traces.record.findings import Finding
 from dsmc.traces.record.phrases import Arguments, Phrase, Place, list_parts, select
@@ -408,6 +410,16 @@ class TraceData(Frozen):
     def length(self) -> int:
         """How many steps it takes."""
         return len(self.steps) - 1
+
+    @cached_property
+    def recorded(self) -> tuple[Step, ...]:
+        """The `steps`, with each stretch of ticks once (see `stretches`)."""
+        return tuple(step for number, step in enumerate(self.steps) if step.number == number)
+
+    def with_steps(self, steps: Iterable[Step]) -> Self:
+        """Return the trace with these in place of the recorded steps that have the same numbers."""
+        new = {step.number: step for step in steps}
+        return replace(self, steps=tuple(new.get(step.number, step) for step in self.steps))
 
     def message(self, number: int) -> Message:
         """The message of that number."""

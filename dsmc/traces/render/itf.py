@@ -6,7 +6,7 @@ import json
 import keyword
 import re
 from collections.abc import Sequence
-from functools import cache, partial
+from functools import cache, lru_cache, partial
 from itertools import count
 from typing import Any
 
@@ -45,7 +45,10 @@ def render(
 ) -> str:
     """The JSON text, ended by a newline. `details` has further keys for the `#meta` of each state."""
     names = _assign_identifiers(legible(name for name, _ in trace.variables))
-    variables = [(names[name], name, of) for name, of in trace.variables]
+    variables = [
+        (names[name], name, lru_cache(partial(encode_value, of, for_python=for_python)))
+        for name, of in trace.variables
+    ]
 
     def describe(number: int) -> dict[str, Any]:
         meta = _describe_step(trace, number) | (details[number] if details else {})
@@ -56,7 +59,7 @@ def render(
     states = [
         {
             "#meta": {"index": number} | describe(number),
-            **{key: encode_value(of, state[name], for_python) for key, name, of in variables},
+            **{key: encode(state[name]) for key, name, encode in variables},
         }
         for number, state in enumerate(trace.states)
     ]
@@ -68,7 +71,7 @@ def render(
             "format-description": "https://apalache-mc.org/docs/adr/015adr-trace.html",
             "description": trace.headline,
             **({"property": trace.name} if trace.name and not trace.subject else {}),
-            "varTypes": {key: _show_type(of, for_python) for key, _, of in variables},
+            "varTypes": {names[name]: _show_type(of, for_python) for name, of in trace.variables},
         },
         "vars": [key for key, _, _ in variables],
         "states": states,

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
+from functools import lru_cache, partial
 from typing import Any
 
 from dsmc.base.files import format_json
@@ -49,10 +51,8 @@ def render(trace: TraceData) -> str:
 def as_data(trace: TraceData) -> dict[str, Any]:
     """The trace as dictionaries, lists and strings."""
     names = legible(name for name, _ in trace.variables)
-    states = [
-        {names[name]: show(of, state[name]) for name, of in trace.variables}
-        for state in trace.states
-    ]
+    variables = [(names[name], name, lru_cache(partial(show, of))) for name, of in trace.variables]
+    states = [{key: write(state[name]) for key, name, write in variables} for state in trace.states]
     return {
         "format": FORMAT,
         "spec": trace.spec,
@@ -62,7 +62,7 @@ def as_data(trace: TraceData) -> dict[str, Any]:
         "headline": trace.headline,
         "reasons": list(trace.reasons),
         "lanes": [_data(lane) for lane in trace.lanes],
-        "steps": [_data(step) for step in trace.steps],
+        "steps": list(_list_steps(trace)),
         "messages": [_data(message) for message in trace.messages],
         "states": states,
         **({"operations": _data(trace.operations)} if trace.operations else {}),
@@ -71,6 +71,18 @@ def as_data(trace: TraceData) -> dict[str, Any]:
         **({} if trace.loop is None else {"loop": trace.loop}),
         **({"anomaly": _describe_anomaly(trace, trace.diagnosis)} if trace.diagnosis else {}),
     }
+
+
+def _list_steps(trace: TraceData) -> Iterator[dict[str, Any]]:
+    """The ticks of one clock in a wait differ only in their numbers and changes."""
+    ticks: dict[object, dict[str, Any]] = {}
+    for step in trace.steps:
+        if not step.is_merged or step.abstract:
+            yield _data(step)
+        elif like := ticks.get(clock := (step.action, step.labels)):
+            yield like | {"number": step.number, "changes": _data(step.changes)}
+        else:
+            yield ticks.setdefault(clock, _data(step))
 
 
 def _describe_anomaly(trace: TraceData, diagnosis: Diagnosis) -> dict[str, Any]:

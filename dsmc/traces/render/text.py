@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from dsmc.base.frozen import replace
-from dsmc.traces.record.data import Change, Step, TraceData
+from dsmc.traces.record.data import Step, TraceData
 from dsmc.traces.story.thread_lanes import ThreadLanes
 from dsmc.traces.wording import words
 
@@ -32,14 +32,12 @@ def render_for_terminal(trace: TraceData) -> str:
 
 def _fold(ticks: Sequence[Step]) -> Step:
     """Return the last tick, with the first and last value of everything that the ticks change."""
-    changes: dict[object, Change] = {}
-    for tick in ticks:
-        for change in tick.changes:
-            key = change.owner, change.name
-            changes[key] = replace(change, was=changes.get(key, change).was)
-    return replace(
-        ticks[-1], title=words.title_ticks(ticks[-1].title, ticks), changes=tuple(changes.values())
-    )
+    first = {(one.owner, one.name): one for tick in reversed(ticks) for one in tick.changes}
+    last = {(one.owner, one.name): one for tick in ticks for one in tick.changes}
+    changes = tuple(replace(one, was=first[key].was) for key, one in last.items())
+    folded = replace(ticks[-1], title=words.title_ticks(ticks[-1].title, ticks), changes=changes)
+    is_one_clock = all(tick.lane == folded.lane for tick in ticks)
+    return folded if is_one_clock else replace(folded, lane=None, place="")
 
 
 def _render(trace: TraceData, steps: Sequence[Step]) -> str:

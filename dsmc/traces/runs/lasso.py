@@ -73,11 +73,9 @@ class Lasso:
 
     def _until(self, left: list[bool], right: list[bool]) -> list[bool]:
         found = list(right)
-        for _ in found:  # each time round what is true is true one place earlier
-            found = [
-                now or (stays and found[after])
-                for now, stays, after in zip(right, left, self._after, strict=True)
-            ]
+        for _ in range(2):  # the second pass carries what is true at the cycle's start to its end
+            for place in reversed(range(len(found))):
+                found[place] = right[place] or (left[place] and found[self._after[place]])
         return found
 
     def _true(self, e: Expr, state: dict[str, Value], undefined: bool) -> bool:

@@ -4,13 +4,15 @@ from __future__ import annotations
 
 from weakref import WeakKeyDictionary
 
-from dsmc.backends.python.machine import Owed, PythonMachine, TracedStep
+from dsmc.backends.python.machine import Owed, PythonMachine, RawStep, TracedStep
 from dsmc.engine.machine import State
 from dsmc.engine.outcome import Run
-from dsmc.ir.system import Assertion, Fires, NoError, Property, Transition
+from dsmc.ir.ops import RangeError
+from dsmc.ir.system import Assertion, Construct, Fires, NoError, Property, Transition
 
 #: Minimisation, validation and explanation replay the same steps, and decoding one may be slow.
 _replayed: WeakKeyDictionary[PythonMachine, dict[object, TracedStep]] = WeakKeyDictionary()
+_runs: WeakKeyDictionary[PythonMachine, dict[Run, list[TracedStep]]] = WeakKeyDictionary()
 
 
 class ReplayError(Exception):
@@ -19,15 +21,58 @@ class ReplayError(Exception):
 
 def steps_of(machine: PythonMachine, prop: Property, run: Run) -> list[TracedStep]:
     """The steps of a run, the one that decided the property last."""
-    owed = run.owed or (None,) * len(run.states)
-    found = [
-        _step_to(machine, here, there, whose)
-        for here, there, whose in zip(run.states, run.states[1:], owed, strict=False)
-    ]
+    known = _runs.setdefault(machine, {})
+    if (found := known.get(run)) is None:
+        found = known[run] = _list_steps(machine, run)
     if run.start is not None and run.states[-1] != run.states[run.start]:
         raise ReplayError("the lasso does not return to the start of its cycle")
     last = _last_step(machine, prop, run)
-    return [*found, last] if last is not None else found
+    return [*found, last] if last is not None else list(found)
+
+
+def is_plain_tick(step: TracedStep) -> bool:
+    """Is it a tick in which nothing happens but that clocks, timers and delays advance?"""
+    is_tick = step.action.origin.construct is Construct.TICK
+    return is_tick and not step.events and step.target is not None
+
+
+def _list_steps(machine: PythonMachine, run: Run) -> list[TracedStep]:
+    """After a tick, the next step is most likely one too, which spares trying every action."""
+    steps: list[TracedStep] = []
+    ticks = Ticks(machine)
+    owed = run.owed or (None,) * len(run.states)
+    for here, there, whose in zip(run.states, run.states[1:], owed, strict=False):
+        tick = ticks.find(here, there) if steps and is_plain_tick(steps[-1]) else None
+        is_found = tick is not None and (whose is None or whose == tick.owed)
+        steps.append(tick if tick and is_found else _step_to(machine, here, there, whose))
+    return steps
+
+
+class Ticks:
+    """Takes the plain ticks of a machine, at a fraction of the cost of `steps_from`."""
+
+    def __init__(self, machine: PythonMachine) -> None:
+        self._machine = machine
+        actions = zip(machine.system.actions, machine.raw_actions, strict=True)
+        self._takers = [take for one, take in actions if one.origin.construct is Construct.TICK]
+        #: A decoded step for the number of each action and its encoded labels.
+        self._examples: dict[object, TracedStep] = {}
+
+    def find(self, here: State, there: State) -> TracedStep | None:
+        """Return the plain tick that leads from one state to another, if there is one."""
+        found: list[RawStep] = []
+        try:
+            for take in self._takers:
+                take(here, found, [(), (), ""])
+        except RangeError:
+            return None
+        for raw in found:
+            number, labels, events, target = raw
+            if target == there and not events:
+                if (like := self._examples.get((number, labels))) is None:
+                    like = self._examples[number, labels] = self._machine.decode_step(raw)
+                return TracedStep(like.action, like.labels, (), there, "")
+        return None
 
 
 def _step_to(

@@ -31,10 +31,11 @@ def add_outcomes(trace: AnyTrace) -> AnyTrace:
     if trace.execution is None or not trace.execution.accesses:
         return trace
     steps = []
-    for step, accesses in zip(trace.steps, trace.execution.accesses, strict=True):
+    for step in trace.recorded:
+        accesses = trace.execution.accesses[step.number]
         outcomes = [_describe_outcome(one.branch) for one in accesses if one.branch]
         steps.append(replace(step, branches=tuple(dict.fromkeys(filter(None, outcomes)))))
-    return replace(trace, steps=tuple(steps))
+    return trace.with_steps(steps)
 
 
 def _describe_outcome(branch: Branch) -> str:

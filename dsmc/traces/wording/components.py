@@ -28,7 +28,7 @@ def add_lanes(trace: AnyTrace) -> AnyTrace:
     names = dict.fromkeys(variable.subject for variable in shared.values())
     lanes = {name: number for number, name in enumerate(names, len(trace.lanes))}
     steps, messages = [], list(trace.messages)
-    for step in trace.steps:
+    for step in trace.recorded:
         fields = ("changes", "incidental", "reads", "cited")
         step = replace(step, **{one: _move(getattr(step, one), shared, lanes) for one in fields})
         for name in dict.fromkeys(one.instance for one in step.operations):
@@ -45,9 +45,8 @@ def add_lanes(trace: AnyTrace) -> AnyTrace:
             step = replace(step, sent=(*step.sent, number), stated=stated, reads=())
         steps.append(step)
     return replace(
-        trace,
+        trace.with_steps(steps),
         lanes=(*trace.lanes, *(Lane(name, "") for name in lanes)),
-        steps=tuple(steps),
         messages=tuple(messages),
         relevant=_move(trace.relevant, shared, lanes),
     )

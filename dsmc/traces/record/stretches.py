@@ -1,0 +1,106 @@
+"""Long waits, which a trace records as one element for each stretch of like ticks.
+
+While a trace is explained, `steps[n]` is the same `Step` for every `n` in a stretch: that of its last
+tick. So steps keep their numbers, and code that goes through `TraceData.recorded` does the work for a
+stretch once. `expand_stretches` gives each tick its own step, for the public `Trace` and its formats.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Callable, Iterator, Sequence
+from typing import Any
+
+from dsmc.backends.python.machine import TracedStep
+from dsmc.base.frozen import build_copier, replace
+from dsmc.engine.machine import State
+from dsmc.ir import types as t
+from dsmc.ir.evaluate import rank
+from dsmc.ir.system import System
+from dsmc.traces.record.changes import Values, shown
+from dsmc.traces.record.data import AnyTrace, Change, Step
+from dsmc.traces.record.locations import locate
+from dsmc.traces.runs.steps import is_plain_tick
+
+#: A stretch has at least so many ticks. Fewer are recorded one by one.
+SHORTEST = 100
+
+
+def find_stretches(
+    first: State, steps: Sequence[TracedStep], loop: int | None = None
+) -> list[list[int]]:
+    """Return the step numbers of each stretch.
+
+    Its ticks are of one clock, change the state by the same amounts, and have only ticks between them.
+    The first and the last such tick stay outside it, so no timer expires in a stretch, and a cycle
+    that starts after step `loop` divides none.
+    """
+    series = defaultdict[object, list[int]](list)
+    before, wait = first, 0
+    for number, step in enumerate(steps, 1):
+        if is_plain_tick(step):
+            series[wait, step.action.name, _subtract(step.target, before)].append(number)
+        if number == loop or not is_plain_tick(step):
+            wait += 1
+        before = step.target
+    return [numbers[1:-1] for numbers in series.values() if len(numbers) >= SHORTEST + 2]
+
+
+def _subtract(after: Any, before: Any) -> object:
+    """Return the difference between two encoded states, which a tick leaves in the same shape."""
+    if isinstance(after, int):
+        return after - before
+    return after != before and tuple(map(_subtract, after, before))
+
+
+def expand_stretches(trace: AnyTrace) -> AnyTrace:
+    """Return the trace in which each tick of a stretch has its own number and values."""
+    if trace.execution is None or len(trace.recorded) == len(trace.steps):
+        return trace
+    system, states = trace.execution.system, trace.states
+    steps, stretches = list(trace.steps), defaultdict[int, list[int]](list)
+    for number, step in enumerate(steps):
+        if step.number != number:
+            stretches[id(step)].append(number)  # an explanation may have marked a single tick
+    for numbers in stretches.values():
+        for tick in _list_ticks(system, steps[numbers[0]], numbers, states):
+            steps[tick.number] = tick
+    return replace(trace, steps=tuple(steps))
+
+
+def _list_ticks(
+    system: System, like: Step, numbers: Sequence[int], states: Sequence[Values]
+) -> Iterator[Step]:
+    """Yield the ticks with these numbers that a step stands for."""
+    readers = [_build_reader(system, change) for change in like.changes]
+    incidental = [n for n, change in enumerate(like.changes) if change in like.incidental]
+    copy = build_copier(replace(like, reads=()))
+    old = [read(states[numbers[0] - 1]) for read in readers]
+    for number in numbers:
+        new = [read(states[number]) for read in readers]
+        changes = tuple(
+            Change(one.name, was, now, one.owner, one.ghost)
+            for one, was, now in zip(like.changes, old, new, strict=True)
+        )
+        unused = tuple(changes[n] for n in incidental)
+        yield copy(number=number, changes=changes, incidental=unused)
+        old = new
+
+
+def _build_reader(system: System, change: Change) -> Callable[[Values], str]:
+    """Return a function that shows the value of a change's place in a state."""
+    assert change.place is not None
+    name, keys = locate(change.place)
+    of, path = system.variable(name).type, []
+    for key in keys:
+        assert isinstance(of, t.Map)
+        path.append(rank(of.key, key))
+        of = of.value
+
+    def read(state: Values) -> str:
+        value = state[name]
+        for index in path:
+            value = value[index]
+        return shown(of, value)
+
+    return read
