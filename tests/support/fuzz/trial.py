@@ -114,6 +114,8 @@ def _compare_all(trial, spec, only):
 
 
 def _compare_model(trial, spec, reference):
+    if spec.model and reference.system.observers:  # they add states that the protocol lacks
+        reference = Comparison(f"{spec.model.text()}invariant anything {{ true }}\n").reference
     is_exact = reference.statistics.complete and not any(a.variant for a in reference.attempts)
     if spec.model and is_exact and not reference.within:
         trial.count("comparisons", ["protocol semantics"])
