@@ -87,12 +87,14 @@ def check(
     announce: Listener | None = None,
     on_compiled: Callable[[System], None] = lambda _: None,
     on_smaller: Callable[[SmallerInstance], None] | None = lambda _: None,
+    on_validated: Listener = lambda _: None,
 ) -> Report:
     """Check a job with the engine and strategy that the options or the model name. Raises `Mistakes`.
 
     `announce` receives results as they become final, some of them more than once. Before that,
     `on_compiled` receives the system whose properties are checked. `on_smaller` receives the results of
-    smaller instances as they arrive; with None, none is checked.
+    smaller instances as they arrive; with None, none is checked. `on_validated` receives the verdict
+    of a run as soon as the run is validated, before it has a trace.
     """
     if not isinstance(job, Job):
         raise TypeError(f"check takes one of the jobs that load(path) returns, not {job!r}")
@@ -104,11 +106,11 @@ def check(
             if is_valid(job, options.limits):
                 stack.enter_context(connect(options.cluster, options.workers))
         seconds_left = TimeLeft(options.limits.seconds)
-        known = KnownResults(announce, on_compiled)
+        known = KnownResults(announce, on_compiled, on_validated)
         runner, schedule = Runner(options.limits, watch), None
         if options.hunt and on_smaller and options.engine != "z3" and options.strategy == "states":
             runner.companion = schedule = Schedule(job, options, runner, known, on_smaller)
-        report = _dispatch(job, options, runner, cache, known, schedule, bool(announce))
+        report = _dispatch(job, options, runner, cache, known, schedule)
         if list_pins(job):
             from dsmc.checker.tolerance.pins import add_pins
 
@@ -157,7 +159,6 @@ def _dispatch(
     cache: Cache | None,
     known: KnownResults,
     schedule: Schedule | None,
-    announces_early: bool,
 ) -> Report:
     if options.engine == "z3":
         from dsmc.checker.strategies import bounded
@@ -169,7 +170,7 @@ def _dispatch(
 
         with phase("lineage-driven search"):
             return lineage.check(job, options, known.add, known.begin)
-    context = Check(job, options, runner, cache, announce=known.add if announces_early else None)
+    context = Check(job, options, runner, cache, known=known)
     with catch_stop(runner.notice) as caught:
         program, system = _compile(job, options.properties)
         if options.checkpoint and options.resume:

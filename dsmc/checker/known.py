@@ -10,12 +10,19 @@ from dsmc.ir.system import System
 
 
 class KnownResults:
-    """The compiled system of a check and its decided results so far, by property name."""
+    """The compiled system of a check and its decided results so far, by property name.
+
+    `on_validated` receives the verdicts whose runs are not yet explained, and `announce` all others.
+    """
 
     def __init__(
-        self, announce: Callable[[Result], None] | None, on_compiled: Callable[[System], None]
+        self,
+        announce: Callable[[Result], None] | None,
+        on_compiled: Callable[[System], None],
+        on_validated: Callable[[Result], None] = lambda _: None,
     ) -> None:
-        self._announce, self._on_compiled = announce, on_compiled
+        self._announce, self._on_compiled, self._on_validated = announce, on_compiled, on_validated
+        self.has_listener = announce is not None
         self.system: System | None = None
         self.decided: dict[str, Result] = {}
 
@@ -26,6 +33,10 @@ class KnownResults:
 
     def add(self, result: Result) -> None:
         """Record a final result."""
+        if result.is_unexplained:
+            if self.decided.setdefault(result.name, result) is result:
+                self._on_validated(result)
+            return
         if result.verdict is not Verdict.UNKNOWN:
             self.decided[result.name] = result
         if self._announce:

@@ -13,6 +13,9 @@ from dsmc.reduce.declined import Declined
 from dsmc.traces.model import Trace
 from dsmc.traces.runs.validate import Artefact
 
+#: The note of a verdict whose run is validated, until it is replaced by one with a trace.
+UNEXPLAINED = "the run is validated, but the check stopped before it had a trace"
+
 
 class Result(Frozen):
     """What was found of one property.
@@ -43,6 +46,11 @@ class Result(Frozen):
     def shown(self) -> Trace | None:
         """The trace to print and draw: `faultless` if there is one, and otherwise `trace`."""
         return self.faultless or self.trace
+
+    @property
+    def is_unexplained(self) -> bool:
+        """Whether a validated run decides the property, but has no trace yet."""
+        return self.note == UNEXPLAINED
 
     @property
     def name(self) -> str:

@@ -7,13 +7,13 @@ enters here too.
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
-from typing import NamedTuple
+from functools import partial
 
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.caching import cached_property
 from dsmc.base.frozen import replace
-from dsmc.checker.configuration import read_configuration
 from dsmc.checker.coverage.vacuity import Probed, Vacuity
+from dsmc.checker.explaining import explain_run, record_run
 from dsmc.checker.findings import Findings, skip_search
 from dsmc.checker.ledger import (
     Bounded,
@@ -30,7 +30,7 @@ from dsmc.checker.ledger import (
     record_removed_assertion,
 )
 from dsmc.checker.options import Options, Report
-from dsmc.checker.results import Result
+from dsmc.checker.results import UNEXPLAINED, Result
 from dsmc.checker.subject import Subject
 from dsmc.engine.doubts import DoubtKind
 from dsmc.engine.outcome import Run, Verdict
@@ -39,10 +39,9 @@ from dsmc.frontend.project import Job
 from dsmc.frontend.syntax.spans import join_lines
 from dsmc.ir import system as y
 from dsmc.ir.system import Property
-from dsmc.traces.model import Need, Trace
-from dsmc.traces.record.stretches import expand_stretches
-from dsmc.traces.replay import record, retell
-from dsmc.traces.runs.validate import Artefact, starts_badly, validate
+from dsmc.traces.model import Trace
+from dsmc.traces.replay import retell
+from dsmc.traces.runs.validate import Artefact, validate
 from dsmc.traces.scenarios.matching import find_unmatchable
 from dsmc.traces.wording.beginning import beginning
 from dsmc.traces.wording.components import add_lanes
@@ -155,6 +154,11 @@ def judge_run(
     return build_results(evidence.conclude([number]), evidence)[0]
 
 
+def judge_unexplained(job: Job, machine: PythonMachine, number: int, run: Run) -> Result:
+    """Like `judge_run`, but only validate the run, so that its verdict is safe from any limit."""
+    return collect_evidence(job, machine, number, run, Options()).judge_unexplained(number)
+
+
 def collect_evidence(
     job: Job, machine: PythonMachine, number: int, run: Run, options: Options, note: str = ""
 ) -> Evidence:
@@ -170,18 +174,11 @@ def _judge_alone(prop: Property, entry: Proved | Open) -> Result:
     return Result(prop, Ledger({0: entry}).judge(probed, 0), note=entry.note)
 
 
-class _Replay(NamedTuple):
-    """A validated run, without explanations. It has no trace if the initialisation itself fails."""
-
-    trace: Trace | None
-    artefacts: frozenset[Artefact]
-
-
 class Evidence:
     """The findings about one system, together with the machine that can replay their runs.
 
-    Each run is validated and replayed once, when it is first needed. That raises `ReplayError` if
-    it is not a run of this system. Explanations, which cost more, wait until `describe`.
+    Each run is validated once, when it is first needed. That raises `ReplayError` if it is not a run
+    of this system. Explanations, which cost more, wait until `describe`.
     """
 
     def __init__(self, subject: Subject, findings: Findings, options: Options) -> None:
@@ -190,7 +187,7 @@ class Evidence:
         self._job, self._machine = subject.job, subject.machine
         self.findings, self._searched = findings, findings.outcome.ledger
         self._subject, self._options = subject, options
-        self._replays: dict[int, _Replay] = {}
+        self._artefacts: dict[int, frozenset[Artefact]] = {}
 
     @cached_property
     def ledger(self) -> Ledger:
@@ -225,7 +222,7 @@ class Evidence:
             n for n, run in changed.items() if validate(self._machine, n, run, fair=fair) & _DOUBTS
         ]
         self._searched = findings.outcome.ledger.with_runs({n: runs[n] for n in doubted})
-        self._replays = {n: one for n, one in self._replays.items() if n not in changed}
+        self._artefacts = {n: one for n, one in self._artefacts.items() if n not in changed}
         outcome = replace(findings.outcome, ledger=self._searched)
         needs = findings.needs | dict.fromkeys(doubted, ())
         faultless = {n: one for n, one in findings.faultless.items() if n not in doubted}
@@ -240,7 +237,8 @@ class Evidence:
         """Return the plain trace of the run or scenario that decides a property, if there is one."""
         prop, entry = self.system.properties[number], self._searched.entries.get(number)
         if isinstance(entry, RunFound):
-            return self._replay(number, entry.run).trace
+            self.find_artefacts(number)  # only a valid run has a trace
+            return record_run(self._job, self._machine, number, entry.run)
         return self._replay_scenario(number, prop) if isinstance(prop, y.Scenario) else None
 
     def list_traces(self) -> dict[str, Trace | None]:
@@ -254,9 +252,19 @@ class Evidence:
     def find_artefacts(self, number: int) -> frozenset[Artefact]:
         """Return how the run that decides a property may depend on the merging of messages."""
         entry = self._searched.entries[number]
-        if isinstance(entry, RunFound):
-            return self._replay(number, entry.run).artefacts
-        return frozenset()
+        if isinstance(entry, RunFound) and number not in self._artefacts:
+            fair = self._options.fair
+            self._artefacts[number] = validate(self._machine, number, entry.run, fair=fair)
+        return self._artefacts.get(number, frozenset())
+
+    def judge_unexplained(self, number: int) -> Result:
+        """Validate the run for a property, and return its verdict without a trace."""
+        prop, ledger = self.system.properties[number], self.conclude([number])
+        verdict = ledger.judge(self.probed, number)
+        if ledger.open:
+            return Result(prop, verdict, note=ledger.open[number].note)
+        steps, artefacts = max(ledger.runs[number].length, 0), self.find_artefacts(number)
+        return Result(prop, verdict, steps, note=UNEXPLAINED, shortest=False, artefacts=artefacts)
 
     def describe(self, number: int, verdict: Verdict) -> Result:
         """Add the trace, note and vacuity to the verdict on a decided property."""
@@ -314,50 +322,30 @@ class Evidence:
         reasons = filter(None, (numbered(observer).why for observer in observers))
         return ": ".join(reasons if y.find_refinement(prop) else (_INCONCLUSIVE, *reasons))
 
-    def _replay(self, number: int, run: Run) -> _Replay:
-        """Validate the run that decides a property, and build its trace, once."""
-        if number not in self._replays:
-            machine, prop = self._machine, self.system.properties[number]
-            artefacts = validate(machine, number, run, fair=self._options.fair)
-            if not run.states and isinstance(prop, y.Transition):  # it fails in an initial state
-                run = Run((next(s for s in machine.starts if starts_badly(machine, prop, s)),))
-            spec, model = self.system.title, self._job.name
-            trace = record(machine, prop, run, spec=spec, model=model) if run.states else None
-            self._replays[number] = _Replay(trace, artefacts)
-        return self._replays[number]
-
     def _describe_run(self, number: int, verdict: Verdict, entry: RunFound) -> Result:
         """Return the result for a run, with its trace, its causes and the faults that it needs."""
         prop, run = self.system.properties[number], entry.run
-        trace, artefacts = self._replay(number, run)
+        artefacts = self.find_artefacts(number)
         # No lasso is promised to be the shortest, so the report does not single any out.
         shortest = entry.shortest or isinstance(prop, y.Temporal)
-        if trace is None:
+        explain = partial(
+            explain_run, self._job, self._machine, number, tests_causes=self._options.minimise
+        )
+        if (found := explain(run)) is None:
             note = entry.note or beginning(self._machine, prop)
             return Result(prop, verdict, 0, note=note, shortest=shortest)
+        trace = replace(found.trace, needs=self.findings.needs.get(number, ()))
         steps = trace.length if run.start is None else run.length  # a trace may unroll its cycle
-        trace = self._explain(trace, prop, self.findings.needs.get(number, trace.needs))
-        result = Result(
-            prop, verdict, steps, trace, entry.note, shortest=shortest, artefacts=artefacts
-        )
-        if found := self.findings.faultless.get(number):
-            validate(self._machine, number, found.run, fair=self._options.fair)
-            other = record(self._machine, prop, found.run, spec=trace.spec, model=trace.model)
-            result = replace(result, faultless=self._explain(other, prop, found.needs))
-        return result
-
-    def _explain(self, trace: Trace, prop: Property, needs: tuple[Need, ...]) -> Trace:
-        """Add the causes, the lanes of components, the constants and the needed faults to a trace."""
-        from dsmc.traces.explanation.causes import add_causes, drop_untested
-        from dsmc.traces.wording.causes import state_causes
-
-        is_tested = self._options.minimise
-        trace = (
-            add_causes(trace, self._machine, prop, self._job) if is_tested else drop_untested(trace)
-        )
-        constants = read_configuration(self._job).constants
-        trace = expand_stretches(add_lanes(state_causes(trace)))
-        return replace(trace, constants=constants, needs=needs)
+        notes, faultless = [entry.note, found.note], None
+        if other := self.findings.faultless.get(number):
+            validate(self._machine, number, other.run, fair=self._options.fair)
+            found = explain(other.run)
+            assert found is not None
+            faultless = replace(found.trace, needs=other.needs)
+            notes.append(found.note)
+        note = "; ".join(filter(None, dict.fromkeys(notes)))
+        result = Result(prop, verdict, steps, trace, note, shortest=shortest, artefacts=artefacts)
+        return replace(result, faultless=faultless)
 
     def _replay_scenario(self, number: int, scenario: y.Scenario) -> Trace | None:
         """Return the steps that follow a scenario. One that is impossible as required has none."""

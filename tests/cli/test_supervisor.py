@@ -10,6 +10,7 @@ import psutil
 import pytest
 from click.testing import CliRunner
 
+from dsmc.checker.results import UNEXPLAINED
 from dsmc.cli import main
 from dsmc.cli.process.salvage import report_death
 from tests.support.common import ROOT
@@ -65,6 +66,14 @@ def test_verdicts_survive_a_crash(spec):
     assert "shallow  violated" in out
     assert "deep     unknown (crashed)" in out
     assert out.count("right") == 2
+
+
+@linux
+def test_a_violation_survives_a_kill_during_its_explanation(spec):
+    statement = f"from dsmc.checker import explaining; explaining.record = lambda *a, **k: {KILL}"
+    process = start(statement, spec(TWO), "--engine=c")
+    out = process.communicate(timeout=60)[0]
+    assert (process.returncode, f"shallow  violated ({UNEXPLAINED})" in out) == (1, True)
 
 
 @linux

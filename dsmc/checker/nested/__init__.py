@@ -6,6 +6,7 @@ from typing import Protocol, TypeVar
 
 from dsmc.base.frozen import Frozen, replace
 from dsmc.checker.cache.store import Cache
+from dsmc.checker.known import KnownResults
 from dsmc.checker.nested.purposes import (
     POLICIES,
     Log,
@@ -16,7 +17,6 @@ from dsmc.checker.nested.purposes import (
     choose_options,
 )
 from dsmc.checker.options import Options
-from dsmc.checker.run.announcing import Listener
 from dsmc.checker.run.runner import Runner
 from dsmc.engine.outcome import Statistics
 from dsmc.frontend.project import Job
@@ -33,7 +33,8 @@ class Check(Frozen):
     cache: Cache | None = None
     #: Whether the check only adds detail to a verdict that is already known.
     optional: bool = False
-    announce: Listener | None = None
+    #: What receives its verdicts as soon as they are final.
+    known: KnownResults | None = None
     #: Those of its reported search, once the verdicts are known.
     statistics: Statistics | None = None
 
@@ -66,7 +67,7 @@ def run_nested(parent: Check, variant: NestedVariant[T_co], purpose: Purpose) ->
         runner,
         parent.cache if policy.uses_cache else None,
         parent.optional or policy.is_optional,
-        parent.announce if policy.announces and not traits.only_proves else None,
+        parent.known if policy.announces and not traits.only_proves else None,
     )
     try:
         found = variant.decide(check, policy)

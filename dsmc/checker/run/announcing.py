@@ -1,20 +1,22 @@
 """Passes on each verdict of a check as soon as it is final.
 
 A run is final once the validator accepts it and it does not depend on merged messages, although a
-later search may find a shorter one. A proof is final when the search plan says so. Announced results
-are built from a ledger in the same way as those of the report.
+later search may find a shorter one. Its verdict is announced at once, so that no limit can lose it, and
+again when the run is minimised and explained. A proof is final when the search plan says so.
+Announced results are built from a ledger in the same way as those of the report.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from contextlib import suppress
 from typing import TypeAlias
 
 from dsmc.base.frozen import replace
-from dsmc.base.limits import no_overtime
+from dsmc.base.limits import no_overtime, overtime
 from dsmc.base.phases import phase
 from dsmc.checker.findings import Findings, Outcome, skip_search
+from dsmc.checker.known import KnownResults
 from dsmc.checker.ledger import Ledger, Relation, is_witness, record_runs
 from dsmc.checker.options import Options
 from dsmc.checker.results import Result
@@ -42,19 +44,21 @@ class Announcer:
         self,
         target: Subject,
         options: Options,
-        listener: Listener,
+        known: KnownResults,
         notice: Callable[[str], None],
         is_valid: Callable[[Result], bool],
         is_side_check: bool = False,
     ) -> None:
         self._is_side_check = is_side_check
-        self._target, self._options, self._listener = target, options, listener
+        self._target, self._options, self._known = target, options, known
         self._notice, self._is_valid = notice, is_valid
         self._properties = target.system.properties  # without the probes
         self._ledger = Ledger()
         #: The properties whose runs were already fetched from a search.
         self._seen: set[int] = set()
         self._pending: dict[int, Run] = {}
+        #: The runs whose traces were announced.
+        self._explained: dict[int, Run] = {}
         #: The evidence for the announced verdicts, which a later stop must not take back.
         self.announced = Ledger()
 
@@ -73,18 +77,44 @@ class Announcer:
                 self._seen.add(number)
         self.announce_runs()
 
+    def announce_verdicts(self, runs: Mapping[int, Run]) -> None:
+        """Validate runs, and announce their verdicts without traces."""
+        for number in sorted(runs.keys() - self.announced.entries.keys()):
+            if number >= len(self._properties) or runs[number] is NOT_TOLD:
+                continue
+            with catch_stop(self._notice), overtime(), suppress(ReplayError):
+                found = skip_search().add(record_runs({number: runs[number]}))
+                evidence = Evidence(self._target, Findings(found), self._options)
+                result = evidence.judge_unexplained(number)
+                if result.is_unexplained and (
+                    self._is_valid(result)
+                    or self._is_valid(replace(result, trace=evidence.find_trace(number), note=""))
+                ):
+                    self._pass_on(result, evidence.conclude([number]), evidence)
+
     def announce_runs(self) -> None:
-        """Announce the runs that were recorded since the last call."""
+        """Announce the runs that were recorded since the last call: all verdicts, then the traces."""
         machine = self._target.machine
+        self.announce_verdicts(self._pending)
         with catch_stop(self._notice):  # a stop must not discard the results of the plan
             for number in sorted(self._pending):
                 run = self._pending.pop(number)
-                if number in self.announced.entries or number >= len(self._properties):
+                if number in self._explained or number >= len(self._properties):
                     continue
                 with phase("replaying a counterexample"), no_overtime(), suppress(ReplayError):
                     if self._options.minimise and not is_witness(self._properties[number]):
                         run = minimal(machine, number, run).run
                     self._announce(skip_search().add(record_runs({number: run})), number)
+
+    def adopt_minimised(self, found: Findings) -> Findings:
+        """Return the findings with the announced runs, if a stop has kept their own from being minimised."""
+        ledger = found.outcome.ledger
+        runs = {
+            number: run
+            for number, run in self._explained.items()
+            if number in ledger.runs and run.length <= ledger.runs[number].length
+        }
+        return replace(found, outcome=replace(found.outcome, ledger=ledger.with_runs(runs)))
 
     def announce_proofs(self, found: Outcome) -> None:
         """Announce the safety properties that an outcome proves for good."""
@@ -98,12 +128,16 @@ class Announcer:
                     self._announce(found, number)
 
     def _announce(self, found: Outcome, number: int) -> None:
-        """Announce the verdict on a property if it is known. Its causes are left to the report."""
-        evidence = Evidence(self._target, Findings(found), replace(self._options, minimise=False))
+        """Announce the verdict on a property if it is known. The faults that it needs come later."""
+        evidence = Evidence(self._target, Findings(found), self._options)
         ledger = evidence.conclude([number])
         for result in (
             () if ledger.open else filter(self._is_valid, build_results(ledger, evidence))
         ):
-            entry = ledger.transfer(Relation.REFINEMENT, evidence, evidence.system)
-            self.announced = Ledger({**self.announced.entries, **entry.entries})
-            self._listener(replace(result, shortest=number not in ledger.runs))
+            self._explained |= ledger.runs
+            self._pass_on(replace(result, shortest=number not in ledger.runs), ledger, evidence)
+
+    def _pass_on(self, result: Result, ledger: Ledger, evidence: Evidence) -> None:
+        entry = ledger.transfer(Relation.REFINEMENT, evidence, evidence.system)
+        self.announced = Ledger({**self.announced.entries, **entry.entries})
+        self._known.add(result)

@@ -16,7 +16,7 @@ from dsmc.checker.known import KnownResults
 from dsmc.checker.ledger import Entry, Ledger, Relation, is_witness, record_runs
 from dsmc.checker.options import Options, SmallerInstance
 from dsmc.checker.subject import Subject, subject
-from dsmc.checker.verdicts import Evidence, build_results
+from dsmc.checker.verdicts import Evidence, build_results, judge_unexplained
 from dsmc.engine.outcome import Run
 from dsmc.frontend.project import Job
 from dsmc.ir import system as y
@@ -46,6 +46,7 @@ class ConfirmedRuns:
         for number, prop in enumerate(machine.system.properties):
             is_wanted = number not in self._target.expected_lengths
             if is_wanted and (run := _replay(machine, number, traces.get(prop.name))):
+                self._known.add(judge_unexplained(self._job, machine, number, run))
                 if self._options.minimise and not is_witness(prop):
                     run = minimal(machine, number, run).run
                 findings = Findings(skip_search().add(record_runs({number: run})))
@@ -53,7 +54,8 @@ class ConfirmedRuns:
                 (result,) = build_results(evidence.conclude([number]), evidence)
                 if result.trace is not None:
                     self._found[prop.name] = evidence, number
-                    self._known.add(self._known.decided.get(prop.name, result))
+                    earlier = self._known.decided.get(prop.name, result)
+                    self._known.add(result if earlier.is_unexplained else earlier)
 
     def __contains__(self, name: str) -> bool:
         return name in self._found

@@ -14,7 +14,7 @@ from dsmc.checker.options import Options, Report
 from dsmc.checker.results import Result, Surprise, refuse_no_start
 from dsmc.checker.run.announcing import Listener
 from dsmc.checker.unused import TIME_AND_MEMORY, describe_unused, list_unused
-from dsmc.checker.verdicts import judge_run
+from dsmc.checker.verdicts import judge_run, judge_unexplained
 from dsmc.engine.outcome import Engine, Run, Statistics, Verdict
 from dsmc.engine.stop import CUT_OFF, Cause, catch_stop
 from dsmc.frontend.compile import compile_job
@@ -60,7 +60,9 @@ def check(
     def announce_new() -> None:
         for number in sorted(search.found.keys() - known.keys()):
             with suppress(ReplayError):  # a range error that is found later may explain it
-                known[number] = told(job, machine, number, search, minimise=options.minimise)
+                known[number] = told(
+                    job, machine, number, search, minimise=options.minimise, announce=announce
+                )
                 announce(known[number])
 
     stopped = deepened(search, options.depth, announce_new)
@@ -161,13 +163,23 @@ def run_of(machine: PythonMachine, found: Found) -> Run:
 
 @overtime()
 def told(
-    job: Job, machine: PythonMachine, number: int, search: Bounded, *, minimise: bool = True
+    job: Job,
+    machine: PythonMachine,
+    number: int,
+    search: Bounded,
+    *,
+    minimise: bool = True,
+    announce: Listener = lambda _: None,
 ) -> Result:
-    """What a run shows. Raises `ReplayError` if the run cannot be taken, and no range error is why."""
+    """What a run shows. Raises `ReplayError` if the run cannot be taken, and no range error is why.
+
+    `announce` receives the verdict before the run is explained.
+    """
     prop = machine.system.properties[number]
     machine = follower(machine, search.found[number])
     try:
         run = run_of(machine, search.found[number])
+        announce(judge_unexplained(job, machine, number, run))
         return report_run(job, machine, number, run, minimise=minimise)
     except ReplayError:
         if not any(isinstance(machine.system.properties[n], y.NoError) for n in search.found):

@@ -14,7 +14,7 @@ from typing import NamedTuple, TypeAlias, TypeVar
 
 from dsmc.base.diagnostics import Mistakes
 from dsmc.base.frozen import Frozen, replace
-from dsmc.base.limits import LimitReached, no_overtime, overtime
+from dsmc.base.limits import SHORT_OVERTIME, LimitReached, no_overtime, overtime
 from dsmc.base.phases import phase
 from dsmc.checker.coverage.vacuity import Vacuity
 from dsmc.checker.fault_analysis import explain, minimise, violations
@@ -75,6 +75,7 @@ from dsmc.traces.wording import growth
 T = TypeVar("T")
 #: Minimisation gets its budget once more for each so many states, up to a factor.
 _STATES_PER_EFFORT, _MOST_EFFORT = 100_000, 10
+_MINIMISING, _ANALYSING = "minimisation", "fault analysis"
 _NO_BUDGET = "the fault analysis has used up its budget"
 
 
@@ -262,9 +263,8 @@ def _explain(check: Check, cited: Sequence[_Done]) -> list[str]:
         unexplained = violations(found, target.system).keys() - found.needs
         if variant.analyses_faults and check.options.minimise and unexplained:
             ask = functools.partial(decide_with_fewer_faults, check, target.system, last=last)
-            found, cut_short = _try_to_explain(
-                check, found, explain, target.machine, effort, check.job, ask, check.options.fair
-            )
+            arguments = target.machine, effort, check.job, ask, check.options.fair
+            found, cut_short = _try_to_explain(check, _ANALYSING, found, explain, *arguments)
             _finish_replay(check, functools.partial(evidence.revise, found))
             notes += filter(None, [cut_short])
             if memory and may_keep and _may_cache(runner, cut_short):
@@ -277,15 +277,15 @@ def _explain(check: Check, cited: Sequence[_Done]) -> list[str]:
 
 
 def _try_to_explain(
-    check: Check, found: Findings, improve: Callable[..., Findings], *arguments: object
+    check: Check, name: str, found: Findings, improve: Callable[..., Findings], *arguments: object
 ) -> tuple[Findings, str]:
     """Return the findings as a function improves them, or else unchanged and with the reason."""
     runner = check.runner
     if runner.stopped:
-        return found, ""
-    with catch_stop(runner.notice) as caught, phase("minimising counterexamples"), no_overtime():
+        return found, f"{name} stopped: {runner.stopped}"
+    with catch_stop(runner.notice) as caught, phase(name), overtime(SHORT_OVERTIME):
         return improve(found, *arguments), ""
-    return found, f"minimisation stopped: {caught.reason}"
+    return found, f"{name} stopped: {caught.reason}"
 
 
 def _count_states(runner: Runner) -> int:
@@ -365,7 +365,14 @@ def _check_variant(check: Check, step: _PlanStep) -> _Done:
         target = subject(check.job, system)
         memory = Memory(check.cache, target, options) if check.cache else None
         found = memory.recalled() if memory and not variant.hunt else None
+    announcer = None
+    if known := check.known:
+        announcer = Announcer(
+            target, options, known, runner.notice, variant.carries_over, variant.is_side_check
+        )
     if found:
+        if announcer:
+            announcer.announce_verdicts(found.outcome.ledger.runs)
         try:
             checked = replace(_validate(check, target, found), is_cached=True)
             return _Done(variant, checked, target, memory, may_keep=True)
@@ -373,25 +380,27 @@ def _check_variant(check: Check, step: _PlanStep) -> _Done:
             pass
     with overtime() if has_results else no_overtime():
         previous = memory.still_violated() if memory and (runner.watch or options.first) else {}
-    announcer = check.announce and Announcer(
-        target, options, check.announce, runner.notice, variant.carries_over, variant.is_side_check
-    )
     query = _make_query(target, options)
     unwanted = _list_unwanted(target.system, variant)
     query = replace(query, wanted=query.wanted - unwanted, stop_at_any=query.stop_at_any - unwanted)
     side = SideChecks(variant, target.system, query, step.decide_side)
     query = replace(query, guest=side if step.has_side_checks else None)
-    searched = _search(check, target, variant, query, previous, announcer)
+    watcher = announcer if known and known.has_listener else None
+    searched = _search(check, target, variant, query, previous, watcher)
     if announcer:
-        announcer.announce_proofs(searched)
-        announcer.announce_runs()
+        announcer.announce_verdicts(searched.ledger.runs)
+    if watcher:
+        watcher.announce_proofs(searched)
+        watcher.announce_runs()
     searched = side.finish(searched)
     with phase("laws and scenarios"):
         found = Apart(target.machine, options.limits.states, runner.seconds_left).check(searched)
     runner.notice(*found.outcome.list_stops())
     cut_short = ""
     if options.minimise and violations(found, target.system):  # minimising can remove a doubt
-        found, cut_short = _try_to_explain(check, found, minimise, target.machine)
+        found, cut_short = _try_to_explain(check, _MINIMISING, found, minimise, target.machine)
+    if cut_short and announcer:
+        found = announcer.adopt_minimised(found)
     may_keep = side.stop is None and not unwanted and _may_cache(runner, cut_short)
     if memory and may_keep:
         memory.keep(found)

@@ -79,7 +79,7 @@ class Display:
         self._last = list(self._phases), now
 
     def add(self, line: str, trace: Trace | None, text: str) -> None:
-        """Announce a verdict, with the text of its counterexample."""
+        """Announce a verdict, the text of its counterexample, or both."""
         self._waiting.append((line, trace, text))
 
     def _tick(self, done: threading.Event) -> None:
@@ -101,7 +101,8 @@ class Display:
             click.echo(text)
             self.shown[trace.name] = trace
             keep(traces={trace.name: ""})
-        click.echo(f"{self._name}: {line}", err=True)
+        if line:
+            click.echo(f"{self._name}: {line}", err=True)
 
     def _draw(self, elapsed: float) -> None:
         text = f"{self._name}: {self._describe(elapsed)}"
@@ -148,6 +149,8 @@ class _Announcements:
         self._is_json = bool(click.get_current_context().params.get("as_json"))
         #: A guarantee is announced again if it turns out to be vacuous.
         self._known: set[tuple[str, bool]] = set()
+        #: The properties whose verdicts are announced, but whose traces are still to come.
+        self._unexplained: set[str] = set()
 
     def begin(self, system: System) -> None:
         """Keep every property as unknown, so that the report after a crash omits none."""
@@ -169,9 +172,13 @@ class _Announcements:
         from dsmc.traces.render.text import render_for_terminal
 
         key = (result.name, result.vacuity is not None)
-        if key in self._known or result.verdict is Verdict.UNKNOWN:
+        is_new = key not in self._known
+        if result.verdict is Verdict.UNKNOWN or not (is_new or result.name in self._unexplained):
             return
         self._known.add(key)
+        self._unexplained.discard(result.name)
+        if result.is_unexplained:
+            self._unexplained.add(result.name)
         is_shown = not self._is_json and is_counterexample(self._job, result)
         trace = result.shown if is_shown else None
         text = render_for_terminal(trace) if trace else ""
@@ -180,7 +187,7 @@ class _Announcements:
             keep(is_surprising=True)
         if is_listed(result):
             verdict = brief(replace(result, steps=None, shortest=True))
-            self._display.add(f"{result.name} {verdict}", trace, text)
+            self._display.add(f"{result.name} {verdict}" if is_new else "", trace, text)
 
     def add_smaller(self, instance: SmallerInstance) -> None:
         from dsmc.reports.smaller import describe_instance
@@ -202,7 +209,7 @@ def check_and_announce(job: Job, options: Options, cache: Cache | None) -> Repor
         click.get_current_context().meta[_SHOWN] = display.shown
         announcements = _Announcements(job, display)
         listeners = announcements.add, announcements.begin, announcements.add_smaller
-        return check(job, options, display.watch, cache, *listeners)
+        return check(job, options, display.watch, cache, *listeners, announcements.add)
 
 
 def get_shown_traces() -> dict[str, Trace]:

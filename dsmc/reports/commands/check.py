@@ -42,6 +42,7 @@ from dsmc.reports.document import (
 )
 from dsmc.reports.symbolic import describe_symbolic
 from dsmc.reports.text import render_text, table
+from dsmc.traces.render.text import render_for_terminal
 from dsmc.traces.wording.forever import UNFAIR
 
 if TYPE_CHECKING:
@@ -145,28 +146,28 @@ def is_counterexample(job: Job, result: Result) -> bool:
 def _traces(
     report: Report | Simulation | Proof, printed: Mapping[str, Trace] | None = None
 ) -> Iterator[Trace | str]:
-    """Yield the counterexamples. Of those already `printed`, only the required faults are new."""
+    """Yield the counterexamples. Of one that is already `printed` as it is, only the required faults."""
     for result in report.results:
         if (trace := result.shown) is None or not is_counterexample(report.job, result):
             continue
         early = (printed or {}).get(trace.name)
         if early is None:
             yield trace
-        elif result.faultless and not early.needs:
+        elif _is_printed(trace, early):
+            if trace.needs and not early.needs:
+                yield "".join([f"{trace.name}:\n", *(f"  {need.text}\n" for need in trace.needs)])
+        elif result.faultless:
             yield from (f"A counterexample to {trace.name} without faults was found.", trace)
         elif _measure(trace) < _measure(early):
             yield from (f"A smaller counterexample to {trace.name} was found.", trace)
-        elif _needs_other_steps(trace, early):
-            yield from (f"The fault analysis of {trace.name} used another counterexample.", trace)
-        elif trace.needs and not early.needs:
-            yield "".join([f"{trace.name}:\n", *(f"  {need.text}\n" for need in trace.needs)])
+        else:
+            yield from (f"This counterexample to {trace.name} replaces the one above.", trace)
 
 
-def _needs_other_steps(trace: Trace, early: Trace) -> bool:
-    """Would the required faults name nodes or steps that the `early` trace does not show?"""
-    end = 1 + max((number for need in trace.needs for number in need.steps), default=-1)
-    new, old = ([(step.lane, step.title) for step in one.steps[:end]] for one in (trace, early))
-    return new != old
+def _is_printed(trace: Trace, early: Trace) -> bool:
+    """Does a trace add nothing to the text of an `early` one, except its first required faults?"""
+    trace = trace if early.needs else replace(trace, needs=())
+    return trace == early or render_for_terminal(trace) == render_for_terminal(early)
 
 
 def _measure(trace: Trace) -> tuple[int, int]:

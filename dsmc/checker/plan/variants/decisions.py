@@ -66,6 +66,9 @@ class Variant(Frozen):
         """Return whether a verdict on a safety property is also that of the original program."""
         if self.parent and not self.parent.carries_over(result):
             return False
+        if result.trace is None and result.is_unexplained:  # only a trace shows its faults
+            is_exact = self.relation is Relation.REFINEMENT
+            return is_exact and Artefact.TAKES_MERGED not in result.artefacts
         if result.trace is None:
             # A side check lacks the observers of other properties, which can cause range errors.
             is_partial = self.is_side_check and isinstance(result.prop, NoError)

@@ -23,7 +23,7 @@ from dsmc.checker.strategies.lineage.judging import is_judged
 from dsmc.checker.strategies.lineage.schedule import Schedule
 from dsmc.checker.strategies.lineage.search import Found, Search
 from dsmc.checker.unused import TIME_AND_MEMORY, describe_unused, list_unused
-from dsmc.checker.verdicts import judge_run
+from dsmc.checker.verdicts import judge_run, judge_unexplained
 from dsmc.engine.outcome import Engine, Rounds, Run, Statistics, Verdict
 from dsmc.engine.stop import Cause, catch_stop
 from dsmc.frontend.compile import compile_job
@@ -161,22 +161,29 @@ class _Checking:
         result = None
         try:
             with catch_stop() as caught:
-                result = self._looked(number)
+                found = self._look(number)
+                if found.run is None:
+                    result = self._none(number, found)
+                else:
+                    with overtime():
+                        result = judge_unexplained(self._job, self._machine, number, found.run)
+                    announce(result)
+                    result = self._violated(number, found.run, found.runs)
                 announce(result)
         except GaveUp as error:
             self._stopped = error.why
         self._stopped = self._stopped or caught.reason
         return result or Result(prop, Verdict.UNKNOWN, note=self._stopped)
 
-    def _looked(self, number: int) -> Result:
+    def _look(self, number: int) -> Found:
         """What is found from all initial states."""
         runs, rests = 0, 0
         for first in self._machine.initial()[0]:
             found = self._search.look(number, first)
             runs, rests = runs + found.runs, rests + found.at_rest
             if found.run is not None:
-                return self._violated(number, found.run, runs)
-        return self._none(number, Found(None, runs, rests))
+                return Found(found.run, runs, rests)
+        return Found(None, runs, rests)
 
     def _none(self, number: int, found: Found) -> Result:
         prop = self._system.properties[number]

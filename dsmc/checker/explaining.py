@@ -1,0 +1,73 @@
+"""Builds the trace of a validated run and tests its causes.
+
+The results are kept for as long as the machine lives. So a counterexample that was explained for its
+announcement is not explained again, and the report has that explanation even after a limit.
+"""
+
+from __future__ import annotations
+
+from typing import NamedTuple
+from weakref import WeakKeyDictionary
+
+from dsmc.backends.python.machine import PythonMachine
+from dsmc.base.frozen import replace
+from dsmc.base.limits import SHORT_OVERTIME, LimitReached, overtime
+from dsmc.checker.configuration import read_configuration
+from dsmc.engine.outcome import Run
+from dsmc.frontend.project import Job
+from dsmc.ir import system as y
+from dsmc.traces.model import Trace
+from dsmc.traces.record.stretches import expand_stretches
+from dsmc.traces.replay import record
+from dsmc.traces.runs.validate import starts_badly
+from dsmc.traces.wording.components import add_lanes
+
+_recorded: WeakKeyDictionary[PythonMachine, dict[object, Trace]] = WeakKeyDictionary()
+_explained: WeakKeyDictionary[PythonMachine, dict[object, Trace]] = WeakKeyDictionary()
+
+
+class Explanation(NamedTuple):
+    """A trace to show. If a limit has left it without causes, the `note` says so."""
+
+    trace: Trace
+    note: str = ""
+
+
+def record_run(job: Job, machine: PythonMachine, number: int, run: Run) -> Trace | None:
+    """Return the trace of a run, without causes and with its stretches of ticks unexpanded.
+
+    There is none if the initialisation itself fails.
+    """
+    prop, known = machine.system.properties[number], _recorded.setdefault(machine, {})
+    if not run.states and isinstance(prop, y.Transition):  # it fails in an initial state
+        run = Run((next(s for s in machine.starts if starts_badly(machine, prop, s)),))
+    key = job.name, number, run
+    if run.states and key not in known:
+        known[key] = record(machine, prop, run, spec=machine.system.title, model=job.name)
+    return known.get(key)
+
+
+def explain_run(
+    job: Job, machine: PythonMachine, number: int, run: Run, *, tests_causes: bool
+) -> Explanation | None:
+    """Return the trace of a run as reports show it, but without the faults that it needs."""
+    from dsmc.traces.explanation.causes import add_causes, drop_untested
+    from dsmc.traces.wording.causes import state_causes
+
+    known, key = _explained.setdefault(machine, {}), (job.name, number, run, tests_causes)
+    if key in known:
+        return Explanation(known[key])
+    if (recorded := record_run(job, machine, number, run)) is None:
+        return None
+    trace, note = drop_untested(recorded), ""
+    if tests_causes:
+        try:
+            with overtime(SHORT_OVERTIME):
+                trace = add_causes(recorded, machine, machine.system.properties[number], job)
+        except LimitReached as limit:
+            note = f"the search for its causes stopped: {limit}"
+    trace = expand_stretches(add_lanes(state_causes(trace)))
+    trace = replace(trace, constants=read_configuration(job).constants)
+    if not note:
+        known[key] = trace
+    return Explanation(trace, note)
