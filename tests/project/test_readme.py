@@ -14,6 +14,7 @@ from dsmc.frontend.lower.network.synchronous import MAX_DEPTH
 from dsmc.ir.types import MAX_DENSE, MAX_DOMAIN
 from dsmc.search.python import BATCH
 from tests.support import readme
+from tests.support.manual import read_page
 from tests.support.readme import PICTURE, README, ROOT, SPEC, TUTORIAL
 
 LIMITS = (ROOT / "docs/limits.md").read_text(encoding="utf-8")
@@ -28,17 +29,14 @@ def test_the_readme_shows_the_spec() -> None:
 
 @pytest.mark.slow
 def test_tutorial() -> None:
-    """Every command says what the page says it does."""
+    """Its models pass, and its picture is current."""
     text = TUTORIAL.read_text(encoding="utf-8")
-    assert readme.tutorial(text) == text
     assert "3 models, 0 not as expected" in text
     assert readme.TUTORIAL_PICTURE.read_text(encoding="utf-8") == readme.draw_tutorial_picture()
 
 
-@pytest.mark.slow
-def test_wide_ranges_page_shows_the_current_output() -> None:
-    text = readme.WIDE_RANGES.read_text(encoding="utf-8")
-    assert readme.tutorial(text, "payout.dsm") == text
+def test_wide_ranges_page_shows_a_bug_and_its_fix() -> None:
+    text = read_page("wide-ranges")
     assert "no_money_created  violated" in text
     assert "holds for every `cents`" in text
 

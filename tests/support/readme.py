@@ -13,18 +13,16 @@ from pathlib import Path
 ROOT = Path(__file__).parents[2]
 README = ROOT / "README.md"
 TUTORIAL = ROOT / "docs/tutorial.md"
-WIDE_RANGES = ROOT / "docs/wide-ranges.md"
 PICTURE = ROOT / "docs/forgetful_voter.svg"
 TUTORIAL_PICTURE = ROOT / "docs/payment.svg"
 SPEC = ROOT / "specs/forgetful_voter.dsm"
 #: The arguments of `make demo`, which draws the picture.
 DEMO = 'check specs/forgetful_voter.dsm --faults "restart Voter at most 1"'
-#: Pages whose `console` blocks run from the repository root.
-GUIDES = [ROOT / "docs/analyses.md", ROOT / "docs/guide.md"]
+#: The pages whose `console` blocks are generated.
+GUIDES = [ROOT / f"docs/{name}.md" for name in ("analyses", "guide", "tutorial", "wide-ranges")]
 
 _SPEC = re.compile(r"^```dsm\n(?:.*\n)*?```$", re.MULTILINE)
-_RUN = re.compile(r"^```console\n\$ dsmc (.*)\n((?:.*\n)*?)```$", re.MULTILINE)
-_BLOCK = re.compile(r"^```(dsm|console)\n((?:.*\n)*?)```$", re.MULTILINE)
+_BLOCK = re.compile(r"^```(dsm|diff|console)\n((?:.*\n)*?)```$", re.MULTILINE)
 _SECONDS = re.compile(r"\b\d+\.\d\d(?= s\b|$|  [a-z]+: )", re.MULTILINE)
 
 
@@ -50,23 +48,43 @@ def page(text: str) -> str:
 
 
 def rerun_commands(text: str) -> str:
-    """Replace the output in each `console` block with the current output."""
-    return _RUN.sub(lambda run: f"```console\n$ dsmc {run[1]}\n{output(run[1])}```", text)
+    """Replace the output in each `console` block with the current output.
 
-
-def tutorial(text: str, file: str = "payment.dsm") -> str:
-    """Return a page with the current output for its specs, which the reader saves as `file`."""
+    As a reader would, it saves each `dsm` block under the name of its spec, and applies each `diff`
+    block to the spec saved last. A command that names no such file runs in the repository.
+    """
     with tempfile.TemporaryDirectory() as name:
-        folder = Path(name)
+        saved: list[Path] = []
 
-        def told(block: re.Match[str]) -> str:
-            if block[1] == "dsm":
-                (folder / file).write_text(block[2], encoding="utf-8")
-                return block[0]
-            command = block[2].splitlines()[0].removeprefix("$ dsmc ")
-            return f"```console\n$ dsmc {command}\n{output(command, folder=folder)}```"
+        def update(block: re.Match[str]) -> str:
+            kind, body = block.groups()
+            if kind == "console":
+                command = body.splitlines()[0].removeprefix("$ dsmc ")
+                is_local = any(path.name in command.split() for path in saved)
+                printed = output(command, folder=Path(name) if is_local else ROOT)
+                return f"```console\n$ dsmc {command}\n{printed}```"
+            if kind == "dsm":
+                saved.append(Path(name, f"{name_spec(body)}.dsm"))
+            else:
+                body = apply_diff(saved[-1].read_text(encoding="utf-8"), body)
+            saved[-1].write_text(body, encoding="utf-8")
+            return block[0]
 
-        return _BLOCK.sub(told, text)
+        return _BLOCK.sub(update, text)
+
+
+def name_spec(text: str) -> str:
+    (name,) = re.findall(r"^spec (\w+)", text, re.MULTILINE)
+    return name
+
+
+def apply_diff(text: str, diff: str) -> str:
+    """Return the text after one change, whose lines begin with a space, `-` or `+`."""
+    lines = diff.splitlines(keepends=True)
+    old = "".join(line[1:] for line in lines if line[0] != "+")
+    new = "".join(line[1:] for line in lines if line[0] != "-")
+    assert text.count(old) == 1, diff
+    return text.replace(old, new)
 
 
 def picture() -> str:
@@ -79,19 +97,17 @@ def picture() -> str:
 
 def draw_tutorial_picture() -> str:
     """Return the picture that the tutorial's command draws of the spec above it."""
-    before, _, after = TUTORIAL.read_text(encoding="utf-8").partition("```sh\ndsmc ")
+    tutorial = TUTORIAL.read_text(encoding="utf-8")
+    before, command, _ = re.split(r"```sh\ndsmc (.* --out out)\n", tutorial)
     with tempfile.TemporaryDirectory() as name:
         text = [body for kind, body in _BLOCK.findall(before) if kind == "dsm"][-1]
         Path(name, "payment.dsm").write_text(text, encoding="utf-8")
-        output(after.partition("\n")[0], folder=Path(name))
+        output(command, folder=Path(name))
         return Path(name, "out/payment/at_most_once.svg").read_text(encoding="utf-8")
 
 
 if __name__ == "__main__":
     README.write_text(page(README.read_text(encoding="utf-8")), encoding="utf-8")
-    TUTORIAL.write_text(tutorial(TUTORIAL.read_text(encoding="utf-8")), encoding="utf-8")
-    wide_ranges = tutorial(WIDE_RANGES.read_text(encoding="utf-8"), "payout.dsm")
-    WIDE_RANGES.write_text(wide_ranges, encoding="utf-8")
     for guide in GUIDES:
         guide.write_text(rerun_commands(guide.read_text(encoding="utf-8")), encoding="utf-8")
     PICTURE.write_text(picture(), encoding="utf-8")
