@@ -1,4 +1,4 @@
-"""Adds specs/ and models/ to the wheel for `dsmc examples`. The rest is in pyproject.toml."""
+"""Adds the examples and the manual to the wheel. The rest is in pyproject.toml."""
 
 from pathlib import Path
 
@@ -6,15 +6,15 @@ from setuptools import setup
 from setuptools.command.build_py import build_py
 
 
-class BuildWithExamples(build_py):
-    """An editable install needs no copy: it reads the examples from the checkout."""
+class BuildWithShippedFiles(build_py):
+    """An editable install needs no copy: it reads these folders from the checkout."""
 
     def run(self) -> None:
-        """Build the package and copy the examples into it."""
+        """Build the package and copy the examples and the manual into it."""
         super().run()
         if not self.editable_mode:
-            for folder in ("specs", "models"):
+            for folder in ("specs", "models", "docs"):
                 self.copy_tree(folder, str(Path(self.build_lib, "dsmc/cli/shipped", folder)))
 
 
-setup(cmdclass={"build_py": BuildWithExamples})
+setup(cmdclass={"build_py": BuildWithShippedFiles})

@@ -29,6 +29,7 @@ from dsmc.cli.commands.history import history
 from dsmc.cli.commands.log import log
 from dsmc.cli.commands.lower import lower
 from dsmc.cli.commands.lsp import serve_lsp
+from dsmc.cli.commands.manual import manual
 from dsmc.cli.commands.mutate import mutate
 from dsmc.cli.commands.new import new
 from dsmc.cli.commands.prove import prove
@@ -49,7 +50,7 @@ from dsmc.engine.stop import catch_stop
 sys.modules[f"{__name__}.history"] = sys.modules[f"{__name__}.commands.history"]
 
 _GROUPS = {
-    "Write and check a spec": (new, examples, check, test, explore, fmt, explain),
+    "Write and check a spec": (new, examples, check, test, explore, fmt, explain, manual),
     "Analyse a design": (simulate, prove, tolerate, cap, classify, solve, mutate, selfcheck),
     "Check a real system": (log, history),
     "Tools": (graph, lower, serve_lsp, cache),
@@ -113,7 +114,8 @@ def main() -> None:
     """A model checker for distributed protocols.
 
     Write a protocol as roles, messages and faults. dsmc checks its safety and liveness properties
-    and shows a counterexample for each violation. Start with `dsmc new NAME`.
+    and shows a counterexample for each violation. Start with `dsmc new NAME`, or with
+    `dsmc manual tutorial`.
 
     Exit codes: 0 every result is as expected; 1 a property is violated or an expectation is not
     met; 2 error in the input or on the command line; 3 unknown, because of a limit or an interrupt;

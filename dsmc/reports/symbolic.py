@@ -16,7 +16,8 @@ from dsmc.ir.system import Param, System
 from dsmc.ir.width import list_wide_choices
 
 _HELP = (
-    "help: the manual's page on wide ranges has remedies, and `dsmc simulate` can still find bugs"
+    "help: `dsmc manual wide-ranges when-the-result-is-unknown` has remedies,"
+    " and `dsmc simulate` can still find bugs"
 )
 
 

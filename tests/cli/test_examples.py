@@ -1,10 +1,6 @@
-"""`dsmc examples`, from the checkout and from a wheel."""
+"""`dsmc examples` lists and copies the shipped specs."""
 
-import os
 import re
-import shutil
-import subprocess
-import sys
 from glob import glob
 from pathlib import Path
 
@@ -78,28 +74,6 @@ def test_nothing_is_written_after_an_error():
     assert "D731" in result.stderr
     assert "did you mean `paxos`?" in result.stderr
     assert [path.read_text() for path in Path().rglob("*.dsm")] == ["mine"]
-
-
-@pytest.mark.slow
-def test_a_wheel_contains_the_examples_and_the_standard_components():
-    for name in ("dsmc", "specs", "models"):
-        shutil.copytree(ROOT / name, f"source/{name}", ignore=shutil.ignore_patterns("*.pyc"))
-    for name in ("pyproject.toml", "setup.py", "MANIFEST.in", "README.md", "LICENSE"):
-        shutil.copy(ROOT / name, "source")
-    build = "from setuptools.build_meta import build_wheel; build_wheel('..')"
-    subprocess.run([sys.executable, "-c", build], cwd="source", check=True)
-    shutil.unpack_archive(next(Path().glob("*.whl")), "installed", "zip")
-    shipped = Path("installed/dsmc/cli/shipped/specs/dekker.dsm")
-    shipped.write_bytes(shipped.read_bytes() + b"# from the wheel\n")
-    command = [sys.executable, "-m", "dsmc", "examples", "dekker"]
-    subprocess.run(command, env={**os.environ, "PYTHONPATH": "installed"}, check=True)
-    assert Path("specs/dekker.dsm").read_bytes() == shipped.read_bytes()
-    library = Path("installed/dsmc/frontend/prelude/std/retry.dsm")
-    library.write_text(library.read_text() + "const FROM_THE_WHEEL = true\n")
-    imports = 'import "std/retry.dsm"\nimport "std/broadcast.dsm"\n'
-    Path("user.dsm").write_text(imports + "invariant i { FROM_THE_WHEEL }")
-    command[-2:] = ["check", "user.dsm"]
-    subprocess.run(command, env={**os.environ, "PYTHONPATH": "installed"}, check=True)
 
 
 @pytest.mark.slow

@@ -54,8 +54,8 @@ CODES: dict[str, Page] = {
     ),
     "D105": Page(
         "keyword used as a name",
-        "Reserved keywords cannot be used as names; `docs/language.md` lists them. Contextual keywords"
-        " can be used as names outside their context.",
+        "Reserved keywords cannot be used as names; `dsmc manual language syntax` lists them."
+        " Contextual keywords can be used as names outside their context.",
         "var set: 0..3 = 0\naction a { set := 1 }",
         "var chosen: 0..3 = 0\naction a { chosen := 1 }",
     ),
@@ -409,7 +409,8 @@ CODES: dict[str, Page] = {
         "spec too large",
         "A file is too long, or the spec grows too large when its imports, components, types, constants"
         " and procedures are expanded. The usual causes are a huge range or count, and a chain of"
-        " definitions that each use the previous one twice. `docs/limits.md` lists the sizes.",
+        " definitions that each use the previous one twice."
+        " `dsmc manual limits language-limits` lists the sizes.",
         "const S = 0..1000000000\n" + _VAR,
         "const S = 0..1000\n" + _VAR,
     ),
@@ -715,7 +716,7 @@ CODES: dict[str, Page] = {
     "D712": Page(
         "malformed history",
         "The file is not valid in the detected format, or in the format given by `--format`. The"
-        " formats are described in `docs/histories.md`.",
+        " formats are described in `dsmc manual histories formats`.",
     ),
     "D713": Page(
         "history does not match the object or guarantee",
@@ -724,7 +725,7 @@ CODES: dict[str, Page] = {
     ),
     "D714": Page(
         "unknown guarantee, object or format",
-        "`docs/histories.md` lists the names that `dsmc history check` supports.",
+        "`dsmc manual histories` lists the names that `dsmc history check` supports.",
     ),
     "D715": Page(
         "nothing to check under a partition",
@@ -771,6 +772,11 @@ CODES: dict[str, Page] = {
         "cannot be watched",
         "`--watch` repeats a check after each save, so it needs regular files. It cannot be combined"
         " with `--open`, `--save-scenarios`, `--checkpoint` or `--cluster`.",
+    ),
+    "D734": Page(
+        "unknown page or section of the manual",
+        "`dsmc manual` lists the pages. A section is named by its heading, in lower case and with"
+        " hyphens for spaces, as in `dsmc manual faults bounded-delay`.",
     ),
     "D740": Page(
         "cannot use the Ray cluster",

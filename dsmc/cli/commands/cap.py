@@ -32,8 +32,9 @@ if TYPE_CHECKING:
 def cap(jobs: Sequence[Job], options: Options, out: Path | None, as_json: bool) -> None:
     """Check consistency and availability under a partition.
 
-    Classifies the design as CP or AP. Checks consistency under partitions that heal, and availability
-    under partitions that last. They separate the servers, unless the spec or --faults names the sides.
+    Classifies the design as CP (it stays consistent), AP (it stays available), both or neither.
+    Checks consistency under partitions that heal, and availability under partitions that last. They
+    separate the servers, unless the spec or --faults names the sides.
     Exits with 0, or with 3 if a result is unknown.
     """
     from dsmc.analyses.cap import cap as analyse

@@ -1,0 +1,148 @@
+"""Reads the manual in docs/, and renders its pages for a reader who has no checkout."""
+
+from __future__ import annotations
+
+import posixpath
+import re
+import shutil
+import textwrap
+from collections.abc import Iterable
+from typing import NamedTuple
+
+from dsmc.base.diagnostics import Mistakes, Problems, did_you_mean
+from dsmc.base.source import NOWHERE
+from dsmc.frontend.prelude.library import SHIPPED
+
+_DOCS = SHIPPED / "docs"
+# Each pattern also matches code, so that nothing inside code is taken for a heading or a link.
+_FENCE = r"^```(?s:.*?)^```$"
+_HEADING = re.compile(rf"{_FENCE}|^(?P<marks>#+) (?P<title>.*)$", re.MULTILINE)
+_LINK = re.compile(
+    rf"{_FENCE}|`[^`]*`|(?P<image>!?)\[(?P<text>(?:`[^`]*`|[^][`])*)\]\((?P<target>[^)\s]+)\)",
+    re.MULTILINE,
+)
+_MARKER = re.compile(r"^<!-- .* -->\n\n?", re.MULTILINE)
+
+
+class Heading(NamedTuple):
+    """A heading: its name in links, its depth (1 for the title), and its offset in the page."""
+
+    anchor: str
+    level: int
+    start: int
+
+
+def read_pages() -> dict[str, str]:
+    """Return the Markdown of every page by its name, such as `faults` or `design/search`."""
+    paths = sorted(_DOCS.rglob("*.md"))
+    return {
+        path.relative_to(_DOCS).with_suffix("").as_posix(): path.read_text(encoding="utf-8")
+        for path in paths
+    }
+
+
+def list_headings(markdown: str) -> list[Heading]:
+    """Return the headings of a page, in order."""
+    return [
+        Heading(_make_anchor(found["title"]), len(found["marks"]), found.start())
+        for found in _HEADING.finditer(markdown)
+        if found["marks"]
+    ]
+
+
+def render_index() -> str:
+    """Return the name and the first sentence of each page, without the design notes."""
+    pages = {name: markdown for name, markdown in read_pages().items() if "/" not in name}
+    column = max(map(len, pages)) + 4
+    width = max(60, shutil.get_terminal_size((120, 0)).columns - 1)
+    lines = ["Pages:"]
+    for name, markdown in pages.items():
+        opening = _LINK.sub(lambda link: link["text"] or link[0], markdown.split("\n\n")[1])
+        sentence = re.split(r"(?<=\.)\s", " ".join(opening.split()))[0]
+        first, rest = f"  {name}".ljust(column), " " * column
+        lines += textwrap.wrap(sentence, width, initial_indent=first, subsequent_indent=rest)
+    lines += [
+        "",
+        "Print one with: dsmc manual PAGE [SECTION]",
+        "Start with `dsmc manual tutorial`. `dsmc manual design/README` lists the design notes.",
+    ]
+    return "\n".join(lines) + "\n"
+
+
+def render_page(name: str, section: str = "") -> str:
+    """Return a page, or one of its sections. Raises `Mistakes` if there is no such text.
+
+    The name may also be written as a link to the page, as in `docs/faults.md#timers`.
+    """
+    pages = read_pages()
+    name, _, anchor = name.partition("#")
+    name = name.removeprefix("docs/").removesuffix(".md")
+    if name not in pages:
+        raise _report_unknown(f"the manual has no page `{name}`", _suggest_page(name, pages))
+    markdown = pages[name]
+    if section or anchor:
+        markdown = _cut_section(name, markdown, _make_anchor(section or anchor))
+    text = _LINK.sub(lambda link: _render_link(name, link), _MARKER.sub("", markdown))
+    return text.rstrip() + "\n"
+
+
+def _make_anchor(title: str) -> str:
+    """Return the name that GitHub gives to a heading."""
+    return re.sub(r"[^\w -]", "", title).lower().replace(" ", "-")
+
+
+def _cut_section(name: str, markdown: str, anchor: str) -> str:
+    """Return the text under a heading, with its subsections."""
+    headings = list_headings(markdown)
+    first = next((one for one in headings if one.anchor == anchor), None)
+    if first is None:
+        anchors = [one.anchor for one in headings]
+        help = did_you_mean(anchor, anchors) or f"its sections are {_quote_all(anchors, ', ')}"
+        raise _report_unknown(f"the page `{name}` has no section `{anchor}`", help)
+    later = (one.start for one in headings if one.start > first.start and one.level <= first.level)
+    return markdown[first.start : next(later, None)]
+
+
+def _suggest_page(name: str, pages: dict[str, str]) -> str:
+    """Point to the sections that have this title, or else to a page with a similar name."""
+    commands = [
+        f"dsmc manual {page} {heading.anchor}"
+        for page, markdown in pages.items()
+        for heading in list_headings(markdown)
+        if heading.anchor == _make_anchor(name) and "/" not in page
+    ]
+    if commands:
+        return f"try {_quote_all(commands, ' or ')}"
+    return did_you_mean(name, pages) or "`dsmc manual` lists the pages"
+
+
+def _quote_all(words: Iterable[str], separator: str) -> str:
+    return separator.join(f"`{word}`" for word in words)
+
+
+def _report_unknown(message: str, help: str) -> Mistakes:
+    problems = Problems()
+    problems.add("D734", NOWHERE, message, help=help)
+    return Mistakes(problems.sorted())
+
+
+def _render_link(page: str, link: re.Match[str]) -> str:
+    """Replace a relative link or image by its text, and by where an installed copy finds it."""
+    if link["target"] is None or "://" in link["target"]:
+        return link[0]
+    relative, _, anchor = link["target"].partition("#")
+    source = f"docs/{page}.md"
+    path = posixpath.join(posixpath.dirname(source), relative) if relative else source
+    place = _describe_place(posixpath.normpath(path), anchor)
+    return f"[Picture: {link['text']} ({place})]" if link["image"] else f"{link['text']} ({place})"
+
+
+def _describe_place(path: str, anchor: str) -> str:
+    """Return the command that shows a file of the repository, or else where the file is."""
+    if page := re.fullmatch(r"docs/(.*)\.md", path):
+        return f"`{f'dsmc manual {page[1]} {anchor}'.rstrip()}`"
+    if example := re.fullmatch(r"(?:specs|models)/(?:\w+/)?(\w+)\.dsm", path):
+        return f"`dsmc examples {example[1]}`"
+    if (SHIPPED / path).exists():
+        return str(SHIPPED / path)
+    return f"{path} in dsmc's repository"

@@ -1,0 +1,128 @@
+"""`dsmc manual` prints the pages of docs/, and every citation of a page can be followed with it."""
+
+import ast
+import re
+
+import pytest
+from click.testing import CliRunner
+
+from dsmc.cli import main, shipped_manual
+from dsmc.cli.shipped_examples import list_names
+from tests.support.common import ROOT
+
+PAGES = shipped_manual.read_pages()
+CITATION = re.compile(r"`dsmc manual ([a-z][\w/-]*)(?: ([\w-]+))?`")
+PAGE_FILE = re.compile(r"(?<![\w/])docs/[\w/-]+\.md|manual's page")
+CODE = re.compile(r"(?ms)^```.*?^```$|`[^`]*`")
+
+
+def run(*args):
+    return CliRunner().invoke(main, ["manual", *args], catch_exceptions=False)
+
+
+def list_broken_citations(text):
+    return [
+        (page, section)
+        for page, section in CITATION.findall(" ".join(text.split()))
+        if page not in PAGES
+        or (
+            section
+            and section not in {one.anchor for one in shipped_manual.list_headings(PAGES[page])}
+        )
+    ]
+
+
+def list_messages(source):
+    """Return the strings of a module, except those that stand alone, as docstrings do."""
+    nodes = list(ast.walk(ast.parse(source)))
+    alone = {node.value for node in nodes if isinstance(node, ast.Expr)}
+    constants = (node for node in nodes if isinstance(node, ast.Constant) and node not in alone)
+    return [node.value for node in constants if isinstance(node.value, str)]
+
+
+def test_the_index_says_what_each_page_is_for():
+    entries = re.findall(r"(?m)^  (\S+) +(.*(?:\n   +.*)*)", run().stdout)
+    assert [name for name, _ in entries] == sorted(path.stem for path in ROOT.glob("docs/*.md"))
+    assert [name for name, text in entries if not re.fullmatch(r"(?s)[\w`][^|]*\.", text)] == []
+
+
+@pytest.mark.smoke
+def test_a_page_is_printed_with_its_code_unchanged():
+    result = run("faults")
+    assert result.exit_code == 0
+    assert result.stdout.startswith("# Faults and time\n")
+    blocks = re.compile(r"(?ms)^```.*?^```$")
+    assert blocks.findall(result.stdout) == blocks.findall(PAGES["faults"]) != []
+
+
+@pytest.mark.parametrize(
+    "args", [("faults", "time"), ("faults", "Time"), ("docs/faults.md#time",)], ids=" ".join
+)
+def test_a_section_is_printed_with_its_subsections(args):
+    text = run(*args).stdout
+    assert re.findall(r"(?m)^## .*", text) == ["## Time"]
+    assert text.startswith("## Time\n")
+    assert "\n### Failure detectors\n" in text
+
+
+@pytest.mark.parametrize(
+    ("args", "help"),
+    [
+        (["fautls"], "did you mean `faults`?"),
+        (["liveness"], "`dsmc manual properties liveness`"),
+        (["faults", "timer"], "did you mean `timers`?"),
+        (["faults", "xyzzy"], "`node-faults`, `crashes`"),
+        (["../ARCHITECTURE"], "`dsmc manual` lists the pages"),
+        ([""], "`dsmc manual` lists the pages"),
+    ],
+)
+def test_an_unknown_name_gets_a_suggestion(args, help):
+    result = run(*args)
+    assert (result.exit_code, result.stdout) == (2, "")
+    assert "error[D734]" in result.stderr
+    assert help in result.stderr
+
+
+@pytest.mark.parametrize(
+    ("markdown", "printed"),
+    [
+        ("[a](../faults.md#timers)", "a (`dsmc manual faults timers`)"),
+        ("[`m[k]`\nb](#c)", "`m[k]`\nb (`dsmc manual design/page c`)"),
+        ("[a](../../specs/guide/outbox.dsm)", "a (`dsmc examples outbox`)"),
+        ("![a](../payment.svg)", f"[Picture: a ({ROOT / 'docs/payment.svg'})]"),
+        ("[a](../../unshipped/b.md#c)", "a (unshipped/b.md in dsmc's repository)"),
+        ("[a](https://example.org/b)", "[a](https://example.org/b)"),
+        ("`tx[c](k)`\n```\nh[0](x)\n```", "`tx[c](k)`\n```\nh[0](x)\n```"),
+        ("<!-- begin generated -->\n\na", "a"),
+    ],
+)
+def test_a_link_becomes_a_command_or_a_place(markdown, printed, monkeypatch):
+    monkeypatch.setattr(shipped_manual, "read_pages", lambda: {"design/page": markdown})
+    assert run("design/page").stdout == f"{printed}\n"
+
+
+def test_every_link_of_a_printed_page_can_be_followed():
+    text = "\n".join(map(shipped_manual.render_page, PAGES))
+    assert re.findall(r"\]\((?!https://).*", CODE.sub("", text)) == []
+    assert list_broken_citations(text) == []
+    assert set(re.findall(r"\(`dsmc examples (\w+)`\)", text)) <= set(list_names())
+
+
+def test_broken_citations_are_detected():
+    text = "`dsmc manual faults time`, `dsmc manual fault` and `dsmc manual faults\nspace`"
+    assert list_broken_citations(text) == [("fault", ""), ("faults", "space")]
+
+
+def test_messages_and_help_cite_pages_by_a_command_that_works():
+    texts = [PAGES["cli"]]  # generated from every command's help
+    for path in (ROOT / "dsmc").rglob("*.py"):
+        source = path.read_text(encoding="utf-8")
+        if path.name != "docgen.py" and re.search(r"manual|docs/", source):
+            texts += list_messages(source)
+    specs = (
+        path for folder in ("dsmc", "specs", "models") for path in ROOT.glob(f"{folder}/**/*.dsm")
+    )
+    text = "\n".join([*texts, *(path.read_text(encoding="utf-8") for path in specs)])
+    assert PAGE_FILE.findall(text) == [], "cite a page as `dsmc manual PAGE [SECTION]`"
+    assert ("limits", "language-limits") in CITATION.findall(text)
+    assert list_broken_citations(text) == []

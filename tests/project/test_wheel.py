@@ -1,0 +1,77 @@
+"""A wheel that is built from the source distribution works without the checkout."""
+
+import os
+import shutil
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+from tests.support.common import ROOT
+
+pytestmark = pytest.mark.slow
+
+
+def build(kind, source):
+    """Build an `sdist` or a `wheel` into the folder above `source`."""
+    code = f"from setuptools.build_meta import build_{kind}; build_{kind}('..')"
+    subprocess.run([sys.executable, "-c", code], cwd=source, check=True)
+
+
+@pytest.fixture(scope="module")
+def package(tmp_path_factory):
+    """The folder `dsmc` of the unpacked wheel. The tests edit it, to see that it is what runs."""
+    folder = tmp_path_factory.mktemp("wheel")
+    source = folder / "source"
+    for name in ("dsmc", "specs", "models", "docs"):
+        shutil.copytree(ROOT / name, source / name, ignore=shutil.ignore_patterns("*.pyc"))
+    for name in ("pyproject.toml", "setup.py", "MANIFEST.in", "README.md", "LICENSE"):
+        shutil.copy(ROOT / name, source)
+    build("sdist", source)
+    shutil.rmtree(source)
+    subprocess.run(
+        [sys.executable, "-m", "tarfile", "-e", *folder.glob("*.tar.gz"), folder], check=True
+    )
+    build("wheel", next(folder.glob("dsmc-*/setup.py")).parent)
+    shutil.unpack_archive(next(folder.glob("*.whl")), folder / "installed", "zip")
+    return folder / "installed/dsmc"
+
+
+@pytest.fixture
+def run(package, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    environment = {**os.environ, "PYTHONPATH": str(package.parent)}
+    return lambda *args: subprocess.check_output(
+        [sys.executable, "-m", "dsmc", *args], env=environment, text=True
+    )
+
+
+def append(path, text):
+    path.write_bytes(path.read_bytes() + text.encode())
+
+
+def test_it_copies_an_example(package, run):
+    shipped = package / "cli/shipped/specs/dekker.dsm"
+    append(shipped, "# from the wheel\n")
+    run("examples", "dekker")
+    assert Path("specs/dekker.dsm").read_bytes() == shipped.read_bytes()
+
+
+def test_it_imports_the_standard_components(package, run):
+    append(package / "frontend/prelude/std/retry.dsm", "const FROM_THE_WHEEL = true\n")
+    imports = 'import "std/retry.dsm"\nimport "std/broadcast.dsm"\n'
+    Path("user.dsm").write_text(imports + "invariant i { FROM_THE_WHEEL }")
+    assert "holds" in run("check", "user.dsm")
+
+
+def test_it_prints_the_manual(package, run):
+    docs = package / "cli/shipped/docs"
+    shipped = {path.relative_to(docs) for path in docs.rglob("*")}
+    assert shipped == {path.relative_to(ROOT / "docs") for path in ROOT.glob("docs/**/*")}
+    append(docs / "guide.md", "From the wheel.\n")
+    guide = run("manual", "guide")
+    assert guide.endswith("From the wheel.\n")
+    assert "causal_order.svg in dsmc's repository" in guide
+    assert str(docs / "payment.svg") in run("manual", "tutorial")
+    assert "\n  faults " in run("manual")
