@@ -2,7 +2,7 @@
 
 A *routine* is a callback, or a handler or action that waits. It may take several steps, but stands
 for one method of the code under test. Marks show where it begins and ends, and which locals a
-labelled statement sees.
+labelled statement sees. Further marks show whose code runs in a step that has code of several nodes.
 """
 
 from __future__ import annotations
@@ -18,9 +18,11 @@ from dsmc.ir import types as t
 from dsmc.ir.build import me
 from dsmc.ir.fresh import list_blocks
 from dsmc.ir.names import RESULT, own, was_own, written
-from dsmc.ir.protocol import Proc, Process, Program, RoleCode
+from dsmc.ir.protocol import Handler, NetworkKind, Proc, Process, Program, RoleCode
 
 BEGIN, RETURN, THROW, LABEL, BRANCH = "begin", "return", "throw", "label", "branch"
+#: The beginning of a `start` block, and the end of the handler of a synchronous message.
+STARTS, HANDLED = "starts", "handled"
 
 
 class Routine(NamedTuple):
@@ -55,6 +57,9 @@ class Prober:
         self.probes: dict[str, Probe] = {}
         self._original = {proc.name: proc for proc in program.procs}
         self._procs = dict(self._original)
+        self._synchronous = {
+            one.kind.name for one in program.messages if one.network is NetworkKind.SYNCHRONOUS
+        }
         codes = tuple(map(self._probe_role, program.codes))
         self.program = replace(program, codes=codes, procs=tuple(self._procs.values()))
 
@@ -74,7 +79,20 @@ class Prober:
                 result = () if proc.result == t.UNKNOWN else (x.Local(RESULT, proc.result),)
                 body = self._enclose(body, routine, parameters, result)
             self._procs[proc.name] = replace(proc, body=body)
-        return replace(code, processes=tuple(map(self._probe_process, code.processes)))
+        starts = s.Mark(STARTS, (me(self._role),))
+        return replace(
+            code,
+            start=tuple((starts, *block) for block in code.start),
+            handlers=tuple(map(self._probe_handler, code.handlers)),
+            processes=tuple(map(self._probe_process, code.processes)),
+        )
+
+    def _probe_handler(self, handler: Handler) -> Handler:
+        """Mark where the sender of a synchronous message continues."""
+        if handler.pattern.kind not in self._synchronous:
+            return handler
+        handled = self._mark(Probe(HANDLED, ()), ())
+        return replace(handler, body=(*_mark_exits(handler.body, handled), handled))
 
     def _probe_process(self, process: Process) -> Process:
         body, action = self._probe_labels(process.body, ()), process.action
@@ -117,18 +135,9 @@ class Prober:
     ) -> s.Block:
         """Mark the beginning of a routine, and every way in which it ends."""
         returns = self._mark(Probe(RETURN, (), routine), result)
-
-        def mark_exits(block: s.Block) -> s.Block:
-            inner = (s.map_parts(st, lambda e: e, mark_exits) for st in block)
-            return tuple(
-                one
-                for st in inner
-                for one in ((returns, st) if isinstance(st, s.Return | s.Stop) else (st,))
-            )
-
         throws = (self._mark(Probe(THROW, (), routine), ()), s.Throw())
         begins = self._mark(Probe(BEGIN, (), routine), parameters)
-        return (begins, s.Try(mark_exits(body), throws), *(() if result else (returns,)))
+        return (begins, s.Try(_mark_exits(body, returns), throws), *(() if result else (returns,)))
 
     def _probe_branches(self, block: s.Block) -> s.Block:
         """Mark the branches that become steps of their own. `mark_choices` marks those within a step."""
@@ -180,6 +189,14 @@ class Prober:
             case s.Pick(name, of) | s.SetLocal(name, of):
                 return (x.Local(name, of),)
         return ()
+
+
+def _mark_exits(block: s.Block, mark: s.Mark) -> s.Block:
+    """Put a mark before each `return` and `stop`."""
+    inner = (s.map_parts(st, lambda e: e, lambda part: _mark_exits(part, mark)) for st in block)
+    return tuple(
+        one for st in inner for one in ((mark, st) if isinstance(st, s.Return | s.Stop) else (st,))
+    )
 
 
 def _list_bound(arm: s.Arm | s.Collect) -> Iterator[x.Local]:

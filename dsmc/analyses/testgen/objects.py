@@ -1,0 +1,246 @@
+"""The adapter for Python objects: one object for each node, and one method for each step."""
+
+from __future__ import annotations
+
+import asyncio
+import dataclasses
+import enum
+import inspect
+import re
+from collections.abc import Callable, Container, Coroutine, Iterator, Mapping, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager, nullcontext
+from functools import partial
+from typing import Any, TypeAlias
+
+from dsmc.analyses.testgen.adapter import (
+    AdapterError,
+    Call,
+    Effect,
+    Mismatch,
+    Op,
+    Reading,
+    SpecNode,
+)
+from dsmc.analyses.testgen.steps import EITHER
+from dsmc.analyses.testgen.vocabulary import Vocabulary, check_names, find_role
+from dsmc.ir import types as t
+from dsmc.traces.record.values import HashableDict, decode_value
+
+#: The name of a method or attribute, or a function whose first argument is the object.
+Member: TypeAlias = str | Callable[..., Any]
+#: Runs a coroutine, and returns its result.
+Wait: TypeAlias = Callable[[Coroutine[Any, Any, Any]], object]
+
+
+class Node:
+    """Connects the object of one node to the test. It outlives the object when the node restarts."""
+
+    def __init__(self, name: str, role: str, adapter: ObjectAdapter) -> None:
+        #: The node's name, such as `Server.2`, or the name of its role if that has one node.
+        self.name, self.role, self._adapter = name, role, adapter
+        #: Storage that survives a restart.
+        self.disk: dict[Any, Any] = {}
+        #: The values that the spec's variables have when the object is built.
+        self.variables: dict[str, Any] = {}
+
+    def list_nodes(self, role: str) -> list[str]:
+        """Return the names of the nodes of a role."""
+        return self._adapter.names.list_nodes(role)
+
+    def send(self, to: str, message: str, /, *values: Any, **fields: Any) -> None:
+        """Record a sent message. Named fields that the spec does not declare are ignored."""
+        self._adapter.record(self, str(to), message, values, fields)
+
+    def emit(self, event: str, /, *values: Any, **fields: Any) -> None:
+        """Record an event. Events and named fields that the spec does not declare are ignored."""
+        self._adapter.record(self, "", event, values, fields)
+
+    def choose(self, name: str = EITHER) -> Any:
+        """Return the value of the spec's `pick` of a name, or the index of its `either` branch."""
+        return self._adapter.take_choice(name)
+
+
+class ObjectAdapter:
+    """An `Adapter` for Python objects. `check_code` describes `roles`, `steps` and `state`."""
+
+    def __init__(
+        self,
+        names: Vocabulary,
+        roles: Mapping[str, Callable[[Node], Any]],
+        steps: Mapping[str, Member],
+        state: Mapping[str, Member],
+        wait: Wait,
+    ) -> None:
+        names.check_steps(steps)
+        check_names("variable with code", state, names.variables)
+        self.names, self._roles, self._steps, self._state = names, roles, steps, state
+        self._wait, self.calls = wait, 0
+        self._choices: list[dict[str, Any]] = []
+        self.begin_run()
+
+    def encode(self, of: t.Type, value: t.Value) -> Any:
+        """Return the value as ordinary Python data."""
+        return decode_value(of, value)
+
+    def show(self, value: Any) -> str:
+        """Return the value as Python writes it."""
+        return repr(value)
+
+    def names_step(self, node: SpecNode, name: str) -> bool:
+        """Is the step in `steps`?"""
+        return bool(self._find_step(node, name))
+
+    def implements(self, op: Op, node: SpecNode, name: str) -> bool:
+        """Does the node's object have a method for the step?"""
+        return self._find_method(op, node, name) is not None
+
+    def begin_run(self) -> None:
+        """Drop the objects and their disks."""
+        self._nodes = {node: Node(node.name, node.role, self) for node in self.names.nodes}
+        self._objects: dict[SpecNode, Any] = {}
+        self._effects: list[Effect] = []
+        self._mismatch: Mismatch | None = None
+
+    def begin_step(self, choices: list[dict[str, Any]]) -> None:
+        """Keep the choices. Any object may ask for them, also while it is built."""
+        self._choices = choices
+
+    def perform(self, call: Call) -> Any:
+        """Build the node's object if it comes up, and call the method of the step."""
+        op, node, result = call.op, call.node, None
+        if op in (Op.CREATE, Op.RESTART):
+            self._nodes[node].variables = dict(call.variables)
+            self._objects[node] = self._roles[node.role](self._nodes[node])
+        if op is Op.CREATE:
+            return None
+        name = call.name or op.value
+        if method := self._find_method(op, node, name):
+            self.calls += not op.is_lifecycle
+            result = self._invoke(method, call)
+        elif not call.is_optional:
+            raise _report_missing(node, name, _list_method_names(op, name)[0])
+        if op is Op.CRASH:
+            del self._objects[node]
+        return None if call.returns is None else _normalise(result)
+
+    def duplicate(self, message: Effect) -> None:
+        """Do nothing: a message of an object has only the fields that the spec keeps."""
+
+    def take_effects(self) -> list[Effect]:
+        """Return what the objects have recorded, or raise the mismatch that one has caught."""
+        if self._mismatch:
+            raise self._mismatch
+        effects, self._effects = self._effects, []
+        return effects
+
+    def read_state(self, busy: Container[SpecNode]) -> Iterator[Reading]:
+        """Yield the attributes in `state`, for every object."""
+        for name, member in self._state.items():
+            variable = self.names.variables[name]
+            for node, target in self._objects.items():
+                if node.role == find_role(variable) and node not in busy:
+                    found = member(target) if callable(member) else getattr(target, member)
+                    yield Reading(node, variable, _normalise(found))
+
+    def record(
+        self, node: Node, to: str, name: str, values: Sequence[Any], fields: dict[str, Any]
+    ) -> None:
+        """Note a message or an event of the code."""
+        declared = (self.names.messages if to else self.names.events).get(name)
+        if name in self.names.ignore or (declared is None and not to):
+            return
+        if declared is not None:
+            if len(values) > len(declared):
+                raise self._keep_mismatch(f"{node.name} gives `{name}` too many fields: {values!r}")
+            given = dict(zip(declared, values, strict=False)) | fields
+            fields = {field: given[field] for field in declared if field in given}
+        if to not in (known := self.names.node_by_name):
+            to = next((one for one in known if one.lower() == to.lower()), to)
+        self._effects.append(Effect(node.name, to, name, _normalise(fields)))
+
+    def take_choice(self, name: str) -> Any:
+        """Return the next choice of a name in the current step."""
+        for number, choice in enumerate(self._choices):
+            if choice["name"] == name:
+                return self._choices.pop(number)["value"]
+        raise self._keep_mismatch(f"the code chooses `{name}`, and the spec does not")
+
+    def _keep_mismatch(self, reason: str) -> Mismatch:
+        """Return an error to raise inside the code. It is kept in case the code catches it."""
+        self._mismatch = Mismatch(reason)
+        return self._mismatch
+
+    def _find_step(self, node: SpecNode, name: str) -> Member | None:
+        return self._steps.get(f"{node.role}.{name}", self._steps.get(name))
+
+    def _find_method(self, op: Op, node: SpecNode, name: str) -> Callable[..., Any] | None:
+        target, member = self._objects[node], self._find_step(node, name)
+        if callable(member):
+            return partial(member, target)
+        names = [member] if member else _list_method_names(op, name)
+        found = next((getattr(target, one) for one in names if hasattr(target, one)), None)
+        if callable(found):
+            return found  # type: ignore[no-any-return]
+        if member:
+            raise _report_missing(node, name, member)
+        if op is Op.CALLBACK:
+            return self._find_method(Op.ACTION, node, name.rpartition(".")[2])
+        return None
+
+    def _invoke(self, method: Callable[..., Any], call: Call) -> Any:
+        """Call a method. Parameters beyond the arguments get the sender or the locals of their names."""
+        arguments = call.arguments.values()
+        scope = {"sender": call.sender} if call.sender else call.scope
+        further = list(inspect.signature(method).parameters)[len(arguments) :] if scope else ()
+        result = method(*arguments, **{name: scope[name] for name in further if name in scope})
+        return self._wait(result) if inspect.iscoroutine(result) else result
+
+
+@contextmanager
+def open_event_loop() -> Iterator[Wait]:
+    """Yield a function that runs a coroutine. The loop is created when it is first needed.
+
+    If the caller's thread already runs a loop, this one gets a thread of its own.
+    """
+    runner = asyncio.Runner()
+    try:
+        asyncio.get_running_loop()
+    except RuntimeError:
+        thread = None
+    else:
+        thread = ThreadPoolExecutor(1)
+
+    def call(function: Callable[..., object], *arguments: object) -> object:
+        return thread.submit(function, *arguments).result() if thread else function(*arguments)
+
+    with thread or nullcontext():
+        try:
+            yield partial(call, runner.run)
+        finally:
+            call(runner.close)
+
+
+def _list_method_names(op: Op, name: str) -> list[str]:
+    snake = re.sub(r"(?<=[a-z\d])(?=[A-Z])|\.", "_", name).lower()
+    return [f"on_{snake}", f"on_{name}"] if op is Op.DELIVER else [name, snake]
+
+
+def _report_missing(node: SpecNode, step: str, method: str) -> AdapterError:
+    advice = f'define it, or give `steps={{"{step}": …}}`'
+    return AdapterError(f"the object of {node.name} has no method `{method}`; {advice}")
+
+
+def _normalise(value: Any) -> Any:
+    """Return a copy of a value of the code, in the form that the values of a spec have."""
+    if isinstance(value, enum.Enum):
+        return value.value if isinstance(value.value, str) else value.name.lower()
+    if dataclasses.is_dataclass(value):
+        value = {field.name: getattr(value, field.name) for field in dataclasses.fields(value)}
+    if isinstance(value, Mapping):
+        return HashableDict((_normalise(key), _normalise(one)) for key, one in value.items())
+    if isinstance(value, set | frozenset):
+        return frozenset(map(_normalise, value))
+    if isinstance(value, Sequence) and not isinstance(value, str | bytes):
+        return tuple(map(_normalise, value))
+    return value

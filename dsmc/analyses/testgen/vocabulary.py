@@ -1,0 +1,125 @@
+"""The names in a spec by which code under test refers to its nodes, steps, messages and state."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Mapping, Sequence
+
+from dsmc.analyses.testgen.adapter import AdapterError, Op, SpecNode
+from dsmc.analyses.testgen.probes import Probe
+from dsmc.base.diagnostics import did_you_mean
+from dsmc.base.frozen import replace
+from dsmc.ir import system as y
+from dsmc.ir import types as t
+from dsmc.ir.names import DUE, written
+from dsmc.ir.protocol import Program
+from dsmc.ir.show import show
+
+#: The name of the role, and of its node, that has the actions and variables outside roles.
+TOP_LEVEL = "spec"
+_HOOKS = (Op.START, Op.CRASH, Op.RESTART)
+
+
+class Vocabulary:
+    """The names of a spec, the `roles` that have code, and the messages and events to `ignore`.
+
+    Raises `AdapterError` for a name that the spec lacks.
+    """
+
+    def __init__(
+        self,
+        program: Program,
+        system: y.System,
+        probes: Mapping[str, Probe],
+        roles: Collection[str],
+        ignore: Collection[str],
+    ) -> None:
+        self.roles, self.ignore, self.probes = roles, ignore, probes
+        #: By ordinal. The last is the top level.
+        self.nodes = [SpecNode(show(r, n), r.name) for r in system.roles for n in range(r.size)]
+        self.nodes.append(SpecNode(TOP_LEVEL, TOP_LEVEL))
+        self.node_by_name = {node.name: node for node in self.nodes}
+        #: The types of the fields of each message, and of each event.
+        self.messages = {one.kind.name: name_fields(one.kind.fields) for one in program.messages}
+        self.events = {event.name: name_fields(event.fields) for event in system.events}
+        #: The variables of the roles that have code, by their full names.
+        self.variables = {
+            name: variable
+            for name, variable in y.Purpose.DECLARED.select(system.variables).items()
+            if find_role(variable) in roles
+        }
+        #: The variables that change between a node's steps: timers and clocks, and suspicions.
+        timed = {*program.timers, *(one.variable for code in program.codes for one in code.clocks)}
+        self.times = [
+            variable
+            for name, variable in self.variables.items()
+            if name in timed and variable.storage is not y.Storage.GHOST
+        ]
+        detectors = y.Purpose.DETECTOR.select(system.variables).values()
+        self.detectors = [
+            replace(one, owner=one.type.key)
+            for one in detectors
+            if isinstance(one.type, t.Map) and isinstance(one.type.key, t.Role)
+        ]
+        #: The names of the actions, timeouts and labels.
+        self.actions = list(dict.fromkeys(filter(None, map(name_step, system.actions))))
+        self._instances = {instance.name for instance in program.instances}
+        self._all_roles = [*(role.name for role in system.roles), TOP_LEVEL]
+        check_names("role", roles, self._all_roles)
+        check_names("message or event", ignore, [*self.messages, *self.events])
+
+    def check_steps(self, names: Iterable[str]) -> None:
+        """Raise `AdapterError` unless each name is that of a step, with or without its role."""
+        steps = [*(hook.value for hook in _HOOKS), *self.messages, *self.actions]
+        steps += (one.routine.name if one.routine else one.label for one in self.probes.values())
+        qualified = (f"{role}.{step}" for role in self._all_roles for step in steps)
+        check_names("step", names, [*steps, *qualified])
+
+    def list_nodes(self, role: str) -> list[str]:
+        """Return the names of the nodes of a role."""
+        return [node.name for node in self.nodes if node.role == role]
+
+    def list_variables(self, role: str) -> dict[str, y.Variable]:
+        """Return the variables of a role that has code, by their short names."""
+        return {one.short_name: one for one in self.variables.values() if find_role(one) == role}
+
+    def find_instance(self, name: str) -> str:
+        """Return the instance of a component to which a name belongs, or nothing."""
+        parts = name.split(".")  # the names of imports may come first
+        ends = (n for n, part in enumerate(parts[:-1], 1) if part in self._instances)
+        return ".".join(parts[: next(ends, 0)])
+
+
+def check_names(what: str, given: Iterable[str], known: Collection[str]) -> None:
+    """Raise `AdapterError` for a name that the spec lacks, since it would leave something unchecked."""
+    for name in given:
+        if name not in known:
+            hint = did_you_mean(name, known)
+            raise AdapterError(f"the spec has no {what} `{name}`" + (hint and f"; {hint}"))
+
+
+def name_fields(fields: Sequence[tuple[str, t.Type]]) -> dict[str, t.Type]:
+    """Return the types of the fields that the spec declares, by name."""
+    return {name: of for name, of in fields if name != DUE}
+
+
+def find_role(variable: y.Variable) -> str:
+    """Return the name of the role that has a variable."""
+    return variable.owner.name if variable.owner else TOP_LEVEL
+
+
+def find_type(variable: y.Variable) -> t.Type:
+    """Return the type that a variable has at one node."""
+    of = variable.type
+    return of.value if variable.owner and isinstance(of, t.Map) else of
+
+
+def name_step(action: y.Action) -> str:
+    """Return the name of a step that takes no message, or nothing if the code has no such step."""
+    origin = action.origin
+    if origin.construct is y.Construct.START:
+        return Op.START.value
+    if origin.kind is y.Kind.STEP:
+        return origin.labels[-1] if origin.labels else ""
+    if origin.fault or origin.receives or origin.construct is not y.Construct.OTHER:
+        return ""
+    return written(action.name).removeprefix(f"{origin.role}.")
