@@ -20,6 +20,7 @@ from dsmc.cli.commands.cache import cache
 from dsmc.cli.commands.cap import cap
 from dsmc.cli.commands.check import check
 from dsmc.cli.commands.classify import classify
+from dsmc.cli.commands.drive import drive
 from dsmc.cli.commands.examples import examples
 from dsmc.cli.commands.explain import explain
 from dsmc.cli.commands.explore import explore
@@ -52,7 +53,7 @@ sys.modules[f"{__name__}.history"] = sys.modules[f"{__name__}.commands.history"]
 _GROUPS = {
     "Write and check a spec": (new, examples, check, test, explore, fmt, explain, manual),
     "Analyse a design": (simulate, prove, tolerate, cap, classify, solve, mutate, selfcheck),
-    "Check a real system": (log, history),
+    "Check a real system": (log, history, drive),
     "Tools": (graph, lower, serve_lsp, cache),
 }
 

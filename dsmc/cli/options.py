@@ -83,7 +83,7 @@ OUT = click.option(
 )  # fmt: skip
 
 
-class _Duration(click.FloatRange):
+class Duration(click.FloatRange):
     """A positive number of seconds, or a duration with a unit."""
 
     name = "duration"
@@ -100,7 +100,7 @@ def max_time(help: str, default: float | None = None) -> Callable[..., Any]:
     """Return the option for a time limit."""
     return click.option(
         "--max-time",
-        type=_Duration(0, min_open=True),
+        type=Duration(0, min_open=True),
         default=default,
         show_default=default is not None,
         metavar="TIME",

@@ -90,12 +90,13 @@ def list_commands(files: Iterable[Path], folder: Path) -> list[str]:
 
 
 def _list_files(name: str) -> list[Path]:
-    """Return the example's models, with the specs, rules and recordings that belong to them."""
+    """Return the example's models, with the specs, rules, recordings and drivers that belong to them."""
     from dsmc.frontend.compile import load
 
     models = find_file("models", name)
     sources = {Path(parsed.source.name) for job in load(models) for parsed in job.all_files}
     specs = sorted(path for path in sources if path.is_relative_to(SHIPPED))
     rules = (path.with_suffix(".toml") for path in specs)
-    recordings = sorted((SHIPPED / "specs" / "recordings" / name).glob("*"))
-    return [*specs, *filter(Path.exists, rules), *recordings, models]
+    folders = (SHIPPED / "specs" / kind / name for kind in ("recordings", "drivers"))
+    extras = sorted(path for folder in folders for path in folder.glob("*"))
+    return [*specs, *filter(Path.exists, rules), *extras, models]

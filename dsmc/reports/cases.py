@@ -10,12 +10,13 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from dsmc.base.diagnostics import Diagnostic
+from dsmc.base.diagnostics import Diagnostic, Mistakes
 from dsmc.base.diagnostics.render import render_all
 from dsmc.base.frozen import Frozen
-from dsmc.base.source import Span
+from dsmc.base.source import NOWHERE, Span
 from dsmc.checker.options import Report
 from dsmc.engine.outcome import Statistics
+from dsmc.frontend.project import Job
 from dsmc.reports.basis import Basis
 from dsmc.reports.stale_traces import Settled
 
@@ -128,6 +129,15 @@ class Update(Frozen):
 
     span: Span
     number: int
+
+
+def build_error_case(job: Job, problem: Mistakes | str) -> Case:
+    """Return the case of a model that has no result, because of errors or for the reason of a stop."""
+    if isinstance(problem, Mistakes):
+        findings = tuple(Finding(one.code, one.message, one.span) for one in problem.diagnostics)
+        return Case(job.path, job.name, Status.ERROR, findings, problem.diagnostics)
+    finding = Finding(UNDECIDED, f"unknown: {problem}", NOWHERE)
+    return Case(job.path, job.name, Status.UNKNOWN, (finding,), stopped=problem)
 
 
 def name_case(file: Path, model: str) -> str:

@@ -4,9 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from itertools import groupby
+from pathlib import Path
 from xml.etree import ElementTree as ET
 
 from dsmc.base.escaping import show_controls
+from dsmc.base.files import write_named_file
 from dsmc.reports.cases import Case, Skipped, Status
 
 
@@ -23,6 +25,12 @@ def render_junit(cases: Sequence[Case], skipped: Sequence[Skipped] = ()) -> str:
     ET.indent(root)
     body = show_controls(ET.tostring(root, encoding="unicode"))
     return f'<?xml version="1.0" encoding="UTF-8"?>\n{body}\n'
+
+
+def write_junit_file(path: Path, cases: Sequence[Case]) -> None:
+    """Write the XML document, and create its folder. Raises `OSError`."""
+    path.parent.mkdir(parents=True, exist_ok=True)
+    write_named_file(path, render_junit(cases))
 
 
 def _count(cases: Sequence[Case]) -> dict[str, str]:

@@ -21,7 +21,10 @@ from dsmc.traces.formats import FORMATS
 
 #: How the headline of a trace continues after the name of its property, or else begins.
 _NAMED = r"( is (violated|reached|possible|not possible|not proved)|: the action is taken)"
-_UNNAMED = r"deadlock (after|in)|an assertion fails in step|a value is undefined or out of range"
+_UNNAMED = (
+    r"deadlock (after|in)|an assertion fails in step|a value is undefined or out of range"
+    r"|the code differs from the spec"
+)
 _IMAGE_MARK = b"Software\0dsmc"
 _PNG_HEADER = 33
 #: By suffix, what every release has written in its traces, histories, cycles and lattices.

@@ -21,6 +21,12 @@ var n: 0..3 = 0
 action up when n < MAX { n += 1 }
 invariant small { n <= 2 }
 """
+COUNTER_PROGRAM = """import json, sys
+for request in map(json.loads, sys.stdin):
+    n = n + 1 if request["op"] == "action" else 0
+    answer = {"hello": {"protocol": 1}, "reset": {}}.get(request["op"], {"state": {"n": n}})
+    print(json.dumps({"id": request["id"], **answer}), flush=True)
+"""
 #: The arguments, exit code and part of the output of each command that ends by itself.
 COMMANDS = {
     "new": ("first", 0, "Wrote first.dsm"),
@@ -42,6 +48,7 @@ COMMANDS = {
         0,
         "conforms",
     ),
+    "drive": ("counter.dsm -- {python} counter.py", 0, "conforms"),
     "graph": ("counter.dsm", 0, 's1 -> s2 [label="up"]'),
     "lower": ("counter.dsm", 0, "action up"),
     "fmt": ("--check untidy.dsm", 1, "untidy.dsm"),
@@ -55,6 +62,7 @@ def folder(tmp_path):
     (tmp_path / "counter.dsm").write_text(COUNTER)
     (tmp_path / "expected.dsm").write_text(COUNTER + "model two { expect small holds }\n")
     (tmp_path / "untidy.dsm").write_text(COUNTER.replace(" = ", "="))
+    (tmp_path / "counter.py").write_text(COUNTER_PROGRAM)
     return tmp_path
 
 
@@ -66,6 +74,7 @@ def test_no_command_is_left_out():
 def test_command(command, folder):
     arguments, code, text = COMMANDS[command]
     places = {"specs": ROOT / "specs", "data": ROOT / "tests/data/release_246d402c"}
+    places["python"] = sys.executable
     words = [word.format_map(places) for word in shlex.split(arguments)]
     done = subprocess.run(
         [*DSMC, command, *words], cwd=folder, capture_output=True, text=True, check=False

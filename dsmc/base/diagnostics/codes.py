@@ -861,6 +861,38 @@ CODES: dict[str, Page] = {
         "Logs come from one configuration of a system. Choose the model that describes it with"
         " `--model`, or give the spec itself and set its constants with `-D`.",
     ),
+    "D790": Page(
+        "spec cannot be driven",
+        "`--role` or `--ignore` names something that the spec lacks, or the spec has something that no"
+        " request of `dsmc drive` can express: a fault that acts inside a step, or a statement of a"
+        " process that sends or emits and has no label.",
+    ),
+    "D791": Page(
+        "program cannot be started",
+        "`dsmc drive` runs the words after `--` as a program and its arguments, without a shell. The"
+        " program must be on the `PATH`, or be named by a path such as `./driver`.",
+    ),
+    "D792": Page(
+        "program ended",
+        "The program under test must answer requests until its standard input ends, and then exit"
+        " with 0. To report a failure of the code as a mismatch with a minimised run, catch it and"
+        " answer with `error`.",
+    ),
+    "D793": Page(
+        "program did not answer",
+        "The program under test hangs, or holds its answer in a buffer. `--start-timeout` and"
+        " `--step-timeout` give it more time.",
+    ),
+    "D794": Page(
+        "invalid answer",
+        "Each line that the program under test prints must be the JSON answer to the last request,"
+        " with the spec's names and types. `dsmc manual drive` describes the protocol.",
+    ),
+    "D795": Page(
+        "nothing was compared",
+        "No run called the program under test, or its steps had no message, event, result or state"
+        " to compare. Such a test would pass with any program.",
+    ),
     "D801": Page(
         "message is never received",
         "No role has a handler or `receive` for this message, so it stays in flight forever. On a"

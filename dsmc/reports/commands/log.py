@@ -8,7 +8,7 @@ from dsmc.analyses.conformance.report import LogReport, LogVerdict
 from dsmc.base.aliases import forward
 from dsmc.base.diagnostics import Mistakes
 from dsmc.base.escaping import show_controls
-from dsmc.base.files import format_json, write_named_file
+from dsmc.base.files import format_json
 from dsmc.base.source import NOWHERE
 from dsmc.frontend.project import Job
 from dsmc.reports.basis import Basis
@@ -38,8 +38,8 @@ def write_junit(path: Path | None, job: Job, result: LogReport | Mistakes | str)
     """Write one test case. Divergence is a failure; an unknown verdict, bad input or a stop is an error."""
     if path is None:
         return
-    from dsmc.reports.cases import UNDECIDED, Case, Finding, Status
-    from dsmc.reports.junit import render_junit
+    from dsmc.reports.cases import UNDECIDED, Case, Finding, Status, build_error_case
+    from dsmc.reports.junit import write_junit_file
 
     if isinstance(result, LogReport):
         statuses = {LogVerdict.CONFORMS: Status.PASSED, LogVerdict.DIVERGES: Status.FAILED}
@@ -50,14 +50,9 @@ def write_junit(path: Path | None, job: Job, result: LogReport | Mistakes | str)
         case = Case(
             job.path, job.name, status, (finding,), seconds=result.seconds, text=f"{result}\n"
         )
-    elif isinstance(result, Mistakes):
-        findings = tuple(Finding(one.code, one.message, one.span) for one in result.diagnostics)
-        case = Case(job.path, job.name, Status.ERROR, findings, result.diagnostics)
     else:
-        finding = Finding(UNDECIDED, f"unknown: {result}", NOWHERE)
-        case = Case(job.path, job.name, Status.UNKNOWN, (finding,), stopped=result)
-    path.parent.mkdir(parents=True, exist_ok=True)
-    write_named_file(path, render_junit([case]))
+        case = build_error_case(job, result)
+    write_junit_file(path, [case])
 
 
 def build_section(report: LogReport, basis: Basis) -> Section:

@@ -1,0 +1,186 @@
+"""Tests a program against a spec, and turns its misbehaviour into diagnostics."""
+
+from __future__ import annotations
+
+import json
+import time
+from collections.abc import Mapping
+from typing import NamedTuple
+
+from dsmc.analyses.testgen.adapter import AdapterError
+from dsmc.analyses.testgen.external import values
+from dsmc.analyses.testgen.external.process import Process, ProgramError
+from dsmc.analyses.testgen.external.protocol import ProgramAdapter, Timeouts
+from dsmc.analyses.testgen.external.support import check_faults, check_processes
+from dsmc.analyses.testgen.tester import Tester, list_faults
+from dsmc.analyses.testgen.vocabulary import TOP_LEVEL
+from dsmc.base.diagnostics import Diagnostic, Mistakes
+from dsmc.base.escaping import show_controls
+from dsmc.base.frozen import Frozen, replace
+from dsmc.base.limits import overtime
+from dsmc.base.plurals import many
+from dsmc.base.source import NOWHERE
+from dsmc.checker.configuration import Configuration, evaluate_configuration
+from dsmc.checker.coverage.points import Point
+from dsmc.checker.results import Result
+from dsmc.engine.outcome import Verdict
+from dsmc.engine.progress import Progress, Watcher
+from dsmc.engine.simulate import Plan
+from dsmc.engine.stop import Cause, catch_stop, cause_of
+from dsmc.frontend.compile import unchosen
+from dsmc.frontend.project import Job
+from dsmc.frontend.typecheck.program import check_spec
+from dsmc.ir.system import Scenario, System
+from dsmc.traces.model import Trace
+
+#: The name of the files that `--out` writes.
+_TRACE_NAME = "mismatch"
+
+
+class Target(NamedTuple):
+    """A program, the roles that it implements (all if none is named), and what is not compared."""
+
+    command: tuple[str, ...]
+    roles: tuple[str, ...]
+    ignore: tuple[str, ...]
+    timeouts: Timeouts
+
+
+class DriveReport(Frozen):
+    """The outcome of a test. `runs`, `calls` and `compared` count what agreed with the spec."""
+
+    job: Job
+    system: System
+    configuration: Configuration
+    target: Target
+    plan: Plan
+    runs: int
+    calls: int
+    compared: Mapping[str, int]
+    uncovered: tuple[Point, ...]
+    #: The run in whose last step the program differs from the spec.
+    trace: Trace | None
+    #: Why the test ended early or, if there is a trace, why its minimisation did.
+    stopped: str
+    seconds: float
+
+    @property
+    def verdict(self) -> Verdict:
+        """Whether the program followed the spec in all runs of the plan."""
+        if self.trace:
+            return Verdict.VIOLATED
+        return Verdict.UNKNOWN if self.stopped else Verdict.HOLDS
+
+    @property
+    def results(self) -> tuple[Result]:
+        """The outcome in the form that the writers of traces and pages take."""
+        return (Result(Scenario(_TRACE_NAME, (), False), self.verdict, trace=self.trace),)
+
+    @property
+    def interrupted(self) -> bool:
+        """Whether Ctrl-C was pressed."""
+        return cause_of(self.stopped) is Cause.INTERRUPTED
+
+
+def drive(job: Job, target: Target, plan: Plan, watch: Watcher) -> DriveReport:
+    """Take a program through the runs of a spec. Raises `Mistakes` for a bad spec or program."""
+    began = time.monotonic()
+    roles = target.roles or [role.name for role in unchosen(job).roles] or [TOP_LEVEL]
+    target = target._replace(roles=tuple(dict.fromkeys(roles)))
+    tester, configuration = _prepare_tester(job, target, plan), evaluate_configuration(job)
+    with catch_stop() as caught:
+        problem = _test_program(job, tester, target, watch)
+    trace = None
+    if tester.failure:
+        with overtime():
+            trace = replace(tester.explain_failure(), name=_TRACE_NAME)
+    elif not caught.reason:
+        _require_comparisons(tester)
+    return DriveReport(
+        job,
+        tester.system,
+        configuration,
+        target,
+        plan,
+        tester.runs,
+        tester.calls,
+        tester.compared,
+        tester.list_uncovered(),
+        trace,
+        caught.reason or problem,
+        time.monotonic() - began,
+    )
+
+
+def _prepare_tester(job: Job, target: Target, plan: Plan) -> Tester:
+    faults = list_faults(job)
+    check_faults(faults)
+    try:
+        tester = Tester(job, faults, plan, target.roles, target.ignore)
+    except AdapterError as error:
+        raise Mistakes((Diagnostic("D790", show_controls(str(error)), NOWHERE),)) from None
+    check_processes(tester.system, tester.names)
+    return tester
+
+
+def _test_program(job: Job, tester: Tester, target: Target, watch: Watcher) -> str:
+    """Run the test. Return the error that cut minimisation short, if any, since the mismatch stands."""
+
+    def show_progress() -> None:
+        note = f"run {tester.runs + 1:,}, {many(tester.calls, 'call')}"
+        if tester.failure:
+            note = f"minimising a mismatch in step {len(tester.failure.run.steps)}"
+        watch(Progress(0, 0, 0, 0, 0, note))
+
+    constants = check_spec(job.files, job.instance).constants
+    process = Process(target.command)
+    place: str | None = ""  # None while the tester knows it
+    adapter = ProgramAdapter(tester.names, process, target.timeouts)
+    try:
+        with process:
+            place = "at `hello`"
+            encoded = {name: values.encode(one.type, one.value) for name, one in constants}
+            adapter.greet(tester.system.title, encoded)
+            place = None
+            tester.run(adapter, show_progress)
+            if not tester.failure:
+                place, adapter.request = "after the last run", {}
+                process.finish()
+    except ProgramError as error:
+        if tester.failure:
+            return show_controls(f"{error.code}: {error}")
+        if place is None:
+            step = f"in step {tester.step}" if tester.step else "at the start"
+            place = f"{step} of run {tester.runs + 1}"
+        raise Mistakes((_describe_error(error, place, adapter.request, process),)) from None
+    return ""
+
+
+def _require_comparisons(tester: Tester) -> None:
+    """Raise `Mistakes` for a test that says nothing about the program's steps."""
+    runs = many(tester.runs, "run")
+    if not (tester.calls or tester.compared["messages"] or tester.compared["events"]):
+        message = f"nothing was tested: in {runs}, the program had no step to perform"
+        help = "check `--role`, and that the spec passes `dsmc check`: a run violates no property"
+    elif not tester.compared:
+        message = f"nothing was compared in {runs}"
+        help = "these steps have no message or event to compare, so report `state` in the answers"
+    else:
+        return
+    raise Mistakes((Diagnostic("D795", message, NOWHERE, help=help),))
+
+
+def _describe_error(
+    error: ProgramError, place: str, request: Mapping[str, object], process: Process
+) -> Diagnostic:
+    lines = [f"{place}, {error}" if place else str(error)]
+    if request:
+        lines.append(f"  request: {values.shorten(json.dumps(request))}")
+    if error.output:
+        output = error.output.decode(errors="backslashreplace").rstrip("\r\n")
+        lines.append(f"  output:  {values.shorten(output)}")
+    if errors := process.list_error_lines():
+        lines.append("  its standard error ends with:")
+        lines += (f"  | {values.shorten(line)}" for line in errors)
+    text = "\n".join(show_controls(line.replace("\n", " ")) for line in lines)
+    return Diagnostic(error.code, text, NOWHERE, help=error.help)

@@ -1,0 +1,61 @@
+"""Keeps the parts of a program's messages that the spec does not model, while they are in flight."""
+
+from __future__ import annotations
+
+import json
+from collections import Counter, defaultdict
+from dataclasses import dataclass, field
+from typing import Any
+
+from dsmc.analyses.testgen.adapter import Effect
+
+
+@dataclass
+class _Link:
+    """The payloads that one node has sent to another."""
+
+    payloads: list[Any] = field(default_factory=list)
+    #: For each message as the spec sees it: the positions of its payloads, and its undelivered copies.
+    positions: dict[str, list[int]] = field(default_factory=lambda: defaultdict(list))
+    copies: Counter[str] = field(default_factory=Counter)
+    delivered: set[int] = field(default_factory=set)
+    latest: int = -1
+
+
+class Payloads:
+    """The payloads of one run.
+
+    A run does not say which of several equal messages was lost or copied. So a delivery takes the first
+    payload that keeps the order of its link, which a FIFO network requires and any other allows.
+    """
+
+    def __init__(self) -> None:
+        self._links: dict[tuple[str, str], _Link] = defaultdict(_Link)
+
+    def add(self, message: Effect, payload: Any) -> None:
+        """Keep the payload of a sent message, which may be None."""
+        link, key = self._locate(message)
+        link.positions[key].append(len(link.payloads))
+        link.payloads.append(payload)
+
+    def duplicate(self, message: Effect) -> None:
+        """Let one payload of a message arrive once more."""
+        link, key = self._locate(message)
+        link.copies[key] += 1
+
+    def take(self, message: Effect) -> Any:
+        """Return the payload for a delivery, or None if the program did not send the message."""
+        link, key = self._locate(message)
+        if not (positions := link.positions[key]):
+            return None
+        waiting = [one for one in positions if one not in link.delivered]
+        if link.copies[key] and link.latest in positions:
+            link.copies[key] -= 1
+        else:
+            later = (one for one in waiting if one > link.latest)
+            link.latest = next(later, waiting[0] if waiting else positions[-1])
+        link.delivered.add(link.latest)
+        return link.payloads[link.latest]
+
+    def _locate(self, message: Effect) -> tuple[_Link, str]:
+        return self._links[message.node, message.to], json.dumps([message.name, message.fields])

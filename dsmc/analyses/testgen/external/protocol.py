@@ -1,0 +1,241 @@
+"""The adapter for a program: each call is one JSON request, with one JSON answer."""
+
+from __future__ import annotations
+
+import json
+import math
+from collections.abc import Container, Iterator, Mapping
+from contextlib import contextmanager
+from typing import Any, NamedTuple
+
+from dsmc.analyses.testgen.adapter import (
+    AdapterError,
+    Call,
+    Effect,
+    Mismatch,
+    Op,
+    Reading,
+    SpecNode,
+)
+from dsmc.analyses.testgen.external import values
+from dsmc.analyses.testgen.external.payloads import Payloads
+from dsmc.analyses.testgen.external.process import Process, ProgramError
+from dsmc.analyses.testgen.external.values import BadValue, expect, expect_keys, expect_name, quote
+from dsmc.analyses.testgen.vocabulary import TOP_LEVEL, Vocabulary, find_type
+from dsmc.ir import types as t
+
+VERSION = 1
+_ANSWER_KEYS = ("id", "sent", "events", "state", "disk", "error")
+#: Python takes quadratic time to read a number.
+_MOST_DIGITS = 4000
+_LOG_HELP = "standard output is for answers only; write logs to standard error"
+
+
+class Timeouts(NamedTuple):
+    """The seconds that a program has for its first answer, and for each later one."""
+
+    start: float
+    step: float
+
+
+class ProgramAdapter:
+    """An `Adapter` that speaks the protocol of docs/drive.md. Its methods raise `ProgramError`."""
+
+    def __init__(self, names: Vocabulary, process: Process, timeouts: Timeouts) -> None:
+        self._names, self._process, self._timeouts = names, process, timeouts
+        self._variables = {role: names.list_variables(role) for role in names.roles}
+        self.calls = 0
+        #: The latest request, for error messages.
+        self.request: dict[str, Any] = {}
+        #: The labels, and the messages and actions of components, that the program has claimed.
+        self._claimed: set[str] = set()
+        self._disks: dict[SpecNode, Any] = {}
+        self._payloads = Payloads()
+        #: What the answers in the current step have reported.
+        self._effects: list[Effect] = []
+        self._readings: dict[SpecNode, list[Reading]] = {}
+
+    def greet(self, spec: str, constants: Mapping[str, Any]) -> None:
+        """Describe the model to the program, and agree on the version of the protocol."""
+        roles = dict.fromkeys(node.role for node in self._names.nodes if node.role != TOP_LEVEL)
+        request = {
+            "op": "hello",
+            "protocol": VERSION,
+            "spec": spec,
+            "roles": list(self._names.roles),
+            "nodes": {role: self._names.list_nodes(role) for role in roles},
+            "constants": constants,
+        }
+        with self._ask(request, self._timeouts.start) as answer:
+            if answer.get("error"):
+                raise BadValue(f"the program refuses the test: {quote(answer['error'])}")
+            if expect(answer.get("protocol"), int, "protocol") != VERSION:
+                given = quote(answer["protocol"])
+                raise BadValue(f"it has protocol {given}, and this dsmc speaks only {VERSION}")
+            expect_keys(answer, ("id", "protocol", "implements", "error"), "")
+            names = enumerate(expect(answer.get("implements"), list, "implements"))
+            self._claimed = {expect(name, str, f"implements[{n}]") for n, name in names}
+            try:
+                self._names.check_steps(map(values.shorten, sorted(self._claimed)))
+            except AdapterError as error:
+                raise BadValue(f"in `implements`, {error}") from None
+        self._process.note_descendants()
+
+    def encode(self, of: t.Type, value: t.Value) -> Any:
+        """Return the value as JSON data."""
+        return values.encode(of, value)
+
+    def show(self, value: Any) -> str:
+        """Return the value as JSON text."""
+        return json.dumps(value)
+
+    def names_step(self, node: SpecNode, name: str) -> bool:
+        """Did the program list the step under `implements`?"""
+        return name in self._claimed or f"{node.role}.{name}" in self._claimed
+
+    def implements(self, op: Op, node: SpecNode, name: str) -> bool:
+        """A program performs all steps, except labels and those of components unless it lists them."""
+        is_in_component = op is not Op.CALLBACK and self._names.find_instance(name)
+        return self.names_step(node, name) or not (op is Op.LABEL or is_in_component)
+
+    def begin_run(self) -> None:
+        """Send `reset`."""
+        self._disks, self._payloads = {}, Payloads()
+        with self._ask({"op": "reset"}, self._timeouts.step) as answer:
+            expect_keys(answer, ("id", "error"), "")
+            if answer.get("error"):
+                raise BadValue(f"the program cannot reset: {quote(answer['error'])}")
+
+    def begin_step(self, choices: list[dict[str, Any]]) -> None:
+        """Forget the answers of the last step. Each request carries its own choices."""
+        self._effects, self._readings = [], {}
+
+    def perform(self, call: Call) -> Any:
+        """Send the request for a call, and keep what the answer reports."""
+        node, keys = call.node, (*_ANSWER_KEYS, *["result"] * (call.op is Op.CALLBACK))
+        self.calls += not call.op.is_lifecycle
+        with self._ask(self._build_request(call), self._timeouts.step) as answer:
+            expect_keys(answer, keys, "")
+            self._record_effects(node, answer)
+            readings = self._list_readings(node, answer.get("state"))
+            self._readings[node] = [] if call.op is Op.CRASH else readings
+            if answer.get("disk") is not None:
+                self._disks[node] = answer["disk"]
+            if answer.get("error") not in (None, ""):
+                error = expect(answer["error"], str, "error")
+                raise Mismatch(f"the code fails with {quote(error)}")
+            if call.returns is None:
+                return None
+            return values.normalise(call.returns, answer.get("result"), "result")
+
+    def duplicate(self, message: Effect) -> None:
+        """Copy the message's payload."""
+        self._payloads.duplicate(message)
+
+    def take_effects(self) -> list[Effect]:
+        """Return the messages and events in the answers of this step."""
+        return self._effects
+
+    def read_state(self, busy: Container[SpecNode]) -> list[Reading]:
+        """Return the state in each node's last answer of this step."""
+        return [one for node, own in self._readings.items() if node not in busy for one in own]
+
+    def _build_request(self, call: Call) -> dict[str, Any]:
+        op, node = call.op, call.node
+        request: dict[str, Any] = {"op": op.value, "node": node.name, "role": node.role}
+        match op:
+            case Op.CREATE:
+                return request | {"variables": call.variables}
+            case Op.RESTART:
+                request |= {"disk": self._disks.get(node), "variables": call.variables}
+            case Op.DELIVER:
+                request |= {"from": call.sender, "name": call.name, "fields": call.arguments}
+                message = Effect(call.sender, node.name, call.name, call.arguments)
+                if (payload := self._payloads.take(message)) is not None:
+                    request["payload"] = payload
+            case Op.ACTION | Op.LABEL | Op.CALLBACK:
+                request |= {"name": call.name, "arguments": {**call.scope, **call.arguments}}
+        if call.time:
+            request["time"] = call.time
+        if call.suspects is not None:
+            request["suspects"] = call.suspects
+        return request | {"choices": call.choices}
+
+    @contextmanager
+    def _ask(self, request: dict[str, Any], seconds: float) -> Iterator[dict[str, Any]]:
+        """Send a request, and yield the answer. A `BadValue` in the block becomes a `ProgramError`."""
+        number = self.request.get("id", 0) + 1
+        self.request = {"id": number, **request}
+        line = self._process.exchange(f"{json.dumps(self.request)}\n".encode(), seconds)
+        answer = _parse_answer(line)
+        if type(answer.get("id")) is not int or answer["id"] != number:
+            help = f"answer each request once, with its `id`; {_LOG_HELP}"
+            raise ProgramError("D794", f"the answer does not have the `id` {number}", help, line)
+        try:
+            yield answer
+        except BadValue as error:
+            raise ProgramError("D794", f"the answer is invalid: {error}", output=line) from None
+
+    def _record_effects(self, node: SpecNode, answer: dict[str, Any]) -> None:
+        for n, data in enumerate(expect(answer.get("sent"), list, "sent")):
+            sent = expect_keys(data, ("to", "name", "fields", "payload"), path := f"sent[{n}]")
+            to = expect_name(sent.get("to"), self._names.node_by_name, f"{path}.to")
+            self._payloads.add(self._record_effect(node, to, sent, path), sent.get("payload"))
+        for n, data in enumerate(expect(answer.get("events"), list, "events")):
+            event = expect_keys(data, ("name", "fields"), path := f"events[{n}]")
+            self._record_effect(node, "", event, path)
+
+    def _record_effect(self, node: SpecNode, to: str, data: dict[str, Any], path: str) -> Effect:
+        declared = self._names.messages if to else self._names.events
+        name = expect_name(data.get("name"), declared, f"{path}.name")
+        fields = values.normalise_fields(declared[name], data.get("fields"), f"{path}.fields")
+        effect = Effect(node.name, to, name, fields)
+        if name not in self._names.ignore:
+            self._effects.append(effect)
+        return effect
+
+    def _list_readings(self, node: SpecNode, state: Any) -> list[Reading]:
+        own = self._variables[node.role]
+        return [
+            Reading(node, own[name], values.normalise(find_type(own[name]), data, f"state.{name}"))
+            for name, data in expect_keys(state, own, "state").items()
+        ]
+
+
+def _parse_answer(line: bytes) -> dict[str, Any]:
+    """Return the JSON object in a line. Raises `ProgramError`."""
+    try:
+        answer = _DECODER.decode(line.decode("utf-8-sig"))
+    except (ValueError, RecursionError) as error:
+        reason = error.msg if isinstance(error, json.JSONDecodeError) else error
+        problem = f"the program printed a line that is not valid JSON ({reason})"
+        raise ProgramError("D794", problem, _LOG_HELP, line) from None
+    if not isinstance(answer, dict):
+        raise ProgramError("D794", "the answer is not a JSON object", _LOG_HELP, line)
+    return answer
+
+
+def _parse_integer(text: str) -> int:
+    if len(text) > _MOST_DIGITS:
+        raise ValueError(f"a number has over {_MOST_DIGITS:,} digits")
+    return int(text)
+
+
+def _parse_float(text: str) -> float:
+    if not math.isfinite(number := float(text)):
+        raise ValueError("a number is not finite")
+    return number
+
+
+def _build_object(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
+    if len(built := dict(pairs)) < len(pairs):
+        raise ValueError("an object repeats a key")
+    return built
+
+
+_DECODER = json.JSONDecoder(
+    parse_int=_parse_integer,
+    parse_float=_parse_float,
+    parse_constant=_parse_float,
+    object_pairs_hook=_build_object,
+)

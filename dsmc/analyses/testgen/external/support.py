@@ -1,0 +1,62 @@
+"""Finds what a spec has that a program cannot be driven through, before the program starts."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+
+from dsmc.analyses.testgen.tester import PERFORMABLE
+from dsmc.analyses.testgen.vocabulary import Vocabulary
+from dsmc.base.diagnostics import Mistakes, Problems
+from dsmc.checker.fault_lines import FaultLine
+from dsmc.ir import expr as x
+from dsmc.ir import stmt as s
+from dsmc.ir import system as y
+from dsmc.ir import types as t
+
+
+def check_faults(lines: Sequence[FaultLine]) -> None:
+    """Raise `Mistakes` for the faults that act inside the code of a step."""
+    problems = Problems()
+    for line in lines:
+        if line.kind not in PERFORMABLE:
+            message = f"`{line.kind}` acts inside a step, so dsmc cannot do it to a program"
+            help = 'list the other faults with `--faults`, or give `--faults ""` for none'
+            problems.add("D790", line.clause.span, message, help=help)
+    if problems:
+        raise Mistakes(problems.sorted())
+
+
+def check_processes(system: y.System, names: Vocabulary) -> None:
+    """Raise `Mistakes` for each step of a process that sends or emits, and has no name for a request."""
+    counters = y.Purpose.COUNTER.select(system.variables)
+    processes = {
+        name for name, one in counters.items() if not (one.is_hidden or names.find_instance(name))
+    }
+    problems = Problems()
+    for action in system.actions:
+        origin = action.origin
+        is_nameless = origin.kind is y.Kind.STEP and not (origin.labels or origin.receives)
+        if is_nameless and origin.role in names.roles and processes & set(s.assigned(action.body)):
+            for name in _list_compared(action, names):
+                message = f"no request can make the program produce `{name}`: this step has no name"
+                help = f"label the statement, as in `announce: …`, or give `--ignore {name}`"
+                problems.add("D790", origin.span, message, help=help)
+    if problems:
+        raise Mistakes(problems.sorted())
+
+
+def _list_compared(action: y.Action, names: Vocabulary) -> Iterator[str]:
+    """Yield the messages and events that a step without a request would leave unmatched."""
+    marks = [one for one in s.walk(action.body) if isinstance(one, s.Mark)]
+    if any(mark.text in names.probes and names.probes[mark.text].waits for mark in marks):
+        return  # it ends a labelled statement
+    for mark in marks:
+        name = mark.text if mark.kind == s.EMIT and mark.text in names.events else ""
+        if mark.kind == "send":
+            message = mark.args[2]
+            assert isinstance(message.type, t.Message)
+            assert isinstance(message, x.Make | x.Lit)
+            case = message.case if isinstance(message, x.Make) else message.value[0]
+            name = message.type.kinds[case].name
+        if name and name not in names.ignore and not names.find_instance(name):
+            yield name

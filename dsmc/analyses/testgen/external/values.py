@@ -1,0 +1,208 @@
+"""The values of a spec as the JSON of docs/drive.md.
+
+`encode` and `normalise` return one canonical form, so two values are equal exactly if their JSON is.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Collection, Iterable, Mapping
+from itertools import pairwise
+from typing import Any
+
+from dsmc.analyses.testgen.vocabulary import name_fields
+from dsmc.base.diagnostics import did_you_mean
+from dsmc.ir import types as t
+from dsmc.ir.show import show
+
+#: The largest integer up to which a JavaScript number is exact.
+_SAFE = (1 << 53) - 1
+_DECIMAL = re.compile(r"0|-?[1-9][0-9]{0,99}")
+_QUOTED_LENGTH = 300
+
+
+class BadValue(Exception):
+    """Some JSON does not have the form that the protocol and the spec require."""
+
+
+def encode(of: t.Type, value: t.Value) -> Any:
+    """Return a value of the spec as JSON data."""
+    match of:
+        case t.Bool():
+            return bool(value)
+        case t.Int():
+            return str(value) if _is_large(of) else value
+        case t.Option(inner):
+            if not value[0]:
+                return None
+            content = encode(inner, value[1])
+            return [content] if isinstance(inner, t.Option) else content
+        case t.Set(element) | t.Bag(element):
+            return _sort(encode(element, one) for one in value)
+        case t.Record() if member := t.element_of(of):
+            return encode(t.Set(member), value[1])
+        case t.Seq(element):
+            return [encode(element, one) for one in value]
+        case t.Tuple(items):
+            return [encode(item, one) for item, one in zip(items, value[1:], strict=True)]
+        case t.Map(key):
+            entries: Iterable[tuple[t.Value, t.Value]] = zip(t.values(key), value, strict=True)
+            if t.is_partial(of):
+                entries = ((k, entry[1]) for k, entry in entries if entry[0])
+            content = _find_content_type(of)
+            return _build_map(of, [[encode(key, k), encode(content, v)] for k, v in entries])
+        case t.Record() | t.Message():
+            name, fields = t.cases(of)[value[0]]
+            given = dict(zip((field for field, _ in fields), value[1:], strict=True))
+            data = {field: encode(one, given[field]) for field, one in name_fields(fields).items()}
+            return data if isinstance(of, t.Record) else {"name": name, "fields": data}
+        case _:
+            return show(of, value)
+
+
+def normalise(of: t.Type, data: Any, path: str) -> Any:
+    """Return the canonical form of the JSON at `path` in an answer. Raises `BadValue`.
+
+    A number or a length beyond the type's range is accepted, and then differs from the spec's value.
+    """
+    match of:
+        case t.Bool():
+            return expect(data, bool, path)
+        case t.Int() if _is_large(of):
+            if type(data) is int or (isinstance(data, str) and _DECIMAL.fullmatch(data)):
+                return str(data)
+            raise _report_form(path, "an integer in a string", data)
+        case t.Int():
+            return expect(data, int, path)
+        case t.Option(inner):
+            if data is None:
+                return None
+            is_nested = isinstance(inner, t.Option)
+            return normalise(t.Tuple((inner,)) if is_nested else inner, data, path)
+        case t.Set(element):
+            members = normalise(t.Bag(element), data, path)
+            _reject_repeats(members, path)
+            return members
+        case t.Record() if member := t.element_of(of):
+            return normalise(t.Set(member), data, path)
+        case t.Bag(element):
+            return _sort(normalise(t.Seq(element), data, path))
+        case t.Seq(element):
+            elements = enumerate(expect(data, list, path))
+            return [normalise(element, one, f"{path}[{n}]") for n, one in elements]
+        case t.Tuple(items):
+            if not isinstance(data, list) or len(data) != len(items):
+                raise _report_form(path, f"an array of length {len(items)}", data)
+            return [normalise(item, data[n], f"{path}[{n}]") for n, item in enumerate(items)]
+        case t.Map():
+            return _normalise_map(of, data, path)
+        case t.Record(_, fields):
+            return normalise_fields(dict(fields), data, path)
+        case t.Message(kinds):
+            cases = {kind.name: name_fields(kind.fields) for kind in kinds}
+            given = expect_keys(data, ("name", "fields"), path)
+            name = expect_name(given.get("name"), cases, f"{path}.name")
+            content = normalise_fields(cases[name], given.get("fields"), f"{path}.fields")
+            return {"name": name, "fields": content}
+        case _:
+            return expect_name(data, [show(of, one) for one in t.values(of)], path)
+
+
+def normalise_fields(types: Mapping[str, t.Type], data: Any, path: str) -> dict[str, Any]:
+    """Return the canonical form of an object with exactly these fields. Raises `BadValue`."""
+    given = expect_keys(data, types, path)
+    for name in types:
+        if name not in given:
+            raise BadValue(f"`{path}` lacks `{name}`")
+    return {name: normalise(of, given[name], f"{path}.{name}") for name, of in types.items()}
+
+
+def expect(data: Any, kind: type, path: str) -> Any:
+    """Return data of a JSON type. As Go writes it, `null` is an empty array or object. Raises `BadValue`."""
+    if data is None and kind in (list, dict):
+        return kind()
+    if type(data) is not kind:
+        words = {bool: "true or false", int: "an integer", str: "a string", list: "an array"}
+        raise _report_form(path, words.get(kind, "an object"), data)
+    return data
+
+
+def expect_keys(data: Any, known: Collection[str], path: str) -> dict[str, Any]:
+    """Return an object that has only known keys. Raises `BadValue`."""
+    given: dict[str, Any] = expect(data, dict, path)
+    for key in given:
+        if key not in known:
+            place = f"`{path}`" if path else "it"
+            raise BadValue(f"{place} has the unknown key {quote(key)}; {_advise(key, known)}")
+    return given
+
+
+def expect_name(data: Any, known: Collection[str], path: str) -> str:
+    """Return a string that is one of the known names. Raises `BadValue`."""
+    name: str = expect(data, str, path)
+    if name not in known:
+        raise BadValue(f"`{path}` is the unknown name {quote(name)}; {_advise(name, known)}")
+    return name
+
+
+def quote(data: Any) -> str:
+    """Return JSON data as one line of printable text, shortened for a message."""
+    return shorten(json.dumps(data))
+
+
+def shorten(text: str) -> str:
+    """Cut a line that is too long for a message."""
+    return text if len(text) <= _QUOTED_LENGTH else f"{text[:_QUOTED_LENGTH]}…"
+
+
+def _advise(name: str, known: Collection[str]) -> str:
+    return did_you_mean(shorten(name), known) or f"expected: {shorten(', '.join(known)) or 'none'}"
+
+
+def _report_form(path: str, form: str, data: Any) -> BadValue:
+    return BadValue(f"`{path}` must be {form}, not {quote(data)}")
+
+
+def _is_large(of: t.Int) -> bool:
+    return max(-of.low, of.high) > _SAFE
+
+
+def _sort(elements: Iterable[Any]) -> list[Any]:
+    """Put integers in their own order, and other values in that of their text."""
+    return sorted(elements, key=lambda one: (one, "") if type(one) is int else (0, json.dumps(one)))
+
+
+def _reject_repeats(ordered: list[Any], path: str) -> None:
+    for one, following in pairwise(ordered):
+        if one == following:
+            raise BadValue(f"`{path}` has {quote(one)} twice")
+
+
+def _find_content_type(of: t.Map) -> t.Type:
+    return t.parts(of.value)[0] if t.is_partial(of) else of.value
+
+
+def _build_map(of: t.Map, pairs: list[list[Any]]) -> Any:
+    if isinstance(of.key, t.SCALARS):
+        return {_write_key(key): value for key, value in pairs}
+    return _sort(pairs)
+
+
+def _write_key(key: Any) -> str:
+    return key if isinstance(key, str) else json.dumps(key)
+
+
+def _normalise_map(of: t.Map, data: Any, path: str) -> Any:
+    content, keys = _find_content_type(of), [encode(of.key, key) for key in t.values(of.key)]
+    if isinstance(of.key, t.SCALARS):
+        names = dict.fromkeys(map(_write_key, keys))
+        given = expect_keys(data, names, path)
+        present = [name for name in names if name in given or not t.is_partial(of)]
+        return normalise_fields(dict.fromkeys(present, content), given, path)
+    pairs = _sort(normalise(t.Seq(t.Tuple((of.key, content))), data, path))
+    found = _sort(key for key, _ in pairs)
+    _reject_repeats(found, path)
+    if len(found) < len(keys) and not t.is_partial(of):
+        raise BadValue(f"`{path}` lacks {quote(next(key for key in keys if key not in found))}")
+    return pairs

@@ -1,0 +1,165 @@
+"""`drive`"""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Sequence
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+import click
+
+from dsmc.cli.help import SectionedCommand
+from dsmc.cli.options import (
+    JSON,
+    LIMIT,
+    MAX_MEMORY,
+    MAX_TIME,
+    OK,
+    OUT,
+    SURPRISE,
+    Duration,
+    models,
+)
+from dsmc.cli.pictures import TRACE_FORMAT, update_traces
+from dsmc.cli.running import Reporter, each
+from dsmc.cli.viewing import page_options
+from dsmc.engine.stop import stop_of
+
+if TYPE_CHECKING:
+    from dsmc.analyses.testgen.external.api import DriveReport
+    from dsmc.frontend.project import Job
+    from dsmc.reports.cases import Case
+
+
+def _split_names(_: click.Context, __: click.Parameter, lists: Sequence[str]) -> tuple[str, ...]:
+    return tuple(name.strip() for text in lists for name in text.split(","))
+
+
+@click.command(cls=SectionedCommand)
+@models
+@click.argument("command", nargs=-1, required=True, metavar="-- COMMAND...")
+@click.option(
+    "--role",
+    "roles",
+    multiple=True,
+    callback=_split_names,
+    metavar="NAMES",
+    help="The roles that the program implements; the spec plays the others. Default: all.",
+)
+@click.option(
+    "--ignore",
+    multiple=True,
+    callback=_split_names,
+    metavar="NAMES",
+    help="Messages and events that are not compared.",
+)
+@click.option(
+    "--runs",
+    type=click.IntRange(1),
+    default=300,
+    show_default=True,
+    metavar="N",
+    help="Maximum number of runs. The test ends earlier once they cover nothing new.",
+)
+@click.option(
+    "--depth",
+    type=click.IntRange(1, 1 << 31),
+    default=60,
+    show_default=True,
+    metavar="D",
+    help="Maximum number of steps per run.",
+)
+@click.option(
+    "--seed",
+    type=int,
+    default=0,
+    show_default=True,
+    metavar="S",
+    help="Random seed. The same seed reproduces the same runs.",
+)
+@click.option(
+    "--start-timeout",
+    type=Duration(0, min_open=True),
+    default=60,
+    show_default=True,
+    metavar="TIME",
+    help="Time for the program's first answer, which may include its compilation.",
+)
+@click.option(
+    "--step-timeout",
+    type=Duration(0, min_open=True),
+    default=10,
+    show_default=True,
+    metavar="TIME",
+    help="Time for each later answer.",
+)
+@MAX_TIME
+@MAX_MEMORY
+@OUT
+@TRACE_FORMAT
+@page_options
+@click.option(
+    "--junit",
+    type=click.Path(path_type=Path, dir_okay=False),
+    metavar="FILE",
+    help="Write a JUnit XML report to FILE.",
+)
+@JSON
+def drive(
+    jobs: Sequence[Job],
+    command: tuple[str, ...],
+    roles: tuple[str, ...],
+    ignore: tuple[str, ...],
+    runs: int,
+    depth: int,
+    seed: int,
+    start_timeout: float,
+    step_timeout: float,
+    out: Path | None,
+    junit: Path | None,
+    as_json: bool,
+    **_: object,
+) -> None:
+    """Test a program in any language against the spec in FILE.
+
+    dsmc starts COMMAND without a shell, sends it the steps of runs as lines of JSON, and compares its
+    answers with the spec. `dsmc manual drive` describes the protocol. Exits with 0 if the program
+    conforms, 1 if it differs, 2 if it breaks the protocol, and 3 at a limit.
+    """
+    from dsmc.analyses.testgen.external import api
+    from dsmc.analyses.testgen.external.protocol import Timeouts
+    from dsmc.base.diagnostics import Mistakes
+    from dsmc.cli.process.progress import progress
+    from dsmc.engine.simulate import Plan
+    from dsmc.reports.cases import build_error_case
+    from dsmc.reports.commands.drive import build_case, build_data, build_document, get_basis
+    from dsmc.reports.junit import write_junit_file
+
+    target = api.Target(command, roles, ignore, Timeouts(start_timeout, step_timeout))
+    cases: list[Case] = []
+
+    def test(job: Job) -> DriveReport:
+        try:
+            with progress(job.name or job.path.stem) as watch:
+                report = api.drive(job, target, Plan(runs, depth, seed), watch)
+        except Mistakes as mistakes:
+            cases.append(build_error_case(job, mistakes))
+            raise
+        except (KeyboardInterrupt, MemoryError) as stop:
+            cases.append(build_error_case(job, stop_of(stop)))
+            raise
+        if junit:
+            cases.append(build_case(report))
+        return report
+
+    reporter = Reporter(build_document, build_data, as_json, out, update_traces)
+    try:
+        sys.exit(each(jobs, test, _choose_code, reporter, get_basis))
+    finally:
+        if junit:
+            write_junit_file(junit, cases)
+
+
+def _choose_code(report: DriveReport) -> int:
+    return SURPRISE if report.trace else LIMIT if report.stopped else OK

@@ -1,0 +1,108 @@
+"""The outputs of `drive`."""
+
+from __future__ import annotations
+
+import shlex
+from typing import Any
+
+import click
+
+from dsmc.analyses.testgen.external.api import DriveReport
+from dsmc.analyses.testgen.external.protocol import VERSION
+from dsmc.base.escaping import show_controls
+from dsmc.base.plurals import many
+from dsmc.base.source import NOWHERE
+from dsmc.engine.outcome import Verdict
+from dsmc.reports.basis import Basis
+from dsmc.reports.cases import UNDECIDED, Case, Finding, Status
+from dsmc.reports.document import Alert, Cell, Document, Table, title
+from dsmc.reports.text import render_text
+from dsmc.traces.render.json import as_data as trace_data
+
+FORMAT = "dsmc-drive-1"
+_WORDS = {Verdict.HOLDS: "conforms", Verdict.VIOLATED: "differs", Verdict.UNKNOWN: "unknown"}
+_COLOURS = {Verdict.HOLDS: "green", Verdict.VIOLATED: "red", Verdict.UNKNOWN: "yellow"}
+_STATUSES = {
+    Verdict.HOLDS: Status.PASSED,
+    Verdict.VIOLATED: Status.FAILED,
+    Verdict.UNKNOWN: Status.UNKNOWN,
+}
+#: The keys of `DriveReport.compared`, and the noun for each.
+_COMPARED = {"messages": "message", "events": "event", "variables": "value", "results": "result"}
+
+
+def build_document(report: DriveReport) -> Document:
+    """Return the mismatch if there is one, the verdict, and what was compared and covered."""
+    verdict, plan, target = report.verdict, report.plan, report.target
+    counts = [
+        many(report.compared[k], noun) for k, noun in _COMPARED.items() if k in report.compared
+    ]
+    notes: list[str | Alert] = [
+        show_controls(f"program: {shlex.join(target.command)}"),
+        f"{many(report.runs, 'run')} of up to {many(plan.depth, 'step')} passed (seed {plan.seed}),"
+        f" with {many(report.calls, 'call')}, in {report.seconds:.2f} s",
+    ]
+    if counts:
+        notes.append(f"compared: {', '.join(counts)}")
+    if target.ignore:
+        notes.append(f"not compared: {', '.join(target.ignore)}")
+    if not report.trace:
+        places = (f"{one.sort.value} `{one.name}` at {one.span}" for one in report.uncovered)
+        notes += (Alert(f"not covered: {place}", "yellow") for place in places)
+    text = click.style(_WORDS[verdict], fg=_COLOURS[verdict]) + _qualify_verdict(report)
+    cell = Cell(text, verdict.value, report.results[0] if report.trace else None)
+    table = Table(("roles", "verdict"), [(", ".join(target.roles), cell)], is_list=True)
+    traces = [report.trace] if report.trace else []
+    return Document(title(report), table, notes, traces, summary=Cell(text, verdict.value))
+
+
+def build_data(report: DriveReport) -> dict[str, Any]:
+    """Return the JSON report, as docs/design/formats.md describes it."""
+    return {
+        "format": FORMAT,
+        "file": str(report.job.path),
+        "spec": report.system.title,
+        "model": report.job.name,
+        "as_expected": report.verdict is Verdict.HOLDS,
+        "verdict": _WORDS[report.verdict],
+        "stopped": report.stopped,
+        "protocol": VERSION,
+        "command": list(report.target.command),
+        "roles": list(report.target.roles),
+        "ignore": list(report.target.ignore),
+        "seed": report.plan.seed,
+        "depth": report.plan.depth,
+        "runs": report.runs,
+        "calls": report.calls,
+        "compared": {key: report.compared.get(key, 0) for key in _COMPARED},
+        "uncovered": [
+            {"name": one.name, "file": one.span.source.name, "line": one.span.line}
+            for one in report.uncovered
+        ],
+        "seconds": report.seconds,
+        "trace": report.trace and trace_data(report.trace),
+    }
+
+
+def get_basis(report: DriveReport) -> Basis:
+    """Return the constants and faults of the test."""
+    return Basis(report.configuration)
+
+
+def build_case(report: DriveReport) -> Case:
+    """Return the test case for JUnit."""
+    message = _WORDS[report.verdict] + _qualify_verdict(report)
+    finding = Finding(UNDECIDED, message, NOWHERE)
+    if report.trace:
+        detail = "\n".join(report.trace.reasons)
+        finding = Finding("mismatch", report.trace.headline, NOWHERE, detail=detail)
+    job, status = report.job, _STATUSES[report.verdict]
+    text = render_text(build_document(report), get_basis(report))
+    return Case(job.path, job.name, status, (finding,), seconds=report.seconds, text=text)
+
+
+def _qualify_verdict(report: DriveReport) -> str:
+    if report.trace:
+        note = report.stopped and f" (not fully minimised: {report.stopped})"
+        return f" in step {report.trace.length}{note}"
+    return report.stopped and f" ({report.stopped})"

@@ -1,0 +1,129 @@
+"""The shipped programs in Go and JavaScript, as real processes, and the manual's exchange."""
+
+import json
+import os
+import shutil
+import subprocess
+from pathlib import Path
+
+import pytest
+
+from dsmc.cli.shipped_examples import copy_examples
+from tests.analyses.drive.conftest import run
+from tests.support.common import ROOT
+from tests.support.manual import find_blocks
+
+COMMIT, RAFT = ROOT / "specs/guide/atomic_commit.dsm", ROOT / "specs/etcd_raft.dsm"
+DRIVERS = ROOT / "specs/drivers"
+GOPATH = Path("/usr/share/gocode")
+
+needs_go = pytest.mark.skipif(not shutil.which("go"), reason="Go is not installed")
+needs_node = pytest.mark.skipif(not shutil.which("node"), reason="Node.js is not installed")
+needs_raft = pytest.mark.skipif(
+    not (GOPATH / "src/go.etcd.io/etcd/raft").is_dir(),
+    reason="golang-etcd-server-dev is not installed",
+)
+
+
+def build(source, folder, *edits):
+    """Return the command of a shipped program, after replacing some of its text."""
+    text = (DRIVERS / source).read_text(encoding="utf-8")
+    for old, new in edits:
+        assert text.count(old) == 1
+        text = text.replace(old, new)
+    path = folder / Path(source).name
+    path.write_text(text, encoding="utf-8")
+    if path.suffix == ".js":
+        return ["node", path]
+    settings = {**os.environ, "GO111MODULE": "off", "GOPATH": str(GOPATH)}
+    subprocess.run(["go", "build", "-o", "program", path], cwd=folder, env=settings, check=True)
+    return [folder / "program"]
+
+
+def report(*words):
+    result = run("--json", *words)
+    (found,) = json.loads(result.stdout)
+    return result.exit_code, found
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "name", [pytest.param("go", marks=needs_go), pytest.param("js", marks=needs_node)]
+)
+def test_two_phase_commit_conforms(name, tmp_path):
+    command = build(f"atomic_commit/commit.{name}", tmp_path)
+    for options in ([], ["--role", "Coordinator"], ["--faults", "restart Participant at most 1"]):
+        code, found = report(COMMIT, *options, "--", *command)
+        assert (code, found["verdict"]) == (0, "conforms")
+        assert found["compared"]["messages"] > 100
+        assert options or found["uncovered"] == []
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("name", "line"),
+    [
+        pytest.param("go", "c.disk.Commit = commit", marks=needs_go),
+        pytest.param("js", "this.disk.commit = commit;", marks=needs_node),
+    ],
+)
+def test_an_unlogged_decision_is_found(name, line, tmp_path):
+    result = run(COMMIT, "--", *build(f"atomic_commit/commit.{name}", tmp_path, (line, "")))
+    assert result.exit_code == 1
+    assert "differs in step 7" in result.stdout
+    assert "spec: Coordinator sends Commit() to Participant.1" in result.stdout
+    assert "code: Coordinator sends Abort() to Participant.1" in result.stdout
+
+
+@pytest.mark.slow
+@needs_go
+@needs_raft
+def test_raft_conforms_under_loss_duplication_and_restarts(tmp_path):
+    command = build("etcd_raft/main.go", tmp_path)
+    code, found = report(RAFT, "-D", "TERMS=3", "--runs", 60, "--", *command)
+    assert (code, found["uncovered"]) == (0, [])
+    assert [fault.split()[0] for fault in found["faults"]] == ["restart", "lose", "duplicate"]
+
+
+@pytest.mark.slow
+@needs_go
+@needs_raft
+def test_raft_differs_if_its_vote_is_not_persisted(tmp_path):
+    edit = "s.disk.HardState = ready.HardState", "s.disk.HardState.Term = ready.HardState.Term"
+    command = build("etcd_raft/main.go", tmp_path, edit)
+    result = run(RAFT, "-D", "TERMS=3", "--out", tmp_path, "--", *command)
+    picture = (tmp_path / "etcd_raft/mismatch.svg").read_text(encoding="utf-8")
+    assert result.exit_code == 1
+    assert "differs from the spec in step 3" in picture
+    assert ".voted is null" in picture
+    assert all(line in result.stdout for line in find_blocks("drive", "text")[-1].splitlines())
+
+
+def read_exchange():
+    lines = [json.loads(line[2:]) for line in find_blocks("drive", "text")[0].splitlines()]
+    return lines[::2], lines[1::2]
+
+
+def test_dsmc_sends_the_requests_of_the_manual(program):
+    code = f"""
+requests, answers = {read_exchange()!r}
+def answer(r):
+    assert r == requests.pop(0), r
+    return answers.pop(0)
+"""
+    result = run(COMMIT, "--runs", 1, "--", *program(code, "assert not requests"))
+    assert result.exit_code == 0, result.output
+
+
+@needs_node
+def test_the_javascript_example_gives_the_answers_of_the_manual():
+    requests, answers = read_exchange()
+    text = "".join(f"{json.dumps(request)}\n" for request in requests)
+    command = ["node", DRIVERS / "atomic_commit/commit.js"]
+    done = subprocess.run(command, input=text, capture_output=True, text=True, check=True)
+    assert list(map(json.loads, done.stdout.splitlines())) == answers
+
+
+def test_the_programs_are_copied_with_their_specs(tmp_path):
+    copied = {path.name for path in copy_examples(["atomic_commit", "etcd_raft"], tmp_path)}
+    assert {"commit.go", "commit.js", "main.go"} <= copied
