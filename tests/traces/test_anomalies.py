@@ -12,6 +12,8 @@ from dsmc.checker.api import check, load
 from dsmc.cli import main
 from dsmc.histories.words import value as show_value
 from dsmc.traces.page.trace_view import view_trace
+from dsmc.traces.record.phrases import Phrase
+from dsmc.traces.record.terms import Form, Item, Term
 from dsmc.traces.render import OPTIONAL, RENDERERS, mermaid
 from dsmc.traces.wording import words
 from tests.support.common import ROOT
@@ -304,7 +306,8 @@ def test_shortened_labels_keep_the_outcome_and_mark_what_they_omit(tmp_path):
     trace = trace_of(tmp_path, text, "fifo_order")
     shown = texts(drawn(trace))
     assert {"the_first_of_two_rather_long_names not delivered", "Post(…)"} <= set(shown)
-    long = replace(trace.tags[0], text="put(a_long_key, Row(a_long_value)) refused")
+    arguments = [Item(Term(Form.ATOM, name)) for name in ("a_long_key", "a_rather_long_value")]
+    long = replace(trace.tags[0], text=Phrase(Term(Form.CASE, "put", tuple(arguments)), " refused"))
     assert "put(…) refused" in texts(drawn(replace(trace, tags=(long,))))
 
 

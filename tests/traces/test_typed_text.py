@@ -1,4 +1,4 @@
-"""Below rendering, traces read the parts of a phrase instead of its text, apart from `EXEMPT`."""
+"""Traces read the parts of a phrase and the syntax tree, never printed text, apart from `READERS`."""
 
 import ast
 import pickle
@@ -9,28 +9,68 @@ from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.source import Source, Span
 from dsmc.checker.api import Options, check, compile_job, load
 from dsmc.frontend.syntax.spans import join_lines
+from dsmc.traces.record.phrases import Phrase, StepRef
 from dsmc.traces.record.terms import Shown, expand
 from dsmc.traces.story.build import build_story
 from dsmc.traces.wording.branches import describe_test
 from tests.support.common import ROOT
+from tests.traces.conftest import BUILDERS
 
 TRACES = ROOT / "dsmc/traces"
 #: The methods that search a string or take it apart.
 SEARCHES = {
     *"startswith endswith partition rpartition split rsplit splitlines removeprefix".split(),
-    *"removesuffix strip lstrip rstrip find rfind rindex replace translate".split(),
+    *"removesuffix strip lstrip rstrip rfind rindex replace translate".split(),
     *"isalnum isalpha isdigit isspace isidentifier".split(),
 }
-#: The code that may use them, and what it reads.
-EXEMPT = {
-    "render/": "wraps and serialises text",
-    "page/document.py": "highlights source code",
-    "page/names.py": "spells the name of a generated variable with spaces",
-    "story/excerpts.py:_list_words": "a doc comment",
-    "wording/witness.py:_quote_if_long": "escapes text",
-    "wording/words.py:summarise": "a doc comment",
-    "wording/words.py:_quote_claim": "a doc comment",
+#: The ways to lex or parse a string. The syntax of a span comes from `dsmc.frontend.syntax.spans`.
+LEXERS = {"tokenize", "parse", "Source", "DsmLexer"}
+#: The only functions that may read a string, by the reason why none can change what a trace states.
+READERS = {
+    "They wrap finished text, and change only its white space and where it is cut": {
+        "render/diagram.py:write_legend",
+        "render/frame.py:_VALUE",
+        "render/frame.py:frame",
+        "render/frame.py:indent_text",
+        "render/frame.py:wrap_values",
+        "render/history_text.py:line",
+        "render/layout.py:_is_cut",
+        "render/layout.py:_wrap",
+        "render/mermaid.py:_join",
+        "render/text.py:_render",
+    },
+    "They escape finished text or a name for the place where it is printed": {
+        "page/names.py:name_variable",
+        "render/dot.py:_write_row",
+        "render/itf.py:_rename_for_python",
+        "render/pinned.py:render",
+        "wording/witness.py:_quote_if_long",
+    },
+    "Their input is no text of a trace, but prose without parts: a doc comment, an error message,"
+    " or the words of a history checker": {
+        "render/history_text.py:gloss_anomaly",
+        "render/history_text.py:list_details",
+        "render/history_text.py:listed",
+        "story/excerpts.py:_list_words",
+        "wording/words.py:_quote_claim",
+        "wording/words.py:summarise",
+    },
+    "They read a whole source file, to highlight it or to save a scenario": {
+        "page/document.py:highlight",
+        "scenarios/export.py:_compile",
+        "scenarios/export.py:_find_settings",
+        "scenarios/export.py:reproduces",
+    },
 }
+#: The code below `render/` that may use `str.join`, since its result is no phrase.
+PRINTERS = (
+    "record/phrases.py",
+    "record/terms.py",
+    "wording/beginning.py",
+    "wording/growth.py",
+    "wording/states.py",
+    "wording/words.py:summarise",
+)
 #: The fields of a trace that hold printed text.
 PRINTED = ("title", "plain_title", "sentence", "headline", "label", "was", "now")
 
@@ -41,6 +81,16 @@ def is_search(node):
             return True
         case ast.Import(names=names):
             return any(one.name == "fnmatch" or (one.name == "re" and one.asname) for one in names)
+        case ast.Call(func=ast.Name(name)):
+            return name in LEXERS
+        case ast.Call(func=ast.Attribute(attr="find"), args=[_] | [ast.Constant(), *_]):
+            return True
+        case ast.Attribute(value=ast.Constant()):
+            return False
+        case ast.Compare(left=ast.Constant(str(text)), ops=[ast.In() | ast.NotIn()]) if (
+            not text.isidentifier()
+        ):
+            return True
         case ast.Attribute(attr=name):
             return name in SEARCHES
         case ast.Compare(left=left, ops=[ast.In() | ast.NotIn()], comparators=[right]):
@@ -54,7 +104,7 @@ def is_search(node):
 
 def is_text(node):
     """Is it certainly a string: an f-string, or a field of a trace that holds text?"""
-    is_field = isinstance(node, ast.Attribute) and node.attr in (*PRINTED, "text", "name")
+    is_field = isinstance(node, ast.Attribute) and node.attr in (*PRINTED, "text", "name", "code")
     return is_field or isinstance(node, ast.JoinedStr)
 
 
@@ -63,10 +113,30 @@ def is_name(node):
     return all(part.value == "." for part in node.values if isinstance(part, ast.Constant))
 
 
-def list_searchers(source):
-    """Return the top-level definitions that search a string."""
-    found = [top for top in ast.parse(source).body if any(map(is_search, ast.walk(top)))]
-    return [getattr(top, "name", f"line {top.lineno}") for top in found]
+def is_plain_join(node):
+    match node:
+        case ast.Attribute(value=ast.Constant(str()) | ast.Name("str"), attr="join"):
+            return True
+        case ast.BinOp(left=ast.Constant(str()), op=ast.Mod()):
+            return True
+    return False
+
+
+def list_definitions(source, is_wanted=is_search):
+    """Return the functions, methods and top-level names whose code has a wanted node."""
+    tops = ast.parse(source).body
+    parts = [one for top in tops for one in (top.body if isinstance(top, ast.ClassDef) else [top])]
+    found = [one for one in parts if any(map(is_wanted, ast.walk(one)))]
+    return [getattr(one, "name", None) or ast.unparse(one).partition(" =")[0] for one in found]
+
+
+def find_places(paths, is_wanted):
+    found = set()
+    for path in paths:
+        place = path.relative_to(TRACES if TRACES in path.parents else ROOT).as_posix()
+        names = list_definitions(path.read_text("utf-8"), is_wanted)
+        found.update(f"{place}:{name}" for name in names)
+    return found
 
 
 @pytest.mark.parametrize(
@@ -85,19 +155,37 @@ def list_searchers(source):
         "step.title[:3]",
         "[char for char in message.label]",
         "takewhile(str.isalnum, text)",
+        'code.find("(")',
+        "tokenize(source)",
+        'Source("", code)',
+        '" " in code',
+        "operand.code[:-1]",
     ],
 )
 def test_the_guard_finds_a_planted_search(breach):
-    assert list_searchers(f"def planted():\n    {breach}") == ["planted"]
+    assert list_definitions(f"def planted():\n    {breach}") == ["planted"]
 
 
-def test_no_module_below_rendering_searches_text():
-    found = set()
-    for path in [*TRACES.rglob("*.py"), ROOT / "dsmc/analyses/explorer/guards.py"]:
-        place = path.relative_to(TRACES if TRACES in path.parents else ROOT).as_posix()
-        found.update(f"{place}:{name}" for name in list_searchers(path.read_text("utf-8")))
-    assert {one for one in found if not one.startswith(tuple(EXEMPT))} == set()
-    assert all(any(one.startswith(exempt) for one in found) for exempt in EXEMPT)
+def test_only_the_listed_functions_read_text():
+    paths = [*TRACES.rglob("*.py"), ROOT / "dsmc/analyses/explorer/guards.py"]
+    assert find_places(paths, is_search) == set().union(*READERS.values())
+
+
+def test_phrases_are_not_joined_as_strings():
+    """`str.join` and `%` call no method of a phrase, so the fixture `lost_parts` cannot see them."""
+    paths = [path for path in TRACES.rglob("*.py") if str(path).startswith(BUILDERS)]
+    found = find_places(paths, is_plain_join)
+    assert {one for one in found if not one.startswith(PRINTERS)} == set()
+    assert all(any(one.startswith(printer) for one in found) for printer in PRINTERS)
+
+
+@pytest.mark.parametrize("loss", ['f"{text}"', '"{}".format(text)', 'text + "."', '"at " + text'])
+def test_a_planted_loss_of_parts_is_found(lost_parts, loss):
+    place = str(TRACES / "wording/planted.py")
+    eval(compile(loss, place, "eval"), {"text": Phrase("plain")})
+    assert not lost_parts
+    eval(compile(loss, place, "eval"), {"text": Phrase(StepRef(1))})
+    assert lost_parts.pop() == f"{place}:1"
 
 
 def test_a_term_prints_as_its_value(spec):

@@ -7,14 +7,17 @@ from itertools import takewhile
 
 from dsmc.backends.python.machine import TracedStep
 from dsmc.base.frozen import replace
+from dsmc.frontend.prelude.library import is_prelude
+from dsmc.frontend.syntax import ast
+from dsmc.frontend.syntax.spans import find_expression, find_statement
 from dsmc.ir import system as y
 from dsmc.ir.names import split_qualified
 from dsmc.ir.show import show
 from dsmc.traces.explanation.races import find_race, has_faults, is_same_thread
 from dsmc.traces.explanation.replays import Replays
 from dsmc.traces.minimal.budget import Spent
-from dsmc.traces.record.code import write_title
-from dsmc.traces.record.components import list_failures
+from dsmc.traces.record.code import write_span, write_statement, write_title
+from dsmc.traces.record.components import describe_operations, list_failures, list_operations
 from dsmc.traces.record.data import AnyTrace, Step, TraceData
 from dsmc.traces.record.findings import Failure, Finding, Unfinished
 from dsmc.traces.record.phrases import Name, select
@@ -61,7 +64,7 @@ def _test_pending(trace: TraceData, replays: Replays, pending: TracedStep) -> Un
         if outcome and outcome.is_harmless and (thread or not outcome.skipped):
             if replays.erases_witness(pending, n) or not replays.ends_well(outcome):
                 return None
-            return Unfinished(n, write_title(origin), begun.lane, since)
+            return Unfinished(n, write_statement(origin), begun.lane, since)
     return None
 
 
@@ -77,12 +80,14 @@ def mark_interrupted(trace: AnyTrace, replays: Replays) -> AnyTrace:
         for step in (one for one in trace.steps[1:] if one.crashed and not one.is_interrupted):
             begun = {one.thread for one in steps[: step.number] if one.lane in step.crashed}
             statements = (
-                _quote_statement(one.action.origin)
+                _describe_pending(trace, one, step.number)
                 for one in replays.list_pending(step.number)
                 if find_thread(trace.execution.system, one) in begun - {None}
                 if _is_on_node(trace, one, step.crashed[0]) and not one.action.origin.starts
             )
-            steps[step.number] = replace(step, prevents=tuple(dict.fromkeys(statements)))
+            steps[step.number] = replace(
+                step, prevents=tuple(dict.fromkeys(filter(None, statements)))
+            )
     return replace(trace, steps=tuple(steps))
 
 
@@ -105,9 +110,24 @@ def _list_erased(trace: TraceData, step: Step) -> tuple[str, ...]:
     return tuple(dict.fromkeys(name for name in names if not split_qualified(name)[0]))
 
 
-def _quote_statement(origin: y.Origin) -> str:
-    """Return the title of a statement, with its body if that is on the same line."""
-    return write_title(origin)
+def _describe_pending(trace: TraceData, pending: TracedStep, number: int) -> str:
+    """Return the statement that a thread could run in place of a step, with its body if that is on the
+    same line. A component's own step has no statement, and is described by its operations, if any.
+    """
+    assert trace.execution is not None
+    origin, span = pending.action.origin, pending.action.origin.span
+    if is_prelude(span.source) or isinstance(find_expression(span), ast.Ident | ast.Pattern):
+        before = trace.states[number - 1]
+        operations = list_operations(trace.execution.system, pending, before, None)
+        return describe_operations(one for one in operations if not one.is_bookkeeping)
+    if origin.construct is y.Construct.LOOP_END:
+        return ""
+    is_test = isinstance(
+        find_statement(span), ast.IfStatement | ast.WhileStatement | ast.ForStatement
+    )
+    if is_test and span.source.position(span.end)[0] == span.line:
+        return write_title(origin, write_span(span))
+    return write_statement(origin)
 
 
 def _is_on_node(trace: TraceData, step: TracedStep, lane: int) -> bool:

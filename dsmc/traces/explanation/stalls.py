@@ -13,6 +13,7 @@ from dsmc.ir.faults import FAULTS
 from dsmc.ir.show import show
 from dsmc.traces.explanation.replays import Replays
 from dsmc.traces.minimal.budget import Spent
+from dsmc.traces.record.code import write_statement
 from dsmc.traces.record.data import TraceData
 from dsmc.traces.record.findings import Stall
 
@@ -32,7 +33,7 @@ def find_stall(trace: TraceData, machine: PythonMachine, replays: Replays) -> St
             plan = run.hurry(number, nodes)
             outcome = replays.run(number, plan) if plan else None
             if outcome and replays.ends_well(outcome):
-                return Stall(number, tuple(nodes), stalled.action.origin.title)
+                return Stall(number, tuple(nodes), write_statement(stalled.action.origin))
     return None
 
 

@@ -184,6 +184,13 @@ class Tracer(Interpreter[_Path]):
         targets = sorted(s.assigned(action.body) - self._ignored)
         return [Access(sources), *(Access(sources, Location(name)) for name in targets)]
 
+    def can_change(self, block: s.Block, state: Values, names: Values) -> bool:
+        """Is a path through some code known to complete and change the state?"""
+        with suppress(RangeError, RecursionError):
+            ends = islice(self.run(block, _Path(state, names)), _MAX_PATHS)
+            return any(end.state != state for end in ends)
+        return False
+
     def execute(self, statement: s.Statement, at: _Path) -> Ends[_Path]:
         """Also record what marks, assertions and the domains of loops and choices read."""
         poll()

@@ -7,7 +7,7 @@ from collections.abc import Mapping
 from dsmc.base.source import NOWHERE, Span
 from dsmc.frontend.lower.flow.titles import LONG_BLOCK
 from dsmc.frontend.syntax import ast
-from dsmc.frontend.syntax.spans import find_head, list_syntax
+from dsmc.frontend.syntax.spans import find_expression, find_head, list_syntax
 from dsmc.ir import expr as x
 from dsmc.ir.system import Construct, Kind, Origin
 from dsmc.traces.record.phrases import Code, Part, Phrase, fill, join, list_parts, select
@@ -43,8 +43,24 @@ def reads_old_state(e: x.Expr) -> bool:
 
 def write_code(origin: Origin) -> Code:
     """Return the name of an action, or the statement of a thread without its blocks."""
-    span = origin.span if origin.kind is Kind.STEP and origin.text != LONG_BLOCK else NOWHERE
-    return Code(span if origin.construct is Construct.ATOMIC else find_head(span), origin.text)
+    if origin.kind is not Kind.STEP or origin.text == LONG_BLOCK:
+        return Code(NOWHERE, origin.text)
+    syntax = find_expression(origin.span)
+    is_block = isinstance(syntax, ast.Atomic) and origin.construct is Construct.ATOMIC
+    if is_block or isinstance(syntax, ast.AssertStatement):  # lowering cuts a string at `#`
+        return Code(origin.span)
+    return Code(find_head(origin.span), origin.text)
+
+
+def write_statement(origin: Origin) -> str:
+    """Return the title of a step that is not taken: a test or timed wait without its outcome."""
+    if origin.is_false_edge or origin.construct in (
+        Construct.LOOP_END,
+        Construct.WAIT,
+        Construct.WAKE,
+    ):
+        return write_title(origin, write_span(find_head(origin.span)))
+    return write_title(origin)
 
 
 def write_title(origin: Origin, text: str = "") -> str:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dsmc.traces.record.data import Cut, Lane
+from dsmc.traces.record.phrases import Phrase, fill, join
 
 Pairs = frozenset[tuple[int, int]]
 
@@ -10,15 +11,17 @@ Pairs = frozenset[tuple[int, int]]
 def cut(lanes: tuple[Lane, ...], pairs: Pairs) -> Cut:
     """`{A, B} | {C}`; `{A} ↛ {B}` if only one direction is cut; else pair by pair."""
     groups = _alike(len(lanes), pairs)
-    named = ["{" + ", ".join(lanes[n].name for n in group) + "}" for group in groups]
+    named = [Phrase("{", join(", ", [lanes[n].name for n in group]), "}") for group in groups]
     ordered = tuple(sorted(pairs))
     if pairs and pairs == _between(groups):
-        return Cut(ordered, groups, " | ".join(named))
+        return Cut(ordered, groups, join(" | ", named))
     if len(groups) == 2:
         for one, other in ((0, 1), (1, 0)):
             if pairs == {(a, b) for a in groups[one] for b in groups[other]}:
-                return Cut(ordered, (), f"{named[one]} ↛ {named[other]}")
-    return Cut(ordered, (), ", ".join(f"{lanes[a].name} ↛ {lanes[b].name}" for a, b in ordered))
+                return Cut(ordered, (), fill("{} ↛ {}", named[one], named[other]))
+    return Cut(
+        ordered, (), join(", ", [fill("{} ↛ {}", lanes[a].name, lanes[b].name) for a, b in ordered])
+    )
 
 
 def _alike(count: int, pairs: Pairs) -> tuple[tuple[int, ...], ...]:

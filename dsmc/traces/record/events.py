@@ -14,7 +14,7 @@ from dsmc.ir import types as t
 from dsmc.ir.names import split_qualified
 from dsmc.traces.record.data import TraceData
 from dsmc.traces.record.phrases import Phrase, fill, join
-from dsmc.traces.record.terms import Shown
+from dsmc.traces.record.terms import Form, Shown, Term, expand
 
 #: The events of the initial state, and of each step.
 Story: TypeAlias = Sequence[Sequence[Event]]
@@ -113,13 +113,13 @@ class Entry(Frozen):
 
 
 @words.use_spec_notation()
-def _show_argument(of: t.Type, value: t.Value) -> str:
-    """Return a value as histories write it. It stays typed if a spec writes it in the same way."""
+def show_argument(of: t.Type, value: t.Value) -> Term:
+    """Return a value as histories write it. It keeps its structure if a spec writes it in the same way."""
     text = words.value(plain(of, value))
     while isinstance(of, t.Option) and value[0]:
         of, value = of.of, value[1]
-    typed = Phrase(Shown(of, value))
-    return typed if typed == text else text
+    shown = Shown(of, value)
+    return expand(shown) if str(shown) == text else Term(Form.ATOM, text, source=shown)
 
 
 def list_entries(story: Story) -> Iterator[Entry]:
@@ -130,7 +130,7 @@ def list_entries(story: Story) -> Iterator[Entry]:
             if history and event.kind in (*OPERATION_KINDS, DOES):
                 node, _, *args = map(plain, event.types, event.values)
                 lane = event.values[0] if isinstance(event.types[0], t.NodeId) else None
-                texts = tuple(map(_show_argument, event.types[2:], event.values[2:]))
+                texts = tuple(map(Phrase, map(show_argument, event.types[2:], event.values[2:])))
                 thread = event.values[1]
                 yield Entry(
                     step, lane, node, thread, event.kind, history, method, tuple(args), texts

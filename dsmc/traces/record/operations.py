@@ -17,7 +17,9 @@ from dsmc.ir import types as t
 from dsmc.ir.history import History
 from dsmc.ir.names import split_qualified
 from dsmc.traces.record.data import CITED, CULPRIT, Bar, Tag
-from dsmc.traces.record.events import DOES, OPERATION_KINDS, Entry, Story
+from dsmc.traces.record.events import DOES, OPERATION_KINDS, Entry, Story, show_argument
+from dsmc.traces.record.phrases import Phrase, fill, join
+from dsmc.traces.record.terms import Form, Item, Term
 
 #: A node, and its thread that asks.
 Client: TypeAlias = tuple[int, int]
@@ -32,7 +34,8 @@ class Recording:
         self._time = 0
         #: For each node with operations, its crashes since the first.
         self._lives: dict[int, int] = {}
-        self._calls: list[str] = []
+        self._calls: list[Term] = []
+        self._outcomes: dict[int, str] = {}
         self.operations: list[Operation] = []
         self.bars: list[Bar] = []
         self.methods: list[str] = []  # as the spec calls them
@@ -49,6 +52,7 @@ class Recording:
         self._time += 1
         node, thread = client = event.values[0], event.values[1]
         what = build_event(self._history, event.kind, method, event.types, event.values)
+        args = list(map(show_argument, event.types[2:], event.values[2:]))
         if event.kind == "begin":
             lane = node if isinstance(event.types[0], t.NodeId) else None
             name = "" if lane is None else name_client(plain(event.types[0], node), thread)
@@ -61,8 +65,7 @@ class Recording:
             self._open[client] = one.id
             self.operations.append(one)
             self.methods.append(method)
-            args = ", ".join(map(words.value, map(plain, event.types[2:], event.values[2:])))
-            self._calls.append(f"{method}({args})" if args else method)
+            self._calls.append(Term(Form.CASE, method, tuple(map(Item, args))))
             self.bars.append(Bar(lane, _describe(one), number, None))
         elif client in self._open:
             one = self.operations[self._open.pop(client)]
@@ -70,7 +73,7 @@ class Recording:
                 one = replace(one, result=what.value, status=Status.OK, returned=self._time)
             elif event.kind == "refused":
                 one = replace(one, status=Status.FAIL, returned=self._time)
-            self.operations[one.id] = one
+            self.operations[one.id], self._outcomes[one.id] = one, _describe_outcome(one, args)
             self.bars[one.id] = replace(self.bars[one.id], text=_describe(one), ended=number)
 
     def emphasise(self, breach: Breach) -> list[int]:
@@ -84,17 +87,19 @@ class Recording:
     def describe_call(self, number: int) -> str:
         """Return an operation with its client and result: `Client.1's get(0) → 5`."""
         one = self.operations[number]
-        result = f" {_describe_outcome(one)}" if one.result not in (None, PENDING) else ""
-        return f"{one.session or 'the client'}'s {self._calls[number]}{result}"
+        result = self._outcomes[number] if one.result not in (None, PENDING) else ""
+        return join(" ", [f"{one.session or 'the client'}'s", self._calls[number], result])
 
     def list_tags(self, *, numbered: bool = False) -> Iterator[Tag]:
         """A label at each invocation and response, with the emphasis of its bar."""
         for one, bar in zip(self.operations, self.bars, strict=True):
-            call = f"#{one.id} " * numbered + self._calls[one.id]
+            call = Phrase(f"#{one.id} " * numbered, self._calls[one.id])
             if bar.ended != bar.begun:
                 yield Tag(bar.begun, bar.lane, call, bar.emphasis)
             if bar.ended is not None:
-                yield Tag(bar.ended, bar.lane, f"{call} {_describe_outcome(one)}", bar.emphasis)
+                yield Tag(
+                    bar.ended, bar.lane, join(" ", [call, self._outcomes[one.id]]), bar.emphasis
+                )
 
 
 def name_client(node: object, thread: int) -> Name:
@@ -106,11 +111,12 @@ def _describe(one: Operation) -> str:
     return f"#{one.id} {words.operation(one)}"
 
 
-def _describe_outcome(one: Operation) -> str:
+def _describe_outcome(one: Operation, args: list[Term]) -> str:
     if one.status is not Status.OK:
         return "refused" if one.status is Status.FAIL else "abandoned"
     is_void = one.result is None and one.f not in ("read", "get", "dequeue")
-    return "done" if is_void else f"→ {words.value(one.result)}"
+    result = words.value(one.result)
+    return "done" if is_void else Phrase("→ ", next((a for a in args if str(a) == result), result))
 
 
 class Transaction(Frozen):
@@ -123,7 +129,7 @@ class Transaction(Frozen):
     def bar(self) -> Bar:
         """From its beginning to its outcome."""
         first, last = self.entries[0], self.entries[-1]
-        text = f"{self.name}: {', '.join(entry.label for entry in self.entries[1:])}"
+        text = fill("{}: {}", self.name, join(", ", [entry.label for entry in self.entries[1:]]))
         ended = last.step if last.method in ("commit", "abort") else None
         return Bar(first.lane, text, first.step, ended)
 

@@ -104,7 +104,7 @@ class Arrows:
         sent = f"sent in step {m.sent}" if m.sent else "sent at the start"
         ended = m.fate if m.ended is None else f"{m.fate} in step {m.ended}"
         ends = f"from {self._story.name_lane(m.source)} to {self._story.name_lane(m.receiver)}"
-        kind = f"message {FATES[m.fate]} {m.emphasis}".rstrip()
-        kind += " duplicate" * (m.copy_of is not None) + f" {m.forgery}" * bool(m.forgery)
+        marks = (FATES[m.fate], m.emphasis, "duplicate" * (m.copy_of is not None), m.forgery)
         parts = (*shapes, *self._mark(self._start(m), m.source))
-        return Group(kind, parts, f"message-{m.number}", f"{m.label} {ends}: {sent}, {ended}")
+        tooltip = f"{m.label} {ends}: {sent}, {ended}"
+        return Group("message", parts, f"message-{m.number}", tooltip, marks)

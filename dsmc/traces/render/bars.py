@@ -85,5 +85,5 @@ def draw_operations(layout: Layout) -> Iterator[Group]:
             last_tag = layout.ys[one.ended] + PITCH * (tags - 1)
             bottom = max(layout.follow_calls(one.ended, one.lane or 0), last_tag) + 12
         bar = Box(x - 12, top, 24, bottom - top, *BAR_LOOKS[one.emphasis], rounded=True)
-        kind = " ".join(filter(None, ("operation", "open" * (one.ended is None), one.emphasis)))
-        yield Group(kind, (bar,), tooltip=one.text)
+        marks = ("open" * (one.ended is None), one.emphasis)
+        yield Group("operation", (bar,), tooltip=one.text, marks=marks)

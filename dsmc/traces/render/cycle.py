@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dsmc.base.escaping import escape_dot as quote
 from dsmc.traces.record.data import Anomaly
-from dsmc.traces.render.cycle_panel import colour_dependency, list_accesses
+from dsmc.traces.render.cycle_panel import colour_dependency, label_dependency, list_accesses
 
 
 def render(guarantee: str, anomaly: Anomaly) -> str:
@@ -27,6 +27,6 @@ def render(guarantee: str, anomaly: Anomaly) -> str:
         label = quote(f"  {n}. {edge.kind}" + (f" (key {edge.key})  " if edge.key else "  "))
         colour = quote(colour_dependency(edge.kind))
         look = f"label={label}, color={colour}, fontcolor={colour}"
-        look += ", style=dashed" * edge.kind.endswith("rw")
+        look += ", style=dashed" * (label_dependency(edge.kind) == "rw")
         lines.append(f"  {nodes[edge.before]} -> {nodes[edge.after]} [{look}];")
     return "\n".join(lines) + "\n}\n"

@@ -20,7 +20,7 @@ from dsmc.traces.render.shapes import (
 )
 from dsmc.traces.story.styles import BLUE, GREEN, GREY, PALE, RED, WHITE, Style
 
-_COLOURS = {"ww": BLUE, "wr": GREEN, "rw": RED, "predicate rw": RED}
+_COLOURS = {"ww": BLUE, "wr": GREEN, "rw": RED}
 _ACCESSES = 12  # further accesses of a transaction are only counted
 _COLUMNS = 32  # of the label between two boxes
 _PAD = 14.0
@@ -28,9 +28,14 @@ _SMALL = Style(size=10)
 _CHAR = _SMALL.measure(" ")
 
 
+def label_dependency(kind: str) -> str:
+    """Return the short label of an edge."""
+    return "rw" if kind == "predicate rw" else kind
+
+
 def colour_dependency(kind: str) -> str:
     """The colour of an edge."""
-    return _COLOURS.get(kind, GREY)
+    return _COLOURS.get(label_dependency(kind), GREY)
 
 
 def list_accesses(accesses: tuple[str, ...]) -> list[str]:

@@ -9,7 +9,7 @@ from dsmc.base.frozen import replace
 from dsmc.traces.record.data import Tag, TraceData
 from dsmc.traces.render import bars
 from dsmc.traces.render.arrows import DOT, Arrows
-from dsmc.traces.render.cycle_panel import add_cycle, colour_dependency
+from dsmc.traces.render.cycle_panel import add_cycle, colour_dependency, label_dependency
 from dsmc.traces.render.frame import MARGIN, TOP, add_legend, draw_lane, frame
 from dsmc.traces.render.layout import GUTTER, RADIUS, Layout
 from dsmc.traces.render.routing import Router
@@ -146,7 +146,7 @@ def _draw_edges(layout: Layout) -> Iterator[Group]:
             Box(x, start - 1, right - x, 2, colour),
             Box(x, min(start, end) - 1, 2, abs(end - start) + 2, colour),
             Curve(connect((x, end), (right - TIP, end)), colour, width=2, tip=(right, end)),
-            Text(x + 5, label_y, edge.kind.split()[-1], Style(colour, bold=True, size=10)),
+            Text(x + 5, label_y, label_dependency(edge.kind), Style(colour, bold=True, size=10)),
         )
         yield Group(RACE if edge.kind == RACE else "dependency", shapes, tooltip=edge.because)
 
@@ -218,7 +218,7 @@ def _draw_end(layout: Layout) -> Iterator[Group]:
 
 def write_legend(story: Story, groups: Sequence[Group]) -> list[str]:
     """Return the key to the marks in some groups."""
-    kinds = {kind for group in groups for kind in group.kind.split()}
+    kinds = {kind for group in groups for kind in group.classes}
     colours = {arrow.colour for arrow in story.arrows if not arrow.is_hidden}
     kinds -= {kind for kind, colour in _ARROW_COLOURS.items() if colour not in colours}
     entries = ["time runs down", *filter(None, [story.clock])]

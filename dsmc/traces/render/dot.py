@@ -15,7 +15,9 @@ from typing import TypeVar, cast
 
 from dsmc.base.escaping import escape_dot, show_controls
 from dsmc.traces.record.data import Cut, TraceData
+from dsmc.traces.record.phrases import join
 from dsmc.traces.render.bars import BAR_LOOKS, TINTS
+from dsmc.traces.render.cycle_panel import label_dependency
 from dsmc.traces.render.diagram import colour_edge, draw_body, write_legend
 from dsmc.traces.render.layout import Layout
 from dsmc.traces.render.shapes import Box, Text
@@ -220,7 +222,7 @@ class _Graph:
                 y = self._layout.epilogue.y if tag.step is None else self._layout.ys[tag.step]
                 cell, (colour, fill, _) = self._locate(y, tag.lane or 0), TAG_LOOKS[tag.emphasis]
                 text = "" if cell in cells else self._nodes[cell].get("label", "")
-                line = Text(0, 0, f"{text}  {tag.text}".strip(), Style(colour))
+                line = Text(0, 0, join("  ", [str(text), tag.text]), Style(colour))
                 cells[cell] = cells.get(cell, "") + _write_row([line], 0, fill)
         for cell, rows in cells.items():
             self._nodes[cell] |= _style_table(rows)
@@ -322,7 +324,7 @@ class _Graph:
             colour = colour_edge(edge)
             column = self._text - 0.7 + 0.7 / (place + 2)
             data: Attributes = {
-                "xlabel": edge.kind.split()[-1],
+                "xlabel": label_dependency(edge.kind),
                 "fontcolor": colour,
                 "tooltip": edge.because,
             }

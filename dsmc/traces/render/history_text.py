@@ -68,14 +68,14 @@ def describe_keys(explanation: Explanation) -> list[str]:
     failing = [f"  key {words.value(key)}: {summary}" for key, summary in explanation.failing]
     lines = [f"It is violated for {len(failing)} of {explanation.keys} keys:", *_shorten(failing)]
     if explanation.undecided:
-        keys = _shorten([words.value(key) for key in explanation.undecided])
-        lines.append(f"Keys without a verdict: {', '.join(key.strip() for key in keys)}.")
+        keys = _shorten([words.value(key) for key in explanation.undecided], indent="")
+        lines.append(f"Keys without a verdict: {', '.join(keys)}.")
     return lines if failing else []
 
 
-def _shorten(rows: Sequence[str]) -> list[str]:
+def _shorten(rows: Sequence[str], indent: str = "  ") -> list[str]:
     rest = len(rows) - _SHOWN_ROWS
-    return [*rows[:_SHOWN_ROWS], *[f"  and {rest} more (--json lists all)"] * (rest > 0)]
+    return [*rows[:_SHOWN_ROWS], *[f"{indent}and {rest} more (--json lists all)"] * (rest > 0)]
 
 
 def _explain(verdict: Violated) -> list[str]:

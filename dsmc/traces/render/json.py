@@ -26,18 +26,18 @@ from dsmc.traces.record.data import (
 
 FORMAT = "dsmc-trace-1"
 #: The keys of each object. They are the names of its fields.
-_KEYS: dict[type, str] = {
-    Lane: "name role",
-    Change: "name was now owner ghost",
-    Message: "number kind text sender receiver sent ended fate copy_of forger replayed",
-    Bar: "lane text begun ended",
-    Cut: "pairs groups text",
-    Diagnosis: "name sentence details",
-    AbstractStep: "spec actions state hidden allowed",
+_KEYS: dict[type, list[str]] = {
+    Lane: "name role".split(),
+    Change: "name was now owner ghost".split(),
+    Message: "number kind text sender receiver sent ended fate copy_of forger replayed".split(),
+    Bar: "lane text begun ended".split(),
+    Cut: "pairs groups text".split(),
+    Diagnosis: "name sentence details".split(),
+    AbstractStep: "spec actions state hidden allowed".split(),
     Step: "number lane title sort fault action place sent received lost dropped changes labels"
-    " crashed restarted cut error said emits abstract",
-    Need: "fault steps most verdict text",
-    Dependency: "before after kind key because steps",
+    " crashed restarted cut error said emits abstract".split(),
+    Need: "fault steps most verdict text".split(),
+    Dependency: "before after kind key because steps".split(),
 }
 #: The keys that are written only if they have a value.
 _OPTIONAL = ("said", "abstract", "emits", "forger", "replayed")
@@ -101,7 +101,7 @@ def _data(value: Any) -> Any:
     if not isinstance(value, Frozen):
         return str(value) if isinstance(value, str) else value
     found = {}
-    for key in _KEYS[type(value)].split():
+    for key in _KEYS[type(value)]:
         field = getattr(value, key)
         if key not in _OPTIONAL or not (field is False or field in (None, ())):
             found[key] = _data(field)

@@ -129,13 +129,18 @@ class Layout:
                 below_tags = y + self._count_tags(caption.steps) * PITCH
             self.arrivals |= dict.fromkeys(caption.messages, y)
             pieces = _wrap(caption.text)
-            tooltip = caption.text if any(piece.endswith(" …") for piece in pieces) else ""
+            tooltip = caption.text if _is_cut(pieces) else ""
             for piece in pieces:
                 texts.append(indent_text(self._text_x, y, piece, caption.style, tooltip))
                 y += LINE
         if texts or tags:
             self.bottom = max(y, below_tags) - LINE / 2 + _PADDING + padding
         return Band(top, self.bottom, tuple(texts))
+
+
+def _is_cut(lines: list[str]) -> bool:
+    """Has `_wrap` left out some of the text?"""
+    return any(line.endswith(" …") for line in lines)
 
 
 def _wrap(text: str) -> list[str]:

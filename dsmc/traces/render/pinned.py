@@ -25,7 +25,7 @@ def render(trace: TraceData) -> str:
         _shape("page", Box(0, 0, drawing.width, drawing.height, WHITE)),
     ]
     for number, group in enumerate(drawing.groups):
-        name = group.id.replace("-", "") or f"{group.kind.split()[0]}{number}"
+        name = group.id.replace("-", "") or f"{group.kind}{number}"
         lines += [_shape(f"{name}_{n}", shape) for n, shape in enumerate(group.shapes)]
     return "\n".join(lines) + "\n}\n"
 

@@ -72,12 +72,18 @@ Shape = Text | Box | Circle | Curve
 
 
 class Group(Frozen):
-    """The shapes of one thing. `kind` and `id` become its class and id."""
+    """The shapes of one thing. Its `kind` and `marks` become its classes."""
 
     kind: str
     shapes: tuple[Shape, ...]
     id: str = ""
     tooltip: str = ""
+    marks: tuple[str, ...] = ()
+
+    @property
+    def classes(self) -> list[str]:
+        """Its kind, and the marks that are not empty."""
+        return [self.kind, *filter(None, self.marks)]
 
 
 class Drawing(Frozen):

@@ -26,8 +26,9 @@ def serialise(drawing: Drawing) -> str:
         _shape(Box(0, 0, width, height, "#ffffff")),
     ]
     for group in drawing.groups:
+        classes = " ".join(group.classes)
         name = f' id="{escape(group.id)}"' if group.id else ""
-        lines += [f'<g class="{group.kind}"{name}>{_title(group.tooltip)}']
+        lines += [f'<g class="{classes}"{name}>{_title(group.tooltip)}']
         lines += [*map(_shape, group.shapes), "</g>"]
     return "\n".join(lines) + "\n</svg>\n"
 

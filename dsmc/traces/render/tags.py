@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Sequence
 
 from dsmc.traces.record.data import CITED, CULPRIT, STATE, WITNESS, Tag
@@ -11,6 +10,7 @@ from dsmc.traces.render.shapes import Box, Group, Point, centre
 from dsmc.traces.story.model import TIMER_LOOKS
 from dsmc.traces.story.state_tags import LONGEST
 from dsmc.traces.story.styles import BLUE, BROWN, PURPLE, RED, WHITE, Style
+from dsmc.traces.wording.values import abbreviate, elide
 
 REACH = 16.0  # from a lane to its tags
 PITCH = 18.0  # between the tags of one step
@@ -36,19 +36,8 @@ def measure_tag(tag: Tag) -> float:
 
 
 def _shorten(tag: Tag) -> str:
-    forms = (tag.text, re.sub(r"(?<=[( ])\w+: ", "", tag.text))
-    return next((text for text in forms if len(text) <= LONGEST), _elide_brackets(tag.text))
-
-
-def _elide_brackets(text: str) -> str:
-    """`put(…) refused`: the words outside brackets carry the outcome, so all of them stay."""
-    kept, depth = "", 0
-    for char, following in zip(text, f"{text[1:]} ", strict=True):
-        depth -= char in ")]}"
-        if depth <= 0:
-            kept += char + "…" * (char in "([{" and following not in ")]}")
-        depth += char in "([{"
-    return kept
+    forms = (tag.text, abbreviate(tag.text))
+    return next((text for text in forms if len(text) <= LONGEST), elide(tag.text))
 
 
 class Stack:
@@ -85,5 +74,5 @@ class Stack:
                 Box(x, y, width, _HEIGHT, fill, stroke, rounded=True),
                 centre(x + width / 2, y + _HEIGHT / 2, _shorten(tag), style),
             )
-            groups.append(Group(f"tag {tag.emphasis}".strip(), shapes))
+            groups.append(Group("tag", shapes, marks=(tag.emphasis,)))
         return groups

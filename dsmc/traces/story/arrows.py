@@ -6,6 +6,7 @@ from collections.abc import Collection, Iterable, Sequence
 
 from dsmc.base.frozen import replace
 from dsmc.traces.record.data import Message, TraceData
+from dsmc.traces.record.phrases import join
 from dsmc.traces.story.model import Arrow, Caption
 from dsmc.traces.story.styles import BLUE, GREY, INK, ORANGE, PURPLE, RED
 from dsmc.traces.story.texts import Texts
@@ -56,7 +57,7 @@ def list_arrows(
 
 
 def _join_calls(calls: Sequence[Message]) -> Message:
-    label = ", ".join(m.label for m in calls)
+    label: str = join(", ", [m.label for m in calls])
     if len(label) > LONGEST:  # one that names its key or value says most
         label = next((m for m in calls if m.kind not in ("begin", m.label)), calls[0]).label
     return replace(calls[0], kind=label, text=str(label), label=label)

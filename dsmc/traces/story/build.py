@@ -10,7 +10,7 @@ from dsmc.base.frozen import replace
 from dsmc.ir.faults import BYZANTINE
 from dsmc.ir.system import Purpose
 from dsmc.traces.record.data import Step, Tag, TraceData
-from dsmc.traces.record.phrases import StepRef, select
+from dsmc.traces.record.phrases import Phrase, StepRef, join, select
 from dsmc.traces.record.timers import Ending
 from dsmc.traces.story import captions
 from dsmc.traces.story.arrows import list_arrows
@@ -61,7 +61,7 @@ def build_story(trace: TraceData) -> Story:
     notes = captions.describe_omitted(trace, shown, hidden)
     notes += describe_constants(trace, lines)
     if idle := _find_idle(story, (*lines, *story.reasons)):
-        notes = (f"not drawn (idle): {', '.join(map(story.name_lane, idle))}", *notes)
+        notes = (Phrase("not drawn (idle): ", join(", ", map(story.name_lane, idle))), *notes)
     captioned = words.list_captioned(trace)
     return replace(
         story,

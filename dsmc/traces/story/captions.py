@@ -73,7 +73,7 @@ def describe_omitted(
 ) -> tuple[str, ...]:
     """Return notes that list the steps that are not `drawn`, and count the hidden messages."""
     omitted = [step.number for step in trace.steps if step.number not in drawn]
-    steps = f"step{'s' * (len(omitted) > 1)} {', '.join(map(str, omitted))}"
+    steps = f"step{'s' * (len(omitted) > 1)} {join(', ', map(str, omitted))}"
     notes = [f"not drawn: {steps}"] * bool(omitted)
     messages = f"{len(hidden)} message{'s' * (len(hidden) > 1)}"
     return (*notes, *[f"not drawn (undelivered): {messages}"] * bool(hidden))

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Collection, Iterable
+from collections.abc import Collection
 
 from dsmc.base.frozen import Node
 from dsmc.frontend.prelude.library import is_prelude
@@ -11,10 +11,20 @@ from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.spans import find_statement, list_syntax
 from dsmc.ir.names import split_qualified
 from dsmc.ir.system import Kind
-from dsmc.traces.record.code import write_span
+from dsmc.traces.record.code import list_names, write_span
 from dsmc.traces.record.data import Step, TraceData
 from dsmc.traces.record.findings import Missed
-from dsmc.traces.record.phrases import Arguments, Code, Name, Prose, list_parts, list_terms
+from dsmc.traces.record.phrases import (
+    Arguments,
+    Code,
+    Name,
+    Phrase,
+    Prose,
+    equate,
+    join,
+    list_parts,
+    list_terms,
+)
 
 #: A picture quotes at most so many pieces of code, each of at most so many characters.
 _MOST, _LONGEST = 3, 330
@@ -86,8 +96,18 @@ def _list_words(prose: Prose) -> list[str]:
     return re.findall(r"\w+(?:\.\d+)?", prose.text)
 
 
-def describe_constants(trace: TraceData, texts: Iterable[str]) -> tuple[str, ...]:
-    """Return a note with the values of the constants that occur in some texts."""
+def describe_constants(trace: TraceData, texts: Collection[str]) -> tuple[str, ...]:
+    """Return a note with the values of the constants that occur in some texts.
+
+    An imported file writes its constants without the name of the import.
+    """
     used = set().union(*map(list_mentions, texts))
-    values = [f"{name} = {value}" for name, value in trace.constants if name in used]
-    return (f"constants: {', '.join(values)}",) * bool(values)
+    own = trace.execution and trace.execution.system.file
+    names = (pair for text in texts for pair in list_names(text).items())
+    imported = {name for span, name in names if span.source.name != own}
+    values = [
+        equate(name, value)
+        for name, value in trace.constants
+        if name in used or split_qualified(name)[1] in imported
+    ]
+    return (Phrase("constants: ", join(", ", values)),) * bool(values)

@@ -13,7 +13,7 @@ from typing import NamedTuple
 from dsmc.ir.system import Kind, Purpose, Storage
 from dsmc.traces.record.data import Change, Execution, Step, TraceData
 from dsmc.traces.record.locations import describe_location
-from dsmc.traces.record.phrases import join
+from dsmc.traces.record.phrases import fill, join
 from dsmc.traces.record.timers import Countdown, counts_down, list_ticking
 from dsmc.traces.story.model import Caption
 from dsmc.traces.story.styles import GREY, Style
@@ -202,7 +202,9 @@ def describe_series(trace: TraceData, texts: Texts, series: Series) -> tuple[Cap
     """Return the lines of a series: who exchanges what since when, and in which steps."""
     first, last = series.steps[0], series.steps[-1]
     title = f"{series.rounds} round{'s' * (series.rounds > 1)}"
-    title += f" of {words.who(trace, first.lane)}" * (first.lane != last.lane)
+    title = (
+        title if first.lane == last.lane else fill("{} of {}", title, words.who(trace, first.lane))
+    )
     if (since := texts.axis.labels[first.number]) not in ("", texts.axis.labels[last.number]):
         title += f" since {since}"
     title += ", changing nothing but timers"
@@ -213,6 +215,6 @@ def describe_series(trace: TraceData, texts: Texts, series: Series) -> tuple[Cap
             ranges[-1][1] = step.number
         else:
             ranges.append([step.number, step.number])
-    listed = ", ".join(str(a) if a == b else f"{a} to {b}" for a, b in ranges)
+    listed = join(", ", [str(a) if a == b else f"{a} to {b}" for a, b in ranges])
     detail = join(" in ", [join(", ", labels), f"steps {listed}"])
     return Caption(title, Style(GREY, bold=True), (), (last.number,)), Caption(detail, Style(GREY))

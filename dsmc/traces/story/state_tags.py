@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 
 from dsmc.traces.record.data import STATE, WITNESS, Change, Step, Tag, TraceData
-from dsmc.traces.record.phrases import equate
+from dsmc.traces.record.phrases import equate, join
 from dsmc.traces.story import captions
 from dsmc.traces.story.texts import Texts
 from dsmc.traces.wording import words
@@ -35,8 +35,8 @@ def list_state_tags(trace: TraceData, texts: Texts, steps: Sequence[Step]) -> It
                 labels.setdefault((_find_lane(step, change), emphasis), []),
                 _describe(change),
             )
-            if lines and len(f"{lines[-1]}, {text}") <= LONGEST:
-                lines[-1] += f", {text}"
+            if lines and len(joined := join(", ", [lines[-1], text])) <= LONGEST:
+                lines[-1] = joined
             else:
                 lines.append(text)
         for (lane, emphasis), lines in labels.items():

@@ -10,7 +10,7 @@ from dsmc.ir.show import show
 from dsmc.ir.system import NoDeadlock
 from dsmc.ir.types import Symbols
 from dsmc.traces.record.data import AnyTrace, Cut, Lane, Message, Step, Thread, TraceData
-from dsmc.traces.record.phrases import Arguments, Phrase, list_parts
+from dsmc.traces.record.phrases import Arguments, Phrase, fill, list_parts
 from dsmc.traces.record.threads import name_thread
 from dsmc.traces.story.model import Arrow, Partition, Track
 
@@ -59,7 +59,7 @@ class ThreadLanes:
             every = {step.thread for step in trace.steps if step.lane == node and step.thread}
             for thread in threads:
                 self._numbers[node, thread] = len(tracks)
-                name = f"{lane.name} ({name_thread(thread, every)})"
+                name = fill("{} ({})", lane.name, name_thread(thread, every))
                 tracks.append(Track(name, lane.role, node))
         self.tracks = tuple(tracks)
 

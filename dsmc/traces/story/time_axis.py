@@ -8,6 +8,7 @@ from itertools import pairwise
 from dsmc.ir.system import Construct, Purpose
 from dsmc.traces.record.data import TraceData
 from dsmc.traces.record.locations import describe_location
+from dsmc.traces.record.phrases import fill, join
 from dsmc.traces.record.timers import (
     Countdown,
     Ending,
@@ -53,8 +54,8 @@ class TimeAxis:
             assert clock.owner is not None
             if lane is not None and 0 <= lane - clock.owner.first < clock.owner.size:
                 shown = describe_location(clock, [lane - clock.owner.first], state, state)
-                found.append(f"{shown.name}={shown.now}")
-        return " ".join(found)
+                found.append(fill("{}={}", shown.name, shown.now))
+        return join(" ", found)
 
     def choose_countdowns(self) -> list[Countdown]:
         """Return the countdowns that matter. A timer that is restarted in time matters only if the
@@ -94,9 +95,9 @@ class TimeAxis:
     def describe(self, one: Countdown) -> str:
         """Return the label of a countdown's bar."""
         verb = " " if one.variable.purpose is Purpose.TIMER else " = "
-        text = f"{self.name_timer(one)}{verb}{one.ticks}"
+        text = fill("{}{}{}", self.name_timer(one), verb, str(one.ticks))
         if one.ended is not None and one.ending is Ending.EXPIRED:
-            return f"{text}, until {self.labels[one.ended]}"
+            return fill("{}, until {}", text, self.labels[one.ended])
         return text
 
     def list_held(self, missed: Collection[int]) -> Iterator[tuple[int, int]]:

@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from contextlib import suppress
 
 from dsmc.ir import expr as x
 from dsmc.ir import types as t
+from dsmc.ir.build import status_of
 from dsmc.ir.evaluate import World, convert, evaluate, members
+from dsmc.ir.faults import SLOW
 from dsmc.ir.ops import RangeError
 from dsmc.ir.system import Action, System
 from dsmc.ir.types import Value
@@ -21,19 +24,28 @@ def awaited(system: System, world: World, action: Action, role: t.Role, names: N
     """Why an action that takes a message does not: none is on its way, or none that fits."""
     kind = action.origin.receives
     count = _on_the_way(world, action, role, names)
+    outcome = (
+        "the node is slow"
+        if is_slow(world.state, role, names[action.origin.node])
+        else "cannot be received"
+    )
     if count is None:
         queues = list_queues(system, world, role.first + names[action.origin.node])
-        places = [_locate(kind, queue) for queue in queues if kind in queue.kinds]
+        places = [_locate(kind, queue, outcome) for queue in queues if kind in queue.kinds]
         return join("; ", places) or f"no `{kind}` is in flight"
-    return (
-        f"`{kind}` is in flight, but cannot be received" if count else f"no `{kind}` is in flight"
-    )
+    return f"`{kind}` is in flight, but {outcome}" if count else f"no `{kind}` is in flight"
 
 
-def _locate(kind: str, queue: Queue) -> str:
+def is_slow(state: Mapping[str, Value], role: t.Role, node: int) -> bool:
+    """Has a node become slow, so that it need not take the steps that it could?"""
+    flags = state.get(status_of(role, SLOW).name)
+    return bool(flags and flags[node])
+
+
+def _locate(kind: str, queue: Queue, outcome: str) -> str:
     head, sender = quote(queue.texts[0]), queue.sender
     if queue.kinds[0] == kind:
-        return fill("{} is at the head of the queue from {}, but cannot be received", head, sender)
+        return fill("{} is at the head of the queue from {}, but {}", head, sender, outcome)
     return fill("`{}` is stuck behind {}, the head of the queue from {}", kind, head, sender)
 
 

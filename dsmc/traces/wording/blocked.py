@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from contextlib import suppress
+from typing import NamedTuple
 
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
@@ -14,18 +15,17 @@ from dsmc.ir import types as t
 from dsmc.ir.evaluate import World, evaluate
 from dsmc.ir.names import FROM, MESSAGE, written
 from dsmc.ir.ops import RangeError
-from dsmc.ir.system import Action, Kind, Param, Purpose, System
+from dsmc.ir.system import Action, Kind, Param, Purpose, System, Variant
 from dsmc.ir.types import Value
 from dsmc.ir.width import NARROW
 from dsmc.traces.explanation.why import Why
+from dsmc.traces.record.accesses import Tracer
 from dsmc.traces.record.code import write_title
 from dsmc.traces.record.components import is_internal
 from dsmc.traces.record.domains import list_domain
 from dsmc.traces.record.phrases import Phrase, equate, join, quote
 from dsmc.traces.record.terms import Shown
-from dsmc.traces.wording.conditions import (
-    describe_inline,
-)
+from dsmc.traces.wording.conditions import describe_inline
 from dsmc.traces.wording.titles import place
 
 Names = dict[str, Value]
@@ -35,23 +35,51 @@ _MOST = 12
 _TOLD = (Kind.ACTION, Kind.HANDLER, Kind.TIMEOUT, Kind.REQUEST)
 
 
+class _Blocked(NamedTuple):
+    """A step of a node that is not taken, and why. One that `is_optional` could be taken."""
+
+    node: str
+    step: str
+    reason: str
+    is_optional: bool
+
+
 def blocked(system: System, world: World, node: str | None = None) -> list[str]:
     """A sentence for each action of no process, and each message that a handler does not take.
 
     With the name of a `node`, only its own sentences among those.
     """
     counters = set(Purpose.COUNTER.select(system.variables))
-    actors: dict[str, str] = {}
+    found: list[_Blocked] = []
     for action in system.actions:
         if is_internal(system, x.conjuncts(action.guard), action.origin.span):
             continue
         if action.origin.kind in _TOLD and not _reads(action, counters):
-            actors |= _Action(system, world, action).explain()
+            found += _Action(system, world, action).explain()
+    # A step that can run may have a copy for other faults that cannot.
+    optional = {one.step for one in found if one.is_optional}
+    actors: dict[str, str] = {
+        join(": ", [one.step, one.reason]): one.node
+        for one in found
+        if one.is_optional or one.step not in optional
+    }
     lines = list(actors)
     if node is not None:
         return [line for line in lines[:_MOST] if actors[line] == node]
     more = len(lines) - _MOST
     return lines if more <= 0 else [*lines[:_MOST], f"and {more} more are blocked"]
+
+
+def explain_optional(system: System, world: World, action: Action, names: Names) -> str:
+    """Return why a step whose guard holds need not run, or nothing if it must or cannot run."""
+    is_known = all(param.name in names for param in action.params)
+    if action.origin.kind.is_work or not is_known:
+        return ""
+    if not Tracer(system).can_change(action.body, world.state, names):
+        return ""
+    if Variant.SLOW in action.origin.variants:
+        return "it involves a slow node, and so need not run"
+    return "it never has to run"
 
 
 def _reads(action: Action, variables: set[str]) -> bool:
@@ -105,9 +133,9 @@ class _Action:
         self._world = world
         self._action = action
 
-    def explain(self) -> dict[str, str]:
-        """Return what is false for each choice of parameters, with the name of the acting node."""
-        origin, found = self._action.origin, dict[str, str]()
+    def explain(self) -> Iterator[_Blocked]:
+        """Yield what is false for each choice of parameters."""
+        origin = self._action.origin
         for names in choices(self._world, self._action):
             with suppress(RangeError):
                 guard = x.conjuncts(self._action.guard)
@@ -117,12 +145,18 @@ class _Action:
                     continue  # it waits for nothing that was written: a message that is not there
                 node, where = self._name_node(names), place(origin.span, self._system.file)
                 what = Phrase(quote(write_title(origin)), self._of(names), where and f" ({where})")
-                found[join(": ", [node, what, why or self._explain_enabled(names)])] = node
-        return found
+                optional = (
+                    ""
+                    if wrong
+                    else explain_optional(self._system, self._world, self._action, names)
+                )
+                reason = why or optional or self._explain_enabled(names)
+                yield _Blocked(node, join(": ", [node, what]), reason, bool(optional))
 
     def _explain_enabled(self, names: Names) -> str:
         """Why an action whose guard holds does not count as a further step."""
-        if self._action.origin.kind is Kind.REQUEST:
+        origin = self._action.origin
+        if origin.kind is Kind.REQUEST and Variant.SLOW not in origin.variants:
             return "it never has to run"
         if wide := [quote(written(p.name)) for p in self._action.params if p.name not in names]:
             return Phrase("no value of ", join(", ", wide), " lets it run and change the state")

@@ -6,7 +6,7 @@ from dsmc.base.frozen import replace
 from dsmc.traces.record.data import AnyTrace, Culprit, TraceData
 from dsmc.traces.record.findings import Failure, Finding, Missed, Race, Reversal, Stall, Unfinished
 from dsmc.traces.record.locations import describe_value
-from dsmc.traces.record.phrases import Phrase, StepRef, equate, fill, quote
+from dsmc.traces.record.phrases import Phrase, StepRef, equate, fill, join, quote
 from dsmc.traces.wording.values import abbreviate
 from dsmc.traces.wording.words import name_change, who
 
@@ -57,7 +57,7 @@ def write_sentence(trace: TraceData, one: Finding) -> str:
             without = "without it" if one.reader else "with that decision reversed from there on"
             change = fill("{} {}; {}", StepRef(one.step), _describe_effect(one), without)
         case Stall():
-            change = f"if time had waited for {' and '.join(one.nodes)}"
+            change = Phrase("if time had waited for ", join(" and ", one.nodes))
     if trace.is_about_end:
         return Phrase(change, ", the run could have ended without this violation")
     return Phrase(change, ", this violation would not have occurred")

@@ -11,14 +11,14 @@ from dsmc.engine.outcome import Run
 from dsmc.ir import types as t
 from dsmc.ir.evaluate import World
 from dsmc.ir.names import CUT, UP
-from dsmc.ir.show import show
 from dsmc.ir.system import Construct, Fairness, Kind, Variant
 from dsmc.ir.types import Value
 from dsmc.traces.explanation.cone import Cone
 from dsmc.traces.record.choices import offer_arguments
+from dsmc.traces.record.code import write_statement
 from dsmc.traces.record.data import Lane, Message
 from dsmc.traces.record.messages import arrives_in_cycle, takes_message
-from dsmc.traces.record.phrases import Part, Phrase, StepRef, fill, join, quote
+from dsmc.traces.record.phrases import Part, Phrase, StepRef, equate, fill, join, quote
 from dsmc.traces.record.terms import Shown
 from dsmc.traces.runs.lasso import States
 from dsmc.traces.wording.formulas import describe_time
@@ -191,17 +191,17 @@ def _node(step: TracedStep) -> str:
 def _title(step: TracedStep) -> str:
     """`on Ask from Client.2` of Server.1"""
     origin, key = step.action.origin, step.action.key
-    rest = [(n, show(of, v)) for n, v, of in step.labels if n in key and n != origin.node]
-    if rest and (
-        origin.kind is Kind.HANDLER
-        or (origin.receives and origin.construct is not Construct.RECEIVE)
-    ):
-        said = f"{origin.title} from {rest[0][1]}"
-    else:
-        named = ", ".join(f"{n} = {v}" for n, v in rest)
-        said = f"{origin.title} ({named})" if named else origin.title
+    rest = {n: Shown(of, v) for n, v, of in step.labels if n in key and n != origin.node}
+    code = write_statement(origin)
+    is_handler = origin.kind is Kind.HANDLER or (
+        origin.receives and origin.construct is not Construct.RECEIVE
+    )
+    if rest and is_handler:
+        code = fill("{} from {}", code, next(iter(rest.values())))
+    elif rest:
+        code = fill("{} ({})", code, join(", ", map(equate, rest, rest.values())))
     node = _node(step)
-    return join(" of ", [quote(said), node])
+    return join(" of ", [quote(code), node])
 
 
 # ---------------------------------------------------------------- messages
@@ -225,17 +225,17 @@ def _why_not(machine: PythonMachine, told: ReplayedLasso, message: Message, roun
     sender, receiver = told.lanes[message.sender], told.lanes[message.receiver]
     down = [_is_down(machine, told, message, state) for state in round_]
     apart = [_are_apart(message, state) for state in round_]
-    cut_off = f"a partition separates {sender.name} from {receiver.name}"
-    ways = ((f"{receiver.name} is down", down), (cut_off, apart))
+    cut_off = fill("a partition separates {} from {}", sender.name, receiver.name)
+    ways = ((Phrase(receiver.name, " is down"), down), (cut_off, apart))
     for how, when in ways:
         if all(when):
             return how
     for how, when in ways:
         if any(when):
-            return f"{how} infinitely often"
+            return Phrase(how, " infinitely often")
     if any(takes_message(step, message) for step in _possible(machine, told.run)):
         instead = "always takes another step" if _acts(told, receiver) else "is not required to"
-        return f"{receiver.name} could receive it, but {instead}"
+        return fill("{} could receive it, but {}", receiver.name, instead)
     functions = {function.name: function for function in machine.system.functions}
     return untaken(machine.system, World(functions, round_[-1]), message, receiver.name)
 

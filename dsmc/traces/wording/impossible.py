@@ -8,13 +8,10 @@ from dsmc.ir.ops import RangeError
 from dsmc.ir.system import Action
 from dsmc.ir.types import Value
 from dsmc.traces.explanation.why import Fact, Why
-from dsmc.traces.record.code import write_span, write_title
+from dsmc.traces.record.code import write_span, write_statement
 from dsmc.traces.record.domains import list_domain
 from dsmc.traces.record.phrases import Phrase, join, quote
-from dsmc.traces.wording.conditions import (
-    describe_fact,
-    flatten,
-)
+from dsmc.traces.wording.conditions import describe_fact, flatten
 
 Names = dict[str, Value]
 
@@ -31,7 +28,7 @@ def list_obstacles(world: World, action: Action, names: Names) -> list[Fact | st
     """What the code waits for; that it would change nothing, if it waits for nothing."""
     waits = [st for st in s.walk(action.body) if isinstance(st, s.Require | s.Pick)]
     if not waits:
-        return [Phrase(quote(write_title(action.origin)), " would not change the state")]
+        return [Phrase(quote(write_statement(action.origin)), " would not change the state")]
     try:
         found = _first(world, action.body, dict(names))
     except (RangeError, KeyError):

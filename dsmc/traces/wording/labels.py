@@ -7,10 +7,9 @@ from collections.abc import Collection, Iterable, Sequence
 from dsmc.traces.record.data import Message
 from dsmc.traces.record.phrases import find_value
 from dsmc.traces.record.terms import Form, Item, Term, expand
-from dsmc.traces.wording.values import abbreviate_term, omit_some, omit_types
+from dsmc.traces.wording.values import OMITTED, abbreviate_term, omit_some, omit_types
 
 LONGEST = 30
-_OMITTED = Item(Term(Form.ATOM, "…"))
 
 
 def list_labels(messages: Iterable[Message]) -> dict[int, list[str]]:
@@ -80,6 +79,6 @@ def _keep(term: Term, kept: Collection[int]) -> Term:
     for n, item in enumerate(term.items):
         if n in kept:
             items.append(item)
-        elif items[-1:] != [_OMITTED]:
-            items.append(_OMITTED)
+        elif items[-1:] != [OMITTED]:
+            items.append(OMITTED)
     return term._replace(items=tuple(items))

@@ -185,7 +185,13 @@ class _Explainer:
         mapped = values | self._name_values(view)
         nodes = [f"{r.name}.{n + 1}." for r in self._system.roles for n in range(r.size)]
         return [
-            f"{'' if one.owner is None else nodes[one.owner]}{one.name}: {one.was} → {one.now}"
+            fill(
+                "{}{}: {} → {}",
+                "" if one.owner is None else nodes[one.owner],
+                one.name,
+                one.was,
+                one.now,
+            )
             for one in changes(self._system, values, mapped)
         ]
 
@@ -200,7 +206,7 @@ class _Explainer:
         return [
             f"no initial state of {self._system.title} has the mapped values",
             *["the nearest one would have to change:"] * bool(nearest),
-            *(f"  {change}" for change in nearest),
+            *(Phrase("  ", change) for change in nearest),
             *([f"its initialisation has a range error: {error.reason}"] if error else []),
         ]
 
@@ -225,13 +231,13 @@ class _Explainer:
     def _explain_step(self, state: State, view: View) -> Iterator[str]:
         values, attempts = self._machine.decode(state), self._list_attempts(state, view)
         yield f"no action of {self._system.title} makes this change:"
-        yield from (f"  {change}" for change in self._compare(values, view))
+        yield from (Phrase("  ", change) for change in self._compare(values, view))
         changed = {n for n, value in self._name_values(view).items() if values[n] != value}
         has_match = any(one.matches for one in attempts)
         others: dict[str, dict[str, None]] = {}
         for action in self._system.actions:
             own = [one for one in attempts if one.step.action is action]
-            missing = ", ".join(f"`{n}`" for n in sorted(changed - s.assigned(action.body)))
+            missing = join(", ", map(quote, sorted(changed - s.assigned(action.body))))
             if matching := [one for one in own if one.matches]:
                 for one in matching[:_INSTANCES]:
                     yield from self._explain_attempt(one, values)
@@ -244,7 +250,7 @@ class _Explainer:
             else:
                 why_not = f"cannot change {missing}" if missing else "can make only other changes"
                 others.setdefault(why_not, {})[f"`{action.origin.title}`"] = None
-        yield from (f"{', '.join(titles)} {why_not}" for why_not, titles in others.items())
+        yield from (f"{join(', ', titles)} {why_not}" for why_not, titles in others.items())
         yield from islice(self._list_detours(state, view), 1)
         yield from self._list_errors(state)
 
@@ -271,11 +277,11 @@ class _Explainer:
         else:
             lines = impossible(world, step.action, names)
             obstacles = list_obstacles(world, step.action, names)
-        name = f"`{self._name(step)}` ({where})"
+        name = fill("{} ({})", quote(self._name(step)), where)
         enabled = self._machine.steps_from(self._machine.encode(values)) if further else ()
         if any((one.action.name, one.labels) == (step.action.name, step.labels) for one in enabled):
-            yield f"{name} would make it, but also changes:"
-            yield from (f"  {change}" for change in further)
+            yield Phrase(name, " would make it, but also changes:")
+            yield from (Phrase("  ", change) for change in further)
             return
         would = "would make it, but " * (attempt.matches or bool(further))
         if would and lines and not self.obstacle:
@@ -284,17 +290,18 @@ class _Explainer:
                 [*first, describe_binding(last) if isinstance(last, Binding) else last]
             )
             self.obstacle = Phrase("would be ", quote(self._name(step)), Contrast(), guard)
-        yield f"{name} {would}is disabled{':' * bool(lines)}"
+        yield fill("{} {}is disabled{}", name, would, ":" * bool(lines))
         yield from (Phrase("  ", line) for line in lines)
         if further:
-            yield f"  it would also change {', '.join(further)}"
+            yield Phrase("  it would also change ", join(", ", further))
 
     def _list_detours(self, state: State, view: View) -> Iterator[str]:
         """A concrete step often does too much at once."""
         for first in self._machine.steps_from(state):
             for second in () if first.target is None else self._machine.steps_from(first.target):
                 if second.target is not None and self._tracker.view(second.target) == view:
-                    yield f"it takes two abstract steps: `{self._name(first)}`, then `{self._name(second)}`"
+                    names = (quote(self._name(step)) for step in (first, second))
+                    yield fill("it takes two abstract steps: {}, then {}", *names)
 
     def _describe_hidden(self, reached: Reached) -> Iterator[str]:
         if len(reached) > 1:
@@ -308,7 +315,8 @@ class _Explainer:
     def _list_errors(self, state: State) -> Iterator[str]:
         for step in self._machine.steps_from(state):
             if step.error:
-                yield f"`{self._name(step)}` of {self._system.title} has a range error: {step.error}"
+                code = quote(self._name(step))
+                yield fill("{} of {} has a range error: {}", code, self._system.title, step.error)
 
 
 def _without_conditions(action: y.Action) -> y.Action:

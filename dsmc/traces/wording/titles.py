@@ -133,7 +133,7 @@ def _summarise(
     places = {one.name: one.place for one in [c for c in changed if not c.ghost] or changed}
     if not effects and places and construct is Construct.ATOMIC:
         effects = (Phrase(Updates(tuple(filter(None, places.values())))),)
-    return effects if len("; ".join(effects)) <= _LONGEST else effects[:1]
+    return effects if len(join("; ", effects)) <= _LONGEST else effects[:1]
 
 
 def throws(events: tuple[Event, ...]) -> str:
@@ -144,7 +144,7 @@ def throws(events: tuple[Event, ...]) -> str:
             found.append(f"`{event.text}` throws")
         if event.kind == "lose reply of":
             found.append(f"the reply of `{event.text}` is lost")
-    return ", ".join(found)
+    return join(", ", found)
 
 
 def _stops(step: TracedStep) -> str:
@@ -189,7 +189,7 @@ def _of_the_network(
     """What happens to messages and links; empty if the step is something else."""
     origin = step.action.origin
     if cut is not None:
-        return f"partition {cut.text}" if cut.pairs else "the partition heals"
+        return Phrase("partition ", cut.text) if cut.pairs else "the partition heals"
     if traffic.lost:
         what = _travelling(lanes, messages[traffic.lost[0]])
         if origin.fault == CORRUPT and traffic.sent:

@@ -29,7 +29,7 @@ def untaken(system: System, world: World, message: Message, receiver: str) -> st
         return f"it is queued behind {before}"
     reasons = list(dict.fromkeys(_reasons(system, world, message)))
     if not reasons:
-        return f"{receiver} has no handler or `receive` that can accept it"
+        return Phrase(receiver, " has no handler or `receive` that can accept it")
     told = [reason for reason in reasons if reason]
     if not told:
         return Phrase(receiver, " does not reach a matching `receive`")
@@ -68,7 +68,7 @@ def _before(system: System, world: World, message: Message) -> str:
             first = world.state[variable.name][message.sender][message.receiver][:1]
             texts = [show(of.value.value.of, one) for one in first]
             if _has(of.value.value.of, message) and texts != [message.renumbered or message.text]:
-                return "".join(texts)
+                return Phrase(*texts)
     return ""
 
 

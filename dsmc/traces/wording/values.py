@@ -12,6 +12,7 @@ from dsmc.traces.record.terms import Form, Item, Term, expand, is_zero
 _LONG_MESSAGE = 44  # a message with longer fields has their names only once
 _LONG_CHANGE = 36  # of the old and the new value together; longer ones are compared part by part
 _ABSENT = Term(Form.ATOM, "absent")
+OMITTED = Item(Term(Form.ATOM, "…"))
 
 
 def omit_some(term: Term) -> Term:
@@ -33,6 +34,16 @@ def abbreviate_term(term: Term) -> Term:
     if term.form is Form.MAP and not _is_vector(term):
         return term
     return _omit_labels(term)
+
+
+def elide(text: str) -> str:
+    """Return a text with `…` for the contents of each value: `put(…) refused`."""
+
+    def omit_items(term: Term, _: bool) -> Term:
+        whole = expand(term.source or term)
+        return whole._replace(items=(OMITTED,)) if whole.items else term
+
+    return map_values(text, omit_items)
 
 
 def omit_types(term: Term) -> Term:
@@ -94,7 +105,7 @@ class Shortener:
         term = _map_items(term, self._shorten)
         if term.form is Form.MAP:
             return self._merge_zeros(term)
-        is_short = is_message and len(", ".join(map(str, term.items))) <= _LONG_MESSAGE
+        is_short = is_message and len(join(", ", map(str, term.items))) <= _LONG_MESSAGE
         if is_known and not is_short:
             return _omit_labels(term)
         items = []

@@ -11,18 +11,18 @@ from dsmc.ir.evaluate import World, evaluate
 from dsmc.ir.names import UP
 from dsmc.ir.ops import Op
 from dsmc.ir.show import node_name
-from dsmc.ir.system import Kind, Purpose, System
+from dsmc.ir.system import Kind, Purpose, System, Variant
 from dsmc.traces.explanation.holders import list_holders
 from dsmc.traces.explanation.queues import list_queues
 from dsmc.traces.explanation.waits import Attempt, Wait, find_cycle, list_blockers, list_waits
 from dsmc.traces.explanation.why import Fact, Names, Why
 from dsmc.traces.record.changes import Holder, find_lock
-from dsmc.traces.record.code import write_span, write_title
+from dsmc.traces.record.code import write_span, write_statement
 from dsmc.traces.record.components import is_internal
 from dsmc.traces.record.phrases import Phrase, fill, join, join_with_and, quote
 from dsmc.traces.record.terms import Shown
 from dsmc.traces.wording.awaited import awaited, count_collected
-from dsmc.traces.wording.blocked import blocked
+from dsmc.traces.wording.blocked import blocked, explain_optional
 from dsmc.traces.wording.conditions import flatten, join_clauses
 from dsmc.traces.wording.impossible import list_obstacles
 from dsmc.traces.wording.titles import place
@@ -56,7 +56,7 @@ def summarise_deadlock(system: System, world: World) -> str:
     waiters: dict[str, list[str]] = {}
     for wait in waits:
         if wait.attempts:
-            waiters.setdefault(quote(write_title(wait.attempts[0].action.origin)), []).append(
+            waiters.setdefault(quote(write_statement(wait.attempts[0].action.origin)), []).append(
                 wait.name
             )
     clauses = [
@@ -102,14 +102,19 @@ def _describe_wait(system: System, world: World, wait: Wait, waits: list[Wait]) 
         point = wait.counter.point_titles[wait.point]
         return fill("{} is blocked forever ({})", wait.name, point)
     origins = [attempt.action.origin for attempt in wait.attempts]
-    statements = join(" or ", dict.fromkeys(quote(write_title(origin)) for origin in origins))
+    statements = join(" or ", dict.fromkeys(quote(write_statement(origin)) for origin in origins))
     places = join(", ", dict.fromkeys(place(origin.span, system.file) for origin in origins))
     process = f" in `{wait.counter.subject}`" * (
         wait.name == wait.who.node and bool(wait.counter.subject)
     )
     text = fill("{} waits{} at {}{}", wait.name, process, statements, places and f" ({places})")
-    reasons: list[Fact | str] = []
-    for attempt in wait.attempts:
+    optional = {
+        one.action.origin.span: why
+        for one in wait.attempts
+        if not one.false and (why := explain_optional(system, world, one.action, one.names))
+    }
+    reasons: list[Fact | str] = list(optional.values())
+    for attempt in (one for one in wait.attempts if one.action.origin.span not in optional):
         reasons += _list_reasons(system, world, wait, attempt, waits)
     return join(": ", [text, join_clauses(reasons)])
 
@@ -127,6 +132,8 @@ def _list_reasons(
             if other.action.origin.receives == action.origin.receives and count is not None:
                 return [Phrase(text, f" ({count} collected so far)")]
         return [text]
+    if action.origin.receives and Variant.SLOW in action.origin.variants:
+        return []  # the step that it is a copy of explains the wait
     required = [one.condition for one in s.walk(action.body) if isinstance(one, s.Require)]
     if is_internal(system, (*attempt.conditions, *required), action.origin.span):
         holders = join(" and ", dict.fromkeys(list_holders(world, action.body, names)))

@@ -36,6 +36,7 @@ from dsmc.traces.record.phrases import (
     quote,
 )
 from dsmc.traces.record.terms import Form, Shown, expand
+from dsmc.traces.wording.awaited import is_slow
 from dsmc.traces.wording.conditions import describe_summands, flatten, name_truth, show_operand
 from dsmc.traces.wording.formulas import describe_claim
 from dsmc.traces.wording.waiting import summarise_deadlock
@@ -62,13 +63,13 @@ def find_witness(
     """Return the facts that violate a property, if its kind has any. Nodes are named like their lanes."""
     if (found := _find_facts(trace, system, prop, claims)) is None:
         return None
-    nodes = _find_single_nodes(system, prop)
+    nodes = _find_nodes(system, prop)
     sentence, context = (replace_spans(text, nodes) for text in (found.sentence, found.context))
     return replace(found, sentence=sentence, context=context)
 
 
-def _find_single_nodes(system: y.System, prop: y.Property) -> dict[Span, Part]:
-    """Return where a property or function writes `R.1` for the only node of a role."""
+def _find_nodes(system: y.System, prop: y.Property) -> dict[Span, Part]:
+    """Return the nodes that a property or function writes as `R.1`, by their spans."""
     conditions = [*list_conditions(system, prop), *(one.body for one in system.functions)]
     if shown := getattr(prop, "shown", None):
         conditions += temporal.conditions(shown) if isinstance(prop, y.Temporal) else [shown]
@@ -76,8 +77,7 @@ def _find_single_nodes(system: y.System, prop: y.Property) -> dict[Span, Part]:
     return {
         e.span: Shown(e.type, e.value)
         for e in nodes
-        if isinstance(e.type, Role) and e.type.size == 1
-        if isinstance(find_expression(e.span), ast.Numbered)
+        if isinstance(e.type, Role) and isinstance(find_expression(e.span), ast.Numbered)
     }
 
 
@@ -96,7 +96,7 @@ def _find_facts(
             return Witness(summarise_deadlock(system, world))
         case y.Invariant() | y.Transition() | y.Quiescent():
             facts = list(flatten(why.explain(prop.shown or prop.expr, {})))
-            at_rest = [_describe_rest(trace)] if isinstance(prop, y.Quiescent) else []
+            at_rest = [_describe_rest(trace, system)] if isinstance(prop, y.Quiescent) else []
             found = _describe_conditions(system, why.conditions, at_rest)
             is_covered = sum(isinstance(one, Condition) for one in facts) <= len(why.conditions)
             return replace(found, covers=len(facts)) if found and prop.doc and is_covered else found
@@ -114,10 +114,13 @@ def _find_facts(
             return None
 
 
-def _describe_rest(trace: TraceData) -> str:
-    """A message can be in flight in a quiescent state, if its receiver cannot take it."""
-    left = [m for m in trace.messages if m.fate == "in flight"]
-    stuck = [fill("{} cannot receive {}", trace.lanes[m.receiver].name, m.kind) for m in left]
+def _describe_rest(trace: TraceData, system: y.System) -> str:
+    """A message can be in flight in a quiescent state, if its receiver is slow or cannot take it."""
+    slow = [is_slow(trace.states[-1], role, n) for role in system.roles for n in range(role.size)]
+    stuck = []
+    for m in (m for m in trace.messages if m.fate == "in flight"):
+        verb = "is slow and need not" if slow[m.receiver] else "cannot"
+        stuck.append(fill("{} {} receive {}", trace.lanes[m.receiver].name, verb, m.kind))
     return fill("no work is left ({})", _list_once(stuck)) if stuck else "no work is left"
 
 
@@ -170,7 +173,7 @@ def _describe_conditions(
         if one not in main and (one.operands or one in conditions):
             context += _list_values(one, one.operands) or [_describe_condition(one)]
     rest = _list_once(f for f in (*context, *remarks) if not any(f in own for own in values))
-    return Witness(join(", and ", clauses), rest and Phrase("while ", rest))
+    return Witness(join(", and ", dict.fromkeys(clauses)), rest and Phrase("while ", rest))
 
 
 def _drop_trivial(system: y.System, conditions: Sequence[Condition]) -> Sequence[Condition]:

@@ -97,7 +97,7 @@ def _way(trace: TraceData, message: Message) -> str:
 def change(trace: TraceData, one: Change, lane: int | None) -> str:
     """A change as `name: was → is`, or an assignment if both are equal. Another node is named."""
     for quorum in select(one.name, Quorum):
-        progress = "has a quorum" if quorum.is_reached else f"has {one.now} towards a quorum"
+        progress = "has a quorum" if quorum.is_reached else fill("has {} towards a quorum", one.now)
         return join(" ", ["" if one.owner == lane else who(trace, one.owner), progress])
     name = name_change(trace, one, lane)
     if one.was == one.now:
@@ -133,7 +133,7 @@ def marks(trace: TraceData, step: Step, *, has_bars: bool = False) -> list[str]:
     if not (has_bars and is_evident):
         found += [*_are(trace, step.crashed, down), *_are(trace, step.restarted, "up again")]
     if step.erases:
-        found.append(f"the crash erases this step's write to volatile {', '.join(step.erases)}")
+        found.append(f"the crash erases this step's write to volatile {join(', ', step.erases)}")
     if step.cut is not None and step.cut.groups:
         cut_off = {n for group in step.cut.groups for n in group}
         free = [lane.name for n, lane in enumerate(trace.lanes) if n not in cut_off]
@@ -159,8 +159,8 @@ def describe_abstract(step: Step) -> list[str]:
 
 
 def _are(trace: TraceData, nodes: tuple[int, ...], what: str) -> list[str]:
-    names = ", ".join(who(trace, n) for n in nodes)
-    return [f"{names} {'is' if len(nodes) == 1 else 'are'} {what}"] if nodes else []
+    names = join(", ", [who(trace, n) for n in nodes])
+    return [join(" ", [names, "is" if len(nodes) == 1 else "are", what])] if nodes else []
 
 
 def in_flight(trace: TraceData) -> list[str]:

@@ -89,11 +89,13 @@ def diagnose_events(
 def _describe_effect(trace: TraceData, entry: Entry) -> str:
     """An event of a saga, with the service that records it."""
     lane = trace.steps[entry.step].lane
-    actor = entry.node if lane is None else trace.lanes[lane].name
-    if actor == entry.node and not entry.thread:
-        return f"{actor} {entry.phrase}"
+    actor = str(entry.node) if lane is None else trace.lanes[lane].name
+    if actor == str(entry.node) and not entry.thread:
+        return fill("{} {}", actor, entry.phrase)
     saga = Saga(entry.node, entry.thread).name
-    return f"{actor} ends {saga}" if entry.method == "end" else f"{actor} {entry.phrase} in {saga}"
+    if entry.method == "end":
+        return fill("{} ends {}", actor, saga)
+    return fill("{} {} in {}", actor, entry.phrase, saga)
 
 
 def _find_timeout(trace: TraceData, late: Entry) -> tuple[str, ...]:

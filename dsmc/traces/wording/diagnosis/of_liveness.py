@@ -72,7 +72,7 @@ def _find_unanswered(
             outcome = "is refused" if one.status is Status.FAIL else "is never answered"
             last = trace.length if bar.ended is None else bar.ended
             cuts = [step.cut for step in trace.steps[: last + 1] if step.cut is not None]
-            during = f" during the partition {cuts[-1].text}" if cuts and cuts[-1].pairs else ""
+            during = f" during the partition {cuts[-1].text!s}" if cuts and cuts[-1].pairs else ""
             call = f"{one.session or 'the client'}'s {recording.methods[one.id]}"
             clause = f"{call} {outcome}{during}"
             return Breach("unavailability", clause, (one.id,))
@@ -96,7 +96,7 @@ def _find_divergence(trace: TraceData, recording: Recording) -> Breach | None:
             )
             clause = f"{first}, and {second}"
         else:
-            first, second = (recording.describe_call(read.id) for read in (one, other))
+            first, second = (str(recording.describe_call(read.id)) for read in (one, other))
             clause = f"{first} keeps contradicting {second}"
         return Breach("divergence", f"after the last update, {clause}", (one.id, other.id))
     return None

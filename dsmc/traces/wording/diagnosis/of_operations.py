@@ -19,7 +19,7 @@ from dsmc.traces.record.causality import find_between, find_chain, find_future
 from dsmc.traces.record.data import AnyTrace, Bar, Diagnosis, Message, TraceData
 from dsmc.traces.record.events import Story
 from dsmc.traces.record.operations import Recording
-from dsmc.traces.record.phrases import Phrase, fill, join_with_and
+from dsmc.traces.record.phrases import Phrase, fill, join, join_with_and
 
 
 def diagnose_operations(trace: AnyTrace, observer: Observer, story: Story) -> AnyTrace:
@@ -41,8 +41,8 @@ def diagnose_operations(trace: AnyTrace, observer: Observer, story: Story) -> An
         details, missed = _explain_gap(trace, recording.bars[cited[0]], read)
     chain = [m for pair in pairwise((*cited, culprit)) for m in _find_link(trace, recording, *pair)]
     if verdict.anomaly == "WriteCOInitRead" and breach.is_specific and cited[1:]:
-        path = ", then ".join(map(recording.describe_call, (*cited, culprit)))
-        details += (f"The causal path: {path}.",)
+        path = join(", then ", map(recording.describe_call, (*cited, culprit)))
+        details += (fill("The causal path: {}.", path),)
     return replace(
         trace,
         reasons=(*listed, *verdict.sentences),
