@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import inspect
+import textwrap
 from collections import Counter
 from collections.abc import Iterator
 
@@ -12,7 +13,8 @@ from dsmc import cli
 from dsmc.cli import textmate
 from dsmc.cli.guarantee_tables import list_guarantee_tables
 from dsmc.cli.help import Rows, group_options, list_options
-from dsmc.ir.faults import FAULTS
+from dsmc.frontend.syntax.parser import reserved_words
+from dsmc.ir.faults import FAULTS, Takes
 from dsmc.ir.ops import OPS, Form
 
 _SHOWN = {
@@ -55,6 +57,16 @@ def faults_page() -> str:
     for syntax, names in rows.items():
         lines.append(f"| {', '.join(names)} | {syntax} |")
     return "\n".join(lines) + "\n"
+
+
+def list_brief_tables() -> dict[str, str]:
+    """Return the generated blocks of `docs/brief.md`, by the names of their markers."""
+    faults = ["| Fault | Effect |", "|---|---|"]
+    for name in ("crash", "restart", "pause", "lose", "duplicate", "partition"):
+        target = " Role" if FAULTS[name].takes is Takes.ROLE else ""
+        faults.append(f"| `{name}{target}` | {FAULTS[name].doc} |")
+    keywords = textwrap.fill(" ".join(sorted(reserved_words())), 120)
+    return {"faults": "\n".join(faults) + "\n", "keywords": f"```text\n{keywords}\n```\n"}
 
 
 def replace_generated(page: str, content: str, name: str = "") -> str:
@@ -122,7 +134,7 @@ def main() -> None:
     faults = Path("docs/faults.md")
     page = replace_generated(faults.read_text(encoding="utf-8"), faults_page())
     faults.write_text(page, encoding="utf-8")
-    for name, tables in list_guarantee_tables().items():
+    for name, tables in {**list_guarantee_tables(), "brief.md": list_brief_tables()}.items():
         path = Path("docs", name)
         for marker, table in tables.items():
             page = replace_generated(path.read_text(encoding="utf-8"), table, marker)

@@ -64,7 +64,8 @@ def render_index() -> str:
     lines += [
         "",
         "Print one with: dsmc manual PAGE [SECTION]",
-        "Start with `dsmc manual tutorial`. `dsmc manual design/README` lists the design notes.",
+        "Start with `dsmc manual tutorial` or `dsmc manual brief`.",
+        "`dsmc manual design/README` lists the design notes.",
     ]
     return "\n".join(lines) + "\n"
 

@@ -18,6 +18,8 @@ def name_example(text):
 
 #: Byzantine voters make the leader of this model send for ever, so it needs a bound.
 UNBOUNDED = "model outvoted {"
+#: The interpreter needs minutes for the remote calls and transactions of `signup`.
+SMALL_EXAMPLES = [text for text in EXAMPLES if name_example(text) != "signup"]
 CUT = """role A { stable x: bool; stable y: bool; timeout late when not x { x := true; y := true } }
 faults { restart A at most 1 }
 scenario s { %s; expect A.1.x and not A.1.y }"""
@@ -101,7 +103,7 @@ def test_corner_cases(text, name, verdict):
 
 
 @pytest.mark.sampled
-@pytest.mark.parametrize("text", EXAMPLES, ids=name_example)
+@pytest.mark.parametrize("text", SMALL_EXAMPLES, ids=name_example)
 def test_every_model_in_the_manual(text):
     bounded = text.replace(UNBOUNDED, f"{UNBOUNDED} explore while network.len <= 1;")
     with open_text(bounded) as sample:

@@ -15,6 +15,7 @@ VERDICTS = {"possible": "reachable", "impossible": "holds"} | {
 }
 #: The first has no end, and the others take seconds.
 LARGE = {"heartbeats.late", "certified.verifying", "certified.trusting", "certified.outvoted"}
+LARGE |= {"signup.bug", "signup.fixed"}
 
 
 def list_models():

@@ -14,7 +14,8 @@ def manual(page: str | None, section: str) -> None:
     """List the pages of the manual, or print one.
 
     Prints PAGE as Markdown, or only its SECTION, as in `dsmc manual faults partitions`. It needs no
-    network.
+    network. `dsmc manual brief` is one page with all that a first spec needs, to keep beside the
+    editor or to give to a coding assistant.
     """
     from dsmc.cli.shipped_manual import render_index, render_page
 
