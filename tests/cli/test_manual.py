@@ -71,7 +71,7 @@ def test_a_section_is_printed_with_its_subsections(args):
         (["fautls"], "did you mean `faults`?"),
         (["liveness"], "`dsmc manual properties liveness`"),
         (["faults", "timer"], "did you mean `timers`?"),
-        (["faults", "xyzzy"], "`node-faults`, `crashes`"),
+        (["faults", "xyzzy"], "`node-faults`"),
         (["../ARCHITECTURE"], "`dsmc manual` lists the pages"),
         ([""], "`dsmc manual` lists the pages"),
     ],

@@ -11,7 +11,7 @@ from dsmc.cli import main
 from tests.support.common import ROOT
 from tests.support.manual import find_blocks
 
-(PINNED,) = find_blocks("analyses", "dsm")
+(PINNED,) = (text for text in find_blocks("analyses", "dsm") if "tolerates" in text)
 BARE = PINNED.partition("model ")[0]
 
 

@@ -41,6 +41,20 @@ def test_wide_ranges_page_shows_a_bug_and_its_fix() -> None:
     assert "holds for every `cents`" in text
 
 
+@pytest.mark.parametrize(("page", "count"), [("faults", 3), ("properties", 2), ("analyses", 1)])
+def test_each_diff_fixes_the_violation_above_it(page: str, count: int) -> None:
+    """`test_guide_output` checks that these outputs are current."""
+    blocks = re.findall(r"(?ms)^```(\w*)\n(.*?)^```$", read_page(page))
+    fixes = [index for index, (kind, _) in enumerate(blocks) if kind == "diff"]
+    assert len(fixes) == count
+    for index in fixes:
+        (_, before), _, (_, after) = blocks[index - 1 : index + 2]
+        assert before.splitlines()[0] == after.splitlines()[0]
+        assert re.search(r"in \d+ steps", before)
+        assert "holds" in after
+        assert not re.search(r"in \d+ steps|unknown|warning", after)
+
+
 def test_picture() -> None:
     """The picture of the run."""
     assert PICTURE.read_text(encoding="utf-8") == readme.picture()

@@ -20,7 +20,8 @@ SPEC = ROOT / "specs/forgetful_voter.dsm"
 DEMO = 'check specs/forgetful_voter.dsm --faults "restart Voter at most 1"'
 #: The pages whose `console` blocks are generated.
 GUIDES = [
-    ROOT / f"docs/{name}.md" for name in ("analyses", "brief", "guide", "tutorial", "wide-ranges")
+    ROOT / f"docs/{name}.md"
+    for name in ("analyses", "brief", "faults", "guide", "properties", "tutorial", "wide-ranges")
 ]
 
 _SPEC = re.compile(r"^```dsm\n(?:.*\n)*?```$", re.MULTILINE)
