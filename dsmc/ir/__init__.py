@@ -1,1 +1,4 @@
-"""The typed forms: types, expressions, statements, protocols and systems. Data only."""
+"""The typed forms: types, expressions, statements, protocols and systems.
+
+`evaluate.py` interprets expressions, and `execute.py` statements.
+"""

@@ -1,4 +1,4 @@
-"""Typed expressions: twelve closed kinds. What an operator does is a row of `ops.py`.
+"""Typed expressions: a closed union, `Expr`. What an operator does is a row of `ops.py`.
 
 Every expression knows its type. No local hides another (`scopes.py` checks it), and substitution
 keeps that so. Integers are plain wherever they are computed with: a value of type `0..3` may
