@@ -102,7 +102,7 @@ def format_json(data: object) -> str:
     """
     import json
 
-    text, encode = io.StringIO(), json.JSONEncoder(ensure_ascii=False).encode
+    text, encode = io.StringIO(), json.JSONEncoder(ensure_ascii=False, check_circular=False).encode
 
     def write(value: object, indent: str) -> None:
         poll()

@@ -3,10 +3,17 @@
 import pytest
 
 import dsmc
+from dsmc.backends.python.machine import PythonMachine
+from dsmc.checker.api import compile_job
+from dsmc.checker.cache.last import retrace
+from dsmc.engine.outcome import Run
 from dsmc.traces import replay
 from dsmc.traces.formats import FORMATS
+from dsmc.traces.minimal import minimal
+from dsmc.traces.minimal.budget import Budget
 from dsmc.traces.record import stretches
 from dsmc.traces.record.accesses import Tracer
+from dsmc.traces.runs import ticks
 from tests.support.common import ROOT
 
 WAITS = sorted((ROOT / "bench/waits").glob("*.dsm"))
@@ -24,8 +31,8 @@ invariant unfinished { not Site.2.done }
 """
 
 
-def find_trace(path, ticks, **options):
-    (job,) = dsmc.load(path, dsmc.Overrides((f"T={ticks}",)))
+def find_trace(path, duration, **options):
+    (job,) = dsmc.load(path, dsmc.Overrides((f"T={duration}",)))
     report = dsmc.check(job, dsmc.Options(engine="python", **options))
     return next(result.trace for result in report.results if result.trace)
 
@@ -36,8 +43,9 @@ def path(request, spec):
 
 
 def test_stretches_change_no_format(path, monkeypatch):
+    monkeypatch.setattr(ticks, "SHORTEST", 1000)
     plain = find_trace(path, 48, minimise=False)
-    monkeypatch.setattr(stretches, "SHORTEST", 3)
+    monkeypatch.setattr(ticks, "SHORTEST", 3)
     trace = find_trace(path, 48, minimise=False)
     assert stretches.find_stretches(trace.execution.first, trace.execution.steps, trace.loop)
     assert [step.number for step in trace.steps] == list(range(trace.length + 1))
@@ -55,7 +63,34 @@ def test_a_longer_wait_records_and_interprets_no_more_steps(path, monkeypatch):
 
     count(replay._Teller, "_step")
     count(Tracer, "list_accesses")
-    short = find_trace(path, 720, minimise=False)
+    short = find_trace(path, 240, minimise=False)
     few = len(calls)
-    assert find_trace(path, 1440, minimise=False).length == short.length + 720
+    assert find_trace(path, 480, minimise=False).length == short.length + 240
     assert len(calls) == 2 * few < 200
+
+
+def test_minimisation_takes_a_long_wait_as_one_step(path, monkeypatch):
+    calls, follow = [], Budget.follow
+    monkeypatch.setattr(Budget, "follow", lambda budget: calls.append(1) or follow(budget))
+
+    def count(duration):
+        (job,) = dsmc.load(path, dsmc.Overrides((f"T={duration}",)))
+        machine = PythonMachine(compile_job(job))
+        trace = find_trace(path, duration, minimise=False)
+        number = [prop.name for prop in machine.system.properties].index(trace.name)
+        run = retrace(machine, number, trace)
+        calls.clear()
+        found = minimal(machine, number, run)
+        assert (found.spent, found.run.length) == (False, run.length)
+        return len(calls)
+
+    assert count(360) == count(720)
+
+
+def test_minimisation_shortens_a_long_wait(spec):
+    text = "spec late\nrole R { clock now: 0..200 }\ninvariant early { R.1.now < 90 }"
+    machine = PythonMachine(compile_job(dsmc.load(spec(text))[0]))
+    states = machine.initial()[0]
+    for _ in range(200):
+        states += [step.target for step in machine.steps_from(states[-1])]
+    assert minimal(machine, 0, Run(tuple(states))).run.states == tuple(states[:91])

@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import functools
 from collections.abc import Callable
+from typing import Any
 
-from dsmc.backends.codec import Register, decode, encode, low, mask, width
+from dsmc.backends.codec import Register, decode, encode, entry_shift, low, mask, width
 from dsmc.base.caching import cached_property
 from dsmc.engine.machine import State
 from dsmc.ir import types as t
@@ -74,4 +75,13 @@ class Layout:
 
 def _plain(of: Type) -> Callable[[Register], Value]:
     """What gives the plain values of registers of a type."""
-    return functools.lru_cache(_REMEMBERED)(functools.partial(decode, of))
+    return functools.lru_cache(_REMEMBERED)(_build_decoder(of))
+
+
+def _build_decoder(of: Type) -> Callable[[Any], Value]:
+    """Timers and clocks are maps of integers, whose values seldom repeat. They get a faster decoder."""
+    if not (isinstance(of, t.Map) and isinstance(of.value, t.Int) and t.fixed(of)):
+        return functools.partial(decode, of)
+    bits, least = mask(of.value), low(of.value)
+    shifts = [entry_shift(of, rank) for rank in range(t.size(of.key) or 0)]
+    return lambda register: tuple([(register >> shift & bits) + least for shift in shifts])

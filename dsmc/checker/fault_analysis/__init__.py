@@ -7,6 +7,7 @@ from collections.abc import Iterable
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
 from dsmc.checker.cache.last import retrace, taken
+from dsmc.checker.explaining import record_run
 from dsmc.checker.fault_analysis.needs import Ask, fault_count, needs
 from dsmc.checker.fault_analysis.words import describe_faultless
 from dsmc.checker.findings import FaultlessRun, Findings
@@ -16,7 +17,6 @@ from dsmc.frontend.project import Job
 from dsmc.ir import system as y
 from dsmc.traces.minimal import minimal
 from dsmc.traces.model import Need, Trace
-from dsmc.traces.replay import record
 from dsmc.traces.runs.validate import validate
 
 
@@ -63,18 +63,20 @@ class _Settling:
             left = self._asked(job, left, ask)
         faultless = {}
         for number, trace in self._without_faults.items():
-            if found := self._adopt_faultless(number, trace, fair=fair):
+            if found := self._adopt_faultless(job, number, trace, fair=fair):
                 faultless[number] = found
         return replace(self._result(), faultless=faultless)
 
-    def _adopt_faultless(self, number: int, trace: Trace, *, fair: bool) -> FaultlessRun | None:
+    def _adopt_faultless(
+        self, job: Job, number: int, trace: Trace, *, fair: bool
+    ) -> FaultlessRun | None:
         """Return a trace of the system without faults as a run of this one, if the reported run has any."""
-        reported = self._trace(number)
+        reported = self._trace(job, number)
         run = retrace(self._machine, number, trace, fair=fair) if fault_count(reported) else None
         if run is None:
             return None
         run = minimal(self._machine, number, run, self._effort).run
-        own = self._told(number, run)
+        own = self._told(job, number, run)
         if fault_count(own) or validate(self._machine, number, run, fair=fair):
             return None
         return FaultlessRun(run, describe_faultless(own, reported, self._runs[number].length))
@@ -87,26 +89,29 @@ class _Settling:
     def _asked(self, job: Job, numbers: Iterable[int], ask: Ask) -> set[int]:
         """Ask what some violations need; of which of them there are runs with fewer faults."""
         names = {self._machine.system.properties[n].name: n for n in numbers}
-        found = needs(job, {name: self._trace(n) for name, n in names.items()}, ask)
+        found = needs(job, {name: self._trace(job, n) for name, n in names.items()}, ask)
         self._needs |= {names[name]: told for name, told in found.needs.items()}
         self._without_faults |= {names[n]: t for n, t in found.faultless.items() if n in names}
-        return {names[name] for name, one in found.fewer.items() if self._takes(names[name], one)}
+        return {
+            names[name] for name, one in found.fewer.items() if self._takes(job, names[name], one)
+        }
 
-    def _trace(self, number: int) -> Trace:
-        return self._told(number, self._runs[number])
+    def _trace(self, job: Job, number: int) -> Trace:
+        return self._told(job, number, self._runs[number])
 
-    def _told(self, number: int, run: Run) -> Trace:
-        prop = self._machine.system.properties[number]
-        return record(self._machine, prop, run, spec=self._machine.system.title, model="")
+    def _told(self, job: Job, number: int, run: Run) -> Trace:
+        trace = record_run(job, self._machine, number, run)
+        assert trace is not None
+        return trace
 
-    def _takes(self, number: int, trace: Trace) -> bool:
+    def _takes(self, job: Job, number: int, trace: Trace) -> bool:
         """Take a run that was found without some of the faults, if it is one with them, too. It has fewer:
         of two runs that each need another fault, neither takes the place of the other.
         """
         run = taken(self._machine, number, trace)
         if run is None or run.length > self._runs[number].length:
             return False
-        if fault_count(self._told(number, run)) >= fault_count(self._trace(number)):
+        if fault_count(self._told(job, number, run)) >= fault_count(self._trace(job, number)):
             return False
         self._runs[number] = run
         self._make_smaller(number)

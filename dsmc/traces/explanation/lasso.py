@@ -14,6 +14,7 @@ from dsmc.ir.names import written
 from dsmc.ir.system import System
 from dsmc.ir.temporal import Formula
 from dsmc.traces.explanation.why import Binding, Condition, Fact, Why
+from dsmc.traces.record.changes import Values
 from dsmc.traces.record.code import list_names, replace_spans, write_span
 from dsmc.traces.record.phrases import Argument
 from dsmc.traces.record.terms import Shown
@@ -106,7 +107,9 @@ class _Refuter(Lasso):
         """Yield the claims that make a formula false at a time."""
         match formula:
             case f.Now():
-                yield Claim(time, formula, Truth.FALSE, self._explain(formula, time))
+                yield Claim(
+                    time, formula, Truth.FALSE, self._explain(formula, self._get_state(time))
+                )
             case f.Both(left, right):
                 yield from self.refute(right if self.holds(left, time) else left, time)
             case f.Either(left, right):
@@ -141,8 +144,11 @@ class _Refuter(Lasso):
         in_cycle = max(time, self._start)
         match formula:
             case f.Now():
-                details = self._explain(formula, in_cycle)
-                others = (self._explain(formula, later) for later in self._list_times(time))
+                details = self._explain(formula, self._get_state(in_cycle))
+                series = self._group_alike(
+                    formula.expr, map(self._get_state, self._list_times(time))
+                )
+                others = (self._explain(formula, states[0]) for states in series)
                 varies = not self._stutters and any(
                     _outline(one) != _outline(details) for one in others
                 )
@@ -163,9 +169,12 @@ class _Refuter(Lasso):
         """Return the times from one on, until the states repeat."""
         return range(time, max(time, self._start) + len(self._states) - self._start)
 
-    def _explain(self, now: f.Now, time: int) -> tuple[Fact, ...]:
+    def _get_state(self, time: int) -> Values:
+        return self._states[self._index(time)]
+
+    def _explain(self, now: f.Now, state: Values) -> tuple[Fact, ...]:
         """Return why a condition is false, leaving out the bare fact that it is."""
-        world = World(self._functions, self._states[self._index(time)])
+        world = World(self._functions, state)
         facts: list[Fact] = []
         for fact in Why(world).explain(_bind(now.expr), {}):
             match fact:

@@ -53,6 +53,7 @@ class Lifter:
     def __init__(self, original: PythonMachine, part: Reduced, searched: PythonMachine) -> None:
         self._original, self._part, self._searched = original, part, searched
         self._stages = _split(part.applied)
+        self._lifted: dict[tuple[Run, str], Run | Spurious] = {}
 
     @cached_property
     def _machines(self) -> list[PythonMachine]:
@@ -65,7 +66,12 @@ class Lifter:
 
         Raises `ReductionError` if there is none although the reductions are exact for it.
         """
-        return self._lift(run, name, is_path=False)
+        if (
+            run,
+            name,
+        ) not in self._lifted:  # a run that is announced is lifted again for the report
+            self._lifted[run, name] = self._lift(run, name, is_path=False)
+        return self._lifted[run, name]
 
     def lift_path(self, run: Run, name: str) -> Run | Spurious:
         """Like `lift`, for a path that need not decide the property, such as the stem of a lasso."""

@@ -16,6 +16,7 @@ from dsmc.ir import types as t
 from dsmc.ir.types import Type, Value
 from dsmc.traces.record.choices import offer_arguments
 from dsmc.traces.runs.steps import ReplayError
+from dsmc.traces.runs.ticks import Ticks
 
 
 class Lift:
@@ -58,9 +59,12 @@ class Lift:
         """The states that lie above those of a run; None if one does not."""
         if not self._alike(full, less):
             return None
-        states = [full]
+        states, full_ticks, less_ticks = [full], Ticks(self._full), Ticks(self._less)
         for target in ways:
-            above = self._step(states[-1], less, target)
+            tick = less_ticks.find(less, target) if target != less else None
+            above = tick and full_ticks.take(states[-1], tick.key)  # far cheaper than `_step`
+            if above is None:
+                above = self._step(states[-1], less, target)
             if above is None:
                 return None
             states.append(above)

@@ -11,6 +11,7 @@ from dsmc.ir.types import Role, Type, Value
 from dsmc.traces.record.data import Thread
 from dsmc.traces.record.faulty import fault_in
 from dsmc.traces.record.threads import find_thread
+from dsmc.traces.runs.ticks import Schedule, Wait
 
 #: The name of a parameter, its value and its type.
 Label: TypeAlias = tuple[str, Value, Type]
@@ -29,10 +30,19 @@ class Act(Frozen):
     is_interrupted: bool = False
     #: The thread that acts, if its process has several.
     thread: Thread | None = None
+    #: The ticks of a long wait, which are left out or moved together.
+    wait: Schedule | None = None
+
+    @property
+    def length(self) -> int:
+        """The number of its steps."""
+        return len(self.wait.order) if self.wait else 1
 
 
 def act_of(system: System, step: TracedStep) -> Act:
     """What a step does."""
+    if isinstance(step, Wait):
+        return Act(step.action.name, (), wait=step.schedule)
     action, thread = step.action, find_thread(system, step)
     act = Act(action.name, step.labels, _actor(step), fault_in(step), action.origin.is_interrupted)
     return replace(act, thread=thread) if thread and thread.parameter else act

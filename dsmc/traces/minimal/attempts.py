@@ -13,7 +13,8 @@ from dsmc.traces.minimal.acts import Act, act_of
 from dsmc.traces.minimal.budget import Budget
 from dsmc.traces.minimal.goals import Goal
 from dsmc.traces.minimal.order import Rank, rank
-from dsmc.traces.record.following import Follower, Path
+from dsmc.traces.record.following import Follower, Path, extend_paths
+from dsmc.traces.runs.ticks import group_ticks
 
 
 class Candidate(Frozen):
@@ -32,7 +33,7 @@ class Attempts:
         self.machine = machine
         self.prop = prop
         self._goal = goal
-        self._follower = Follower(machine, charge=budget.step)
+        self._follower = Follower(machine, charge=budget.step, charge_ticks=budget.wait)
         self._find_act = functools.cache(functools.partial(act_of, machine.system))
         self._initial = machine.initial()[0]
         self._budget = budget
@@ -57,11 +58,11 @@ class Attempts:
 
     def reorder(self, acts: Sequence[Act]) -> bool:
         """Make the run with the acts in this order the best one, if it reaches the same state."""
-        run = self.best.run
+        run, length = self.best.run, sum(act.length for act in acts)
         paths = [Path(run.states[0])]
         for act in acts:
             paths = self._advance(paths, act)
-        ended = (path for path in paths if path.state == run.states[len(acts)])
+        ended = (path for path in paths if path.state == run.states[length])
         same = (path.list_states() for path in ended if self._list_acts(path) == tuple(acts))
         found = next(filter(None, map(self._goal.run, same)), None)
         if found is not None:
@@ -69,7 +70,7 @@ class Attempts:
         return found is not None
 
     def _candidate(self, run: Run) -> Candidate:
-        steps = self._goal.steps(run)
+        steps = group_ticks(self._goal.steps(run))
         acts = tuple(map(self._find_act, steps))
         return Candidate(
             run, tuple(steps), acts[: len(self._goal.body(steps))], rank(acts)
@@ -101,6 +102,8 @@ class Attempts:
     def _advance(self, paths: list[Path], act: Act) -> list[Path]:
         for _ in paths:
             self._budget.follow()
+        if act.wait:
+            return extend_paths(paths, functools.partial(self._follower.wait, act.wait))
         return self._follower.advance(paths, act.action, act.labels)
 
     def _list_acts(self, path: Path) -> tuple[Act, ...]:

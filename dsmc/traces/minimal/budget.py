@@ -10,6 +10,8 @@ from dsmc.ir.width import choices, chooses_widely
 
 #: So many different steps are taken, so many of them again, and so many choices are looked at.
 STEPS, FOLLOWED, LOOKED = 5_000, 300_000, 500_000
+#: The ticks that are taken in long waits, which cost far less than other steps.
+TICKS = 2_000_000
 SPENT = "minimisation used up its budget, so the counterexample may not be minimal"
 #: Each so many messages in flight make a transition count once more.
 _MESSAGES = 16
@@ -31,6 +33,7 @@ class Budget:
 
     def __init__(self, system: System, effort: int = 1, *, is_sampled: bool = False) -> None:
         self._steps, self._followed, self._looked = (effort * n for n in (STEPS, FOLLOWED, LOOKED))
+        self._ticks = effort * TICKS
         self._widths = {a.name: choices(staged(a, system).action) for a in system.actions}
         if is_sampled:
             self._widths |= {a.name: _SAMPLES for a in system.actions if chooses_widely(a)}
@@ -47,6 +50,11 @@ class Budget:
         self._looked -= self._widths[action]
         self._check()
 
+    def wait(self, ticks: int) -> None:
+        """A wait of so many ticks is taken from a state for the first time."""
+        self._ticks -= ticks
+        self._check()
+
     def expand(self) -> None:
         """All successors of a state are looked at."""
         self._looked -= self._all
@@ -54,5 +62,5 @@ class Budget:
 
     def _check(self) -> None:
         poll()
-        if min(self._steps, self._followed, self._looked) < 0:
+        if min(self._steps, self._followed, self._looked, self._ticks) < 0:
             raise Spent

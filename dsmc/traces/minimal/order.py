@@ -18,7 +18,13 @@ def rank(acts: Sequence[Act]) -> Rank:
     """The place of a run in the order: the smaller, the simpler to read."""
     faults = sum(bool(act.fault) for act in acts)
     interrupted = sum(act.is_interrupted for act in acts)
-    return faults, len(acts), interrupted, switches(acts), tuple(_values(acts))
+    return (
+        faults,
+        sum(act.length for act in acts),
+        interrupted,
+        switches(acts),
+        tuple(_values(acts)),
+    )
 
 
 def switches(acts: Sequence[Act]) -> int:

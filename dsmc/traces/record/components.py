@@ -62,6 +62,7 @@ def list_failures(trace: TraceData) -> dict[int, str]:
     return {
         step.number: text
         for step in trace.steps
+        if step.operations
         if (text := describe_operations(one for one in step.operations if one.is_failure))
     }
 

@@ -17,6 +17,7 @@ from dsmc.ir import types as t
 from dsmc.ir.names import DUE
 from dsmc.ir.types import Type, Value
 from dsmc.traces.record.faulty import fault_in
+from dsmc.traces.runs.ticks import Schedule, Ticks, Wait
 
 
 @dataclass(slots=True, eq=False)
@@ -34,7 +35,10 @@ class Path:
 
     def list_states(self) -> tuple[State, ...]:
         """Return the states from the first to the last."""
-        return tuple(path.state for path in self._list_prefixes())
+        states: list[State] = []
+        for path in self._list_prefixes():
+            states += path.step.states if isinstance(path.step, Wait) else [path.state]
+        return tuple(states)
 
     def list_steps(self) -> tuple[TracedStep, ...]:
         """Return the steps from the first to the last."""
@@ -51,7 +55,8 @@ class Follower:
     """Finds the steps of a machine that repeat recorded ones.
 
     `identify` gives what must be equal in two steps of an action; by default, all their parameters.
-    `charge` is called with the name of an action before its steps from a state are first computed.
+    `charge` is called with the name of an action before its steps from a state are first computed,
+    and `charge_ticks` with the length of each new wait.
     """
 
     def __init__(
@@ -59,7 +64,10 @@ class Follower:
         machine: PythonMachine,
         identify: Callable[[TracedStep], Hashable] = lambda step: step.labels,
         charge: Callable[[str], None] = lambda _: None,
+        charge_ticks: Callable[[int], None] = lambda _: None,
     ) -> None:
+        self._ticks, self._charge_ticks = Ticks(machine), charge_ticks
+        self._waits: dict[tuple[State, Schedule], Wait | None] = {}
         self.machine, self._identify, self._charge = machine, identify, charge
         self._actions = {action.name: action for action in machine.system.actions}
         self._known: dict[tuple[State, str], dict[Hashable, list[TracedStep]]] = {}
@@ -68,6 +76,7 @@ class Follower:
     def forget(self) -> None:
         """Compute all steps anew, because the machine has changed."""
         self._known.clear()
+        self._waits.clear()
         self._samples = self.machine.count_samples()
 
     def list_steps(self, state: State, action: str) -> list[TracedStep]:
@@ -77,6 +86,13 @@ class Follower:
     def repeat(self, state: State, action: str, identity: Hashable) -> list[TracedStep]:
         """Return the steps from a state that repeat a recorded one."""
         return self._group_steps(state, action).get(identity, [])
+
+    def wait(self, schedule: Schedule, state: State) -> list[TracedStep]:
+        """Return one step for the ticks of a schedule that are enabled from a state, or none."""
+        if (state, schedule) not in self._waits:
+            wait = self._waits[state, schedule] = self._ticks.wait(state, schedule)
+            self._charge_ticks(len(wait.states) if wait else 0)
+        return list(filter(None, [self._waits[state, schedule]]))
 
     def advance(self, paths: Iterable[Path], action: str, identity: Hashable) -> list[Path]:
         """Extend runs by a recorded step, and drop those in which it is not enabled."""

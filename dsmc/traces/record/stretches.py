@@ -20,10 +20,7 @@ from dsmc.ir.system import System
 from dsmc.traces.record.changes import Values, shown
 from dsmc.traces.record.data import AnyTrace, Change, Step
 from dsmc.traces.record.locations import locate
-from dsmc.traces.runs.steps import is_plain_tick
-
-#: A stretch has at least so many ticks. Fewer are recorded one by one.
-SHORTEST = 100
+from dsmc.traces.runs import ticks
 
 
 def find_stretches(
@@ -38,12 +35,12 @@ def find_stretches(
     series = defaultdict[object, list[int]](list)
     before, wait = first, 0
     for number, step in enumerate(steps, 1):
-        if is_plain_tick(step):
+        if is_tick := ticks.is_plain_tick(step):
             series[wait, step.action.name, _subtract(step.target, before)].append(number)
-        if number == loop or not is_plain_tick(step):
+        if number == loop or not is_tick:
             wait += 1
         before = step.target
-    return [numbers[1:-1] for numbers in series.values() if len(numbers) >= SHORTEST + 2]
+    return [numbers[1:-1] for numbers in series.values() if len(numbers) >= ticks.SHORTEST + 2]
 
 
 def _subtract(after: Any, before: Any) -> object:

@@ -67,6 +67,8 @@ def _step(trace: TraceData, step: Step, name: str, width: int) -> list[str]:
     mark = "!" if step.fault else " "
     place = f"   [{step.place}]" if step.place else ""
     head = f"{step.number:>4} {mark} {name:<{width}}  {title}{place}"
+    if step.is_merged and not (step.changes or step.abstract):  # most of a long wait
+        return [head]
     inside = [*(step.branches if step.is_summary else ())]
     inside += [*step.said, *words.marks(trace, step), *_changes(trace, step)]
     inside += [*words.sends(trace, step), *words.drops(trace, step)]

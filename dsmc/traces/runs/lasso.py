@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Iterator, Sequence
+from itertools import groupby
 from typing import assert_never
 
 from dsmc.ir import temporal as f
+from dsmc.ir.access import looked_at
 from dsmc.ir.evaluate import World, evaluate
 from dsmc.ir.expr import Expr
 from dsmc.ir.ops import RangeError
@@ -51,7 +53,10 @@ class Lasso:
     def _evaluated(self, formula: Formula, undefined: bool) -> list[bool]:
         match formula:
             case f.Now(e):
-                return [self._true(e, state, undefined) for state in self._states]
+                values: list[bool] = []
+                for states in self._group_alike(e, self._states):
+                    values += [self._true(e, states[0], undefined)] * len(states)
+                return values
             case f.Not(of):
                 return [not value for value in self._places(of, not undefined)]
             case f.Both(left, right) | f.Either(left, right):
@@ -70,6 +75,12 @@ class Lasso:
                 return [not value for value in self._until([True] * len(ends), ends)]
             case _:
                 assert_never(formula)
+
+    def _group_alike(self, e: Expr, states: Iterable[dict[str, Value]]) -> Iterator[States]:
+        """Split states into series that a condition cannot tell apart, such as those of a long wait."""
+        names = looked_at([e], self._functions)
+        for _, alike in groupby(states, lambda state: [state[name] for name in names]):
+            yield list(alike)
 
     def _until(self, left: list[bool], right: list[bool]) -> list[bool]:
         found = list(right)

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from weakref import WeakKeyDictionary
 
-from dsmc.backends.python.machine import Owed, PythonMachine, RawStep, TracedStep
+from dsmc.backends.python.machine import Owed, PythonMachine, TracedStep
 from dsmc.engine.machine import State
 from dsmc.engine.outcome import Run
-from dsmc.ir.ops import RangeError
-from dsmc.ir.system import Assertion, Construct, Fires, NoError, Property, Transition
+from dsmc.ir.system import Assertion, Fires, NoError, Property, Transition
+from dsmc.traces.runs.ticks import Ticks, is_plain_tick
 
 #: Minimisation, validation and explanation replay the same steps, and decoding one may be slow.
 _replayed: WeakKeyDictionary[PythonMachine, dict[object, TracedStep]] = WeakKeyDictionary()
@@ -30,12 +30,6 @@ def steps_of(machine: PythonMachine, prop: Property, run: Run) -> list[TracedSte
     return [*found, last] if last is not None else list(found)
 
 
-def is_plain_tick(step: TracedStep) -> bool:
-    """Is it a tick in which nothing happens but that clocks, timers and delays advance?"""
-    is_tick = step.action.origin.construct is Construct.TICK
-    return is_tick and not step.events and step.target is not None
-
-
 def _list_steps(machine: PythonMachine, run: Run) -> list[TracedStep]:
     """After a tick, the next step is most likely one too, which spares trying every action."""
     steps: list[TracedStep] = []
@@ -46,33 +40,6 @@ def _list_steps(machine: PythonMachine, run: Run) -> list[TracedStep]:
         is_found = tick is not None and (whose is None or whose == tick.owed)
         steps.append(tick if tick and is_found else _step_to(machine, here, there, whose))
     return steps
-
-
-class Ticks:
-    """Takes the plain ticks of a machine, at a fraction of the cost of `steps_from`."""
-
-    def __init__(self, machine: PythonMachine) -> None:
-        self._machine = machine
-        actions = zip(machine.system.actions, machine.raw_actions, strict=True)
-        self._takers = [take for one, take in actions if one.origin.construct is Construct.TICK]
-        #: A decoded step for the number of each action and its encoded labels.
-        self._examples: dict[object, TracedStep] = {}
-
-    def find(self, here: State, there: State) -> TracedStep | None:
-        """Return the plain tick that leads from one state to another, if there is one."""
-        found: list[RawStep] = []
-        try:
-            for take in self._takers:
-                take(here, found, [(), (), ""])
-        except RangeError:
-            return None
-        for raw in found:
-            number, labels, events, target = raw
-            if target == there and not events:
-                if (like := self._examples.get((number, labels))) is None:
-                    like = self._examples[number, labels] = self._machine.decode_step(raw)
-                return TracedStep(like.action, like.labels, (), there, "")
-        return None
 
 
 def _step_to(

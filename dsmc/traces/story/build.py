@@ -6,7 +6,7 @@ from collections.abc import Callable, Collection, Iterator, Sequence
 from itertools import pairwise, zip_longest
 from typing import NamedTuple
 
-from dsmc.base.frozen import replace
+from dsmc.base.frozen import cache_on_node, replace
 from dsmc.ir.faults import BYZANTINE
 from dsmc.ir.system import Purpose
 from dsmc.traces.record.data import Step, Tag, TraceData
@@ -45,6 +45,7 @@ class _Rows(NamedTuple):
     series: Sequence[Series] = ()
 
 
+@cache_on_node
 def build_story(trace: TraceData) -> Story:
     """Return the story of a picture: folded rows, with the steps of the property's slice."""
     needs = tuple(need for need in trace.needs if need.verdict != "unknown")
@@ -166,7 +167,10 @@ def _list_markers(trace: TraceData, texts: Texts, lanes: ThreadLanes) -> Iterato
     for step in trace.steps:
         n = step.number
         mark = "decisive" if n == trace.decisive else "cause" if n in marked else ""
-        lane, is_faulty = lanes.locate(step.lane, n), words.is_faulty(trace, step)
+        lane, is_faulty = (
+            lanes.locate(step.lane, n),
+            not step.is_merged and words.is_faulty(trace, step),
+        )
         yield Marker(n, lane, step.sent, is_faulty, mark, texts.axis.labels[n])
 
 

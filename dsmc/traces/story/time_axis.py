@@ -37,7 +37,7 @@ class TimeAxis:
             if is_tick(taken) and not (step.dropped or step.lost or step.emits or step.error):
                 self.ticks.add(step.number)
         if has_drifting_clocks(run.system):
-            self.labels = [self._read_clocks(step.number) for step in trace.steps]
+            self.labels = ["" if s.is_merged else self._read_clocks(s.number) for s in trace.steps]
             self.key = "the time of a step is its node's own clock, which drifts"
         else:
             times = list_times(run)

@@ -144,13 +144,12 @@ def _missed(machine: PythonMachine, told: ReplayedLasso, cone: Cone | None) -> l
     places = _places(run)
     done = {_identity(step) for step in told.steps[run.start :]}
     involved = {"", *map(_node, told.steps), *(told.lanes[m.receiver].name for m in told.messages)}
-    found: dict[object, tuple[TracedStep, list[int]]] = {}
+    found: dict[object, tuple[TracedStep, dict[int, None]]] = {}
     for place in places:
         here = run.states[place]
         for step in machine.steps_from(here):
             if step.target not in (None, here) and step.action.origin.kind is not Kind.FAULT:
-                known = found.setdefault(_identity(step), (step, []))
-                known[1].extend([place] if place not in known[1] else [])
+                found.setdefault(_identity(step), (step, {}))[1][place] = None
     return [
         Missed(
             _title(step), step.action.fairness, tuple(at),

@@ -12,6 +12,7 @@ from collections.abc import Callable, Sequence
 from typing import TypeAlias
 
 from dsmc.backends.codec import Register, low, mask, width
+from dsmc.base.caching import cached_property
 from dsmc.base.frozen import Frozen
 from dsmc.engine.machine import State
 from dsmc.ir import types as t
@@ -84,10 +85,14 @@ class Layout:
     def to_reference(self, packed: int, boxes: tuple[Register, ...]) -> State:
         """The reference's state: its variables of fixed width lie side by side, without gaps."""
         word = shift = 0
-        for placed in self.packed.values():
-            word |= (packed >> placed.offset & mask(placed.type)) << shift
-            shift += width(placed.type)
+        for offset, bits, size in self._fields:
+            word |= (packed >> offset & bits) << shift
+            shift += size
         return (word, *boxes) if self.boxed else word
+
+    @cached_property
+    def _fields(self) -> list[tuple[int, int, int]]:
+        return [(one.offset, mask(one.type), width(one.type)) for one in self.packed.values()]
 
 
 def _of_its_own(bits: int) -> int:

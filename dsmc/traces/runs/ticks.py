@@ -1,0 +1,114 @@
+"""Takes ticks at a fraction of the cost of other steps, and many of them as one step."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from itertools import groupby
+
+from dsmc.backends.python.machine import PythonMachine, RawStep, StepKey, TracedStep
+from dsmc.base.frozen import Frozen
+from dsmc.base.limits import polled
+from dsmc.engine.machine import State
+from dsmc.ir.ops import RangeError
+from dsmc.ir.system import Construct
+
+#: Fewer consecutive ticks are recorded and replayed one by one.
+SHORTEST = 30
+
+
+class Schedule(Frozen):
+    """Consecutive ticks. There are several `clocks` only if they drift, and `order` indexes them."""
+
+    clocks: tuple[StepKey, ...]
+    order: tuple[int, ...]
+
+
+class Wait(TracedStep):
+    """Consecutive ticks as one step, with the state after each. Its action is that of the first."""
+
+    schedule: Schedule = Schedule((), ())
+    states: tuple[State, ...] = ()
+
+
+def is_plain_tick(step: TracedStep) -> bool:
+    """Is it a tick in which nothing happens but that clocks, timers and delays advance?"""
+    is_tick = step.action.origin.construct is Construct.TICK
+    return is_tick and not step.events and step.target is not None
+
+
+def group_ticks(steps: Sequence[TracedStep]) -> list[TracedStep]:
+    """Return the steps with a `Wait` for each long series of ticks. Its last tick stays a step of its
+    own, so that a replay can leave out a single one.
+    """
+    grouped: list[TracedStep] = []
+    for are_ticks, group in groupby(steps, is_plain_tick):
+        *ticks, last = group
+        grouped += [_join(ticks), last] if are_ticks and len(ticks) >= SHORTEST else [*ticks, last]
+    return grouped
+
+
+def _join(ticks: Sequence[TracedStep]) -> Wait:
+    clocks: dict[tuple[str, object], int] = {}
+    order = [clocks.setdefault((one.action.name, one.labels), len(clocks)) for one in ticks]
+    schedule = Schedule(tuple(map(StepKey._make, clocks)), tuple(order))
+    states = tuple(tick.target for tick in ticks)
+    return Wait(ticks[0].action, (), (), states[-1], "", schedule, states)
+
+
+class Ticks:
+    """The plain ticks of a machine."""
+
+    def __init__(self, machine: PythonMachine) -> None:
+        self._machine = machine
+        self._actions = {action.name: action for action in machine.system.actions}
+        actions = zip(machine.system.actions, machine.raw_actions, strict=True)
+        self._takers = [take for one, take in actions if one.origin.construct is Construct.TICK]
+        #: A decoded step for the number of each action and its encoded labels.
+        self._examples: dict[object, TracedStep] = {}
+
+    def find(self, here: State, there: State) -> TracedStep | None:
+        """Return the tick that leads from one state to another, if there is one."""
+        for like, target in self._list(here):
+            if target == there:
+                return TracedStep(like.action, like.labels, (), there, "")
+        return None
+
+    def take(self, state: State, key: StepKey) -> State | None:
+        """Return the state after a tick, if that is enabled."""
+        for like, target in self._list(state):
+            if like.action.name == key.action and like.labels == key.labels:
+                return target
+        return None
+
+    def wait(self, state: State, schedule: Schedule) -> Wait | None:
+        """Take those ticks of a schedule that are enabled in their turn. Return None if none is."""
+        order, states = [], []
+        is_within, blocked = self._machine.is_within, set[int]()
+        for clock in polled(schedule.order):
+            if len(blocked) == len(schedule.clocks) or (is_within and not is_within(state)):
+                break
+            if (target := self.take(state, schedule.clocks[clock])) is None:
+                blocked.add(clock)
+            else:
+                state = target
+                order.append(clock)
+                states.append(state)
+                blocked.clear()
+        if not order:
+            return None
+        action, taken = self._actions[schedule.clocks[order[0]].action], tuple(order)
+        return Wait(action, (), (), state, "", Schedule(schedule.clocks, taken), tuple(states))
+
+    def _list(self, state: State) -> Iterator[tuple[TracedStep, State]]:
+        """Yield an example of each enabled tick, and where it leads from this state."""
+        found: list[RawStep] = []
+        for take in self._takers:
+            try:  # noqa: SIM105 - `suppress` would double the cost of a tick
+                take(state, found, [(), (), ""])
+            except RangeError:
+                pass
+        for raw in found:
+            if not raw[2]:
+                if (like := self._examples.get(raw[:2])) is None:
+                    like = self._examples[raw[:2]] = self._machine.decode_step(raw)
+                yield like, raw[3]
