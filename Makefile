@@ -101,6 +101,7 @@ bench: $(DEV)
 	$(BIN)/python -m bench.tolerate
 	$(BIN)/python -m bench.ladder
 	$(BIN)/python -m bench.wide
+	$(BIN)/python -m bench.waits
 	$(BIN)/python -m bench.audit
 	$(BIN)/python -m bench.planted
 
