@@ -244,6 +244,28 @@ def test_a_trace_names_the_thread_that_time_did_not_wait_for(checked):
     assert words(checked(RENEWAL % "sleep 2"))["kept"] == "holds"
 
 
+@pytest.mark.parametrize(
+    "code",
+    [
+        "process { receive { Done { skip } timeout when patience == 0 { leads := false } } }",
+        "timeout resign when patience == 0 { leads := false }",
+    ],
+)
+def test_a_trace_names_the_timeout_that_time_did_not_wait_for(checked, code):
+    text = """message Done
+    role Leader { timer patience: 0..3 = 3; var leads: bool = true; %s }
+    role Standby {
+      timer lease: 0..5 = 5
+      var leads: bool
+      deadline take_over when not leads and lease == 0 { leads := true; send Done to Leader }
+    }
+    invariant one_leader { not (Leader.leads and Standby.leads) }"""
+    shown = render(checked(text % code))
+    assert "time passes in step 4 although Leader could run" in shown
+    assert "ready during 2 ticks" in shown
+    assert "time does not wait for `timeout when`" in shown
+
+
 def test_a_trace_blames_no_thread_that_does_not_matter(checked):
     assert "could run" not in render(checked(RENEWAL % "sleep 9"))
 

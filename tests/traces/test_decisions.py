@@ -69,6 +69,37 @@ def test_a_stale_write_needs_no_constant(tmp_path):
     assert found == ["runs `cache := 1`, whose value is not read until step 8"]
 
 
+def test_an_update_does_not_read_a_stale_write(tmp_path):
+    text = STALE.replace("0..1", "0..9").replace("{ phase += 1 }", "{ phase += 1; cache += 1 }")
+    found = list_decisions(find_trace(tmp_path, text.replace("served == 0", "served < 7")))
+    assert found == ["runs `cache := 1`, whose value is not read until step 8"]
+
+
+def test_a_write_that_its_own_step_reads_is_not_stale(tmp_path):
+    text = "var copy: 0..1" + STALE.replace("cache := 1;", "cache := 1; copy := cache;")
+    assert list_decisions(find_trace(tmp_path, text)) == []
+
+
+def test_a_reversal_that_only_blocks_its_thread_is_no_cause(tmp_path):
+    text = """
+        const PATIENT = false
+        var ready: bool
+        var done: bool
+        role A { process { await ready or not PATIENT; done := true } }
+        invariant p { ready or not done }"""
+    assert list_decisions(find_trace(tmp_path, text)) == []
+    assert list_decisions(find_trace(tmp_path, f"{text}\nrole B {{ process {{ ready := true }} }}"))
+
+
+def test_a_decision_is_not_reversed_after_its_result_was_used(tmp_path):
+    text = """
+        const BACKWARDS = false
+        var cell: map<bool, 0..1>
+        role A { process { let key = BACKWARDS; cell[key] := 1; cell[not key] := 1 } }
+        invariant p { cell[true] + cell[false] < 2 }"""
+    assert list_decisions(find_trace(tmp_path, text)) == []
+
+
 RACE = """
 const LOG = true
 var n: 0..2 = 0

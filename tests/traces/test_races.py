@@ -176,6 +176,50 @@ def test_a_value_that_is_written_back_is_marked_where_it_was_read():
     assert trace.steps[race.late].title == "db: commit"
 
 
+def test_a_race_names_the_steps_that_move_along():
+    trace = explain(
+        LOST_UPDATE.replace("let seen = cell[1];", "let seen = cell[1]; other := false;")
+    )
+    (race,) = [one for one in trace.findings if isinstance(one, Race)]
+    assert race.leading
+    assert re.search(
+        rf"before step {race.step} \(along with .*step {race.leading[-1]}\)", str(trace)
+    )
+
+
+def test_a_receipt_does_not_race_with_the_step_that_made_its_message():
+    trace = explain("""
+        var raised: bool
+        var seen: bool
+        message Level(n: 0..1)
+        role A {
+          var level: 0..1
+          var sent: bool
+          action lift when not raised { raised := true; level := 1 }
+          action report when not sent { sent := true; send Level(level) to B.1 }
+        }
+        role B { on Level(n) { if raised and n == 1 { seen := true } } }
+        invariant p { not seen }""")
+    assert not [one for one in trace.findings if isinstance(one, Race) and one.late == 3]
+
+
+@pytest.mark.slow
+def test_a_statement_that_only_takes_a_snapshot_is_not_said_to_read():
+    trace = explain("""import "std/database.dsm"
+        use parent: Database<bool, bool> { const ISOLATION = snapshot_isolation }
+        use child: Database<bool, bool> with parent
+        init { parent.rows[true] := true }
+        role App {
+          process add {
+            parent.begin(); if parent.read(true) != none { child.write(true, true) }; parent.commit()
+          }
+          process remove { parent.begin(); parent.delete(true); child.delete(true); parent.commit() }
+        }
+        invariant p { true in child.rows implies true in parent.rows }""")
+    assert "race: takes a snapshot with child.rows[true] = absent" in trace.render("svg")
+    assert not find_falsehoods(trace)
+
+
 def test_a_picture_states_its_race_once():
     svg = explain(LOST_UPDATE).render("svg")
     assert len(re.findall(r">[^<]*race(?::| on)[^<]*</text>", svg)) == 1

@@ -1,4 +1,4 @@
-"""Adds the claims about a violation's causes that need further replays or searches."""
+"""Adds the findings about a violation's causes, which need further replays or searches."""
 
 from __future__ import annotations
 
@@ -6,13 +6,15 @@ from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
 from dsmc.frontend.project import Job
 from dsmc.ir import system as y
-from dsmc.traces.explanation.counterfactual import confirm_chain, mark_missed
-from dsmc.traces.explanation.culprits import find_culprits, mark_interrupted
+from dsmc.traces.explanation.counterfactual import find_missed, narrow_chain
+from dsmc.traces.explanation.crashes import mark_interrupted
+from dsmc.traces.explanation.culprits import find_culprits
 from dsmc.traces.explanation.replays import Replays
 from dsmc.traces.explanation.reversals import find_decision
 from dsmc.traces.explanation.stalls import find_stall
-from dsmc.traces.explanation.turning_point import mark_turning_point
+from dsmc.traces.explanation.turning_point import find_turning_point
 from dsmc.traces.record.data import AnyTrace
+from dsmc.traces.record.findings import Finding
 
 
 def add_causes(
@@ -29,18 +31,23 @@ def add_causes(
     replays = Replays(trace, machine, number)
     trace = replace(trace, is_about_end=replays.is_about_end)
     if replays.is_about_end:
-        trace = mark_turning_point(trace, machine, number, replays)
+        trace = _add(trace, find_turning_point(trace, machine, number, replays))
     if replays.can_test():
-        suspected = replace(trace, chain=suspected.chain, missed=suspected.missed)
-        chain = confirm_chain(suspected, replays)
-        trace = replace(mark_missed(suspected, replays), chain=chain)
-        trace = replace(trace, findings=(*trace.findings, *find_culprits(trace, replays)))
-        if stall := find_stall(trace, machine, replays):
-            trace = replace(trace, findings=(*trace.findings, stall))
+        trace = replace(trace, chain=narrow_chain(suspected, replays))
+        deliveries = find_missed(suspected, replays)
+        unrelated = tuple(n for n in trace.unrelated if n not in deliveries.helpful)
+        trace = replace(trace, missed=deliveries.missed, unrelated=unrelated)
+        trace = _add(trace, *deliveries.findings)
+        trace = _add(trace, *find_culprits(trace, replays))
+        trace = _add(trace, find_stall(trace, machine, replays))
     trace = mark_interrupted(trace, replays)
-    if job and trace.length and (one := find_decision(trace, job, prop)):
-        trace = replace(trace, findings=(*trace.findings, one))
+    if job and trace.length:
+        trace = _add(trace, find_decision(trace, job, prop))
     return trace
+
+
+def _add(trace: AnyTrace, *findings: Finding | None) -> AnyTrace:
+    return replace(trace, findings=(*trace.findings, *filter(None, findings)))
 
 
 def drop_untested(trace: AnyTrace) -> AnyTrace:

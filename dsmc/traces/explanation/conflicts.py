@@ -6,8 +6,9 @@ from collections.abc import Iterator
 from itertools import product
 from typing import NamedTuple
 
+from dsmc.ir import types as t
 from dsmc.ir.system import Purpose, Storage
-from dsmc.traces.record.accesses import Location
+from dsmc.traces.record.accesses import Access, Location
 from dsmc.traces.record.changes import HIDDEN
 from dsmc.traces.record.data import Step, TraceData
 from dsmc.traces.record.locations import locate
@@ -50,6 +51,27 @@ class Footprints:
             for other, one in product(second[late], first[early]):
                 if one.overlaps(other):
                     yield Conflict(other if one.contains(other) else one, early_reads, late_reads)
+
+    def is_snapshot(self, number: int, location: Location) -> bool:
+        """Does a step read a location only by copying its variable into a component's hidden state?"""
+        accesses = self._accesses[number]
+        return all(
+            self._copies(access, source)
+            for access in accesses
+            for source in access.sources
+            if source.overlaps(location)
+        )
+
+    def _copies(self, access: Access, source: Location) -> bool:
+        assert self._trace.execution is not None
+        if source.keys or not (access.target and access.target.variable):
+            return False
+        copy = self._trace.execution.system.variable(access.target.variable)
+        of = copy.type
+        for _ in access.target.keys:
+            assert isinstance(of, t.Map)
+            of = of.value
+        return copy.is_hidden and of == self._variables[source.variable].type
 
     def _is_visible(self, location: Location) -> bool:
         """A node's variable has no key where the accesses of a step are only estimated."""

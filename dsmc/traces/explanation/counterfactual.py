@@ -4,86 +4,83 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from contextlib import suppress
-from enum import Enum, auto
+from typing import NamedTuple
 
-from dsmc.base.frozen import replace
-from dsmc.traces.explanation.replays import Replays
+from dsmc.traces.explanation.replays import Item, Outcome, Replays
 from dsmc.traces.minimal.budget import Spent
-from dsmc.traces.record.data import AnyTrace, Message, TraceData
+from dsmc.traces.record.data import Message, TraceData
 from dsmc.traces.record.findings import Missed
 
 
-class _Effect(Enum):
-    """What a delivery does to a violation. It derails the run if it averts the violation only by
-    disabling other steps, by erasing the evidence, or by violating another property.
+class Deliveries(NamedTuple):
+    """What the undelivered messages of a run would change, by their numbers.
+
+    Each `helpful` one would avert the violation. Those in `findings` are singled out, and `missed` adds
+    those that would avert it without the partition or crash that is in their way.
     """
 
-    NONE = auto()
-    DERAILS = auto()
-    CURE = auto()
+    findings: list[Missed]
+    missed: tuple[int, ...]
+    helpful: set[int]
 
 
-def confirm_chain(trace: TraceData, replays: Replays) -> tuple[int, ...]:
-    """Return the messages of the causal path without whose receipt the violation does not occur."""
-    confirmed = []
+def narrow_chain(trace: TraceData, replays: Replays) -> tuple[int, ...]:
+    """Return the messages of the causal path, except those without whose receipt the violation recurs."""
+    kept = []
     with suppress(Spent):
         for m in map(trace.message, trace.chain):
-            if m.ended and replays.run(m.ended, range(m.ended + 1, trace.length + 1)):
-                confirmed.append(m.number)
-    return tuple(confirmed)
+            if m.ended and replays.run(m.ended, (), range(m.ended + 1, trace.length + 1)):
+                kept.append(m.number)
+    return tuple(kept)
 
 
-def mark_missed(trace: AnyTrace, replays: Replays) -> AnyTrace:
-    """Return the trace with the messages whose timely delivery would have avoided the violation.
+def find_missed(trace: TraceData, replays: Replays) -> Deliveries:
+    """Return the messages whose timely delivery would have avoided the violation.
 
-    If any of several delayed broadcasts would avert it, none is singled out. Cures stay in the diagram.
-    If a diagnosis suspects some messages, only those are tested.
+    If any of several delayed broadcasts would avert it, none is singled out. If a diagnosis suspects
+    some messages, only those are tested.
     """
     undelivered = [m for m in trace.messages if m.fate != "received" and m.ended != m.sent]
     suspects = list(map(trace.message, dict.fromkeys(trace.missed)))
-    deadlines: dict[Message, int] = {}
+    cures: dict[Message, Missed] = {}
     broadcasts, blocked = set(), []
     with suppress(Spent):
         for m in suspects or undelivered:
-            chances = _list_chances(trace, replays, m)
-            effects = {n: _try_delivery(trace, replays, m, n) for n in chances}
-            if cures := [n for n, effect in effects.items() if effect is _Effect.CURE]:
-                deadlines[m] = max(cures)
-            if set(effects.values()) - {_Effect.NONE}:
-                broadcasts.add((m.source, m.sent, m.text))
-            if suspects and not cures and _try_unblocked(trace, replays, m):
-                blocked.append(m)
-    missed = [m for m in deadlines if suspects or len(broadcasts) == 1 or m.fate == "lost"]
-    drawn = {m.number for m in (*suspects, *deadlines)}
-    return replace(
-        trace,
-        missed=tuple(m.number for m in (*missed, *blocked)),
-        unrelated=tuple(n for n in trace.unrelated if n not in drawn),
-        findings=tuple(Missed(m.number, deadlines[m]) for m in missed),
-    )
+            for outcome in _list_deliveries(trace, replays, m):
+                is_cure = outcome.is_harmless and not _derails(trace, replays, m, outcome)
+                alternative = replays.finish(outcome) if is_cure or replays.is_about_end else None
+                if alternative or not replays.is_about_end:
+                    broadcasts.add((m.source, m.sent, m.text))
+                if is_cure and alternative:
+                    cures[m] = Missed(m.number, outcome.start, alternative)
+                    break
+            if suspects and m not in cures and _try_unblocked(trace, replays, m):
+                blocked.append(m.number)
+    found = [
+        one for m, one in cures.items() if suspects or len(broadcasts) == 1 or m.fate == "lost"
+    ]
+    missed = (*(one.message for one in found), *blocked)
+    return Deliveries(found, missed, {m.number for m in cures})
 
 
-def _list_chances(trace: TraceData, replays: Replays, m: Message) -> Iterator[int]:
-    """Yield the steps before which a message could arrive, the latest first.
+def _list_deliveries(trace: TraceData, replays: Replays, m: Message) -> Iterator[Outcome]:
+    """Yield the runs without the violation in which a message arrives, the latest arrival first.
 
     Only the order among the receiver's own steps and the end of the message or run can matter.
     """
     last = trace.length if m.ended is None else m.ended
     for n in range(last, m.sent, -1):
-        if (n == last or trace.steps[n].lane == m.receiver) and replays.is_enabled(m, n):
-            yield n
+        matters = n == last or trace.steps[n].lane == m.receiver
+        if matters and (outcome := replays.run(n, [m], range(n, trace.length + 1))):
+            yield outcome
 
 
-def _try_delivery(trace: TraceData, replays: Replays, m: Message, number: int) -> _Effect:
-    """Replay the run with a delivery before a step. For a property of its end, finish the work."""
-    outcome = replays.run(number, (m, *range(number, trace.length + 1)))
-    if outcome is None or (replays.is_about_end and not replays.ends_well(outcome)):
-        return _Effect.NONE
-    if not replays.is_about_end:
-        disables = not all(_may_disable(trace, m, n) for n in outcome.skipped)
-        if disables or replays.erases_witness(m, number):
-            return _Effect.DERAILS
-    return _Effect.CURE if outcome.is_harmless else _Effect.DERAILS
+def _derails(trace: TraceData, replays: Replays, m: Message, outcome: Outcome) -> bool:
+    """Does a delivery keep a safety property only by disabling other steps, or by erasing the evidence?"""
+    if replays.is_about_end:
+        return False
+    disables = not all(_may_disable(trace, m, n) for n in outcome.skipped)
+    return disables or replays.erases_witness(m, outcome.start)
 
 
 def _may_disable(trace: TraceData, m: Message, number: int) -> bool:
@@ -102,8 +99,10 @@ def _try_unblocked(trace: TraceData, replays: Replays, m: Message) -> bool:
     ]
     if not faults:
         return False
-    start = faults[0]
-    plan: list[int | Message] = [n for n in range(start, trace.length + 1) if n not in faults]
-    plan.insert(sum(n not in faults for n in range(start, m.sent + 1)), m)
-    outcome = replays.run(start, plan)
-    return outcome is not None and replays.ends_well(outcome)
+    kept = [n for n in range(faults[0], trace.length + 1) if n not in faults]
+    earlier = replays.run(faults[0], (), (n for n in kept if n <= m.sent))
+    if earlier is None:
+        return False
+    change: list[Item] = [*earlier.paths[0].list_steps(), m]
+    outcome = replays.run(faults[0], change, (n for n in kept if n > m.sent))
+    return bool(outcome and replays.finish(outcome))

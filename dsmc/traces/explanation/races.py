@@ -12,7 +12,7 @@ from dsmc.traces.explanation.replays import Outcome, Replays
 from dsmc.traces.minimal.budget import Spent
 from dsmc.traces.record.components import list_failures
 from dsmc.traces.record.data import Step, TraceData
-from dsmc.traces.record.findings import Race
+from dsmc.traces.record.findings import Race, TurningPoint
 from dsmc.traces.record.locations import describe_value, locate
 from dsmc.traces.record.phrases import list_terms
 
@@ -33,7 +33,11 @@ class _Pair(NamedTuple):
 
 
 class _Swap(NamedTuple):
-    race: Race
+    """A run with the `moved` steps of a pair first, and the conflict that can explain why that helps."""
+
+    pair: _Pair
+    moved: list[int]
+    conflict: Conflict
     outcome: Outcome
 
 
@@ -64,7 +68,8 @@ class _Search:
     def __init__(self, trace: TraceData, replays: Replays) -> None:
         self._trace, self._replays, self._prints = trace, replays, Footprints(trace)
         self._pairs = list(self._list_pairs())
-        if trace.turning_point and (n := trace.decisive):  # a race is settled at that step
+        for n in (one.step for one in trace.findings if isinstance(one, TurningPoint)):
+            # A race is settled at the decisive step.
             self._pairs = [p for p in self._pairs if p.early.number <= n <= p.late.number]
 
     def find_first(self) -> Race | None:
@@ -74,11 +79,11 @@ class _Search:
         overdue = []
         for pair in sorted(self._pairs, key=_rank):
             if swap := self._swap(pair):
-                if not swap.outcome.skipped and self._replays.ends_well(swap.outcome):
-                    return swap.race
+                if not swap.outcome.skipped and (race := self._confirm(swap)):
+                    return race
                 if swap.outcome.skipped and pair.is_overdue and not has_faults(self._trace):
                     overdue.append(swap)
-        return next((one.race for one in overdue if self._replays.ends_well(one.outcome)), None)
+        return next(filter(None, map(self._confirm, overdue)), None)
 
     def find_stale_read(self, effect: Race) -> Race:
         """Return the earliest stale read that leads to a race, or that the race writes back; or else
@@ -91,8 +96,8 @@ class _Search:
             if not (leads or self._is_written_back(pair, effect)):
                 continue
             only_reads = all(one.early_reads for one in self._prints.list_conflicts(early, late))
-            if only_reads and (swap := self._swap(pair)) and self._replays.ends_well(swap.outcome):
-                return swap.race
+            if only_reads and (swap := self._swap(pair)) and (race := self._confirm(swap)):
+                return race
         return effect
 
     def _is_written_back(self, pair: _Pair, effect: Race) -> bool:
@@ -152,14 +157,21 @@ class _Search:
         moved = self._list_leading(pair.late.number, start)
         if start in moved or not replays.is_enabled(moved[0], start):
             return None
-        rest = [n for n in range(start, trace.length + 1) if n not in moved]
-        outcome = replays.run(start, (*moved, *rest))
-        if outcome is None or not outcome.is_harmless or {*moved} & {*outcome.skipped}:
+        rest = (n for n in range(start, trace.length + 1) if n not in moved)
+        outcome = replays.run(start, moved, rest)
+        if outcome is None or not outcome.is_harmless:
             return None
         conflict = self._choose_conflict(pair, self._list_telling(pair, moved))
-        if conflict is None:
+        return conflict and _Swap(pair, moved, conflict, outcome)
+
+    def _confirm(self, swap: _Swap) -> Race | None:
+        """Return the race if the exchanged run goes on without the violation."""
+        if (alternative := self._replays.finish(swap.outcome)) is None:
             return None
-        return _Swap(Race(start, pair.late.number, *conflict), outcome)
+        early, late, conflict = swap.pair.early.number, swap.pair.late.number, swap.conflict
+        reader = early if conflict.early_reads else late if conflict.late_reads else None
+        is_snapshot = reader is not None and self._prints.is_snapshot(reader, conflict.location)
+        return Race(early, late, *conflict, is_snapshot, tuple(swap.moved[:-1]), alternative)
 
     def _list_telling(self, pair: _Pair, moved: list[int]) -> list[Conflict]:
         """Return the conflicts that can explain why the other order helps.

@@ -1,162 +1,252 @@
-"""Replays a violating run with a change, to test a claim about its cause."""
+"""Replays a violating run with a change, to test a claim about its cause.
+
+A claim needs an `Alternative`: a run in which the change really happens, the other steps follow as far
+as they can, and the remaining work is done without the violation.
+"""
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Hashable, Iterable, Iterator, Sequence
 from contextlib import suppress
-from itertools import islice, starmap
-from typing import NamedTuple
+from functools import partial
+from itertools import islice
+from typing import NamedTuple, TypeAlias
 
-from dsmc.backends.python.machine import Event, PythonMachine, TracedStep
-from dsmc.engine.judge import Expansion, expand, is_within, judge_states
+from dsmc.backends.python.machine import PythonMachine, TracedStep
 from dsmc.engine.machine import State
 from dsmc.ir import system as y
-from dsmc.ir.evaluate import World, evaluate
-from dsmc.ir.ops import RangeError
 from dsmc.ir.types import Value
-from dsmc.traces.explanation.lasso import Goal, find_goal
-from dsmc.traces.minimal.budget import Budget, Spent, weigh_state
+from dsmc.traces.explanation.continuation import Continuation, has_failure, name_node
+from dsmc.traces.explanation.lasso import find_goal
+from dsmc.traces.minimal.budget import Spent
 from dsmc.traces.record.changes import changes
-from dsmc.traces.record.data import Change, Message, TraceData
+from dsmc.traces.record.data import Change, Message, Thread, TraceData
+from dsmc.traces.record.findings import Alternative
+from dsmc.traces.record.following import Follower, Path, extend_paths
 from dsmc.traces.record.messages import takes_message
-
-#: After a changed run, a safety property must hold for so many further steps of work, and the goal of
-#: a liveness property must be reached within as many.
-_AFTERMATH = 30
-#: The transitions that all replays and continuations of one trace may take.
-_TRANSITIONS = 20_000
+from dsmc.traces.record.threads import find_thread
 
 #: A step of the run by its number, the delivery of a message, or a step that the run does not take.
-Item = int | Message | TracedStep
+Item: TypeAlias = int | Message | TracedStep
+
+
+class Alignment(NamedTuple):
+    """How a thread that runs other code keeps pace with the original run.
+
+    It may take so many `steps` to arrive at its next recorded one. If it does not arrive, they count
+    only if it `keeps_work`.
+    """
+
+    steps: int
+    keeps_work: bool
+
+
+#: Other code runs at once, just before the next step that is still enabled, or step for step.
+AT_ONCE = Alignment(6, True)
+_ALIGNMENTS = (AT_ONCE, Alignment(6, False), Alignment(1, True))
 
 
 class Outcome(NamedTuple):
-    """A changed run without the violation: its possible last states, and the steps that it disabled.
+    """A run that was changed from step `start` on, and has not had the violation so far.
 
+    It has one of the `paths` for each choice inside its steps, and has `skipped` the disabled steps.
     It `is_harmless` if it violates no property that the original run satisfies.
     """
 
-    states: list[State]
+    start: int
+    paths: list[Path]
     skipped: list[int]
     is_harmless: bool
 
 
-class Stepper:
-    """Takes and judges the steps of changed runs within a budget: every method may raise `Spent`."""
+class Confirmation(NamedTuple):
+    """An alternative run, and the steps of the original that it could not take in their order."""
 
-    def __init__(self, machine: PythonMachine, number: int) -> None:
-        self._machine, self._number = machine, number
-        self._budget, self._transitions = Budget(machine.system, is_sampled=machine.is_sampled), 0
-        self._known: dict[tuple[State, str], list[TracedStep]] = {}
-        self.is_about_end = isinstance(machine.system.properties[number], (y.Temporal, *y.AT_REST))
-        #: Of a lasso: the condition that never becomes true in it.
-        self.goal: Goal | None = None
-
-    def _set_goal(self, states: Sequence[dict[str, Value]], loop: int | None) -> None:
-        prop = self._machine.system.properties[self._number]
-        if isinstance(prop, y.Temporal) and loop is not None:
-            self.goal = find_goal(self._machine.system, prop.shown or prop.formula, states, loop)
-
-    def reaches_goal(self, state: State) -> bool:
-        """Is the goal of the lasso true in a state? Raises `RangeError`."""
-        assert self.goal is not None
-        functions = {function.name: function for function in self._machine.system.functions}
-        return bool(evaluate(self.goal.condition, World(functions, self._machine.decode(state))))
-
-    def _take(self, state: State, action: y.Action) -> list[TracedStep]:
-        self._spend(1)
-        if (state, action.name) not in self._known:
-            self._budget.step(action.name)
-            steps = self._machine.steps_from(state, [action])
-            is_open = is_within(self._machine, state)
-            self._known[state, action.name] = [s for s in steps if is_open and s.target is not None]
-        return self._known[state, action.name]
-
-    def _spend(self, transitions: int) -> None:
-        self._transitions += transitions
-        if self._transitions > _TRANSITIONS:
-            raise Spent
-
-    def _find_violated(self, state: State, step: TracedStep) -> set[int]:
-        """The invariants, transition properties and assertions that a step violates."""
-        machine, properties = self._machine, self._machine.system.properties
-        found = {
-            n for n, decide in machine.step_deciders.items() if decide(state, [step.target]) >= 0
-        }
-        states = judge_states(
-            machine, [step.target], lambda n: isinstance(properties[n], y.Invariant)
-        )
-        return found.union((n for n, _ in states), list_failed(machine.system, step))
-
-    def _list_aftermath(self, state: State) -> Iterator[Expansion]:
-        """Yield the states of one way to do the remaining work."""
-        seen = set[State]()
-        while is_within(self._machine, state):
-            self._budget.expand()
-            seen.add(state)
-            found = expand(self._machine, state)
-            self._spend(len(found.successors) * weigh_state(self._machine, state))
-            yield found
-            fresh = [one for one in found.successors[: found.work] if one not in seen]
-            if not fresh:
-                return
-            state = fresh[0]
-
-    def _finishes(self, state: State) -> bool:
-        rest, is_wanted = self._list_aftermath(state), self._number.__eq__
-        if self.goal is not None:
-            with suppress(RangeError):
-                return any(self.reaches_goal(found.state) for found in islice(rest, _AFTERMATH))
-            return False
-        if self.is_about_end:
-            ends = (f for f in rest if f.is_quiescent or list(f.judge_end(is_wanted)))
-            return any(not list(found.judge_end(is_wanted)) for found in ends)
-        for found in islice(rest, _AFTERMATH):
-            work = found._replace(successors=found.successors[: found.work])
-            states = judge_states(self._machine, [found.state], is_wanted)
-            if self._number in found.violated or [*states, *work.judge_steps(is_wanted)]:
-                return False
-        return True
+    alternative: Alternative
+    skipped: list[int]
 
 
-class Replays(Stepper):
-    """The replays of one trace, which share a budget."""
+class Actor(NamedTuple):
+    """The node and the thread that take a step."""
+
+    node: str
+    thread: Thread | None
+
+
+class Replays:
+    """The replays of one trace. They share a budget: every method may raise `Spent`."""
 
     def __init__(self, trace: TraceData, machine: PythonMachine, number: int) -> None:
-        super().__init__(machine, number)
         assert trace.execution is not None
-        self._trace, self._steps = trace, trace.execution.steps
-        self._states = (trace.execution.first, *(step.target for step in self._steps))
-        complete = (step for step in self._steps if step.target is not None)
-        self._violated = set().union(*map(self._find_violated, self._states, complete))
-        self._set_goal(trace.states, trace.loop)
+        self._trace, self._machine, self._number = trace, machine, number
+        self._run = trace.execution
+        self.continuation = Continuation(machine, number)
+        self.is_about_end = self.continuation.is_about_end
+        self._follower = Follower(machine, charge=self.continuation.budget.step)
+        #: The states of the original run in this machine, and the properties that it violates.
+        self.states, self._violated = self._repeat_original()
 
-    def run(self, start: int, plan: Iterable[Item]) -> Outcome | None:
-        """From the state before step `start`, take the steps of a plan as far as they are enabled.
-        Return None if the violation still occurs.
-        """
-        states, skipped, violated = [self._states[start - 1]], [], set[int]()
-        for item in plan:
-            taken = [(state, step) for state in states for step in self._follow(state, item)]
-            violated.update(*starmap(self._find_violated, taken))
-            if self._number in violated:
-                return None
-            if not taken:
-                skipped.append(item if isinstance(item, int) else 0)
-            states = list(dict.fromkeys(step.target for _, step in taken)) or states
-        return Outcome(states, skipped, violated <= self._violated)
+    def _repeat_original(self) -> tuple[list[State], set[int]]:
+        steps = [step for step in self._run.steps if step.target is not None]
+        states = [self._run.first, *(step.target for step in steps)]
+        self._set_goal(self._trace.states)
+        return states, set().union(*map(self.continuation.find_violated, states, steps))
+
+    def _set_goal(self, states: Sequence[dict[str, Value]]) -> None:
+        system, loop = self._machine.system, self._trace.loop
+        if isinstance(prop := system.properties[self._number], y.Temporal) and loop is not None:
+            self.continuation.goal = find_goal(system, prop.shown or prop.formula, states, loop)
 
     def can_test(self) -> bool:
         """A lasso needs a goal that the unchanged run misses even if it goes on with its work."""
         if self._trace.loop is None:
             return True
         with suppress(Spent):
-            return self.goal is not None and not self._finishes(self._states[-1])
+            continuation = self.continuation
+            return bool(continuation.goal) and not continuation.complete(Path(self.states[-1]))
         return False
+
+    def run(self, start: int, change: Iterable[Item], rest: Iterable[int]) -> Outcome | None:
+        """From the state before step `start`, take every step of a change, and then those of the rest
+        that are enabled. Return None if the change is impossible, or the violation still occurs.
+        """
+        outcome = self._change(start, change)
+        return outcome and self._resume(outcome, rest)
+
+    def finish(self, outcome: Outcome) -> Alternative | None:
+        """Return the run with its remaining work done, if that avoids the violation for every choice.
+
+        The thread whose step was changed must go on. If it only blocks, the run proves nothing.
+        """
+        skipped, found = [self._run.steps[n - 1] for n in outcome.skipped], []
+        for path in outcome.paths:
+            completed = self.continuation.complete(path, skipped)
+            if completed is None or self._is_blocked(outcome.start, completed):
+                return None
+            found.append(completed)
+        first = self.states[outcome.start - 1]
+        return Alternative(self._machine.system, outcome.start, first, found[0].list_steps())
+
+    def replace_step(self, start: int, change: Iterable[Item]) -> Confirmation | None:
+        """Return the run with a change in place of one step, if it is harmless and avoids the violation."""
+        outcome = self._change(start, change)
+        return outcome and self._align(outcome, range(start + 1, self._trace.length + 1))
+
+    def _align(self, changed: Outcome, rest: range) -> Confirmation | None:
+        """Other code takes other steps, so it must avert the violation however they are aligned with
+        the rest of the run. Otherwise it may only have changed the interleaving.
+        """
+        found = []
+        for alignment in _ALIGNMENTS:
+            outcome = self._resume(changed, rest, alignment)
+            if not (outcome and outcome.is_harmless and (alternative := self.finish(outcome))):
+                return None
+            found.append(Confirmation(alternative, outcome.skipped))
+            if not found[0].skipped:
+                break
+        return found[0]
+
+    def _change(self, start: int, change: Iterable[Item]) -> Outcome | None:
+        paths, violated = [Path(self.states[start - 1])], set[int]()
+        for item in change:
+            paths = self._extend(paths, partial(self.list_exact, item), violated)
+            if not paths or self._number in violated:
+                return None
+        return Outcome(start, paths, [], violated <= self._violated)
+
+    def _resume(
+        self, outcome: Outcome, rest: Iterable[int], alignment: Alignment | None = None
+    ) -> Outcome | None:
+        paths, skipped, violated = outcome.paths, [*outcome.skipped], set[int]()
+        for number in rest:
+            paths, is_taken = self._advance(paths, number, alignment, violated)
+            if self._number in violated:
+                return None
+            if not is_taken:
+                skipped.append(number)
+        is_harmless = outcome.is_harmless and violated <= self._violated
+        return Outcome(outcome.start, paths, skipped, is_harmless)
+
+    def _advance(
+        self, paths: list[Path], number: int, alignment: Alignment | None, violated: set[int]
+    ) -> tuple[list[Path], bool]:
+        """Take a step of the run, after the work that now comes first. Also return if it was taken."""
+        ahead = paths
+        for _ in range(alignment.steps if alignment else 1):
+            if taken := self._extend(ahead, partial(self._list_similar, number), violated):
+                return taken, True
+            detour = alignment and self._extend(ahead, partial(self._find_detour, number), violated)
+            if not detour:
+                break
+            ahead = detour
+        return ahead if alignment and alignment.keeps_work else paths, False
+
+    def _extend(
+        self, paths: list[Path], list_steps: partial[list[TracedStep]], violated: set[int]
+    ) -> list[Path]:
+        """Extend runs by some steps, and add the properties that these violate."""
+
+        def judge_steps(state: State) -> list[TracedStep]:
+            steps = list_steps(state)
+            violated.update(*(self.continuation.find_violated(state, step) for step in steps))
+            return steps
+
+        return extend_paths(paths, judge_steps)
+
+    def _is_blocked(self, start: int, path: Path) -> bool:
+        """Has the thread of a step not moved in a run that leaves the original before that step?"""
+        for original in self._run.steps[start - 1 : start]:
+            actor, origin = find_actor(self._run.system, original), original.action.origin
+            if actor.thread and origin.kind.is_work and not origin.starts:
+                actors = (find_actor(self._machine.system, step) for step in path.list_steps())
+                return actor not in actors
+        return False
+
+    def list_steps(self, state: State, actions: Iterable[y.Action]) -> Iterator[TracedStep]:
+        """Yield the steps of some actions from a state."""
+        for action in actions:
+            self.continuation.spend(1)
+            yield from self._follower.list_steps(state, action.name)
+
+    def list_exact(self, item: Item, state: State) -> list[TracedStep]:
+        """Return the steps from a state with the same code, parameters and received message."""
+        if isinstance(item, Message):
+            actions = self._machine.system.actions
+            handlers = (a for a in actions if a.origin.receives == item.kind and not a.origin.fault)
+            steps = self.list_steps(state, handlers)
+            return list(islice((step for step in steps if takes_message(step, item)), 1))
+        original = self._run.steps[item - 1] if isinstance(item, int) else item
+        self.continuation.spend(1)
+        same = self._follower.repeat(state, *original.key)
+        if not same and isinstance(item, int):  # a label may hold the remaining delay of a message
+            received = list(map(self._trace.message, self._trace.steps[item].received))
+            steps = self.list_steps(state, [original.action] if received else [])
+            same = [step for step in steps if all(takes_message(step, m) for m in received)]
+        alike = [step for step in same if has_failure(step) == has_failure(original)]
+        return [step for step in alike if step.events == original.events] or alike or same
+
+    def _list_similar(self, number: int, state: State) -> list[TracedStep]:
+        """The same step, or else the same handler on whatever its sender has sent instead."""
+        original = self._run.steps[number - 1]
+        routes = list_routes(original)
+        others = self.list_steps(state, [original.action] if routes else [])
+        return self.list_exact(number, state) or [s for s in others if list_routes(s) == routes]
+
+    def _find_detour(self, number: int, state: State) -> list[TracedStep]:
+        """Return an enabled statement of a recorded step's thread, or a receipt on its link, or none."""
+        system, original = self._machine.system, self._run.steps[number - 1]
+        actor, routes = find_actor(self._run.system, original), list_routes(original)
+        kinds = (y.Kind.STEP, y.Kind.HANDLER) if routes else (y.Kind.STEP,) if actor.thread else ()
+        role = original.action.origin.role
+        actions = (a for a in system.actions if a.origin.role == role and a.origin.kind in kinds)
+        for step in self.list_steps(state, actions):
+            if find_actor(system, step) == actor and list_routes(step) in ([], routes):
+                return [step]
+        return []
 
     def is_enabled(self, item: Item, before: int) -> bool:
         """Could a step be taken, or a message be delivered, before a step of the original run?"""
-        return bool(self._follow(self._states[before - 1], item))
+        return bool(self.list_exact(item, self.states[before - 1]))
 
     def find_enabling(self, item: Item, last: int) -> int:
         """Return the latest step, up to the `last`, before which another one is not enabled; or 0."""
@@ -164,11 +254,10 @@ class Replays(Stepper):
 
     def list_pending(self, number: int) -> Iterator[TracedStep]:
         """Yield the timeouts and the statements of threads that are enabled beside a step of the run."""
-        last = self._steps[number - 1]
-        for action in self._machine.system.actions:
-            if action.origin.kind in (y.Kind.STEP, y.Kind.TIMEOUT) and not action.origin.receives:
-                found = self._take(self._states[number - 1], action)
-                yield from (s for s in found if (action, s.labels) != (last.action, last.labels))
+        kinds, taken = (y.Kind.STEP, y.Kind.TIMEOUT), self._run.steps[number - 1].key
+        actions = self._machine.system.actions
+        own = (a for a in actions if a.origin.kind in kinds and not a.origin.receives)
+        return (step for step in self.list_steps(self.states[number - 1], own) if step.key != taken)
 
     def erases_witness(self, item: Item, before: int) -> bool:
         """Would an enabled step overwrite a value that an earlier step of the run has given the witness?"""
@@ -177,36 +266,18 @@ class Replays(Stepper):
 
     def list_changes(self, start: int, plan: Iterable[Item]) -> Iterable[Change]:
         """Return what the last step of a plan changes, from the state before step `start`."""
-        before = after = self._states[start - 1]
+        before = after = self.states[start - 1]
         for item in plan:
             before = after
-            after = next((step.target for step in self._follow(before, item)), before)
+            after = next((step.target for step in self.list_exact(item, before)), before)
         return changes(self._machine.system, *map(self._machine.decode, (before, after)))
 
-    def ends_well(self, outcome: Outcome) -> bool:
-        """Does one way to finish the remaining work avoid the violation, from each last state?"""
-        return all(map(self._finishes, outcome.states))
 
-    def _follow(self, state: State, item: Item) -> list[TracedStep]:
-        """The same step, or else the same handler on whatever its sender has sent instead."""
-        if isinstance(item, Message):
-            actions = (a for a in self._machine.system.actions if a.origin.receives == item.kind)
-            steps = (s for a in actions if not a.origin.fault for s in self._take(state, a))
-            return [step for step in steps if takes_message(step, item)][:1]
-        original = self._steps[item - 1] if isinstance(item, int) else item
-        found, route = self._take(state, original.action), list_routes(original.events)
-        same = [step for step in found if step.labels == original.labels]
-        alike = [step for step in same if step.events == original.events]
-        return alike or same or [s for s in found if route and list_routes(s.events) == route]
+def find_actor(system: y.System, step: TracedStep) -> Actor:
+    """Return who takes a step."""
+    return Actor(name_node(step), find_thread(system, step))
 
 
-def list_routes(events: Sequence[Event]) -> list[object]:
-    """The sender and receiver of each message that a step receives."""
-    return [event.values[:2] for event in events if event.kind == "receive"]
-
-
-def list_failed(system: y.System, step: TracedStep) -> list[int]:
-    """Return the assertions that a step violates."""
-    failed = {event.text for event in step.events if event.kind == "assert"}
-    numbered = enumerate(system.properties if failed else ())
-    return [n for n, p in numbered if isinstance(p, y.Assertion) and str(p.number) in failed]
+def list_routes(step: TracedStep) -> list[Hashable]:
+    """Return the sender and the receiver of each message that a step receives."""
+    return [event.values[:2] for event in step.events if event.kind == "receive"]

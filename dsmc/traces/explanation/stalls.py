@@ -1,19 +1,23 @@
-"""Finds a thread that time did not wait for, and tests by replay whether the violation needs that."""
+"""Finds a thread or timeout that time did not wait for, and tests whether the violation needs that."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections import defaultdict, deque
+from collections.abc import Iterable
 from contextlib import suppress
+from math import inf
 
-from dsmc.backends.python.machine import PythonMachine, TracedStep
+from dsmc.backends.python.machine import PythonMachine, StepKey, TracedStep
 from dsmc.engine.machine import State
-from dsmc.ir import stmt as s
 from dsmc.ir import system as y
-from dsmc.ir.faults import FAULTS
-from dsmc.ir.show import show
+from dsmc.traces.explanation.continuation import (
+    has_failure,
+    is_tick,
+    list_timed_timeouts,
+    name_node,
+)
 from dsmc.traces.explanation.replays import Replays
 from dsmc.traces.minimal.budget import Spent
-from dsmc.traces.record.code import write_statement
 from dsmc.traces.record.data import TraceData
 from dsmc.traces.record.findings import Stall
 
@@ -22,51 +26,61 @@ _MOST_STEPS = 50
 
 
 def find_stall(trace: TraceData, machine: PythonMachine, replays: Replays) -> Stall | None:
-    """Return a stall if the run has no violation once time waits for the threads of one node, or all."""
+    """Return a stall if the run has no violation once time waits for one node, or for all."""
     assert trace.execution is not None
-    run = _Run(machine, trace.execution.first, trace.execution.steps)
+    run = _Run(machine, replays, trace.execution.steps)
     stalls = run.find_stalls()
     groups = [[node] for node in stalls] + [list(stalls)] * (len(stalls) > 1)
     with suppress(Spent):
         for nodes in groups:
-            number, stalled = stalls[nodes[0]]
+            ticks = stalls[nodes[0]]
+            number, code = next(iter(ticks.items()))
             plan = run.hurry(number, nodes)
-            outcome = replays.run(number, plan) if plan else None
-            if outcome and replays.ends_well(outcome):
-                return Stall(number, tuple(nodes), write_statement(stalled.action.origin))
+            outcome = replays.run(number, plan, ()) if plan else None
+            if outcome and (alternative := replays.finish(outcome)):
+                count = sum(other == code for other in ticks.values())
+                return Stall(number, count, tuple(nodes), code, alternative)
     return None
 
 
 class _Run:
-    def __init__(self, machine: PythonMachine, first: State, steps: tuple[TracedStep, ...]) -> None:
-        self._machine, self._steps = machine, steps
-        self._states = (first, *(step.target for step in steps))
-        work = [a for a in machine.system.actions if a.origin.kind.is_work and not _is_tick(a)]
-        self._ordinary = [action for action in work if action.origin.pace is y.Pace.ORDINARY]
-        self._receipts = [action for action in work if action.origin.receives]
-        self._work = work
+    def __init__(
+        self, machine: PythonMachine, replays: Replays, steps: tuple[TracedStep, ...]
+    ) -> None:
+        self._machine, self._replays, self._steps = machine, replays, steps
+        work = [a for a in machine.system.actions if a.origin.kind.is_work and not is_tick(a)]
+        ordinary = [action for action in work if action.origin.pace is y.Pace.ORDINARY]
+        timed = list_timed_timeouts(machine.system)
+        #: The work that time does not wait for, although it needs no message.
+        self._neglected = [*ordinary, *(a for a in timed if not a.origin.holds_time)]
+        self._work = sorted(work, key=lambda action: not action.origin.receives)
 
-    def find_stalls(self) -> dict[str, tuple[int, TracedStep]]:
-        """Return for each node the first tick beside which a thread could run, and that thread's step."""
-        found: dict[str, tuple[int, TracedStep]] = {}
-        for number, step in enumerate(self._steps if self._ordinary else (), 1):
-            for stalled in self._list(
-                self._states[number - 1], self._ordinary * _is_tick(step.action)
-            ):
-                found.setdefault(_name_node(stalled), (number, stalled))
-        return found
+    def find_stalls(self) -> dict[str, dict[int, y.Origin]]:
+        """Return for each node the ticks beside which it could run, each with the first such code."""
+        found = defaultdict[str, dict[int, y.Origin]](dict)
+        for number, step in enumerate(self._steps if self._neglected else (), 1):
+            if is_tick(step.action):
+                state = self._replays.states[number - 1]
+                for one in _select_moves(state, self._machine.steps_from(state, self._neglected)):
+                    found[name_node(one)].setdefault(number, one.action.origin)
+        return {node: ticks for node, ticks in found.items() if node}
 
     def hurry(self, start: int, nodes: list[str]) -> list[TracedStep] | None:
         """Return the steps from number `start` on, with all that some nodes can do put before each tick.
 
         The steps that time then waits for are added too. Return None if a tick can no longer occur.
         """
-        state, plan = self._states[start - 1], []
-        later = list(self._steps[start - 1 :])
-        for original in self._steps[start - 1 :]:
-            later = [one for one in later if one is not original]
+        state, plan = self._replays.states[start - 1], []
+        later = defaultdict[StepKey, deque[int]](deque)
+        for number, original in enumerate(self._steps[start - 1 :], start):
+            later[original.key].append(number)
+        for number, original in enumerate(self._steps[start - 1 :], start):
+            if (numbers := later[original.key]) and numbers[0] == number:
+                numbers.popleft()
             for _ in range(_MOST_STEPS):
-                step = self._choose(state, original, nodes, later)
+                step = next(iter(self._replays.list_exact(number, state)), None)
+                if is_tick(original.action):
+                    step = self._find_own(state, nodes, later) or step or self._find_work(state)
                 if step is not None:
                     plan.append(step)
                     state = step.target
@@ -74,50 +88,25 @@ class _Run:
                     break
             else:
                 return None
-            if step is None and _is_tick(original.action):
+            if step is None and is_tick(original.action):
                 return None
         return plan
 
-    def _choose(
-        self, state: State, original: TracedStep, nodes: list[str], later: list[TracedStep]
+    def _find_own(
+        self, state: State, nodes: list[str], later: dict[StepKey, deque[int]]
     ) -> TracedStep | None:
-        """Return the original step, or one that must precede it. A thread of the `nodes` chooses as
-        it does `later` in the run, and that step leaves the list.
-        """
-        found = self._machine.steps_from(state, [original.action])
-        same = next(
-            (one for one in found if one.labels == original.labels and one.target is not None), None
-        )
-        if not _is_tick(original.action):
-            return same
-        own = [one for one in self._list(state, self._ordinary) if _name_node(one) in nodes]
-        for n, taken in enumerate(later):
-            for step in own:
-                if (step.action, step.labels) == (taken.action, taken.labels):
-                    del later[n]
-                    return step
-        others = self._list(state, [*self._receipts, *self._work])
-        return own[0] if own else same or next(others, None)
+        """Return a step of the nodes. A thread chooses as it does `later`, and uses up that step."""
+        steps = _select_moves(state, self._replays.list_steps(state, self._neglected))
+        own = (step for step in steps if name_node(step) in nodes)
+        step = min(own, key=lambda one: next(iter(later[one.key]), inf), default=None)
+        if step and later[step.key]:
+            later[step.key].popleft()
+        return step
 
-    def _list(self, state: State, actions: list[y.Action]) -> Iterator[TracedStep]:
-        """Yield the steps that change the state without a fault."""
-        for action in actions:
-            for step in self._machine.steps_from(state, [action]):
-                if step.target not in (None, state) and not _has_fault(step):
-                    yield step
+    def _find_work(self, state: State) -> TracedStep | None:
+        return next(iter(_select_moves(state, self._replays.list_steps(state, self._work))), None)
 
 
-def _is_tick(action: y.Action) -> bool:
-    """A drifting clock has ticks of its own, but cannot be combined with `sleep`."""
-    return action.origin.construct is y.Construct.TICK and not action.params
-
-
-def _has_fault(step: TracedStep) -> bool:
-    said = (event.types[0] for event in step.events if event.kind == s.DESCRIBE)
-    return any(event.kind in FAULTS for event in step.events) or any(map(s.is_fault_type, said))
-
-
-def _name_node(step: TracedStep) -> str:
-    return next(
-        show(of, value) for name, value, of in step.labels if name == step.action.origin.node
-    )
+def _select_moves(state: State, steps: Iterable[TracedStep]) -> Iterable[TracedStep]:
+    """Return the steps that change the state without a failure."""
+    return (step for step in steps if step.target not in (None, state) and not has_failure(step))

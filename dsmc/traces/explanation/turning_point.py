@@ -9,7 +9,6 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 
 from dsmc.backends.python.machine import PythonMachine
-from dsmc.base.frozen import replace
 from dsmc.base.limits import poll
 from dsmc.engine.judge import Expansion, expand, is_within
 from dsmc.engine.machine import State
@@ -17,8 +16,8 @@ from dsmc.ir import system as y
 from dsmc.ir.ops import RangeError
 from dsmc.traces.explanation.replays import Replays
 from dsmc.traces.minimal.budget import weigh_state
-from dsmc.traces.record.data import AnyTrace
-from dsmc.traces.record.phrases import Phrase, quote
+from dsmc.traces.record.data import TraceData
+from dsmc.traces.record.findings import TurningPoint
 
 #: The transitions that all searches for one trace may take. Beyond them no step is marked.
 TRANSITIONS = 10_000
@@ -28,26 +27,25 @@ class _UndecidedError(Exception):
     """The budget, the state constraint, a range error or a wide choice keeps a search from being complete."""
 
 
-def mark_turning_point(
-    trace: AnyTrace, machine: PythonMachine, number: int, replays: Replays
-) -> AnyTrace:
-    """Return the trace with its decisive step, if the searches prove one."""
-    assert trace.execution is not None
-    prop = machine.system.properties[number]
-    states = [trace.execution.first, *(step.target for step in trace.execution.steps)]
+def find_turning_point(
+    trace: TraceData, machine: PythonMachine, number: int, replays: Replays
+) -> TurningPoint | None:
+    """Return the decisive step of a trace, if the searches prove one."""
+    prop, states, goal = (
+        machine.system.properties[number],
+        replays.states,
+        replays.continuation.goal,
+    )
     if isinstance(prop, y.Temporal):
         assert trace.loop is not None
-        if (goal := replays.goal) is None:
-            return trace
+        if goal is None:
+            return None
 
         def reaches_goal(found: Expansion) -> bool | None:
-            return replays.reaches_goal(found.state) or None
+            return replays.continuation.reaches_goal(found.state) or None
 
-        search, states = (
-            _Search(machine, reaches_goal, cycles_escape=False),
-            states[: trace.loop + 1],
-        )
-        claim: str = Phrase(quote(goal.text), " can no longer become true")
+        search = _Search(machine, reaches_goal, cycles_escape=False)
+        states = states[: trace.loop + 1]
     else:
 
         def ends_well(found: Expansion) -> bool | None:
@@ -57,18 +55,13 @@ def mark_turning_point(
             return set(found.successors[:count]) <= {found.state} or None
 
         search = _Search(machine, ends_well, cycles_escape=True)
-        claim = f"the {'violation' if isinstance(prop, y.Quiescent) else 'deadlock'} is inevitable"
     try:
         last = next((n for n in reversed(range(len(states))) if search.escapes(states[n])), None)
     except (_UndecidedError, RangeError):
-        return trace
+        return None
     if last is None or last == len(states) - 1:
-        return trace
-    if search.has_ignored_faults:
-        claim = Phrase(claim, " if no further fault occurs")
-    steps = list(trace.steps)
-    steps[last + 1] = replace(steps[last + 1], silent=False, is_merged=False)
-    return replace(trace, steps=tuple(steps), decisive=last + 1, turning_point=claim)
+        return None
+    return TurningPoint(last + 1, goal.text if goal else "", search.has_ignored_faults)
 
 
 class _Search:

@@ -2,10 +2,38 @@
 
 from __future__ import annotations
 
-from typing import TypeAlias
+from typing import TYPE_CHECKING, TypeAlias
 
-from dsmc.base.frozen import Frozen
+from dsmc.base.frozen import Frozen, Node
+from dsmc.ir.expr import Expr
+from dsmc.ir.stmt import Assign
+from dsmc.ir.system import Origin, System
 from dsmc.traces.record.accesses import Location
+
+if TYPE_CHECKING:
+    from dsmc.backends.python.machine import TracedStep
+    from dsmc.engine.machine import State
+
+
+class Alternative(Frozen):
+    """A run that leaves a trace before step `start`, in the state `first`, and avoids its violation.
+
+    Its `steps` include the work that remains afterwards. It takes no part in the equality of traces.
+    """
+
+    system: System
+    start: int
+    first: State
+    steps: tuple[TracedStep, ...]
+
+    def __eq__(self, other: object) -> bool:
+        return isinstance(other, Alternative)
+
+    def __hash__(self) -> int:
+        return 0
+
+    def __repr__(self) -> str:
+        return f"Alternative(<{len(self.steps)} steps in place of step {self.start} and later>)"
 
 
 class Missed(Frozen):
@@ -13,17 +41,21 @@ class Missed(Frozen):
 
     message: int
     before: int
+    alternative: Alternative
 
 
 class Failure(Frozen):
-    """A failure of a component, without which the violation does not occur."""
+    """A failure of a component. The violation does not occur if the operation succeeds instead."""
 
     step: int
+    alternative: Alternative
 
 
 class Race(Frozen):
-    """Two steps that conflict on a location, and whose other order averts the violation. At most one
-    of them only reads it.
+    """Two steps that conflict on a location, and whose other order averts the violation.
+
+    At most one of them only reads it. That one may just copy it, if it `is_snapshot`. The steps that
+    are `leading` to the late one move along with it.
     """
 
     step: int
@@ -31,35 +63,76 @@ class Race(Frozen):
     location: Location
     reads: bool
     late_reads: bool
+    is_snapshot: bool
+    leading: tuple[int, ...]
+    alternative: Alternative
 
 
 class Unfinished(Frozen):
     """Code of a node that averts the violation if it runs before a step. The run never takes it."""
 
     step: int
-    code: str
+    code: Origin
     lane: int
     since: int
+    alternative: Alternative
+
+
+class Switch(Frozen):
+    """An `operand` of a `condition` that has a fixed `value`, because it reads only `constants`.
+
+    Where it decides, it makes the condition of the `owner`, such as an `if`, equal to `holds`. It then
+    overrules the other operands in `overruled`, which are given with their values.
+    """
+
+    operand: Expr
+    value: bool
+    constants: tuple[tuple[str, str], ...]
+    condition: Expr
+    owner: Node
+    holds: bool
+    overruled: tuple[tuple[Expr, bool], ...]
 
 
 class Reversal(Frozen):
-    """Code of a step without whose `effect` the violation does not occur: a decision of constants, or
-    an assignment whose first `reader` comes much later.
-    """
+    """A step in which a switch decides. With the opposite value from there on, there is no violation."""
 
     step: int
-    effect: str
-    reader: int | None = None
+    switch: Switch
+    alternative: Alternative
+
+
+class StaleWrite(Frozen):
+    """An assignment whose first `reader` comes much later. Without it, there is no violation."""
+
+    step: int
+    assignment: Assign
+    reader: int
+    alternative: Alternative
 
 
 class Stall(Frozen):
-    """A tick beside which the first of some `nodes` could run `code`. The violation does not occur if
-    time waits for all of them.
+    """The first of some `ticks` beside which the first of the `nodes` could run `code`. The violation
+    does not occur if time waits for all of them.
     """
 
     step: int
+    ticks: int
     nodes: tuple[str, ...]
-    code: str
+    code: Origin
+    alternative: Alternative
 
 
-Finding: TypeAlias = Missed | Failure | Race | Unfinished | Reversal | Stall
+class TurningPoint(Frozen):
+    """The step after which every run without further faults has the violation.
+
+    For a liveness property, `goal` quotes the condition that can no longer become true.
+    """
+
+    step: int
+    goal: str
+    has_ignored_faults: bool
+
+
+Cause: TypeAlias = Missed | Failure | Race | Unfinished | Reversal | StaleWrite | Stall
+Finding: TypeAlias = Cause | TurningPoint

@@ -3,20 +3,42 @@
 from __future__ import annotations
 
 from dsmc.base.frozen import replace
+from dsmc.ir import system as y
+from dsmc.traces.record.code import write_statement
 from dsmc.traces.record.data import AnyTrace, Culprit, TraceData
-from dsmc.traces.record.findings import Failure, Finding, Missed, Race, Reversal, Stall, Unfinished
+from dsmc.traces.record.findings import (
+    Cause,
+    Failure,
+    Finding,
+    Missed,
+    Race,
+    Reversal,
+    StaleWrite,
+    Stall,
+    TurningPoint,
+    Unfinished,
+)
 from dsmc.traces.record.locations import describe_value
-from dsmc.traces.record.phrases import Phrase, StepRef, equate, fill, join, quote
+from dsmc.traces.record.phrases import Phrase, StepRef, equate, fill, join, join_with_and, quote
+from dsmc.traces.wording.switches import describe_switch, quote_code
 from dsmc.traces.wording.values import abbreviate
 from dsmc.traces.wording.words import name_change, who
 
-_TIME_RULE = "time passes while a thread is enabled, unless it uses `sleep n` or `timeout after n`"
+_THREAD_RULE = (
+    "time passes while a thread is enabled, unless it uses `sleep n` or `timeout after n`"
+)
+_TIMEOUT_RULE = "time does not wait for `timeout when`, unlike `timeout after n` and `deadline`"
+#: A sentence counts the steps that move along in a race, if there are more.
+_MOST_LISTED = 3
 
 
 def state_causes(trace: AnyTrace) -> AnyTrace:
     """Return the trace with a sentence for each finding, and with the `culprits` among them."""
-    sentences, culprits = [], []
+    sentences, culprits = list[str](), []
     for one in sorted(trace.findings, key=lambda one: isinstance(one, Stall)):
+        if isinstance(one, TurningPoint):
+            trace = _state_turning_point(trace, one)
+            continue
         sentence = write_sentence(trace, one)
         sentences.append(sentence)
         match one:
@@ -26,16 +48,28 @@ def state_causes(trace: AnyTrace) -> AnyTrace:
                 culprits.append(Culprit(one.late, sentence, one.step))
             case Unfinished():
                 culprits.append(Culprit(one.step, sentence, pending=_name_work(trace, one)))
-            case Reversal():
-                culprits.append(Culprit(one.step, sentence, decision=_describe_effect(one)))
+            case Reversal() | StaleWrite():
+                culprits.append(Culprit(one.step, sentence, decision=_describe_effect(trace, one)))
             case Stall():
-                facts = StepRef(one.step), one.nodes[0], quote(one.code)
-                sentences.insert(-1, fill("time passes in {} although {} could run {}", *facts))
-                sentences.append(_TIME_RULE)
+                sentences.insert(-1, _describe_stall(one))
+                sentences.append(_TIMEOUT_RULE if one.code.pace is y.Pace.FREE else _THREAD_RULE)
     return replace(trace, causes=(*sentences, *trace.causes), culprits=tuple(culprits))
 
 
-def write_sentence(trace: TraceData, one: Finding) -> str:
+def _state_turning_point(trace: AnyTrace, point: TurningPoint) -> AnyTrace:
+    assert trace.execution is not None
+    prop = next(one for one in trace.execution.system.properties if one.name == trace.name)
+    claim: str = f"the {'violation' if isinstance(prop, y.Quiescent) else 'deadlock'} is inevitable"
+    if point.goal:
+        claim = Phrase(quote(point.goal), " can no longer become true")
+    if point.has_ignored_faults:
+        claim = Phrase(claim, " if no further fault occurs")
+    steps = list(trace.steps)
+    steps[point.step] = replace(steps[point.step], silent=False, is_merged=False)
+    return replace(trace, steps=tuple(steps), decisive=point.step, turning_point=claim)
+
+
+def write_sentence(trace: TraceData, one: Cause) -> str:
     """Return a finding as the text of a trace states it."""
     change: str
     match one:
@@ -50,12 +84,13 @@ def write_sentence(trace: TraceData, one: Finding) -> str:
         case Race():
             place = name_change(trace, describe_value(trace, one.location, 0), None)
             steps = StepRef(one.late), StepRef(one.step)
-            change = fill("race on {}: if {} had come before {}", place, *steps)
+            change = fill("race on {}: if {} had come before {}{}", place, *steps, _list_moved(one))
         case Unfinished():
             change = fill("if {} had come before {}", _name_work(trace, one), StepRef(one.step))
-        case Reversal():
-            without = "without it" if one.reader else "with that decision reversed from there on"
-            change = fill("{} {}; {}", StepRef(one.step), _describe_effect(one), without)
+        case Reversal() | StaleWrite():
+            is_write = isinstance(one, StaleWrite)
+            without = "without it" if is_write else "with that decision reversed from there on"
+            change = fill("{} {}; {}", StepRef(one.step), _describe_effect(trace, one), without)
         case Stall():
             change = Phrase("if time had waited for ", join(" and ", one.nodes))
     if trace.is_about_end:
@@ -67,16 +102,17 @@ def write_caption(trace: TraceData, one: Finding, number: int) -> str:
     """Return what a diagram says about a finding beside a step, if anything."""
     match one:
         case Failure(step) if step == number:
-            return "cause: a replay without this failure avoids the violation"
+            return "trigger: without this failure, the run avoids the violation"
         case Race(step) if step == number and trace.execution is None:
             return Phrase("race: comes before ", StepRef(one.late))
         case Race(step) if step == number:
-            access, verb = _describe_access(trace, one), "reads" if one.late_reads else "writes"
+            reads = "takes a snapshot of" if one.is_snapshot else "reads"
+            access, verb = _describe_access(trace, one), reads if one.late_reads else "writes"
             return fill("race: {} before {} {} it", access, StepRef(one.late), verb)
         case Unfinished(step) if step == number:
             return Phrase("race: comes before ", _name_work(trace, one))
-        case Reversal(step) if step == number:
-            return Phrase("cause: ", _describe_effect(one))
+        case Reversal(step) | StaleWrite(step) if step == number:
+            return Phrase("cause: ", _describe_effect(trace, one))
     return ""
 
 
@@ -85,17 +121,36 @@ def _describe_access(trace: TraceData, race: Race) -> str:
     before = describe_value(trace, race.location, race.step - 1)
     name = name_change(trace, before, trace.steps[race.step].lane)
     if race.reads:
-        return Phrase("reads ", equate(name, abbreviate(before.now)))
+        verb = "takes a snapshot with " if race.is_snapshot else "reads "
+        return Phrase(verb, equate(name, abbreviate(before.now)))
     return Phrase("writes ", name)
 
 
+def _list_moved(race: Race) -> str:
+    """Return the steps that must come earlier too, because they lead to the late step of a race."""
+    if len(race.leading) > _MOST_LISTED:
+        return f" (along with the {len(race.leading)} steps that lead to it)"
+    steps = [Phrase(StepRef(number)) for number in race.leading]
+    return fill(" (along with {})", join_with_and(steps)) if steps else ""
+
+
 def _name_work(trace: TraceData, one: Unfinished) -> str:
-    return fill(
-        "{} at {} (enabled since {})", quote(one.code), who(trace, one.lane), StepRef(one.since)
+    code, node = quote(write_statement(one.code)), who(trace, one.lane)
+    return fill("{} at {} (enabled since {})", code, node, StepRef(one.since))
+
+
+def _describe_stall(one: Stall) -> str:
+    facts = StepRef(one.step), one.nodes[0], quote(write_statement(one.code))
+    sentence = fill("time passes in {} although {} could run {}", *facts)
+    return (
+        fill("{}, which is ready during {} ticks", sentence, str(one.ticks))
+        if one.ticks > 1
+        else sentence
     )
 
 
-def _describe_effect(one: Reversal) -> str:
-    if one.reader is None:
-        return one.effect
-    return fill("{}, whose value is not read until {}", one.effect, StepRef(one.reader))
+def _describe_effect(trace: TraceData, one: Reversal | StaleWrite) -> str:
+    if isinstance(one, Reversal):
+        return describe_switch(trace, trace.steps[one.step], one.switch)
+    code = quote_code(one.assignment)
+    return fill("runs {}, whose value is not read until {}", code, StepRef(one.reader))

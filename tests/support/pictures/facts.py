@@ -16,7 +16,8 @@ _ARROW = (
 )
 _ORIGIN = r"(?:(since|erased in) step (\d+)|expired at t=(\d+))"
 _ROUNDS = re.compile(r"(\d+) rounds?(?: of (\S+))?(?: since (.*))?, changing nothing but timers")
-_RACE = rf"race: (reads|writes) ({_NAME})(?: = (.*))? before step (\d+) (reads|writes) it"
+_ACCESS = "(reads|writes|takes a snapshot (?:with|of))"
+_RACE = rf"race: {_ACCESS} ({_NAME})(?: = (.*))? before step (\d+) {_ACCESS} it"
 _VERBS = (": ", " gains ", " loses ")
 _ENDS = {"received": "receive", "lost": "lose", "dropped": "drop"}
 
@@ -172,7 +173,7 @@ class Comparison:
 
     def _check_race(self, line, text):
         """The code of both steps must access the place as stated, and one of them must write it."""
-        if not text.startswith(("race: reads", "race: writes")):
+        if not text.startswith(("race: reads", "race: writes", "race: takes")):
             return
         verb, name, value, late, late_verb = re.fullmatch(_RACE, text).groups()
         run, early = self.run, self._steps[line.number][0]
@@ -324,7 +325,7 @@ class Comparison:
                     n < steps[-1]
                     and run.steps[n].action.origin.span == run.steps[steps[-1]].action.origin.span
                 )
-            elif text.startswith(("race: reads", "race: writes")):
+            elif text.startswith(("race: reads", "race: writes", "race: takes")):
                 is_true &= n > steps[-1]
             self._expect("reference", is_true, where)
 

@@ -16,7 +16,7 @@ from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir.access import reads_state
 from dsmc.ir.fresh import local_names
-from dsmc.ir.names import SELF
+from dsmc.ir.names import DECIDE, SELF
 from dsmc.ir.protocol import NetworkKind, Program
 from dsmc.ir.simplify import simplify
 from dsmc.ir.total import total
@@ -61,7 +61,13 @@ class Constants:
 
     def is_constant(self, e: x.Expr) -> bool:
         """Does an expression depend on nothing that changes?"""
-        return not reads_state(e) and x.free_names(e) <= self._fixed_names
+        is_fixed = not reads_state(e) and x.free_names(e) <= self._fixed_names
+        return is_fixed and not (DECIDE in self._functions and self._decides(e))
+
+    def _decides(self, e: x.Expr) -> bool:
+        """A replay may reverse a decision in the middle of a thread, so its result must be stored."""
+        called = (part.function for part in x.walk(e) if isinstance(part, x.Call))
+        return any(name == DECIDE or self._decides(self._functions[name].body) for name in called)
 
     def _can_fold(self, let: s.Let, rest: s.Block) -> bool:
         return self.is_constant(let.value) and (

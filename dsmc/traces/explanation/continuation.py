@@ -1,0 +1,178 @@
+"""Continues a changed run until its work is done, to see whether the violation is only postponed."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Hashable, Sequence
+from contextlib import suppress
+from itertools import count
+
+from dsmc.backends.python.machine import PythonMachine, TracedStep
+from dsmc.engine.judge import expand, is_within, judge_states
+from dsmc.engine.machine import State
+from dsmc.ir import stmt as s
+from dsmc.ir import system as y
+from dsmc.ir.access import head_of, looked_at
+from dsmc.ir.evaluate import World, evaluate
+from dsmc.ir.ops import RangeError
+from dsmc.ir.show import show
+from dsmc.traces.explanation.lasso import Goal
+from dsmc.traces.minimal.budget import Budget, Spent, weigh_state
+from dsmc.traces.record.faulty import fault_in
+from dsmc.traces.record.following import Path
+
+#: A continuation that has not ended after so many steps, apart from ticks, confirms nothing.
+_LONGEST = 200
+#: The transitions that all replays and continuations of one trace may take.
+_TRANSITIONS = 20_000
+
+
+class Continuation:
+    """Judges and continues changed runs within one budget: every method may raise `Spent`."""
+
+    def __init__(self, machine: PythonMachine, number: int) -> None:
+        system = machine.system
+        self._machine, self._number = machine, number
+        self.budget, self._transitions = Budget(system, is_sampled=machine.is_sampled), 0
+        self._work = [action for action in system.actions if action.origin.kind.is_work]
+        self._timed = {action.name for action in list_timed_timeouts(system)}
+        self.is_about_end = isinstance(system.properties[number], (y.Temporal, *y.AT_REST))
+        #: Of a lasso: the condition that never becomes true in it.
+        self.goal: Goal | None = None
+
+    def spend(self, transitions: int) -> None:
+        """Count some transitions against the budget."""
+        self._transitions += transitions
+        if self._transitions > _TRANSITIONS:
+            raise Spent
+
+    def reaches_goal(self, state: State) -> bool:
+        """Is the goal of the lasso true in a state? Raises `RangeError`."""
+        assert self.goal is not None
+        functions = {function.name: function for function in self._machine.system.functions}
+        return bool(evaluate(self.goal.condition, World(functions, self._machine.decode(state))))
+
+    def find_violated(self, state: State, step: TracedStep) -> set[int]:
+        """Return the invariants, transition properties and assertions that a step violates."""
+        machine, properties = self._machine, self._machine.system.properties
+        found = {
+            n for n, decide in machine.step_deciders.items() if decide(state, [step.target]) >= 0
+        }
+        states = judge_states(
+            machine, [step.target], lambda n: isinstance(properties[n], y.Invariant)
+        )
+        return found.union((n for n, _ in states), list_failed(machine.system, step))
+
+    def list_work(self, state: State, others: Sequence[y.Action] = ()) -> list[TracedStep]:
+        """Return the steps that change a state and are pending work, or belong to the `others`."""
+        self.budget.expand()
+        steps = self._machine.steps_from(state, [*self._work, *others])
+        self.spend(len(steps) * weigh_state(self._machine, state))
+        return [step for step in steps if step.target not in (None, state)]
+
+    def complete(self, path: Path, skipped: Sequence[TracedStep] = ()) -> Path | None:
+        """Return a run extended to a good end, or None if one way to do the remaining work finds none.
+
+        The `skipped` steps of the original run are taken as soon as they are enabled again. A run
+        ends at the goal, at rest, at the state constraint, or in a cycle that neglects no work.
+        """
+        pending = Counter(map(_identify_step, skipped))
+        codes = {identify_code(step.action) for step in skipped}
+        actions = self._machine.system.actions
+        others = [a for a in actions if not a.origin.kind.is_work and identify_code(a) in codes]
+        first_visits: dict[State, int] = {}
+        turns: dict[Hashable, int] = {}
+        left = _LONGEST
+        for time in count():
+            with suppress(RangeError):
+                if self.goal and self.reaches_goal(path.state):
+                    return path
+            if not is_within(self._machine, path.state):
+                return None if self.is_about_end else path
+            steps = self.list_work(path.state, others)
+            step = next((one for one in steps if pending and pending[_identify_step(one)]), None)
+            if step:
+                pending[_identify_step(step)] -= 1
+            else:
+                step = self._schedule(steps, turns, first_visits.setdefault(path.state, time))
+            if step is None:
+                break
+            left -= not is_tick(step.action)
+            if left < 0 or self._number in self.find_violated(path.state, step):
+                return None
+            turns[_name_turn(step)], path = time, path.extend(step)
+        return path if self._is_good_end(path.state) else None
+
+    def _schedule(
+        self, steps: list[TracedStep], turns: dict[Hashable, int], since: int
+    ) -> TracedStep | None:
+        """Return the most urgent work that has had no turn `since` the first visit to its state.
+
+        Time passes when no other work is due, an untimed `timeout` fires after that, and something
+        fails only if nothing else can happen.
+        """
+
+        def rank(step: TracedStep) -> tuple[bool, bool, int]:
+            action = step.action
+            is_untimed = action.origin.kind is y.Kind.TIMEOUT and action.name not in self._timed
+            return is_untimed, is_tick(action), turns.get(_name_turn(step), -1)
+
+        work = [step for step in steps if step.action.origin.kind.is_work]
+        work = [step for step in work if not has_failure(step)] or work
+        due = (step for step in work if turns.get(_name_turn(step), -1) < since)
+        return min(due, key=rank, default=None)
+
+    def _is_good_end(self, state: State) -> bool:
+        """A run that ends in a deadlock or a range error is only cut short."""
+        machine, found = self._machine, expand(self._machine, state)
+        if self.goal or machine.error in found.violated:
+            return False
+        if any(True for _ in found.judge_end({self._number, *machine.stuck_deciders}.__contains__)):
+            return False
+        return found.is_quiescent or not self.is_about_end
+
+
+def identify_code(action: y.Action) -> Hashable:
+    """Return what an action has in common with itself in an instrumented system."""
+    origin = action.origin
+    return origin.kind, origin.role, origin.title, origin.fault, origin.span.start
+
+
+def _identify_step(step: TracedStep) -> Hashable:
+    return identify_code(step.action), step.labels, has_failure(step)
+
+
+def _name_turn(step: TracedStep) -> Hashable:
+    return step.action.name, name_node(step)
+
+
+def name_node(step: TracedStep) -> str:
+    """Return the node that takes a step, or nothing."""
+    node = step.action.origin.node
+    return next((show(of, value) for name, value, of in step.labels if name == node), "")
+
+
+def has_failure(step: TracedStep) -> bool:
+    """Does a step commit a fault, or report the failure of a component?"""
+    marks = (event.types[0] for event in step.events if event.kind == s.DESCRIBE)
+    return bool(fault_in(step)) or any(map(s.is_failure, marks))
+
+
+def is_tick(action: y.Action) -> bool:
+    """A drifting clock has ticks of its own, but cannot be combined with `sleep`."""
+    return action.origin.construct is y.Construct.TICK and not action.params
+
+
+def list_timed_timeouts(system: y.System) -> list[y.Action]:
+    """Return the timeouts whose guard reads a timer or a clock."""
+    written = {name for a in system.actions if is_tick(a) for name in s.assigned(a.body)}
+    timers, functions = written.difference(system.channels), {f.name: f for f in system.functions}
+    timeouts = (a for a in system.actions if timers and a.origin.kind is y.Kind.TIMEOUT)
+    return [a for a in timeouts if not timers.isdisjoint(looked_at(head_of(a), functions))]
+
+
+def list_failed(system: y.System, step: TracedStep) -> list[int]:
+    """Return the assertions that a step violates."""
+    failed = {event.text for event in step.events if event.kind == "assert"}
+    numbered = enumerate(system.properties if failed else ())
+    return [n for n, p in numbered if isinstance(p, y.Assertion) and str(p.number) in failed]

@@ -1,0 +1,459 @@
+"""The law that each sentence on what would have avoided a violation is true.
+
+A finding offers an alternative run as its evidence. The law reads the change from the sentence, and runs
+that alternative like a scenario on a fresh reference engine: the change must really happen, no other
+fault may be added or left out, and the run must go on to an end without the violation. It uses none of
+the replays in `dsmc.traces.explanation`, and judges states with the validator of counterexamples.
+"""
+
+from __future__ import annotations
+
+import re
+from collections import Counter
+from contextlib import suppress
+from typing import NamedTuple
+
+from dsmc.backends.python.machine import PythonMachine
+from dsmc.backends.python.wide import build_machine
+from dsmc.base.frozen import Node, replace
+from dsmc.engine.outcome import Run
+from dsmc.frontend.lower import lower
+from dsmc.frontend.variants import derive
+from dsmc.ir import expr as x
+from dsmc.ir import stmt as s
+from dsmc.ir import system as y
+from dsmc.ir import types as t
+from dsmc.ir.evaluate import World, evaluate
+from dsmc.ir.faults import FAULTS
+from dsmc.ir.ops import RangeError
+from dsmc.ir.show import show
+from dsmc.traces.explanation.lasso import find_goal
+from dsmc.traces.record import findings as f
+from dsmc.traces.record.threads import find_thread
+from dsmc.traces.runs.validate import decides
+from tests.support.laws.law import AGREES, Law, differ, skip
+
+_CONCLUSION = re.compile(r"would not have occurred$|could have ended without this violation$")
+_FLAG = "law_is_reversed"
+_MOST_STATES = 20_000
+
+
+class Refuted(Exception):
+    """The evidence does not confirm a sentence."""
+
+
+class TooLarge(Exception):
+    """A search has visited too many states."""
+
+
+class Move(NamedTuple):
+    """A step, and the state in which it starts."""
+
+    source: object
+    step: object
+
+
+def require(condition, reason):
+    if not condition:
+        raise Refuted(reason)
+
+
+def find_node(step):
+    return next((show(of, v) for n, v, of in step.labels if n == step.action.origin.node), None)
+
+
+def is_failing(step):
+    origin, events = step.action.origin, step.events
+    is_reported = any(e.kind == s.DESCRIBE and s.is_failure(e.types[0]) for e in events)
+    return is_reported or origin.kind is y.Kind.FAULT or any(e.kind in FAULTS for e in events)
+
+
+def is_tick(step):
+    return step.action.origin.construct is y.Construct.TICK and not step.action.params
+
+
+def list_receipts(step):
+    return [
+        (*e.values[:2], show(e.types[2], e.values[2])) for e in step.events if e.kind == "receive"
+    ]
+
+
+def name_code(step):
+    return step.action.origin.title, step.action.origin.span.start, find_node(step)
+
+
+def link(first, steps):
+    return list(map(Move, (first, *(step.target for step in steps)), steps))
+
+
+class Claim:
+    """One sentence of a trace, with its finding."""
+
+    def __init__(self, job, trace, finding, sentence):
+        self.job, self.trace, self.finding, self.sentence = job, trace, finding, sentence
+        run = trace.execution
+        self.system, self.original = run.system, link(run.first, run.steps)
+        self.states = [run.first, *(step.target for step in run.steps)]
+        self.machine = build_machine(self.system)
+        self.machine.admit([state for state in self.states if state is not None])
+        self.prop = next(one for one in self.system.properties if one.name == trace.name)
+        self.goal = None
+        if trace.loop is not None:
+            formula = self.prop.shown or self.prop.formula
+            self.goal = find_goal(self.system, formula, trace.states, trace.loop)
+
+    def read(self, pattern):
+        """Return the groups of the sentence, with step numbers as integers."""
+        found = re.search(pattern, self.sentence)
+        require(found, "the sentence is not understood")
+        return [int(group) if group and group.isdecimal() else group for group in found.groups()]
+
+    # ------------------------------------------------------------ the changes
+
+    def confirm_missed(self):
+        label, before = self.read(r"^if (.*) from .* had reached .* before step (\d+),")
+        m, moves = self.trace.message(self.finding.message), self.replay(before)
+        received = [(m.sender, m.receiver, text) for text in (m.text, m.renumbered)]
+        require(label == m.label and m.sent < before, "the message is not yet sent")
+        require({*received} & {*list_receipts(moves[0].step)}, "the message is not delivered")
+        self.check_order(moves, 1, range(before, self.trace.length + 1))
+
+    def confirm_failure(self):
+        (number,) = self.read(r"^without the failure in step (\d+),")
+        failed, moves = self.original[number - 1].step, self.replay(number)
+        require(is_failing(failed), "the step has no failure")
+        own = [move.step for move in moves if self.is_same_thread(move.step, failed)]
+        require(not own or not is_failing(own[0]), "the operation still fails")
+
+    def confirm_race(self):
+        pattern = r"if step (\d+) had come before step (\d+)(?: \(along with (.*)\))?,"
+        late, early, along = self.read(pattern)
+        leading, numbers = self.finding.leading, [*map(int, re.findall(r"\d+", along or ""))]
+        require(numbers in ([*leading], [len(leading)]), "other steps move without mention")
+        moved, moves = [*leading, late], self.replay(early)
+        require(all(early < n <= late for n in moved), "the early step leads to the late one")
+        for n, move in zip(moved, moves[: len(moved)], strict=True):
+            step = self.original[n - 1].step
+            is_same = name_code(move.step) == name_code(step)
+            require(
+                is_same and list_receipts(move.step) == list_receipts(step), "it is another step"
+            )
+        rest = [n for n in range(early, self.trace.length + 1) if n not in moved]
+        self.check_order(moves, len(moved), rest)
+
+    def confirm_unfinished(self):
+        node, since, before = self.read(r"` at (.*) \(enabled since step (\d+)\).* step (\d+),")
+        moves = self.replay(before)
+        step = moves[0].step
+        require(
+            (step.action.origin, find_node(step)) == (self.finding.code, node), "other code runs"
+        )
+        for state in self.states[since:before]:
+            require(self.machine.follow_key(state, step.key), "the code is not enabled all along")
+        self.check_order(moves, 1, range(before, self.trace.length + 1))
+
+    def confirm_stall(self):
+        (nodes,) = self.read(r"^if time had waited for (.*?),")
+        start, stalled = self.finding.step, self.finding.code
+        ticks = [move.source for move in self.replay(start) if is_tick(move.step)]
+        count = sum(is_tick(move.step) for move in self.original[start - 1 :])
+        require(len(ticks) >= count, "less time passes")
+
+        def list_ready(state):
+            steps = self.list_work(self.machine, state)
+            own = (step for step in steps if find_node(step) in nodes.split(" and "))
+            return [step.action.origin for step in own if not is_failing(step)]
+
+        require(stalled in list_ready(self.states[start - 1]), "the code could not run")
+        for ready in (origin for state in ticks[:count] for origin in list_ready(state)):
+            require(ready.pace is not y.Pace.ORDINARY and ready != stalled, "time does not wait")
+
+    def confirm_reversal(self):
+        """Search a spec in which a variable negates the operand, and set it before the step."""
+        (number,) = self.read(r"^step (\d+) .* with that decision reversed from there on,")
+        start = self.finding.alternative.start
+        require(number == min(start, self.trace.length), "the run changes in another step")
+        names = [p.name for p in self.system.properties if not isinstance(p, y.NoError)]
+        program = derive(self.job, properties=names or [self.prop.name]).program
+        machine = self.machine.for_system(lower(make_reversible(program, self.finding.switch)))
+        guide = Guide(machine, self.system)
+        paths = {state: [] for state in machine.initial()[0]}
+        paths = {state: [] for state in paths if guide.agrees(state, self.trace.states[0])}
+        paths = guide.follow(paths, self.trace.states[1:start])
+        flagged = [machine.encode(machine.decode(state) | {_FLAG: True}) for state in paths]
+        self.follow_alternative(guide, flagged, self.decode_alternative()[1:])
+
+    def confirm_stale_write(self):
+        """The step has another effect only on the variable, and so have all steps before the reader."""
+        number, reader = self.read(r"^step (\d+) runs .* is not read until step (\d+); without it,")
+        require(number == self.finding.alternative.start, "the run changes in another step")
+        name, values = self.finding.assignment.place.base.name, self.decode_alternative()
+        guide, after = Guide(self.machine, self.system), self.trace.states[number]
+        position = next((n for n, one in enumerate(values) if n and one[name] != after[name]), 0)
+        state = self.machine.encode(after | {name: values[position][name]})
+        require(
+            position and guide.agrees(state, values[position]), "more than the write is omitted"
+        )
+        paths = {state: []}
+        for recorded in self.trace.states[number + 1 : reader]:
+            paths = guide.follow(paths, [recorded], ignored=name)
+            require(paths, "the value is read earlier")
+        self.follow_alternative(guide, [state], values[position + 1 :], has_moved=True)
+
+    def confirm_turning_point(self):
+        """No run without faults leads from the state after the step to a good end."""
+        machine, first = self.machine, self.states[self.trace.decisive]
+        seen, stack = {first}, [first]
+        while stack:
+            state, successors = stack.pop(), []
+            work, own = machine.expand(state, successors, [])
+            if self.goal:
+                require(not self.is_goal(machine, state), "the goal can still be reached")
+            elif self.is_violating(machine, state):
+                continue
+            else:
+                moving = successors[: work if isinstance(self.prop, y.Quiescent) else own]
+                require(set(moving) - {state}, "the run can still end well")
+            stack += set(successors[:own]) - seen
+            seen.update(stack)
+            if len(seen) > _MOST_STATES:
+                raise TooLarge
+
+    # ------------------------------------------------------------ alternative runs
+
+    def replay(self, start):
+        """Return the alternative, after taking its steps from the state before step `start`."""
+        steps, machine = self.finding.alternative.steps, self.machine
+        moves = link(self.states[start - 1], steps)
+        machine.admit([*self.states[:start], *(step.target for step in steps)])
+        for source, step in moves:
+            require(step in machine.steps_from(source, [step.action]), "it is no run")
+        self.check_run(machine, steps[-1].target if steps else self.states[start - 1], moves)
+        return moves
+
+    def decode_alternative(self):
+        alternative = self.finding.alternative
+        states = (alternative.first, *(step.target for step in alternative.steps))
+        return list(map(PythonMachine(alternative.system).decode, states))
+
+    def follow_alternative(self, guide, states, values, *, has_moved=False):
+        """Some run with the values of the alternative must end well."""
+        refuted = Refuted("the changed spec has no such run")
+        for end, moves in guide.follow({state: [] for state in states}, values).items():
+            try:
+                return self.check_run(guide.machine, end, moves, has_moved=has_moved)
+            except Refuted as error:
+                refuted = error
+        raise refuted
+
+    def check_order(self, moves, position, numbers):
+        """After the change, the steps of the trace keep their order, and only disabled ones are left out."""
+        for original in (self.original[n - 1].step for n in numbers):
+            state = moves[position - 1].step.target
+            if self.machine.is_within and not self.machine.is_within(state):
+                return
+            steps = [
+                s for s in self.machine.steps_from(state, [original.action]) if s.target is not None
+            ]
+            taken = moves[position].step if position < len(moves) else None
+            if any(step.key == original.key for step in steps):
+                require(taken and taken.key == original.key, "an enabled step is left out")
+                position += 1
+            elif taken in steps and list_receipts(original):
+                position += list_receipts(taken)[0][:2] == list_receipts(original)[0][:2]
+
+    def check_run(self, machine, end, moves, *, has_moved=False):
+        for source, step in moves:
+            require(not self.is_violating(machine, source, step), "the violation still occurs")
+        start = self.finding.alternative.start
+        later = [move.step for move in self.original[start - 1 :]]
+        if later and not has_moved:
+            origin = later[0].action.origin
+            if find_thread(self.system, later[0]) and origin.kind.is_work and not origin.starts:
+                own = (self.is_same_thread(m.step, later[0], machine.system) for m in moves)
+                require(any(own), "the thread only blocks")
+        added = Counter(
+            name_code(m.step) for m in moves if m.step.action.origin.kind is y.Kind.FAULT
+        )
+        require(not added - Counter(map(name_code, later)), "a fault is added")
+        if self.goal:
+            require(self.is_goal(machine, end), "the goal is not reached")
+        elif machine.is_within is None or machine.is_within(end):
+            self.check_end(machine, end, moves, later)
+        else:
+            require(not isinstance(self.prop, y.AT_REST), "the run does not end")
+
+    def check_end(self, machine, end, moves, later):
+        """The run is at rest or in a cycle that does all enabled work, and has not put off a fault."""
+        omitted = Counter(map(name_code, later[isinstance(self.finding, f.Failure) :]))
+        omitted -= Counter(name_code(move.step) for move in moves)
+        wanted = {step.key for step in later if is_failing(step) and name_code(step) in omitted}
+        enabled = {s.key for s in machine.steps_from(end) if is_failing(s) and s.target != end}
+        require(not wanted & enabled, "a fault is left out")
+        require(not self.is_violating(machine, end), "the violation still occurs")
+        stuck = (decides(machine, n, Run((end,))) for n in machine.stuck_deciders)
+        require(not any(stuck), "the run ends in a deadlock")
+        work = self.list_work(machine, end)
+        due = [step for step in work if not is_failing(step)] or work
+        if due:
+            require(not isinstance(self.prop, y.AT_REST), "the run does not end")
+            offered = self.finding.alternative
+            sources = [move.source for move in link(offered.first, offered.steps)]
+            require(offered.steps and offered.steps[-1].target in sources, "work is left undone")
+            cycle = offered.steps[sources.index(offered.steps[-1].target) :]
+            require({*map(name_code, due)} <= {*map(name_code, cycle)}, "work is left undone")
+
+    def list_work(self, machine, state):
+        steps = machine.steps_from(state)
+        return [s for s in steps if s.action.origin.kind.is_work and s.target not in (None, state)]
+
+    def is_same_thread(self, step, original, system=None):
+        thread = find_thread(self.system, original)
+        is_same = thread and find_thread(system or self.system, step) == thread
+        return is_same and find_node(step) == find_node(original)
+
+    def is_violating(self, machine, state, step=None):
+        """Does a step violate the property; or without one, a state at which the run ends?"""
+        number, prop = next(
+            p for p in enumerate(machine.system.properties) if p[1].name == self.prop.name
+        )
+        if step is None or isinstance(prop, (y.Temporal, *y.AT_REST)):
+            return (
+                step is None
+                and isinstance(prop, y.AT_REST)
+                and decides(machine, number, Run((state,)))
+            )
+        if isinstance(prop, y.Assertion):
+            return any(e.kind == "assert" and e.text == str(prop.number) for e in step.events)
+        if number in machine.step_deciders:
+            return machine.step_deciders[number](state, [step.target]) >= 0
+        return decides(machine, number, Run((step.target,)))
+
+    def is_goal(self, machine, state):
+        functions = {one.name: one for one in machine.system.functions}
+        with suppress(RangeError):
+            return evaluate(self.goal.condition, World(functions, machine.decode(state)))
+
+
+def make_reversible(program, switch):
+    """Return a program in which the operand of a switch has the opposite value while a flag is set.
+
+    A function cannot read the flag, so each gets a twin with the opposite value.
+    """
+
+    def edit(node, choose):
+        if isinstance(node, tuple):
+            return tuple(edit(one, choose) for one in node)
+        if not isinstance(node, Node) or isinstance(node, s.Assert):
+            return node
+        if node == switch.operand and node.span == switch.operand.span:
+            return choose(x.Lit(not switch.value, t.BOOL), node)
+        node = replace(node, **{name: edit(getattr(node, name), choose) for name in node._fields})
+        return choose(name_twin(node), node) if isinstance(node, x.Call) else node
+
+    def name_twin(node):
+        field = "function" if isinstance(node, x.Call) else "name"
+        return replace(node, **{field: f"{getattr(node, field)}_reversed"})
+
+    def choose_by_flag(opposite, node):
+        return x.Cond(x.Global(_FLAG, t.BOOL), opposite, node, node.type).at(node.span)
+
+    code = {n: edit(getattr(program, n), choose_by_flag) for n in ("codes", "procs", "actions")}
+    twins = map(name_twin, edit(program.functions, lambda opposite, _: opposite))
+    flag = y.Variable(_FLAG, t.BOOL, y.Storage.SHARED, y.Start(x.FALSE))
+    functions, variables = (*program.functions, *twins), (*program.variables, flag)
+    return replace(program, **code, functions=functions, variables=variables)
+
+
+class Guide:
+    """Searches a machine for the runs whose variables take given values, whatever the threads' points."""
+
+    def __init__(self, machine, system):
+        self.machine, self._visited = machine, 0
+        same = set(machine.system.variables) & set(system.variables)
+        shared = (v for v in same if v.purpose is not y.Purpose.COUNTER)
+        self._names = [v.name for v in shared if v.storage is not y.Storage.LOCAL]
+
+    def agrees(self, state, values, ignored=""):
+        own = self.machine.decode(state)
+        return all(own[name] == values[name] for name in self._names if name != ignored)
+
+    def follow(self, paths, valuations, ignored=""):
+        """Extend runs, given by their last states, through each valuation in turn."""
+        paths = self._close(paths)
+        for values in valuations:
+            found = {
+                one: moves for one, moves in paths.items() if self.agrees(one, values, ignored)
+            }
+            for state, moves in paths.items():
+                self.machine.aim(state, values)
+                for step in self._list_steps(state):
+                    if step.target not in found and self.agrees(step.target, values, ignored):
+                        found[step.target] = [*moves, Move(state, step)]
+            paths = self._close(found)
+        return paths
+
+    def _close(self, paths):
+        """Add the runs with further steps that change no variable."""
+        queue = list(paths)
+        for state in queue:
+            values = self.machine.decode(state)
+            for step in self._list_steps(state):
+                if step.target not in paths and self.agrees(step.target, values):
+                    paths[step.target] = [*paths[state], Move(state, step)]
+                    queue.append(step.target)
+        return paths
+
+    def _list_steps(self, state):
+        self._visited += 1
+        if self._visited > _MOST_STATES:
+            raise TooLarge
+        steps = [step for step in self.machine.steps_from(state) if step.target is not None]
+        return sorted(steps, key=is_failing)
+
+
+_TESTS = {
+    f.Missed: Claim.confirm_missed,
+    f.Failure: Claim.confirm_failure,
+    f.Race: Claim.confirm_race,
+    f.Unfinished: Claim.confirm_unfinished,
+    f.Reversal: Claim.confirm_reversal,
+    f.StaleWrite: Claim.confirm_stale_write,
+    f.Stall: Claim.confirm_stall,
+    f.TurningPoint: Claim.confirm_turning_point,
+}
+
+
+def confirm_causes(job, trace):
+    """Yield an outcome for each sentence of a trace on a cause or a decisive step."""
+    causes = [one for one in trace.findings if not isinstance(one, f.TurningPoint)]
+    causes.sort(key=lambda one: isinstance(one, f.Stall))
+    sentences = list(filter(_CONCLUSION.search, trace.causes))
+    points = [one for one in trace.findings if isinstance(one, f.TurningPoint)]
+    if len(sentences) != len(causes) or bool(points) != bool(trace.turning_point):
+        yield differ("a sentence without evidence", trace.name)
+        return
+    pairs = [*zip(causes, sentences, strict=True), *((p, trace.turning_point) for p in points)]
+    for finding, sentence in pairs:
+        try:
+            _TESTS[type(finding)](Claim(job, trace, finding, sentence))
+        except Refuted as reason:
+            yield differ(f"{type(finding).__name__}: {reason}", f"{trace.name}: {sentence}")
+        except TooLarge:
+            yield skip("too large")
+        else:
+            yield AGREES
+
+
+def confirm_report(job, report):
+    """Yield the outcomes for all counterexamples of a check."""
+    for result in report.results:
+        for trace in filter(None, (result.trace, result.faultless)):
+            yield from confirm_causes(job, trace)
+
+
+def confirm_subject(subject, _):
+    yield from confirm_report(subject.job, subject.ordinary_report)
+
+
+LAWS = (Law("causes", confirm_subject, max_skipped=0.05, rate=2.0),)
