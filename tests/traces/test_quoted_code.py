@@ -3,7 +3,9 @@
 import pytest
 
 from dsmc.checker.api import Options, check, load
+from dsmc.traces.explanation.why import make_world
 from dsmc.traces.story.build import build_story
+from dsmc.traces.wording.blocked import blocked
 
 LIBRARY = """spec servers
 const N = 1
@@ -198,3 +200,13 @@ faults {{ slow W }}
 quiescent p {{ W.done }}""")
     assert trace.reasons[-1].endswith(reason)
     assert "cannot" not in trace.witness.context
+
+
+def test_the_blocked_actions_of_a_node_are_selected_before_they_are_limited(explain):
+    trace = explain(
+        "role R[14] { var go: bool = false; action run when go { go := false } }\nno deadlock"
+    )
+    system = trace.execution.system
+    world = make_world(system, trace.states[-1])
+    assert blocked(system, world)[-1] == "and 2 more are blocked"
+    assert blocked(system, world, "R.14") == ["R.14: `run` (line 2): `go` is false"]

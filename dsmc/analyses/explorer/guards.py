@@ -17,13 +17,13 @@ from dsmc.ir.faults import CASCADE, DRIFT, MISCONFIGURE
 from dsmc.ir.ops import Op, RangeError
 from dsmc.ir.show import show, show_message
 from dsmc.ir.system import Action, Construct, Kind, Origin, Purpose, System
-from dsmc.traces.explanation.why import Condition, Why
+from dsmc.traces.explanation.why import Condition, Names, Why, decide, is_bound
 from dsmc.traces.page.document import Data
 from dsmc.traces.page.trace_view import locate
 from dsmc.traces.record.changes import find_lock, shown
 from dsmc.traces.record.phrases import join
 from dsmc.traces.replay import lanes
-from dsmc.traces.wording.blocked import Names, choices, is_bound
+from dsmc.traces.wording.blocked import choices
 from dsmc.traces.wording.conditions import describe_facts, list_operands
 from dsmc.traces.wording.impossible import impossible
 
@@ -100,7 +100,7 @@ def _explain_action(
     for names in instances:
         if _is_taken(action, names, taken):
             continue
-        if not all(_test(part, world, names) for part in position):
+        if not all(decide(part, world, names) for part in position):
             continue
         explained = (explain_conjunct(system, origin, part, world, names) for part in parts)
         conjuncts = [one for one in explained if one is not None]
@@ -138,7 +138,7 @@ def _find_waiting(
     params = tuple(replace(p, where=x.TRUE) for p in action.params if p.name in needed)
     threads = list(choices(world, replace(action, params=params, names=())))
     for index, names in product(range(role.size), threads):
-        if all(_test(part, world, {**names, node: index}) for part in position):
+        if all(decide(part, world, {**names, node: index}) for part in position):
             yield index
 
 
@@ -157,7 +157,7 @@ def explain_conjunct(
     system: System, origin: Origin, part: x.Expr, world: World, names: Names
 ) -> Data | None:
     """A condition that the spec does not contain is mentioned only if it is false."""
-    value = _test(part, world, names)
+    value = decide(part, world, names)
     if not _is_tick(origin) and (text := join_lines(part.span)):
         needs_reason = not value and is_bound(part, names)
         return _conjunct(text, value, _explain_false(part, world, names) if needs_reason else [])
@@ -237,12 +237,3 @@ def _conjunct(text: str, value: bool | None, why: Iterable[str] = ()) -> Data:
 
 def _read(expressions: Iterable[x.Expr]) -> set[str]:
     return {part.name for e in expressions for part in x.walk(e) if isinstance(part, x.Global)}
-
-
-def _test(condition: x.Expr, world: World, names: Names) -> bool | None:
-    if not is_bound(condition, names):  # it depends on a wide parameter
-        return None
-    try:
-        return bool(evaluate(condition, world, names))
-    except RangeError:
-        return None

@@ -11,10 +11,9 @@ from dsmc.ir import types as t
 from dsmc.ir.access import variables_in
 from dsmc.ir.evaluate import World, evaluate
 from dsmc.ir.names import PLACE, UP
-from dsmc.ir.ops import RangeError
 from dsmc.ir.system import Action, Kind, Purpose, System, Variable
 from dsmc.traces.explanation.holders import list_members
-from dsmc.traces.explanation.why import Names
+from dsmc.traces.explanation.why import Names, decide
 from dsmc.traces.record.changes import Holder, find_lock, is_lock, list_lock_holders
 from dsmc.traces.record.data import Thread
 from dsmc.traces.record.phrases import Phrase, fill
@@ -122,18 +121,11 @@ def _list_attempts(
                 names[param.name] = thread
         conditions = x.conjuncts(action.guard)
         at = [one for one in conditions if counter.name in variables_in([one])]
-        if at and all(_test(world, one, names) for one in at):
+        if at and all(decide(one, world, names) for one in at):
             rest = [one for one in conditions if one not in at]
-            yield Attempt(action, names, rest, [e for e in rest if _test(world, e, names) is False])
-
-
-def _test(world: World, e: x.Expr, names: Names) -> bool | None:
-    if not x.free_names(e) <= {*names, *x.bound_in(e)}:
-        return None
-    try:
-        return bool(evaluate(e, world, names))
-    except RangeError:
-        return None
+            yield Attempt(
+                action, names, rest, [e for e in rest if decide(e, world, names) is False]
+            )
 
 
 def list_blockers(world: World, condition: x.Expr, names: Names) -> list[Holder]:

@@ -11,7 +11,9 @@ from dsmc.ir import expr as x
 from dsmc.ir.evaluate import World, evaluate, members
 from dsmc.ir.names import written
 from dsmc.ir.ops import Op, RangeError
+from dsmc.ir.system import System
 from dsmc.ir.types import Map, Option, Value, is_sparse
+from dsmc.traces.record.accesses import Values
 from dsmc.traces.record.code import is_inside, replace_spans, write_expression, write_span
 from dsmc.traces.record.phrases import Argument
 from dsmc.traces.record.terms import Shown
@@ -68,6 +70,24 @@ class Likewise(NamedTuple):
 
 
 Fact: TypeAlias = Condition | Binding | Likewise
+
+
+def make_world(system: System, state: Values | None = None, old: Values | None = None) -> World:
+    """Return the world of a system in a state. `old` is the state before it."""
+    return World({function.name: function for function in system.functions}, state, old)
+
+
+def decide(e: x.Expr, world: World, names: Names) -> bool | None:
+    """Return the value of a condition, or None if it is undefined or one of its names has no value."""
+    try:
+        return bool(evaluate(e, world, names)) if is_bound(e, names) else None
+    except RangeError:
+        return None
+
+
+def is_bound(e: x.Expr, names: Names) -> bool:
+    """Return whether every local that an expression reads, and does not bind itself, has a value."""
+    return x.find_usage(e).free <= names.keys()
 
 
 class Why:

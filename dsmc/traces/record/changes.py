@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Mapping
 from typing import NamedTuple, TypeGuard, cast
 
 from dsmc.backends.python.machine import Event, TracedStep
@@ -11,7 +11,7 @@ from dsmc.base.frozen import replace
 from dsmc.engine.machine import State
 from dsmc.ir import expr as x
 from dsmc.ir import types as t
-from dsmc.ir.names import UP
+from dsmc.ir.names import own
 from dsmc.ir.ops import Op
 from dsmc.ir.stmt import Mark, walk
 from dsmc.ir.system import Action, Construct, Storage, System, Variable
@@ -140,16 +140,21 @@ def _completes_quorum(system: System, step: TracedStep) -> bool:
 
 def turned(system: System, before: Values, after: Values) -> tuple[list[int], list[int]]:
     """The nodes that went down, and those that came up."""
-    down: list[int] = []
-    up: list[int] = []
-    for variable in system.variables:
-        owner = variable.owner
-        if owner is not None and variable.name == f"{owner.name}.{UP}":
-            pairs = zip(before[variable.name], after[variable.name], strict=True)
-            for node, (was, now) in enumerate(pairs):
-                if was != now:
-                    (up if now else down).append(owner.first + node)
-    return down, up
+    was, now = list_down(system, before), list_down(system, after)
+    return sorted(now - was), sorted(was - now)
+
+
+def list_down(system: System, state: Mapping[str, Value]) -> set[int]:
+    """Return the lanes of the nodes that are down."""
+    return {lane for lane, is_up in read_status(system, state, "up").items() if not is_up}
+
+
+def read_status(system: System, state: Mapping[str, Value], word: str) -> dict[int, bool]:
+    """Return a flag such as `up` or `slow` by lane, for the nodes that have it."""
+    found: dict[int, bool] = {}
+    for role in system.roles:
+        found.update(enumerate(state.get(f"{role.name}.{own(word)}", ()), role.first))
+    return found
 
 
 def shown(type: Type, value: Value) -> str:

@@ -13,6 +13,8 @@ from dsmc.ir.ops import Op
 from dsmc.ir.stmt import assigned
 from dsmc.ir.system import Action, Purpose, System
 from dsmc.traces.record.data import Thread
+from dsmc.traces.record.phrases import Phrase
+from dsmc.traces.record.terms import Shown
 
 
 def find_thread(system: System, step: TracedStep) -> Thread | None:
@@ -22,6 +24,12 @@ def find_thread(system: System, step: TracedStep) -> Thread | None:
             number = next((value for label, value, _ in step.labels if label == index), 0)
             return Thread(variable.subject, written(index), number, variable.process_title)
     return None
+
+
+def name_node(step: TracedStep) -> str:
+    """Return the name of the node that takes a step, or nothing."""
+    node = step.action.origin.node
+    return Phrase(*(Shown(of, value) for name, value, of in step.labels if name == node))
 
 
 def name_thread(thread: Thread, threads: Collection[Thread]) -> str:

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from dsmc.backends.python.machine import PythonMachine
-from dsmc.ir.evaluate import World
 from dsmc.ir.system import Assertion, NoError, Property
+from dsmc.traces.explanation.why import make_world
 from dsmc.traces.wording.reasons import failed
 
 
@@ -19,8 +19,9 @@ def _why(machine: PythonMachine, prop: Property) -> list[str]:
         return [error.reason] if isinstance(prop, NoError) else []
     if not isinstance(prop, Assertion):
         return []
-    functions = {f.name: f for f in machine.system.functions}
     for state, events in machine.starts.items():
         if any(e.kind == "assert" and e.text == str(prop.number) for e in events):
-            return failed(machine.system, prop, World(functions, machine.decode(state)))[:1]
+            return failed(machine.system, prop, make_world(machine.system, machine.decode(state)))[
+                :1
+            ]
     return []

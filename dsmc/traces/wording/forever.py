@@ -2,24 +2,25 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 
 from dsmc.backends.python.enumeration import is_too_wide
 from dsmc.backends.python.machine import PythonMachine, TracedStep
 from dsmc.base.frozen import Frozen, replace
 from dsmc.engine.outcome import Run
-from dsmc.ir import types as t
-from dsmc.ir.evaluate import World
-from dsmc.ir.names import CUT, UP
+from dsmc.ir.names import CUT
 from dsmc.ir.system import Construct, Fairness, Kind, Variant
 from dsmc.ir.types import Value
 from dsmc.traces.explanation.cone import Cone
+from dsmc.traces.explanation.why import make_world
+from dsmc.traces.record.changes import list_down
 from dsmc.traces.record.choices import offer_arguments
 from dsmc.traces.record.code import write_statement
 from dsmc.traces.record.data import Lane, Message
 from dsmc.traces.record.messages import arrives_in_cycle, takes_message
 from dsmc.traces.record.phrases import Part, Phrase, StepRef, equate, fill, join, quote
 from dsmc.traces.record.terms import Shown
+from dsmc.traces.record.threads import name_node
 from dsmc.traces.runs.lasso import States
 from dsmc.traces.wording.formulas import describe_time
 from dsmc.traces.wording.untaken import untaken
@@ -98,10 +99,9 @@ def _stuck(machine: PythonMachine, run: Run, last: dict[str, Value]) -> list[str
     """Who waits for whom, where nothing happens any more."""
     if run.start != len(run.states) - 1:
         return []
-    functions = {function.name: function for function in machine.system.functions}
     moves = (step for step in _possible(machine, run) if step.target not in (None, run.states[-1]))
-    enabled = {(step.action.name, _node(step)) for step in moves}
-    return waiting(machine.system, World(functions, last), enabled)
+    enabled = {(step.action.name, name_node(step)) for step in moves}
+    return waiting(machine.system, make_world(machine.system, last), enabled)
 
 
 # ---------------------------------------------------------------- what is not done
@@ -143,7 +143,8 @@ def _missed(machine: PythonMachine, told: ReplayedLasso, cone: Cone | None) -> l
     assert run.start is not None
     places = _places(run)
     done = {_identity(step) for step in told.steps[run.start :]}
-    involved = {"", *map(_node, told.steps), *(told.lanes[m.receiver].name for m in told.messages)}
+    receivers = (told.lanes[m.receiver].name for m in told.messages)
+    involved = {"", *map(name_node, told.steps), *receivers}
     found: dict[object, tuple[TracedStep, dict[int, None]]] = {}
     for place in places:
         here = run.states[place]
@@ -157,7 +158,7 @@ def _missed(machine: PythonMachine, told: ReplayedLasso, cone: Cone | None) -> l
             Variant.SLOW in step.action.origin.variants,
         )
         for identity, (step, at) in found.items() if identity not in done
-        if cone is None or _node(step) in involved or cone.contains(step)
+        if cone is None or name_node(step) in involved or cone.contains(step)
     ]  # fmt: skip
 
 
@@ -177,14 +178,7 @@ def _possible(machine: PythonMachine, run: Run) -> Iterator[TracedStep]:
 
 def _identity(step: TracedStep) -> object:
     """What is owed, or the action and its node."""
-    return step.owed or (step.action.name, _node(step))
-
-
-def _node(step: TracedStep) -> str:
-    for name, value, of in step.labels:
-        if name == step.action.origin.node and isinstance(of, t.Role):
-            return Phrase(Shown(of, value))
-    return ""
+    return step.owed or (step.action.name, name_node(step))
 
 
 def _title(step: TracedStep) -> str:
@@ -199,8 +193,7 @@ def _title(step: TracedStep) -> str:
         code = fill("{} from {}", code, next(iter(rest.values())))
     elif rest:
         code = fill("{} ({})", code, join(", ", map(equate, rest, rest.values())))
-    node = _node(step)
-    return join(" of ", [quote(code), node])
+    return join(" of ", [quote(code), name_node(step)])
 
 
 # ---------------------------------------------------------------- messages
@@ -222,7 +215,7 @@ def _undelivered(machine: PythonMachine, told: ReplayedLasso, round_: States) ->
 def _why_not(machine: PythonMachine, told: ReplayedLasso, message: Message, round_: States) -> str:
     """What is so all the way round; else what comes between."""
     sender, receiver = told.lanes[message.sender], told.lanes[message.receiver]
-    down = [_is_down(machine, told, message, state) for state in round_]
+    down = [message.receiver in list_down(machine.system, state) for state in round_]
     apart = [_are_apart(message, state) for state in round_]
     cut_off = fill("a partition separates {} from {}", sender.name, receiver.name)
     ways = ((Phrase(receiver.name, " is down"), down), (cut_off, apart))
@@ -235,17 +228,9 @@ def _why_not(machine: PythonMachine, told: ReplayedLasso, message: Message, roun
     if any(takes_message(step, message) for step in _possible(machine, told.run)):
         instead = "always takes another step" if _acts(told, receiver) else "is not required to"
         return fill("{} could receive it, but {}", receiver.name, instead)
-    functions = {function.name: function for function in machine.system.functions}
-    return untaken(machine.system, World(functions, round_[-1]), message, receiver.name)
-
-
-def _is_down(
-    machine: PythonMachine, told: ReplayedLasso, message: Message, state: dict[str, Value]
-) -> bool:
-    role = told.lanes[message.receiver].role
-    first = next(r.first for r in machine.system.roles if r.name == role)
-    up: Sequence[bool] = state.get(f"{role}.{UP}", ())
-    return bool(up) and not up[message.receiver - first]
+    return untaken(
+        machine.system, make_world(machine.system, round_[-1]), message, sender.name, receiver.name
+    )
 
 
 def _are_apart(message: Message, state: dict[str, Value]) -> bool:
@@ -256,7 +241,7 @@ def _acts(told: ReplayedLasso, lane: Lane) -> bool:
     """Does a node do something of its own on the way round?"""
     done = told.steps[told.run.start :]
     return any(
-        _node(step) == lane.name and step.action.origin.kind is not Kind.FAULT for step in done
+        name_node(step) == lane.name and step.action.origin.kind is not Kind.FAULT for step in done
     )
 
 

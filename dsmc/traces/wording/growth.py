@@ -10,8 +10,10 @@ from dsmc.backends.python.machine import PythonMachine, TracedStep
 from dsmc.engine.outcome import Pump, Run
 from dsmc.ir import types as t
 from dsmc.ir.expr import TRUE
-from dsmc.ir.show import node_name, show
+from dsmc.ir.show import show
 from dsmc.ir.system import Reachable
+from dsmc.traces.record.phrases import join
+from dsmc.traces.record.threads import name_node
 from dsmc.traces.runs.steps import steps_of
 
 
@@ -35,11 +37,10 @@ def describe(machine: PythonMachine, pump: Pump) -> str:
     steps = _repeated(machine, pump)
     sent: dict[str, list[str]] = {}
     for step in steps:
-        origin = step.action.origin
-        who = _name(origin.title, step.labels, origin.node)
+        who = join(" ", [name_node(step), step.action.origin.title])
         sent.setdefault(who, []).extend(_messages(step, "send"))
     said = "; ".join(
-        f"`{who}` sends {', '.join(dict.fromkeys(what))}" for who, what in sent.items() if what
+        f"`{who!s}` sends {', '.join(dict.fromkeys(what))}" for who, what in sent.items() if what
     )
     copied = dict.fromkeys(chain.from_iterable(_messages(step, "duplicate") for step in steps))
     again = "this step" if len(steps) == 1 else f"these {len(steps)} steps"
@@ -61,10 +62,3 @@ def _help(copied: Iterable[str]) -> str:
         ". Make the sender wait for a reply, bound its retransmissions, or make the receiver discard"
         " stale messages."
     )
-
-
-def _name(title: str, labels: tuple[tuple[str, object, t.Type], ...], node: str) -> str:
-    for name, value, of in labels:
-        if name == node and isinstance(of, t.Role) and isinstance(value, int):
-            return f"{node_name(of, value)} {title}"
-    return title

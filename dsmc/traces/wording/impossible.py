@@ -6,14 +6,11 @@ from dsmc.ir import stmt as s
 from dsmc.ir.evaluate import World, evaluate
 from dsmc.ir.ops import RangeError
 from dsmc.ir.system import Action
-from dsmc.ir.types import Value
-from dsmc.traces.explanation.why import Fact, Why
+from dsmc.traces.explanation.why import Fact, Names, Why
 from dsmc.traces.record.code import write_span, write_statement
 from dsmc.traces.record.domains import list_domain
 from dsmc.traces.record.phrases import Phrase, join, quote
 from dsmc.traces.wording.conditions import describe_fact, flatten
-
-Names = dict[str, Value]
 
 
 def impossible(world: World, action: Action, names: Names) -> list[str]:
@@ -41,21 +38,15 @@ def _first(world: World, block: s.Block, names: Names) -> list[Fact | str]:
     for statement in block:
         found: list[Fact | str] = []
         match statement:
-            case s.Mark():
-                continue
             case s.Let(name, value):
                 names[name] = evaluate(value, world, names)
                 continue
             case s.Require(condition) if not evaluate(condition, world, names):
                 found = list(flatten(Why(world).explain(condition, names)))
-            case s.Require():
+            case s.Mark() | s.Require():
                 continue
-            case s.Pick() if _has_no_value(world, statement, names):
-                found = (
-                    [Phrase(quote(write_span(statement.span)), " has no value to choose")]
-                    if write_span(statement.span)
-                    else []
-                )
+            case s.Pick() if statement.span.text and _has_no_value(world, statement, names):
+                found = [Phrase(quote(write_span(statement.span)), " has no value to choose")]
             case s.Choose(branches):
                 each = [_first(world, branch, dict(names)) for branch in branches]
                 found = [reason for one in each for reason in one] if all(each) else []
@@ -76,7 +67,7 @@ def _has_no_value(world: World, pick: s.Pick, names: Names) -> bool:
 def _somewhere(waits: list[s.Require | s.Pick]) -> str:
     """What may be false further on, when the code has changed something."""
     spans = (st.condition.span if isinstance(st, s.Require) else st.span for st in waits)
-    texts = list(dict.fromkeys(quote(write_span(span)) for span in spans if write_span(span)))
+    texts = list(dict.fromkeys(quote(write_span(span)) for span in spans if span.text))
     if not texts:
         return "its body cannot complete"
     return Phrase("its body blocks on ", "one of " if len(texts) > 1 else "", join(", ", texts))

@@ -2,21 +2,17 @@
 
 from __future__ import annotations
 
-from typing import Any
-
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
-from dsmc.ir.evaluate import World, evaluate
-from dsmc.ir.ops import RangeError
+from dsmc.ir.evaluate import World
 from dsmc.ir.system import Property, System
 from dsmc.ir.types import Value
+from dsmc.traces.explanation.why import decide, make_world
 from dsmc.traces.record.components import is_internal
 from dsmc.traces.record.data import Step
 from dsmc.traces.record.phrases import Phrase, Prose, StepRef, fill
-from dsmc.traces.wording.conditions import (
-    explain,
-)
+from dsmc.traces.wording.conditions import explain
 from dsmc.traces.wording.waiting import stuck, waiting
 
 
@@ -52,25 +48,21 @@ def reasons(
     system: System, prop: Property, states: list[dict[str, Value]], steps: list[Step]
 ) -> list[str]:
     """Why, one sentence each."""
-    functions = {f.name: f for f in system.functions}
-    world = World(functions, *(reversed(states[-2:]) if len(states) > 1 else states))
+    world = make_world(system, *reversed(states[-2:]))
     match prop:
         case y.NoError():
-            return (
-                [fill("{}: {}", StepRef(len(steps) - 1), Prose(steps[-1].error))]
-                if steps[-1].error
-                else []
-            )
+            error = steps[-1].error
+            return [fill("{}: {}", StepRef(len(steps) - 1), Prose(error))] if error else []
         case _ if not states or y.find_refinement(prop):  # see `explain_refinement`
             return []
         case _ if any(prop.name in observer.properties for observer in system.observers):
             return stuck(system, world) if isinstance(prop, y.Quiescent) else []  # see `diagnose`
         case y.Quiescent():
-            return [*explain(world, _words(prop), {}), *waiting(system, world)]
+            return [*explain(world, prop.shown or prop.expr, {}), *waiting(system, world)]
         case y.Invariant() | y.Transition():
-            return explain(world, _words(prop), {})
+            return explain(world, prop.shown or prop.expr, {})
         case y.Reachable():
-            return explain(world, _words(prop), {}, wanted=True)
+            return explain(world, prop.shown or prop.expr, {}, wanted=True)
         case y.NoDeadlock():
             return stuck(system, world)
         case y.Assertion():
@@ -88,17 +80,6 @@ def failed(system: System, prop: y.Assertion, world: World) -> list[str]:
                 return []
             if any(isinstance(e, x.Local) for e in x.walk(statement.condition)):
                 return []  # what local names stood for is not known any more
-            return explain(world, statement.condition, {}) if _is_false(statement, world) else []
+            is_false = decide(statement.condition, world, {}) is False
+            return explain(world, statement.condition, {}) if is_false else []
     return []
-
-
-def _is_false(statement: s.Assert, world: World) -> bool:
-    try:
-        return evaluate(statement.condition, world) is False
-    except RangeError:
-        return False
-
-
-def _words(prop: Any) -> Any:
-    """What a property says, as near as possible to how it was written."""
-    return prop.shown if prop.shown is not None else prop.expr

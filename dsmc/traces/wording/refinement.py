@@ -19,7 +19,7 @@ from dsmc.ir.evaluate import World, evaluate
 from dsmc.ir.names import is_own, written
 from dsmc.ir.ops import RangeError
 from dsmc.ir.retype import retype
-from dsmc.traces.explanation.why import Binding, Fact, Why
+from dsmc.traces.explanation.why import Binding, Fact, Why, decide, make_world
 from dsmc.traces.record.changes import HIDDEN, Values, changes
 from dsmc.traces.record.code import write_title
 from dsmc.traces.record.data import AbstractStep, AnyTrace, Witness
@@ -55,11 +55,10 @@ class _Attempt(Frozen):
 
 def explain_refinement(trace: AnyTrace, machine: PythonMachine, refines: y.Refinement) -> AnyTrace:
     """Return the trace with an abstract step beside each step, and the reasons for the first mismatch."""
-    functions = {function.name: function for function in machine.system.functions}
     views, invalid = list[View](), list[str]()
     for state in trace.states:
         try:
-            views.append(tuple(_map_state(refines, World(functions, state))))
+            views.append(tuple(_map_state(refines, make_world(machine.system, state))))
         except RangeError as error:
             invalid = [error.reason]
             break
@@ -99,7 +98,6 @@ class _Explainer:
         self.obstacle = ""
         self._machine = PythonMachine(refines.abstract)
         self._tracker = Tracker(refines, self._machine)
-        self._functions = {function.name: function for function in self._system.functions}
         #: Has the steps that the abstract actions would take if their conditions held.
         self._unguarded = PythonMachine(
             replace(self._system, actions=tuple(map(_without_conditions, self._system.actions)))
@@ -184,16 +182,11 @@ class _Explainer:
         """The entries in which a view differs from an abstract state."""
         mapped = values | self._name_values(view)
         nodes = [f"{r.name}.{n + 1}." for r in self._system.roles for n in range(r.size)]
-        return [
-            fill(
-                "{}{}: {} → {}",
-                "" if one.owner is None else nodes[one.owner],
-                one.name,
-                one.was,
-                one.now,
-            )
-            for one in changes(self._system, values, mapped)
-        ]
+        found: list[str] = []
+        for one in changes(self._system, values, mapped):
+            node = "" if one.owner is None else nodes[one.owner]
+            found.append(fill("{}{}: {} → {}", node, one.name, one.was, one.now))
+        return found
 
     # ------------------------------------------------------------ reasons
 
@@ -212,12 +205,12 @@ class _Explainer:
 
     def _list_attempts(self, state: State, view: View) -> list[_Attempt]:
         """Every instance of an action, the most nearly enabled first."""
-        world, found = World(self._functions, self._machine.decode(state)), list[_Attempt]()
+        world, found = make_world(self._system, self._machine.decode(state)), list[_Attempt]()
         actions = {action.name: action for action in self._system.actions}
         for step in self._unguarded.steps_from(state):
             action = actions[step.action.name]
             tests = x.conjuncts(conj(*(p.where for p in action.params), action.guard))
-            while tests and _holds(tests[0], world, _list_names(step)):
+            while tests and decide(tests[0], world, _list_names(step)):
                 tests.pop(0)
             made = None if step.target is None else self._tracker.view(step.target)
             step = replace(step, action=action, target=None)
@@ -268,7 +261,7 @@ class _Explainer:
     def _explain_attempt(
         self, attempt: _Attempt, values: Values, further: Sequence[str] = ()
     ) -> Iterator[str]:
-        step, world = attempt.step, World(self._functions, values)
+        step, world = attempt.step, make_world(self._system, values)
         names, where = _list_names(step), place(step.action.origin.span, "")
         obstacles: list[Fact | str]
         if attempt.untested:
@@ -330,10 +323,3 @@ def _without_conditions(action: y.Action) -> y.Action:
 
 def _list_names(step: TracedStep) -> Values:
     return {name: value for name, value, _ in step.labels}
-
-
-def _holds(test: x.Expr, world: World, names: Values) -> bool:
-    try:
-        return bool(evaluate(test, world, names))
-    except (RangeError, KeyError):  # a name that is no label of the step
-        return False

@@ -6,27 +6,25 @@ from collections.abc import Iterable, Iterator, Sequence
 
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
-from dsmc.ir import types as t
-from dsmc.ir.access import looked_at, of_property
+from dsmc.ir.access import looked_at, of_property, variables_in
 from dsmc.ir.evaluate import World, evaluate
 from dsmc.ir.ops import RangeError
 from dsmc.ir.show import show
 from dsmc.ir.system import Action, Kind, Purpose, Quiescent, System
-from dsmc.ir.types import Value
-from dsmc.traces.explanation.why import Why
+from dsmc.traces.explanation.queues import list_queues
+from dsmc.traces.explanation.why import Names, Why, decide, is_bound
 from dsmc.traces.record.data import Lane, Message
 from dsmc.traces.record.phrases import Phrase, fill, join
-from dsmc.traces.wording.blocked import Names, choices, is_bound, is_false
-from dsmc.traces.wording.conditions import (
-    describe_inline,
-)
+from dsmc.traces.wording.blocked import choices
+from dsmc.traces.wording.conditions import describe_inline
 
 
-def untaken(system: System, world: World, message: Message, receiver: str) -> str:
+def untaken(system: System, world: World, message: Message, sender: str, receiver: str) -> str:
     """What keeps the receiver from taking it."""
-    before = _before(system, world, message)
-    if before:
-        return f"it is queued behind {before}"
+    for queue in list_queues(system, world, message.receiver):
+        is_own = queue.sender == sender and message.kind in queue.kinds
+        if is_own and queue.texts[0] != message.last_label:
+            return Phrase("it is queued behind ", queue.texts[0])
     reasons = list(dict.fromkeys(_reasons(system, world, message)))
     if not reasons:
         return Phrase(receiver, " has no handler or `receive` that can accept it")
@@ -45,35 +43,14 @@ def list_refusals(
 ) -> Iterator[str]:
     """Say which messages stay in flight because of a guard on what the property reads."""
     functions = {f.name: f for f in system.functions}
-    read = set(looked_at(of_property(prop), functions)) - set(
-        Purpose.STATUS.select(system.variables)
-    )
+    status = Purpose.STATUS.select(system.variables)
+    read = set(looked_at(of_property(prop), functions)).difference(status)
     for message in (message for message in messages if message.fate == "in flight"):
-        if reasons := join(
-            "; ", dict.fromkeys(filter(None, _reasons(system, world, message, read)))
-        ):
+        if reasons := join("; ", dict.fromkeys(_reasons(system, world, message, read))):
             sender, receiver = lanes[message.sender].name, lanes[message.receiver].name
             yield fill(
                 "{} does not accept {} from {}: {}", receiver, message.last_label, sender, reasons
             )
-
-
-def _before(system: System, world: World, message: Message) -> str:
-    """The first message of its queue, if that is another one."""
-    for variable in system.variables:
-        of = variable.type
-        if variable.name in system.channels and isinstance(of, t.Map):
-            assert isinstance(of.value, t.Map)
-            assert isinstance(of.value.value, t.Seq)
-            first = world.state[variable.name][message.sender][message.receiver][:1]
-            texts = [show(of.value.value.of, one) for one in first]
-            if _has(of.value.value.of, message) and texts != [message.renumbered or message.text]:
-                return Phrase(*texts)
-    return ""
-
-
-def _has(of: t.Type, message: Message) -> bool:
-    return isinstance(of, t.Message) and any(kind.name == message.kind for kind in of.kinds)
 
 
 def _reasons(
@@ -90,12 +67,13 @@ def _reasons(
         if received is None or action.origin.kind is Kind.FAULT:
             continue
         for names in choices(world, action):
-            wrong = _wrong(world, action, names)
+            guard = x.conjuncts(action.guard)
+            wrong = next((e for e in guard if decide(e, world, names) is False), None)
             if wrong is None or not _is_it(world, received, names, message):
                 continue
             if about is not None and about.isdisjoint(looked_at([wrong], functions)):
                 continue
-            if any(isinstance(part, x.Global) and part.name in counters for part in x.walk(wrong)):
+            if counters & variables_in([wrong]):
                 yield ""
             elif why := describe_inline(Why(world).explain(wrong, names)):
                 yield why
@@ -107,22 +85,10 @@ def _find_receipt(action: Action) -> s.Mark | None:
     return next((mark for mark in marks if mark.kind == "receive"), None)
 
 
-def _wrong(world: World, action: Action, names: Names) -> x.Expr | None:
-    """The first condition that is false."""
-    for part in x.conjuncts(action.guard):
-        try:
-            if is_false(part, world, names):
-                return part
-        except RangeError:
-            return None
-    return None
-
-
 def _is_it(world: World, receipt: s.Mark, names: Names, message: Message) -> bool:
     """Does the step take the message?"""
     if not all(is_bound(part, names) for part in receipt.args):
         return False
-    values: list[Value] = []
     try:
         values = [evaluate(part, world, names) for part in receipt.args]
     except RangeError:

@@ -8,15 +8,14 @@ from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir.access import variables_in
 from dsmc.ir.evaluate import World, evaluate
-from dsmc.ir.names import UP
 from dsmc.ir.ops import Op
-from dsmc.ir.show import node_name
 from dsmc.ir.system import Kind, Purpose, System, Variant
+from dsmc.ir.types import NodeId
 from dsmc.traces.explanation.holders import list_holders
 from dsmc.traces.explanation.queues import list_queues
 from dsmc.traces.explanation.waits import Attempt, Wait, find_cycle, list_blockers, list_waits
 from dsmc.traces.explanation.why import Fact, Names, Why
-from dsmc.traces.record.changes import Holder, find_lock
+from dsmc.traces.record.changes import Holder, find_lock, list_down
 from dsmc.traces.record.code import write_span, write_statement
 from dsmc.traces.record.components import is_internal
 from dsmc.traces.record.phrases import Phrase, fill, join, join_with_and, quote
@@ -84,12 +83,12 @@ def _list_blocked_queues(system: System, world: World) -> Iterator[str]:
     counters = set(Purpose.COUNTER.select(system.variables))
     handlers = [a for a in system.actions if a.origin.kind is Kind.HANDLER]
     roles = {a.origin.role for a in handlers if not counters & variables_in([a.guard])}
-    down = _list_down(system, world)
+    down = list_down(system, world.state)
     for role in system.roles:
         for node in range(role.size) if role.name in roles else ():
             name = Phrase(Shown(role, node))
             for queue in list_queues(system, world, role.first + node):
-                if name not in down and len(queue.texts) > 1:
+                if role.first + node not in down and len(queue.texts) > 1:
                     head, *behind = map(quote, queue.texts)
                     template = (
                         "{} does not receive {}, the head of the queue from {}, which blocks {}"
@@ -145,7 +144,7 @@ def _list_reasons(
         if (lock := find_lock(condition)) is None:
             reasons += flatten(Why(world).explain(condition, names))
             continue
-        down = _list_down(system, world)
+        down = {str(Shown(NodeId(system.roles), n)) for n in list_down(system, world.state)}
         held = [
             Phrase(_name_holder(one, waits), ", which is down" if one.node in down else "")
             for one in list_blockers(world, condition, names)
@@ -167,13 +166,3 @@ def _name_lock(system: System, world: World, e: x.Expr, names: Names) -> str:
             return name
         case _:
             return write_span(e.span) or "the lock"
-
-
-def _list_down(system: System, world: World) -> set[str]:
-    """Return the names of the nodes that are down."""
-    return {
-        node_name(role, node)
-        for role in system.roles
-        for node, up in enumerate(world.state.get(f"{role.name}.{UP}", ()))
-        if not up
-    }

@@ -12,13 +12,14 @@ from dsmc.ir import expr as x
 from dsmc.ir import system as y
 from dsmc.ir import temporal
 from dsmc.ir.access import looked_at
-from dsmc.ir.evaluate import World
+from dsmc.ir.faults import SLOW
 from dsmc.ir.names import split_qualified, written
 from dsmc.ir.ops import Op
 from dsmc.ir.types import BOOL, Map, Role
 from dsmc.traces.explanation.lasso import Claim, Truth, find_goal
 from dsmc.traces.explanation.slicing import list_conditions
-from dsmc.traces.explanation.why import Condition, Operand, Why
+from dsmc.traces.explanation.why import Condition, Operand, Why, make_world
+from dsmc.traces.record.changes import read_status
 from dsmc.traces.record.code import list_names, reads_old_state, replace_spans, write_span
 from dsmc.traces.record.components import is_internal
 from dsmc.traces.record.data import TraceData, Witness
@@ -36,7 +37,6 @@ from dsmc.traces.record.phrases import (
     quote,
 )
 from dsmc.traces.record.terms import Form, Shown, expand
-from dsmc.traces.wording.awaited import is_slow
 from dsmc.traces.wording.conditions import describe_summands, flatten, name_truth, show_operand
 from dsmc.traces.wording.formulas import describe_claim
 from dsmc.traces.wording.waiting import summarise_deadlock
@@ -45,16 +45,8 @@ _COMPARISONS = (Op.EQ, Op.NE, Op.LT, Op.LE, Op.GT, Op.GE, Op.SUBSET)
 #: What a value is if it does not stand in a relation to another.
 _RELATIONS = {"==": "not", "<": "not below", "<=": "more than", ">": "not above", ">=": "less than"}
 #: The syntax of a domain that is only named, such as `Server` or `1..N`.
-_NAMED = (
-    ast.Name
-    | ast.Ident
-    | ast.OwnNode
-    | ast.OtherNodes
-    | ast.Member
-    | ast.Numbered
-    | ast.Number
-    | ast.Interval
-)
+_NAMES = ast.Name | ast.Ident | ast.OwnNode | ast.OtherNodes
+_NAMED = _NAMES | ast.Member | ast.Numbered | ast.Number | ast.Interval
 
 
 def find_witness(
@@ -87,8 +79,7 @@ def _find_facts(
     is_observed = any(prop.name in observer.properties for observer in system.observers)
     if not trace.states or trace.diagnosis or is_observed or y.find_refinement(prop):
         return None
-    functions = {function.name: function for function in system.functions}
-    why = Why(world := World(functions, *reversed(trace.states[-2:])))
+    why = Why(world := make_world(system, *reversed(trace.states[-2:])))
     match prop:
         case y.Temporal():
             return _describe_lasso(trace, system, prop, claims)
@@ -116,10 +107,9 @@ def _find_facts(
 
 def _describe_rest(trace: TraceData, system: y.System) -> str:
     """A message can be in flight in a quiescent state, if its receiver is slow or cannot take it."""
-    slow = [is_slow(trace.states[-1], role, n) for role in system.roles for n in range(role.size)]
-    stuck = []
+    slow, stuck = read_status(system, trace.states[-1], SLOW), []
     for m in (m for m in trace.messages if m.fate == "in flight"):
-        verb = "is slow and need not" if slow[m.receiver] else "cannot"
+        verb = "is slow and need not" if slow.get(m.receiver) else "cannot"
         stuck.append(fill("{} {} receive {}", trace.lanes[m.receiver].name, verb, m.kind))
     return fill("no work is left ({})", _list_once(stuck)) if stuck else "no work is left"
 
@@ -136,10 +126,9 @@ def _describe_lasso(
     if goal is None:
         failures = [claim for claim in claims if claim.truth is Truth.FALSE]
         return Witness(describe_claim((failures or claims)[0]))
-    functions = {function.name: function for function in system.functions}
     endings = set()
     for state in trace.states[trace.loop :]:
-        why = Why(World(functions, state))
+        why = Why(make_world(system, state))
         why.explain(goal.condition, {})
         values = [_list_values(one, one.operands, goal.names) for one in why.conditions]
         endings.add(_list_once(fact for facts in values for fact in facts))
@@ -166,9 +155,8 @@ def _describe_conditions(
     for n, (condition, own) in enumerate(zip(main, values, strict=True)):
         if not own or not (own in values[:n] or any(own < other for other in values)):
             clauses.append(_describe_condition(condition))
-        context += [
-            fill("{} is {}", Name(name), value) for name, value in _find_kept(condition).items()
-        ]
+        kept = _find_kept(condition)
+        context += [fill("{} is {}", Name(name), kept[name]) for name in kept]
     for one in found:
         if one not in main and (one.operands or one in conditions):
             context += _list_values(one, one.operands) or [_describe_condition(one)]
@@ -194,11 +182,8 @@ def _describe_members(
     """If only one set depends on the state, say which of its elements violate the property."""
     if any(_may_read_state(one.expr) for one in main):
         return ""
-    members = {
-        equate(Name(name), value): None
-        for one in main
-        for name, value in _find_values(one, one.code).values()
-    }
+    uses = (use for one in main for use in _find_values(one, one.code).values())
+    members = {equate(Name(name), value): None for name, value in uses}
     sets = {_substitute(one, one.code): None for one in domains}
     if not members or len(sets) != 1:
         return ""
@@ -212,9 +197,8 @@ def _describe_condition(condition: Condition) -> str:
     if values and isinstance(e, x.Apply) and (sentence := _describe_comparison(condition, e)):
         return sentence
     code = _quote_if_long(_substitute(condition, condition.code))
-    return join(
-        ", so ", [join(" and ", values), fill("{} is {}", code, name_truth(condition.value))]
-    )
+    truth = fill("{} is {}", code, name_truth(condition.value))
+    return join(", so ", [join(" and ", values), truth])
 
 
 def _describe_comparison(condition: Condition, e: x.Apply) -> str:
@@ -224,11 +208,8 @@ def _describe_comparison(condition: Condition, e: x.Apply) -> str:
     left, right = e.args
     texts = [_find_content(side) for side in e.args]
     sides = [one for one in condition.operands if one.code in texts]
-    versions = {
-        reads_old_state(one.expr): one
-        for one in condition.operands
-        if write_span(one.expr.span) == write_span(left.span)
-    }
+    same = (one for one in condition.operands if write_span(one.expr.span) == write_span(left.span))
+    versions = {reads_old_state(one.expr): one for one in same}
     new, old = versions.get(False), versions.get(True)
     if new and old and show_operand(new) != show_operand(old):
         code = _quote_if_long(_substitute(condition, new.code))

@@ -11,8 +11,8 @@ from dsmc.histories.observing.commitment import AtomicCommit
 from dsmc.histories.observing.delivery import Broadcast, PerKey
 from dsmc.histories.observing.replication import Converged, StrongConvergence
 from dsmc.histories.observing.sagas import AllOrCompensated, Saga, SagaEffects
-from dsmc.ir.evaluate import World
 from dsmc.ir.system import Observer
+from dsmc.traces.explanation.why import make_world
 from dsmc.traces.record.causality import find_chain, find_future
 from dsmc.traces.record.data import CITED, CULPRIT, AnyTrace, Diagnosis, Message, Tag, TraceData
 from dsmc.traces.record.events import Entry, Story
@@ -65,7 +65,7 @@ def diagnose_events(
     if is_at_rest and what is None and breach.absent is not None:  # say why nothing else happens
         assert trace.execution is not None
         system = trace.execution.system
-        world = World({one.name: one for one in system.functions}, trace.states[-1])
+        world = make_world(system, trace.states[-1])
         lines = explain_standstill(system, world, str(breach.absent[0]))
         blocked = [Phrase("  ", line) for line in lines]
         details += ("No further step is enabled:", *blocked) if blocked else ()
