@@ -46,7 +46,7 @@ from dsmc.checker.plan.supervisors import (
 )
 from dsmc.engine.doubts import Doubt, DoubtKind
 from dsmc.engine.pumps import ENOUGH
-from dsmc.engine.stop import CUT_OFF, FIRST_FOUND, Cause, Stop, is_over
+from dsmc.engine.stop import CUT_OFF, FIRST_FOUND, Cause, Stop, cause_of, is_over
 from dsmc.reduce.interface import Reduced
 
 #: The Python engine visits this many states in the time it takes to generate and compile C.
@@ -57,6 +57,7 @@ SATURATED_STATES = 3_000_000
 _MOST_WITHOUT_GROUPS = 2
 #: A further search would end at once.
 _CUT_SHORT = (Cause.ABANDONED, Cause.TIME_LIMIT, Cause.INTERRUPTED)
+_OUT_OF_STATES = (Cause.STATE_BUDGET, Cause.STATE_LIMIT)
 #: These reductions need an explicit engine, or samples of its states.
 _NOT_SYMBOLIC = ("partial_order", "saturation")
 _NO_LIVENESS = Stop(Cause.UNSUPPORTED, detail="liveness, unless every run is proved to end")
@@ -162,6 +163,7 @@ def _check_separately(query: Query, plain: Attempt) -> Plan:
     wanted -= found.ledger.decided
     is_safety_decided = wanted <= query.probes | {query.error}
     may_reduce = is_safety_decided and query.error not in found.ledger.runs
+    earlier = [found]
     if may_reduce and query.config.engine != "python" and temporal.isdisjoint(query.shortest):
         reduced = yield from _reduce_liveness(
             replace(query, wanted=(wanted | {query.error}) - found.ledger.proved, temporal=temporal)
@@ -170,10 +172,29 @@ def _check_separately(query: Query, plain: Attempt) -> Plan:
         if is_decided or reduced.statistics.cause in _CUT_SHORT:
             return totals.join_liveness(found, reduced)
         found = found.add(reduced.ledger.select(temporal))
-    last = yield from _check_liveness(
-        query, replace(plain, reason=Reason.LIVENESS, properties=wanted, config=query.config)
-    )
-    return totals.join_liveness(found, last)
+        earlier.append(reduced)
+    attempt = replace(plain, reason=Reason.LIVENESS, properties=wanted, config=query.config)
+    return totals.join_liveness(found, (yield from _check_unreduced(query, attempt, earlier)))
+
+
+def _check_unreduced(query: Query, attempt: Attempt, earlier: Sequence[Outcome]) -> Plan:
+    """Check liveness without reductions, but only briefly if a channel is known to be unbounded.
+
+    Only this search finds lassos in a part of the graph. It cannot end by itself then, and may need
+    millions of states to notice the growth that a reduced search has already shown.
+    """
+    unbounded = (one for one in earlier if one.statistics.cause is Cause.UNBOUNDED_CHANNEL)
+    growing = next((one for one in unbounded if one.pump), None)
+    if growing is None:
+        return (yield from _check_liveness(query, attempt))
+    budget = Budget(2 * max(ENOUGH, growing.statistics.states))
+    found = yield from _check_liveness(query, replace(attempt, budget=budget))
+    if found.statistics.cause not in _OUT_OF_STATES:
+        return found
+    stopped = growing.statistics.stopped
+    cut = [n for n, entry in found.ledger.open.items() if cause_of(entry.note) in _OUT_OF_STATES]
+    ledger = found.ledger.fill(record_stop(cut, stopped))
+    return replace(found.with_stop(stopped), ledger=ledger, pump=growing.pump)
 
 
 def _announce_safety(query: Query, found: Outcome) -> Steps[None]:

@@ -133,7 +133,9 @@ class _Search:
         ledger += record_temporal(results, applied, shortest=False)
         doubt = Doubt(DoubtKind.SPURIOUS_RUN, applied, properties=unknown)
         doubts = (doubt,) if unknown and not found.statistics.stopped else ()
-        return Outcome(ledger, found.statistics, graph_note=checked.note, doubts=doubts)
+        is_growing = found.statistics.cause is Cause.UNBOUNDED_CHANNEL
+        pump = self._confirm_pump(found.pump) if found.pump and is_growing else None
+        return Outcome(ledger, found.statistics, pump, graph_note=checked.note, doubts=doubts)
 
     def _lift_lassos(
         self, checked: TemporalResults, limits: Limits, seconds_left: TimeLeft
@@ -198,11 +200,15 @@ class _Search:
 
     def _lift_pump(self, pump: Pump) -> Pump | None:
         """Where a reduction may cause growth, the original must be seen to grow too."""
+        if self._doubt(DoubtKind.GROWTH):
+            return self._confirm_pump(pump)
+        path = self._lifter.lift_path(pump.run, self._names[self._original.error])
+        return None if isinstance(path, Spurious) else Pump(path, pump.start)
+
+    def _confirm_pump(self, pump: Pump) -> Pump | None:
+        """Return the growth that the lifted run shows in the original system, if there is any."""
         name = self._names[self._original.error]
-        if not self._doubt(DoubtKind.GROWTH):
-            path = self._lifter.lift_path(pump.run, name)
-            return None if isinstance(path, Spurious) else Pump(path, pump.start)
-        with suppress(ReductionError):  # the doubt about the growth names the suspects
+        with suppress(ReductionError):  # without a pump, the plan searches with fewer reductions
             if not isinstance(path := self._lifter.lift_path(pump.run, name), Spurious):
                 return find_pump(self._original, path.states)
         return None
