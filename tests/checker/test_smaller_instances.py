@@ -223,6 +223,33 @@ def test_unmeasured_constants_are_advised_before_faults(spec):
     )
 
 
+QUEUES = """import "std/queue.dsm"
+use jobs: Queue<Worker, 0..2>
+role Origin { process { jobs.publish(0); jobs.publish(1); jobs.publish(2) } }
+role Worker[2] { var last: 0..2 = 0; on jobs.deliver(job) { last := job } }
+invariant any { forall w in Worker: w.last <= 2 }
+"""
+
+
+@pytest.mark.slow
+def test_a_default_of_a_component_that_multiplies_the_states_is_named(spec):
+    report = check(*load(spec(QUEUES)), LIMITED)
+    assert report.explosion.advice[0].startswith("lower jobs.TIMEOUTS: from 0 to 1 it multiplies")
+
+
+def test_constants_are_named_even_if_no_instance_finishes_in_time(spec, monkeypatch):
+    def run_out_of_time(*_):
+        raise limits.LimitReached("time", 1)
+
+    monkeypatch.setattr(trial.Trial, "run", run_out_of_time)
+    monkeypatch.setattr("dsmc.checker.review.explosion.LEAST_STATES", 0)
+    report = check(*load(spec(QUEUES)), LIMITED)
+    assert not report.smaller
+    assert report.explosion.advice[0] == (
+        "lower jobs.WORKERS or jobs.TIMEOUTS: the gain was not measured"
+    )
+
+
 def test_simulation_is_advised_for_the_same_instance_and_not_for_liveness(spec):
     path = spec(DIGITS + DEEP + "ends: side == 9 leads to side == 0\nmodel m { const DIGITS = 5 }")
     (report,) = json.loads(run(path, *FLAGS, "-D", "SIDE=1", "--json").stdout)
@@ -365,3 +392,37 @@ def test_instances_start_late_and_only_while_the_levels_grow(spec, work, growth,
     known.system = derive(job).system
     companion = schedule.Schedule(job, Options(), Runner(Limits()), known, lambda _: None)
     assert (companion.advance(work, Snapshot(10**6, growth, work)) > 0) == is_tried
+
+
+@pytest.mark.parametrize(
+    ("guarantee", "is_advised"), [("linearizable(r)", True), ("all_or_compensated(h)", False)]
+)
+def test_a_guarantee_is_advised_alone_only_if_that_leaves_out_quiescence(
+    spec, guarantee, is_advised
+):
+    text = f"""enum Step {{ pay }}
+history h: saga<Step>
+history r: register<bool>
+role Runner {{
+  var done: bool = false
+  action run when side == 9 and not done {{
+    done := true; h.step(pay); h.end; begin r.write(true); end r.write
+  }}
+}}
+guarantee {guarantee}
+quiescent ends {{ side >= 0 }}
+"""
+    report = check(*load(spec(DIGITS + text)), replace(LIMITED, hunt=False))
+    smaller = (SmallerInstance("-D N=1", report.job, (), report.statistics),)
+    advice = explain_explosion(replace(report, smaller=smaller)).advice
+    expected = "check linearizable alone, which allows more reductions: -p linearizable"
+    assert [line for line in advice if "alone" in line] == [expected] * is_advised
+
+
+def test_the_list_of_attempts_is_not_advised_where_it_is_shown(spec, monkeypatch):
+    monkeypatch.setattr("dsmc.reports.commands.check._NOTICEABLE", 0)
+    path = spec(DIGITS + DEEP)
+    assert "--explain-reductions lists them" in run(path, *FLAGS).output
+    explained = run(path, *FLAGS, "--explain-reductions").output
+    assert "attempts took" in explained
+    assert "lists them" not in explained

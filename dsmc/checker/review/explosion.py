@@ -111,19 +111,29 @@ def _advise(report: Report) -> Iterator[str]:
     if not decided:
         remedy = "fewer operations" if _is_symbolic(report) else "smaller ranges"
         yield f"use fewer nodes or faults, or {remedy} (-D sets a constant)"
-    invariant = next((p for p in unknown if isinstance(p, y.Invariant)), None)
-    if invariant and any(
-        isinstance(p, y.Quiescent | y.NoDeadlock | y.Transition) for p in system.properties
-    ):
-        yield f"check invariants alone, which allows more reductions: -p {invariant.name}"
+    if name := _find_less_restricted(system, unknown):
+        yield f"check {name} alone, which allows more reductions: -p {name}"
     temporal = next((p for p in unknown if isinstance(p, y.Temporal)), None)
-    if invariant and temporal:
+    if temporal and any(isinstance(p, y.Invariant) for p in unknown):
         yield f"check liveness alone, so that it does not wait for safety: -p {temporal.name}"
     if report.statistics.cause in (Cause.MEMORY_LIMIT, Cause.OUT_OF_MEMORY):
         yield "save memory with --store fingerprint"
     declared = [p for p in unknown if not isinstance(p, y.NoError)] or unknown
     if not all(isinstance(p, y.APART) for p in declared):
         yield f"look for bugs only: dsmc simulate {_format_job(report.job)} --scheduler swarm"
+
+
+def _find_less_restricted(system: y.System, unknown: list[y.Property]) -> str | None:
+    """Return an open property of all states that `-p` would check without those that limit reductions.
+
+    A guarantee does not count if selecting it also selects its part about quiescent states.
+    """
+    kinds = y.Quiescent | y.NoDeadlock | y.Transition
+    limiting = {p.name for p in system.properties if isinstance(p, kinds)}
+    parts = (observer.properties for observer in system.observers)
+    tied = {always for always, at_rest in parts if at_rest in limiting}
+    names = (p.name for p in unknown if isinstance(p, y.Invariant) and p.name not in tied)
+    return next(names, None) if limiting else None
 
 
 def _advise_lowering(report: Report) -> list[str]:

@@ -103,12 +103,12 @@ class Trials:
         return any(found) and (self._options.first or all(found))
 
     def explain(self, report: Report) -> Report:
-        """Add the attempts, and the smaller instances if a property is unknown."""
+        """Add the attempts, and if a property is unknown, the instances and the values to lower."""
         requested = Size(report.attempts)
         report = replace(report, attempts=(*report.attempts, *self._log))
         unknown = (r for r in report.results if r.verdict is Verdict.UNKNOWN)
         names = {r.name for r in unknown if cause_of(r.note) is not Cause.FIRST_FOUND}
-        if not (names and self._instances):
+        if not names:
             return report
         measured = sorted(self._compare_neighbours(requested), key=lambda one: -one.factor)
         largest = {one.name: one for one in reversed(measured)}

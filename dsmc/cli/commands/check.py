@@ -201,7 +201,10 @@ def check(
 
     def build(report: Report) -> Document:
         document = build_check_document(
-            report, printed=get_shown_traces(), selected=options.properties
+            report,
+            printed=get_shown_traces(),
+            selected=options.properties,
+            lists_attempts=explain_reductions,
         )
         explained = reductions_text(report) if explain_reductions else ""
         return replace(document, details=coverage_text(report) + explained)

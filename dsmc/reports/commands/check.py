@@ -70,6 +70,7 @@ def build_check_document(
     traces: bool = True,
     printed: Mapping[str, Trace] | None = None,
     selected: Sequence[str] = (),
+    lists_attempts: bool = False,
 ) -> Document:
     """Return the counterexamples, the verdicts, and the search behind them.
 
@@ -81,7 +82,7 @@ def build_check_document(
     notes += [
         *describe_symbolic(report),
         _rounds(report) or _covered(report),
-        *_other_searches(report),
+        *_other_searches(report, are_listed=lists_attempts),
     ]
     document = _build_verdicts(report, notes, get_basis(report).render_lines(), selected)
     document = replace(document, traces=list(_traces(report, printed)), states_basis=True)
@@ -256,7 +257,7 @@ def _unused_handlers(report: Report) -> list[str]:
     return [click.style(f"handler {what}: {p.name}{_at(p.span)}", fg="yellow") for p in found.never]
 
 
-def _other_searches(report: Report) -> list[str]:
+def _other_searches(report: Report, *, are_listed: bool) -> list[str]:
     """Account for the time that the reported search does not explain."""
     total = sum(entry.seconds for entry in report.attempts)
     if (
@@ -265,7 +266,8 @@ def _other_searches(report: Report) -> list[str]:
         or total - report.statistics.seconds < _NOTICEABLE
     ):
         return []
-    return [f"{len(report.attempts)} attempts took {total:.1f} s; --explain-reductions lists them"]
+    hint = "" if are_listed else "; --explain-reductions lists them"
+    return [f"{len(report.attempts)} attempts took {total:.1f} s{hint}"]
 
 
 def _rounds(report: Report) -> str:
