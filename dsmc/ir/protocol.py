@@ -7,6 +7,7 @@ from __future__ import annotations
 import enum
 from collections.abc import Container
 
+from dsmc.base.caching import cached_property
 from dsmc.base.frozen import Frozen, Node, replace
 from dsmc.ir.expr import FALSE, TRUE, Expr
 from dsmc.ir.history import History, Promise
@@ -23,7 +24,7 @@ from dsmc.ir.system import (
     Property,
     Variable,
 )
-from dsmc.ir.types import UNKNOWN, Int, MessageKind, NodeId, Option, Role, Type
+from dsmc.ir.types import UNKNOWN, Int, Message, MessageKind, NodeId, Option, Role, Type
 
 
 class NetworkKind(enum.Enum):
@@ -390,4 +391,14 @@ class Program(Frozen):
 
     def message(self, kind: str) -> MessageDecl:
         """The declaration of a kind of message."""
-        return next(decl for decl in self.messages if decl.kind.name == kind)
+        return self.messages[self.message_numbers[kind]]
+
+    @cached_property
+    def message_numbers(self) -> dict[str, int]:
+        """The position of each kind of message in `messages`."""
+        return {decl.kind.name: number for number, decl in enumerate(self.messages)}
+
+    @cached_property
+    def message_type(self) -> Message:
+        """The type of any message as a value."""
+        return Message(tuple(decl.kind for decl in self.messages))

@@ -12,6 +12,7 @@ from collections.abc import Iterable
 from pathlib import PurePath
 from typing import TypeAlias
 
+from dsmc.base.caching import cached_property
 from dsmc.base.frozen import Frozen, Node, replace
 from dsmc.ir.expr import TRUE, Expr, Rewrite
 from dsmc.ir.expr import Function as Function  # noqa: PLC0414 - part of a system
@@ -518,7 +519,11 @@ class System(Frozen):
 
     def variable(self, name: str) -> Variable:
         """The variable of that name."""
-        return next(v for v in self.variables if v.name == name)
+        return self._variables_by_name[name]
+
+    @cached_property
+    def _variables_by_name(self) -> dict[str, Variable]:
+        return {variable.name: variable for variable in self.variables}
 
 
 def order_actions(actions: Iterable[Action]) -> tuple[Action, ...]:

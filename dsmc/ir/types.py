@@ -205,8 +205,13 @@ def cases(type: Variant) -> tuple[tuple[str, tuple[tuple[str, Type], ...]], ...]
             return (("", tuple((str(i), item) for i, item in enumerate(items))),)
         case Record(name, fields):
             return ((name, fields),)
-        case Message(kinds):
-            return tuple((kind.name, kind.fields) for kind in kinds)
+        case Message():
+            return _list_kinds(type)
+
+
+@cache_on_node
+def _list_kinds(message: Message) -> tuple[tuple[str, tuple[tuple[str, Type], ...]], ...]:
+    return tuple((kind.name, kind.fields) for kind in message.kinds)
 
 
 @functools.cache

@@ -26,7 +26,7 @@ from dsmc.ir.types import Type
 class Expressions(ABC):
     """Writes expressions. `globals_` says where each state variable is.
 
-    A place is an offset in the packed word, or the name of a Python variable that holds a tuple.
+    A place is an offset in the packed word, or a Python variable or list item that holds a tuple.
     """
 
     def __init__(self, pool: Pool, places: dict[str, int | str]) -> None:

@@ -15,6 +15,10 @@ from dsmc.ir.types import Type, Value
 
 #: Most values of a state are those of many others: so many of each variable are remembered.
 _REMEMBERED = 1 << 10
+#: Generated code keeps more tuples than this in one list. With a variable for each, every action would
+#: name them all, and the code would be quadratic in the number of message types.
+MOST_NAMED = 48
+BOXES = "boxes"
 
 
 class Layout:
@@ -34,6 +38,7 @@ class Layout:
             else:
                 self.boxed.append((variable.name, variable.type))
         self.width = offset
+        self.has_box_list = len(self.boxed) > MOST_NAMED
         self._plain = {v.name: _plain(v.type) for v in system.variables}
 
     @cached_property
@@ -41,14 +46,27 @@ class Layout:
         """Of each fixed variable: where it is, the bits of its code, and what that is raised by."""
         return [(name, offset, mask(of), low(of)) for name, of, offset in self.packed]
 
-    def places(self, prefix: str = "") -> dict[str, int | str]:
-        """Where each variable is: an offset, or the name of a Python variable."""
+    @cached_property
+    def _places(self) -> dict[str, int | str]:
         found: dict[str, int | str] = {name: offset for name, _, offset in self.packed}
-        found |= {name: f"{prefix}b{i}_" for i, (name, _) in enumerate(self.boxed)}
-        return found
+        form = BOXES + "[{}]" if self.has_box_list else "b{}_"
+        return found | {name: form.format(i) for i, (name, _) in enumerate(self.boxed)}
+
+    @cached_property
+    def box_numbers(self) -> dict[str, int]:
+        """The position of each tuple among the tuples."""
+        return {name: i for i, (name, _) in enumerate(self.boxed)}
+
+    def places(self, prefix: str = "") -> dict[str, int | str]:
+        """Where each variable is: an offset, or the Python expression for its tuple."""
+        if not prefix:
+            return self._places.copy()
+        return {n: prefix + at if isinstance(at, str) else at for n, at in self._places.items()}
 
     def names(self, prefix: str = "") -> str:
         """The Python variables of a state, to unpack it into."""
+        if self.has_box_list:
+            return f"{prefix}p, *{prefix}{BOXES}"
         boxes = [f"{prefix}b{i}_" for i in range(len(self.boxed))]
         return ", ".join([f"{prefix}p", *boxes])
 

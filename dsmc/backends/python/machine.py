@@ -358,7 +358,7 @@ class PythonMachine:
         channels = self._channels
         if not channels:
             return None
-        return lambda state: sum(_in_flight(state[place]) for place, _ in channels)
+        return lambda state: sum(_in_flight(state[place]) for place, _ in channels if state[place])
 
     def pumps(self, run: Sequence[Any]) -> bool:
         """All but the channels is the same, and these hold the same and more.

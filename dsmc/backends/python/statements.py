@@ -14,6 +14,7 @@ from dsmc.backends.limits import MAX_ROUNDS
 from dsmc.backends.python.assignments import Assignments
 from dsmc.backends.python.expressions import Expressions
 from dsmc.backends.python.folds import choices
+from dsmc.backends.python.layout import Layout
 from dsmc.backends.python.writer import Then
 from dsmc.base.escaping import escape_python
 from dsmc.ir import expr as x
@@ -31,13 +32,14 @@ class Statements(Assignments):
     def __init__(
         self,
         expressions: Expressions,
+        layout: Layout,
         assertions: dict[int, int],
         find_shared: Callable[[s.Statement], str],
         *,
         traced: bool,
         logs: bool,
     ) -> None:
-        super().__init__(expressions, logs=traced or logs)
+        super().__init__(expressions, layout, logs=traced or logs)
         self._assertions = assertions  # from an assertion's number to its property's
         self._find_shared = find_shared
         self._traced = traced
@@ -88,7 +90,7 @@ class Statements(Assignments):
             case s.If() | s.For() if function := self._find_shared(statement):
                 self.flush()
                 (variable,) = s.assigned((statement,))
-                arguments = (*self.result(), *["so_far"] * self._traced)
+                arguments = (*["so_far"] * self._traced, *self.result())
                 self._write_box(variable, f"{function}({', '.join(arguments)})")
             case s.For() | s.While() if self._needs_open_log(statement):
                 self._log_in_place(statement)
@@ -200,7 +202,7 @@ class Statements(Assignments):
                 self._reading(condition)
                 test = self.e.test(condition)
                 with self.e.knowing(_lasting(condition)):
-                    self.inside(f"if {test}:", lambda: self._fresh_state(then, own=False))
+                    self.inside(f"if {test}:", lambda: self.apart(then))
             case s.Pick():
                 self._pick(statement, then)
             case s.Choose(branches):
@@ -220,24 +222,16 @@ class Statements(Assignments):
         """What several ways go on with: written once, as a function, unless it is short."""
         if rest <= _SMALL:
             return then
-        state = self.state()
+        self.flush()
         name = self.name("go")
-        self._define(name, state, then)
+        self._define(name, (), then)
         return lambda: self.line(f"{name}({', '.join(self.state())})")
-
-    def _define(self, name: str, parameters: tuple[str, ...], body: Then) -> None:
-        """Write a local function. It polls, because its calls can multiply."""
-        self.line(f"def {name}({', '.join(parameters)}):")
-        self.line("    if due: poll()")
-        self._indent += 1
-        self._fresh_state(body, own=True)
-        self._indent -= 1
 
     def _way(self, body: Then) -> None:
         """One way on from a choice: it starts from the state before the choice."""
         if self.logs:
             self.line("ev = evs[-1]")
-        self._fresh_state(body, own=False)
+        self.apart(body)
 
     def _pick(self, pick: s.Pick, then: Then) -> None:
         domain, where = pick.domain, pick.where
@@ -292,7 +286,7 @@ class Statements(Assignments):
 
     def _recursive(self, statement: s.For | s.While, then: Then) -> None:
         """A loop with choices: a function that runs the body and calls itself."""
-        state = self.state()
+        self.flush()
         name = self.name("loop")
         turn = f"{name}_turn"
         again = lambda: self.line(f"{name}({', '.join((turn + ' + 1', *self.state()))})")  # noqa: E731
@@ -314,11 +308,11 @@ class Statements(Assignments):
         if isinstance(statement, s.For):
             self._reading(statement.domain)
             self.line(f"{name}_all = tuple({self.e.items(statement.domain)})")
-        self._define(name, (turn, *state), each)
+        self._define(name, (turn,), each)
         self.line(f"{name}({', '.join(('0', *self.state()))})")
 
     def _ended(self, then: Then) -> None:
-        self._fresh_state(then, own=False)
+        self.apart(then)
         self.line("return")
 
 

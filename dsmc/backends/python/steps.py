@@ -31,6 +31,7 @@ class Steps:
         self._traced = traced
         errors = [n for n, p in enumerate(system.properties) if isinstance(p, NoError)]
         self._error = errors[0]
+        self._assertions = list_assertions(system)
         #: For each statement seen, the name of its function, or nothing if it is written in place.
         self._shared: dict[s.Statement, str] = {}
 
@@ -39,10 +40,11 @@ class Steps:
         return Emitter(self._pool, self._layout.places())
 
     def _statements(self, body: s.Block) -> Statements:
-        assertions = list_assertions(self._system)
         logs = any(isinstance(st, s.Assert) for st in s.walk(body))
         e = self.expressions()
-        return Statements(e, assertions, self._find_shared, traced=self._traced, logs=logs)
+        return Statements(
+            e, self._layout, self._assertions, self._find_shared, traced=self._traced, logs=logs
+        )
 
     def _find_shared(self, statement: s.Statement) -> str:
         if statement not in self._shared:
@@ -60,10 +62,12 @@ class Steps:
         ]
 
     def _define_shared(self, name: str, statement: s.Statement) -> list[str]:
-        w = Statements(self.expressions(), {}, lambda _: "", traced=self._traced, logs=False)
+        w = Statements(
+            self.expressions(), self._layout, {}, lambda _: "", traced=self._traced, logs=False
+        )
         (variable,) = s.assigned((statement,))
         w.run((statement,), lambda: w.line(f"return {w.e.places[variable]}"))
-        parameters = self._layout.names() + ", so_far" * self._traced
+        parameters = "so_far, " * self._traced + self._layout.names()
         return [f"def {name}({parameters}):", *w.lines]
 
     def unpack(self, state: str, prefix: str = "") -> str:
@@ -277,8 +281,8 @@ def _is_sweep(statement: s.Statement, layout: Layout) -> bool:
         case s.If(x.Fold() as test, (s.Assign(place, x.Fold() as kept),), ()):
             loops = {st.name for st in s.walk((statement,)) if isinstance(st, s.For)}
             free = (x.free_names(e).difference(x.bound_in(e)) for e in (test, kept, place.value))
-            return loops.issuperset(set[str]().union(*free)) and place.base.name in dict(
-                layout.boxed
+            return (
+                loops.issuperset(set[str]().union(*free)) and place.base.name in layout.box_numbers
             )
     return False
 

@@ -9,6 +9,7 @@ from collections.abc import Callable
 from typing import TypeAlias
 
 from dsmc.backends.python.expressions import Expressions
+from dsmc.backends.python.layout import BOXES, Layout
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir.access import reads_state
@@ -22,8 +23,9 @@ class Writer:
     happened so far?
     """
 
-    def __init__(self, expressions: Expressions, *, logs: bool) -> None:
+    def __init__(self, expressions: Expressions, layout: Layout, *, logs: bool) -> None:
         self.e = expressions
+        self._layout = layout
         self.logs = logs
         self.lines: list[str] = []
         self._indent = 1
@@ -56,15 +58,24 @@ class Writer:
     # ------------------------------------------------------------ the state
 
     def state(self) -> tuple[str, ...]:
-        """The Python variables that hold the state; what is saved up is written first."""
+        """The arguments that pass the state to a local function; what is saved up is written first."""
         self.flush()
-        boxes = tuple(place for place in self.e.places.values() if isinstance(place, str))
-        return (self.e.word, *boxes, *(("ev",) if self.logs else ()))
+        return (self.e.word, *["ev"] * self.logs, *self._list_boxes())
 
     def result(self) -> tuple[str, ...]:
         """The state as expressions: the packed part, then the others."""
-        boxes = tuple(place for place in self.e.places.values() if isinstance(place, str))
-        return (self._changed(), *boxes)
+        return (self._changed(), *self._list_boxes())
+
+    def _list_boxes(self) -> list[str]:
+        """Return the tuples as the items of a display or a call, with slices for the unchanged ones."""
+        if not self._layout.has_box_list:
+            return [place for place in self.e.places.values() if isinstance(place, str)]
+        changed = self.e.places.items() - self._layout.places().items()
+        items, start = [], 0
+        for number, box in sorted((self._layout.box_numbers[name], box) for name, box in changed):
+            items += [f"*{BOXES}[{start}:{number}]"] * (start < number) + [str(box)]
+            start = number + 1
+        return [*items, f"*{BOXES}[{start}:]" if start else f"*{BOXES}"]
 
     def flush(self) -> None:
         """Write the saved up assignments."""
@@ -101,15 +112,24 @@ class Writer:
             elif self.e.word not in self._owned:
                 self._write_word(self.e.word)
 
-    def _fresh_state(self, body: Then, *, own: bool) -> None:
-        """Write code that leaves the state as it is for what is written after it.
+    def _define(self, name: str, parameters: tuple[str, ...], body: Then) -> None:
+        """Write a local function that takes these parameters and then the state, which it may change.
 
-        With `own`, the code runs in a function whose parameters are the state: it may change them.
+        Nothing may be saved up. The function polls, because its calls can multiply.
         """
-        kept = (self.e.word, dict(self.e.places), self._clear, self._set, self._owned)
-        self._owned = set(self.state()) if own else set()
-        body()
-        self.e.word, self.e.places, self._clear, self._set, self._owned = kept
+
+        def write() -> None:
+            if self._layout.has_box_list:
+                self.e.places = self._layout.places()
+            state = self.state()
+            self._owned = set(state)
+            self.line(f"def {name}({', '.join((*parameters, *state))}):")
+            self._indent += 1
+            self.line("if due: poll()")
+            body()
+            self._indent -= 1
+
+        self.apart(write)
 
     def _reading(self, *parts: x.Expr) -> None:
         """Before the state is read, what is saved up must be written."""
@@ -118,4 +138,7 @@ class Writer:
 
     def apart(self, body: Then) -> None:
         """Write code that starts from the state as it is, and leaves it so."""
-        self._fresh_state(body, own=False)
+        kept = (self.e.word, dict(self.e.places), self._clear, self._set, self._owned)
+        self._owned = set()
+        body()
+        self.e.word, self.e.places, self._clear, self._set, self._owned = kept

@@ -32,6 +32,9 @@ from dsmc.ir import system as y
 
 #: Random walks come first, and usually pass every handler: their steps in all, and in one walk.
 RANDOM_STEPS, _WALK_LENGTH = 10_000, 200
+#: The actions that they may try for each step, on average. With hundreds of actions that are mostly
+#: disabled, the search that follows is much faster.
+_TRIES_PER_STEP = 64
 #: Half of the walks postpone no step of these kinds.
 _REACTIONS = (y.Kind.HANDLER, y.Kind.STEP)
 
@@ -114,18 +117,21 @@ def list_undecided_by_walks(system: y.System, numbers: set[int], steps: int) -> 
     idle = build_machine(replace(system, actions=()))  # compiles no action a second time
     initial = some_of(idle.initial)
     violated: list[int] = []
+    tries = _TRIES_PER_STEP * steps
 
     def step(groups: list[list[ByAction]], state: State) -> list[State]:
         """Return the successors by a random enabled action of the first group that has one."""
+        nonlocal tries
         for untried in map(list, groups if is_within(idle, state) else ()):
-            while untried:
+            while untried and tries:
+                tries -= 1
                 run = untried.pop(random.below(len(untried)))
                 found = some_of(lambda out: run(state, out, violated))  # noqa: B023
                 if moves := [other for other in found if other != state]:
                     return moves
         return []
 
-    while left and initial and steps > 0:
+    while left and initial and steps > 0 and tries:
         groups: list[list[ByAction]] = [[], []]
         spared = _REACTIONS if random.below(2) else ()
         for action, run in zip(system.actions, actions, strict=True):
@@ -153,6 +159,6 @@ def _search(
 ) -> Passed:
     """The `points` that are not `sought` are known never to be passed."""
     found = run_nested(check, Probes(machine, frozenset(sought)), purpose)
-    passed = {point.span for n, point in points.items() if n in found.ledger.runs}
+    passed = {points[n].span for n in found.ledger.runs if n in points}
     never = tuple(point for point in points.values() if point.span not in passed)
     return Passed(never, sought <= found.ledger.decided, found.statistics.stopped)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
+from dsmc.base.frozen import cache_on_node
 from dsmc.checker.plan.requests import Attempt, Reason
 from dsmc.checker.results import LogEntry
 from dsmc.ir import stmt as s
@@ -53,9 +54,13 @@ def estimate_cost(attempt: Attempt, original: System) -> float:
 
 def estimate_overhead(system: System, log: Sequence[LogEntry]) -> float:
     """Return the work of a check with these attempts, apart from its transitions and its solver."""
-    statements = sum(1 for action in system.actions for _ in s.walk(action.body))
     times = _FRONT_END + sum(1 if entry.statistics else _ANALYSIS for entry in log)
-    return times * (_COMPILING + _STATEMENT * statements)
+    return times * (_COMPILING + _STATEMENT * _count_statements(system))
+
+
+@cache_on_node
+def _count_statements(system: System) -> int:
+    return sum(1 for action in system.actions for _ in s.walk(action.body))
 
 
 def _count_collections(of: t.Type) -> int:

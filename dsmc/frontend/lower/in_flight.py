@@ -93,7 +93,7 @@ class _Rewriter:
     def __init__(self, program: Program) -> None:
         self._program = program
         self.observed: set[str] = set()
-        self._messages = t.Message(tuple(decl.kind for decl in program.messages))
+        self._messages = program.message_type
 
     def rewrite(self, e: x.Expr) -> x.Expr:
         match e:

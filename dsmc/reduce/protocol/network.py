@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import copy
 import itertools
+from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 
 from dsmc.base.caching import cached_property
@@ -242,10 +243,12 @@ class Network:
                 yield route
 
     def _steps(self) -> list[Step]:
-        steps = []
+        steps, index = [], _RouteIndex(self.routes)
         for action in self.system.actions:
             receives = action.name not in self.transport and has_mark(action.body, "receive")
-            found = [_delivery(action, route) for route in self.routes] if receives else []
+            found = (
+                [_delivery(action, r) for r in index.list_candidates(action)] if receives else []
+            )
             steps += [step for step in found if step] or [_plain_step(action)]
         return [step for step in steps if step.guard != x.FALSE]
 
@@ -272,6 +275,33 @@ class Network:
                 same = (binder.domain, binder.name) == (place.value, name)
                 return same and not self.reads(binder.where)
         return False
+
+
+class _RouteIndex:
+    """Finds the routes on which an action may receive, without trying each."""
+
+    def __init__(self, routes: Sequence[Route]) -> None:
+        self._all = routes
+        self._by_kind: dict[tuple[x.Expr, int | None], list[Route]] = defaultdict(list)
+        for route in routes:
+            self._by_kind[route.channel, route.case].append(route)
+        self._queue_routes = {route.channel: route for route in routes if route.is_fifo}
+
+    def list_candidates(self, action: y.Action) -> Sequence[Route]:
+        """Return routes for which `_delivery` gives the same steps as for all of them."""
+        match action.params, x.conjuncts(action.guard):
+            case (y.Param(_, t.Record(), channel), *_), _:
+                return self._by_kind[channel, None]
+            case (
+                (_, y.Param(where=x.Apply(Op.GT, (x.Apply(Op.LEN, (queue,)), _))), *_),
+                (x.IsCase(x.Apply(Op.FIRST, (tested,)), case), *_),
+            ) if tested == queue:
+                # If nobody sends that kind, any route of the queues shows that the guard is false.
+                others = [r for queues, r in self._queue_routes.items() if queues in x.walk(queue)]
+                return [
+                    r for other in others for r in self._by_kind[other.channel, case] or [other]
+                ]
+        return self._all
 
 
 def blocks(steps: Iterable[Step]) -> list[s.Block]:

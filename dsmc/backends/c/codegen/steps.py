@@ -24,6 +24,8 @@ from dsmc.ir.system import Action, Fairness, Kind, System
 
 #: What the node that acts is bound to, in the text of a system that is walked: no name of a spec.
 _WHO = ""
+#: A state with more collections is copied by a loop, or the code would be quadratic in the message types.
+MOST_UNROLLED = 48
 
 
 class Steps:
@@ -103,8 +105,11 @@ class Steps:
         e.w.line("u64 *p = out;")
         if any(isinstance(st, s.Pick | s.Choose) for st in s.walk(body)):
             e.w.line("c->at = 0;")
-        for i in range(self._layout.words):
-            e.w.line(f"p[{i}] = s[{i}];")
+        if len(self._layout.boxed) > MOST_UNROLLED:
+            e.w.line(f"for (u32 i = 0; i < {self._layout.words}; i++) p[i] = s[i];")
+        else:
+            for i in range(self._layout.words):
+                e.w.line(f"p[{i}] = s[{i}];")
         if asserts:
             e.w.line(f"u64 ev[{self._flag_words}] = {{0}};")
         outer, e.state = e.state, "p"

@@ -32,15 +32,16 @@ _KINDS: dict[NetworkKind, Callable[[Program, tuple[MessageDecl, ...]], Wire]] = 
 
 def network(program: Program) -> Program:
     """Give the messages a network."""
-    messages = tuple(_addressed(decl, program) for decl in program.messages)
+    receivers: dict[str, set[t.Type]] = {decl.kind.name: set() for decl in program.messages}
+    blocks = (program.init, *(a.body for a in program.steps), *(a.body for a in program.actions))
+    for kind, of in (send for block in blocks for send in list_sends(block, program)):
+        receivers[kind].add(of)
+    messages = tuple(_addressed(d, receivers[d.kind.name], program) for d in program.messages)
     return _Lowering(replace(program, messages=messages)).lowered()
 
 
-def _addressed(decl: MessageDecl, program: Program) -> MessageDecl:
+def _addressed(decl: MessageDecl, to: set[t.Type], program: Program) -> MessageDecl:
     """The message with room for every node that it is sent to, handlers or not."""
-    blocks = (program.init, *(a.body for a in program.steps), *(a.body for a in program.actions))
-    sends = (send for block in blocks for send in list_sends(block, program))
-    to = {of for kind, of in sends if kind == decl.kind.name}
     return decl if to <= {decl.receiver} else replace(decl, receiver=node_type(program))
 
 

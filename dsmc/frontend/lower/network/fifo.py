@@ -32,7 +32,8 @@ class Fifo:
 
     def __init__(self, program: Program, messages: tuple[MessageDecl, ...]) -> None:
         self._program = program
-        self._messages = messages
+        self._kinds = t.Message(tuple(m.in_flight for m in messages))
+        self._cases = {m.kind.name: case for case, m in enumerate(messages)}
         self._queues = internal(QUEUES, queues_type(program, messages), None, Purpose.CHANNEL)
         self._nodes = t.NodeId(program.roles)
         self.variables = (self._queues,)
@@ -45,16 +46,13 @@ class Fifo:
         ends = (as_node(self._program, sender), as_node(self._program, to))
         return assign(self._queues, queue, *ends)
 
-    def _kinds(self) -> t.Message:
-        return t.Message(tuple(m.in_flight for m in self._messages))
-
     def send(
         self, decl: MessageDecl, fields: tuple[x.Expr, ...], sender: x.Expr, to: x.Expr,
         handling: Handling,
     ) -> s.Block:  # fmt: skip
         """See `Wire`."""
         queue = self._queue(sender, to)
-        message = x.Make(self._kinds(), (*fields, *full_delay(decl)), self._messages.index(decl))
+        message = x.Make(self._kinds, (*fields, *full_delay(decl)), self._cases[decl.kind.name])
         last = x.Make(queue.type, (message,))
         longer = self._set(sender, to, x.Apply(Op.CONCAT, (queue, last), queue.type))
         return (longer, mark("send", decl, self._program, sender, to, fields))
@@ -64,7 +62,7 @@ class Fifo:
         sender = x.Local(FROM, self._nodes)
         queue = self._queue(sender, x.Local(SELF, step.params[0].type))
         waiting = apply(Op.GT, x.Apply(Op.LEN, (queue,), t.Int(0, (1 << 31) - 1)), x.number(0))
-        head = x.Apply(Op.FIRST, (queue,), self._kinds())
+        head = x.Apply(Op.FIRST, (queue,), self._kinds)
         rest = x.Apply(Op.REMOVE, (queue, x.number(0)), queue.type)
         params = (step.params[0], Param(FROM, self._nodes, x.whole(self._nodes), waiting))
         return [self._taking(decl, step, (*params, *step.params[1:]), head, rest)]
@@ -76,7 +74,7 @@ class Fifo:
         """The action that takes a message of a queue and leaves the rest."""
         assert step.receive is not None
         me, sender = x.Local(SELF, step.params[0].type), x.Local(FROM, self._nodes)
-        case = self._messages.index(decl)
+        case = self._cases[decl.kind.name]
         fields = tuple(x.Field(message, case, i, of) for i, (_, of) in enumerate(decl.kind.fields))
         comes = conj(
             x.IsCase(message, case), between(self._program.delivery, self._program, sender, me)

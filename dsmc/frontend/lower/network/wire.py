@@ -139,8 +139,8 @@ def mark(
     """Tells traces what happened to a message (`send`, `receive`, `lose`, …)."""
     nodes = t.NodeId(program.roles)
     ends = (narrowed(sender, nodes), narrowed(to, nodes))
-    kinds = t.Message(tuple(m.kind for m in program.messages))
-    return s.Mark(kind, (*ends, x.Make(kinds, fields, program.messages.index(decl))))
+    case = program.message_numbers[decl.kind.name]
+    return s.Mark(kind, (*ends, x.Make(program.message_type, fields, case)))
 
 
 def list_sends(block: s.Block, program: Program) -> Iterator[tuple[str, t.Type]]:
