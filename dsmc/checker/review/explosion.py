@@ -111,8 +111,8 @@ def _advise(report: Report) -> Iterator[str]:
     if not decided:
         remedy = "fewer operations" if _is_symbolic(report) else "smaller ranges"
         yield f"use fewer nodes or faults, or {remedy} (-D sets a constant)"
-    if name := _find_less_restricted(system, unknown):
-        yield f"check {name} alone, which allows more reductions: -p {name}"
+    if single := _find_less_restricted(system, unknown):
+        yield f"check {single} alone, which allows more reductions: -p {single}"
     temporal = next((p for p in unknown if isinstance(p, y.Temporal)), None)
     if temporal and any(isinstance(p, y.Invariant) for p in unknown):
         yield f"check liveness alone, so that it does not wait for safety: -p {temporal.name}"

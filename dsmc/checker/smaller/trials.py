@@ -10,6 +10,7 @@ from contextlib import suppress
 from dsmc.base.caching import cached_property
 from dsmc.base.diagnostics import Mistakes
 from dsmc.base.frozen import replace
+from dsmc.base.limits import overtime
 from dsmc.checker.known import KnownResults
 from dsmc.checker.options import Growth, Options, Report, SmallerInstance
 from dsmc.checker.results import LogEntry
@@ -102,6 +103,7 @@ class Trials:
         found = [name in self.confirmed for name in self._sought]
         return any(found) and (self._options.first or all(found))
 
+    @overtime()
     def explain(self, report: Report) -> Report:
         """Add the attempts, and if a property is unknown, the instances and the values to lower."""
         requested = Size(report.attempts)
