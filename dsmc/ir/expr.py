@@ -316,9 +316,14 @@ def find_usage(e: Expr) -> Usage:
 
 
 def substitute(e: Expr, values: Mapping[str, Expr]) -> Expr:
-    """Replace free locals by values. Binders that would capture or hide a name are renamed."""
+    """Replace free locals by values. Binders that would capture or hide a name are renamed.
+
+    A generated read takes the span of the name that it replaces, so that traces can quote it.
+    """
     if type(e) is Local:
-        return values.get(e.name, e)
+        value = values.get(e.name, e)
+        is_generated = isinstance(value, Apply | Field | Global) and not value.span.source.name
+        return replace(value).at(e.span) if is_generated and e.span.source.name else value
     if not values or find_usage(e).free.isdisjoint(values):
         return e
     if isinstance(e, Let | Fold):

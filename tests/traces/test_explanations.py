@@ -130,7 +130,7 @@ def test_the_slice_follows_conditions_and_messages_without_fields(explain, code)
 
 def test_a_handler_that_only_answers_shows_what_it_reads(explain):
     trace = explain(SERVER.replace("HANDLER", "if leading { reply Value }"))
-    assert "`leading` is true; reads leading = true (since step 1)" in list_texts(trace, "step")
+    assert "reads leading = true (since step 1)" in list_texts(trace, "step")
 
 
 LOST_UPDATE = """

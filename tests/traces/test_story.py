@@ -124,7 +124,7 @@ role B {
 }
 invariant p { not A.refused }""")
     lines = "; ".join(list_lines(trace))
-    assert "`k > highest` is false with k = 1; reads highest = 1 (since step 2)" in lines
+    assert "`k > highest` is false: 1 <= 1; reads highest = 1 (since step 2)" in lines
 
 
 def test_the_decisive_code_is_quoted_with_its_constants(explain):
@@ -261,7 +261,7 @@ def test_a_branch_says_what_it_skips(explain):
   process { n := 0; if n == 2 { done := true } }
 }
 quiescent p { A.done }""")
-    assert "`n` is 0, not 2, so skips `done := true`" in "; ".join(list_lines(trace))
+    assert "`n == 2` is false: 0 != 2, so skips `done := true`" in "; ".join(list_lines(trace))
 
 
 def test_a_spec_without_roles_has_a_lane_for_each_first_parameter(explain):

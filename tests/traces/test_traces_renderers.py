@@ -188,7 +188,7 @@ def test_local_control_flow_is_folded_but_shared_reads_are_not(tmp_path):
     trace = trace_of(tmp_path, LOOP, "small")
     picture = drawn(trace)
     assert "not drawn: steps 1, 3, 5" in texts(picture)
-    assert "`not other` is true, so enters the `while`" in " ".join(texts(picture))
+    assert "`other` is false, so enters the `while`" in " ".join(texts(picture))
     assert "for n in 1..2" in RENDERERS["txt"](trace)
 
 

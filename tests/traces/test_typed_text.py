@@ -226,7 +226,7 @@ role A {
   var last: option<0..2> = none
   process { n := 1; if n == 0 { %s }; n := 2 }
 }
-invariant p { A.n < 2 }
+invariant p { A.n < 2 or A.last != none }
 """
 
 
@@ -291,12 +291,12 @@ invariant p {{ {code} < 2 }}
 
 def test_a_condition_that_ends_in_no_can_hold(explain):
     trace = explain("""
-role A {
+role A[2] {
   var no: bool = true
   var n: 0..2 = 0
   process { n := 1; if forall a in A: no { n := 2 } }
 }
-invariant p { A.n < 2 }
+invariant p { A.1.n < 2 }
 """)
     sentence = describe_test(trace, trace.steps[2])
     assert "`forall a in A: no` is true" in sentence

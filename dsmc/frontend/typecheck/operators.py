@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
+from dsmc.base.frozen import replace
 from dsmc.base.source import Span
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck import (
@@ -237,7 +238,7 @@ def _one_of(
     result = apply(scope, (Form.INFIX, "=="), [it, values[0]], span)
     for value in values[1:]:
         equal = apply(scope, (Form.INFIX, "=="), [it, value], value.span)
-        result = x.Apply(Op.OR, (result, equal), t.BOOL)
+        result = x.Apply(Op.OR, (result, replace(equal).at(span)), t.BOOL)
     return POISON if poisoned(result) else x.Let(name, left, result, t.BOOL).at(span)
 
 

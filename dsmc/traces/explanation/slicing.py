@@ -6,6 +6,8 @@ from collections.abc import Iterable, Iterator, Sequence
 
 from dsmc.backends.python.machine import TracedStep
 from dsmc.base.frozen import replace
+from dsmc.frontend.syntax import ast
+from dsmc.frontend.syntax.spans import find_statement, list_syntax
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
@@ -16,17 +18,22 @@ from dsmc.ir.faults import BYZANTINE
 from dsmc.traces.explanation.origins import Cause, find_origin
 from dsmc.traces.record.accesses import Access, Location, Tracer, list_reads
 from dsmc.traces.record.changes import HIDDEN
+from dsmc.traces.record.code import is_inside
 from dsmc.traces.record.data import Change, Step, TraceData
 from dsmc.traces.record.locations import describe_location, describe_value, locate
+
+#: The statements that can neither wait, send nor jump, unless they call something that does.
+_ASSIGNING = (ast.Assign, ast.Let, ast.LocalVariable, ast.Skip, ast.IfStatement, ast.ForStatement)
+Test = ast.IfStatement | ast.WhileStatement | ast.ForStatement
 
 
 class Slice:
     """A backward dynamic slice of the run from the property, extended one step at a time.
 
     A step is in the slice if it has a visible effect, such as a message, or if its code may write a
-    location that a later step of the slice reads. All its conditions then count, also those of branches
-    that it skips. State that supplies the values of operations matters on every node, since the point
-    may be that it was not read.
+    location that a later step of the slice reads. So is the test of a thread that decides whether such
+    a step or a wait happens, whichever branch it takes. State that supplies the values of operations
+    matters on every node, since the point may be that it was not read.
     """
 
     def __init__(self, trace: TraceData, prop: y.Property) -> None:
@@ -35,7 +42,7 @@ class Slice:
         self._trace = trace
         self._variables = {v.name: v for v in system.variables}
         self._has_crashes = any(step.crashed for step in trace.steps)
-        self.accesses = _list_accesses(trace)
+        self.accesses = list_accesses(trace)
         functions = {function.name: function for function in system.functions}
         conditions = list_conditions(system, prop)
         #: The variables whose every change matters.
@@ -44,6 +51,10 @@ class Slice:
         self._shows_flight = trace.decisive is None or trace.is_good or reads_network
         #: The locations whose current value a later step of the slice, or the property, reads.
         self._live = set(self._list_blockers(system, functions))
+        #: The variables whose assignment is worth the condition that decides it. Later reads are added.
+        self._needed = {*self._watched, *system.channels, *(one.variable for one in self._live)}
+        self._needed |= {one.variable for one in system.observers}
+        self._system = system
         self._stale: set[Location] = set()
         #: The locations that the witness reads, and the changes already found for them.
         self._witness: set[Location] = set()
@@ -87,7 +98,13 @@ class Slice:
             step, recovered=tuple(self._find_recovered(step)), cited=tuple(self._find_cited(step))
         )
         used, accesses = set(self._live), self.accesses[step.number]
-        read = self._follow(accesses, used) if step.number and self._is_in_slice(step) else set()
+        read: set[Location] = set()
+        decides = self._is_deciding_test(step)
+        if decides or (step.number and self._is_in_slice(step)):
+            read = self._follow(accesses, used)
+            self._needed.update(one.variable for one in read)
+            if decides is not False:
+                accesses[:] = map(self._mark_deciding, accesses)
         if step.fault or step.restarted:  # show where the state that it destroys came from
             self._live.update(a.target for a in accesses if a.target and a.target.variable)
         if not step.fault:
@@ -118,6 +135,32 @@ class Slice:
         possible = (Location(v.name, _find_own_key(v, taken)) for v in written)
         actual = (access.target for access in self.accesses[step.number])
         return any(map(self._is_needed, (*possible, *actual)))
+
+    def _is_deciding_test(self, step: Step) -> bool | None:
+        """Does the test of a thread control more than assignments outside the slice? None if it is none."""
+        if (syntax := find_test(self._trace, step)) is None:
+            return None
+        blocks = (one for one in list_syntax(syntax.span) if isinstance(one, ast.Block))
+        if not all(isinstance(st, _ASSIGNING) for block in blocks for st in block.items):
+            return True
+        inside = (one for one in self._system.actions if is_inside(one.origin.span, syntax.span))
+        assigned = {name for one in inside for name in s.assigned(one.body)}
+        own = (y.Purpose.COUNTER, y.Purpose.LOOP)
+        return any(self._variables[name].purpose not in own for name in assigned & self._needed)
+
+    def _mark_deciding(self, access: Access) -> Access:
+        """A guard always decides."""
+        at = access.evaluation
+        if access.target or at is None or (at.statement and not self._controls(at.statement)):
+            return access
+        return access._replace(evaluation=at._replace(decides=True))
+
+    def _controls(self, statement: s.Statement) -> bool:
+        """Does a branch or loop contain a jump, an event, a wait or an assignment in the slice?"""
+        leaves = (s.Leave, s.Require, s.Assert)
+        if any(isinstance(one, leaves) or s.is_emit(one) for one in s.walk((statement,))):
+            return True
+        return not s.assigned((statement,)).isdisjoint(self._needed | self._values)
 
     def _find_loop(self) -> int:
         return self._trace.length if self._trace.loop is None else self._trace.loop
@@ -308,7 +351,7 @@ class Slice:
         return found
 
 
-def _list_accesses(trace: TraceData) -> list[list[Access]]:
+def list_accesses(trace: TraceData) -> list[list[Access]]:
     """Return the accesses of each step, the start included. The ticks of a stretch share them."""
     assert trace.execution is not None
     tracer, states = Tracer(trace.execution.system), (*trace.states, None)
@@ -324,6 +367,16 @@ def _find_own_key(variable: y.Variable, step: TracedStep) -> tuple[object, ...]:
     """The key of the acting node in a variable of its role."""
     node = step.action.origin.node
     return tuple(v for name, v, of in step.labels if name == node and of == variable.owner)
+
+
+def find_test(trace: TraceData, step: Step) -> Test | None:
+    """Return the branch or loop of a thread whose test is all that a step does."""
+    if trace.execution is None or step.thread is None:
+        return None
+    origin = trace.execution.steps[step.number - 1].action.origin
+    may_test = step.is_branch or origin.construct in (y.Construct.CONTROL, y.Construct.LOOP_END)
+    syntax = find_statement(origin.span) if may_test and step.plain_title == origin.text else None
+    return syntax if isinstance(syntax, Test) else None
 
 
 def has_effects(step: Step) -> bool:

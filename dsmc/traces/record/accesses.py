@@ -9,7 +9,6 @@ from typing import NamedTuple
 
 from dsmc.backends.python.machine import TracedStep
 from dsmc.base.limits import poll
-from dsmc.frontend.prelude.library import is_prelude
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
@@ -42,24 +41,30 @@ class Location(NamedTuple):
         return self.contains(other) or other.contains(self)
 
 
-class Branch(NamedTuple):
-    """An `if` inside a step, the value of its condition, and those of the local names."""
+class Evaluation(NamedTuple):
+    """A condition, domain or assigned value, and the state and local names in which it is evaluated.
 
-    statement: s.If
-    holds: bool
+    The `statement` is the branch or loop that it controls, if any. Slicing finds out whether a condition
+    `decides` anything that matters.
+    """
+
+    expr: x.Expr
+    state: Values
     names: Values
+    statement: s.If | s.While | s.For | None = None
+    decides: bool = False
 
 
 class Access(NamedTuple):
     """An executed statement. Without a `target` it is a condition or a mark.
 
-    It `replaces` the target if nothing of the old value remains. An `if` of the spec has a `branch`.
+    It `replaces` the target if nothing of the old value remains.
     """
 
     sources: frozenset[Location]
     target: Location | None = None
     replaces: bool = False
-    branch: Branch | None = None
+    evaluation: Evaluation | None = None
 
 
 class _Path(NamedTuple):
@@ -132,14 +137,6 @@ def _read_fold(e: x.Fold, world: World, names: Values) -> Iterator[Location]:
         yield from _read(e.body, world, one)
 
 
-def _find_branch(statement: s.If | s.While, holds: bool, names: Values) -> Branch | None:
-    """Return the outcome of an `if` that the spec contains."""
-    span = statement.span
-    if is_prelude(span.source) or not isinstance(statement, s.If) or not span.text:
-        return None
-    return Branch(statement, holds, names)
-
-
 def _list_parts(of: Type, value: Value) -> Iterator[tuple[Type, Value]]:
     """Yield a value and all values inside it, each with its type."""
     yield of, value
@@ -175,7 +172,11 @@ class Tracer(Interpreter[_Path]):
         )
         start = _Path(before, {name: value for name, value, _ in step.labels})
         with suppress(RangeError, RecursionError):
-            head = [Access(self._find_sources(e, start)) for e in head_of(action)]
+            guards = (*(param.where for param in action.params), action.guard)
+            head = [
+                self._read(e, start) if e in guards else Access(self._find_sources(e, start))
+                for e in head_of(action)
+            ]
             for end in islice(self.run(action.body, start), _MAX_PATHS):
                 if after and all(end.state[v] == after[v] for v in before.keys() - self._ignored):
                     return [*head, *end.accesses]
@@ -198,7 +199,9 @@ class Tracer(Interpreter[_Path]):
             case s.Mark(kind, args) if kind != "set":  # that kind only repeats an assignment
                 for arg in args:
                     at = self._record(arg, at)
-            case s.Assert(e) | s.For(domain=e) | s.Pick(domain=e):
+            case s.For(domain=e):
+                at = self._test(e, at, statement)
+            case s.Assert(e) | s.Pick(domain=e):
                 at = self._record(e, at)
         return super().execute(statement, at)
 
@@ -214,12 +217,13 @@ class Tracer(Interpreter[_Path]):
         depth = next((n for n, p in enumerate(place.path) if isinstance(p, s.Part)), len(keys))
         target = Location(name, tuple(self._evaluate(key, at) for key in keys[:depth]))
         sources = frozenset().union(*(self._find_sources(e, at) for e in (statement.value, *keys)))
-        access = Access(sources, target, replaces=depth == len(place.path))
+        evaluation = Evaluation(statement.value, at.state, at.names)
+        access = Access(sources, target, depth == len(place.path), evaluation)
         return after._replace(accesses=(*at.accesses, access))
 
     def bind(self, name: str, value: x.Expr, at: _Path) -> _Path:
         """Record and execute the binding of a local name."""
-        access = Access(self._find_sources(value, at), Location("", (name,)), replaces=True)
+        access = self._read(value, at)._replace(target=Location("", (name,)), replaces=True)
         names = {**at.names, name: self._evaluate(value, at)}
         return _Path(at.state, names, (*at.accesses, access))
 
@@ -239,19 +243,24 @@ class Tracer(Interpreter[_Path]):
 
     def require(self, condition: x.Expr, at: _Path) -> _Path | None:
         """Record a condition that holds."""
-        return self._record(condition, at) if self._evaluate(condition, at) else None
+        return self._test(condition, at) if self._evaluate(condition, at) else None
 
     def branch(self, statement: s.If | s.While, at: _Path) -> Iterable[tuple[bool, _Path]]:
         """Record a condition and take its branch."""
-        condition = statement.condition
-        holds = bool(self._evaluate(condition, at))
-        access = Access(
-            self._find_sources(condition, at), branch=_find_branch(statement, holds, at.names)
-        )
-        return [(holds, at._replace(accesses=(*at.accesses, access)))]
+        holds = bool(self._evaluate(statement.condition, at))
+        return [(holds, self._test(statement.condition, at, statement))]
+
+    def _test(self, e: x.Expr, at: _Path, statement: s.If | s.While | s.For | None = None) -> _Path:
+        return at._replace(accesses=(*at.accesses, self._read(e, at, statement)))
 
     def _record(self, e: x.Expr, at: _Path) -> _Path:
         return at._replace(accesses=(*at.accesses, Access(self._find_sources(e, at))))
+
+    def _read(
+        self, e: x.Expr, at: _Path, statement: s.If | s.While | s.For | None = None
+    ) -> Access:
+        evaluation = Evaluation(e, at.state, at.names, statement)
+        return Access(self._find_sources(e, at), evaluation=evaluation)
 
     def _find_sources(self, e: x.Expr, at: _Path) -> frozenset[Location]:
         read = list_reads(e, self._make_world(at), at.names)

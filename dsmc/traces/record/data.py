@@ -249,7 +249,7 @@ class Step(Frozen):
     #: Whether it begins a run of an action or timeout that is a thread.
     starts_thread: bool = False
     operations: tuple[Operation, ...] = ()
-    #: The outcomes of the `if` statements inside it.
+    #: The outcomes of its guard and branches, and the local names that later branches rest on.
     branches: tuple[str, ...] = ()
     #: Whether it is an `if` of a thread.
     is_branch: bool = False

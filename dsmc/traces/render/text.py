@@ -6,6 +6,8 @@ from collections.abc import Sequence
 
 from dsmc.base.frozen import replace
 from dsmc.traces.record.data import Step, TraceData
+from dsmc.traces.story.captions import find_marked
+from dsmc.traces.story.decisions import choose_decisions
 from dsmc.traces.story.thread_lanes import ThreadLanes
 from dsmc.traces.wording import words
 
@@ -54,23 +56,23 @@ def render_steps(trace: TraceData, steps: Sequence[Step]) -> list[str]:
     """Return the lines of some of a trace's steps."""
     lines: list[str] = []
     lanes = ThreadLanes(trace, trace.steps)
+    decisions = choose_decisions(trace, find_marked(trace))
     width = max((len(track.name) for track in lanes.tracks), default=0)
     for step in steps:
-        lines += _step(trace, step, lanes.name_actor(step), width)
+        lines += _step(trace, step, lanes.name_actor(step), width, decisions.get(step.number, []))
         if step.number == trace.loop:
             lines.append(f"       == {words.goes_on(trace)} ==")
     return lines
 
 
-def _step(trace: TraceData, step: Step, name: str, width: int) -> list[str]:
+def _step(trace: TraceData, step: Step, name: str, width: int, decisions: list[str]) -> list[str]:
     title = step.title if name == words.who(trace, step.lane) else step.plain_title
     mark = "!" if step.fault else " "
     place = f"   [{step.place}]" if step.place else ""
     head = f"{step.number:>4} {mark} {name:<{width}}  {title}{place}"
     if step.is_merged and not (step.changes or step.abstract):  # most of a long wait
         return [head]
-    inside = [*(step.branches if step.is_summary else ())]
-    inside += [*step.said, *words.marks(trace, step), *_changes(trace, step)]
+    inside = [*decisions, *step.said, *words.marks(trace, step), *_changes(trace, step)]
     inside += [*words.sends(trace, step), *words.drops(trace, step)]
     inside = [effect for effect in inside if effect not in step.stated]
     if step.error:

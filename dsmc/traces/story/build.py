@@ -74,7 +74,10 @@ def build_story(trace: TraceData) -> Story:
 
 def build_full_story(trace: TraceData) -> Story:
     """Return the story of the viewer: a row for every step, every message, and a lane for each node."""
-    texts, groups = Texts(trace), [[step] for step in trace.steps if not step.is_merged]
+    texts, groups = (
+        Texts(trace, captions.find_marked(trace)),
+        [[step] for step in trace.steps if not step.is_merged],
+    )
     rows = _Rows(groups, [describe_row(trace, texts, group, ()) for group in groups])
     return _assemble(trace, texts, ThreadLanes(trace, ()), rows, ())
 

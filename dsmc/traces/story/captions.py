@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator
 from itertools import dropwhile, groupby, islice, takewhile
 
+from dsmc.ir.system import Construct
 from dsmc.traces.explanation.origins import Cause, find_origin
 from dsmc.traces.record.code import write_code
 from dsmc.traces.record.data import Change, Message, Need, Step, TraceData
@@ -20,6 +21,7 @@ from dsmc.traces.record.phrases import (
     Updates,
     equate,
     fill,
+    find_value,
     join,
     list_parts,
     quote,
@@ -50,11 +52,15 @@ def find_marked(trace: TraceData) -> set[int]:
 
 
 def find_folded(trace: TraceData, texts: Texts) -> list[int]:
-    """The steps that diagrams leave out. Those with a mark or a timer's bar stay, and so do those of a
-    cycle, except ticks. The last one stays if it is a tick, or if the run violates nothing.
+    """The steps that diagrams leave out. Those with a mark, a decision or a timer's bar stay, and so do
+    those of a cycle, except ticks. The last one stays if it is a tick, or if the run violates nothing.
     """
     end = trace.length + (trace.verdict == "violated") if trace.loop is None else trace.loop + 1
     kept = {*find_marked(trace), *(one.begun for one in texts.countdowns), *texts.held.values()}
+    kept |= texts.decisions.keys()
+    for number, taken in enumerate(trace.execution.steps if trace.execution else (), 1):
+        if taken.action.origin.construct is Construct.MATCH:  # its title is its decision
+            kept.add(number)
     folded = []
     for step in (step for step in trace.steps if step.number not in kept):
         is_tick = step.number in texts.axis.ticks
@@ -113,9 +119,8 @@ def describe_step(
     )
     if code := texts.excerpts.get(step.number):
         yield Caption(Phrase("code: ", code), CODE)
-    is_idle = step.received and not any(change.was for change in step.changes)
-    if is_idle or step.is_summary or step.number in find_marked(trace):
-        yield from (Caption(text, DETAIL) for text in step.branches[-2:])
+    decisions = texts.decisions.get(step.number, ())
+    yield from (Caption(text, DETAIL) for text in decisions if text != texts.write_title(step))
     for original in _find_repeated(trace, texts, step):
         yield Caption(Phrase("again, as in ", StepRef(original.number)), Style(PURPLE, bold=True))
     if events := [event for event in step.said if event not in step.stated]:
@@ -130,8 +135,12 @@ def describe_step(
     for read in step.reads:  # a handler does not repeat what its node knows of the shared state
         own = (one for one in trace.steps[: step.number] if one.lane == step.lane)
         if step.thread or read.owner is not None or not any(read in one.reads for one in own):
-            value = words.change(trace, read, step.lane)
-            yield Caption(Phrase("reads ", value, _name_origin(trace, texts, step, read)), DETAIL)
+            value, origin = (
+                words.change(trace, read, step.lane),
+                _name_origin(trace, texts, step, read),
+            )
+            if origin or not any(_states(text, read) for text in decisions):
+                yield Caption(Phrase("reads ", value, origin), DETAIL)
     for change in sorted(
         (
             c
@@ -163,6 +172,11 @@ def describe_step(
         stutters = step.number and abstract.allowed and not abstract.actions
         yield Caption(action, Style(colour, bold=not stutters))
         yield from (Caption(line, Style(colour)) for line in state if not stutters)
+
+
+def _states(decision: str, read: Change) -> bool:
+    """Does a decision have the name and the value of a variable?"""
+    return read.name in list_mentions(decision) and find_value(read.now) in list_parts(decision)
 
 
 def _name_origin(trace: TraceData, texts: Texts, step: Step, read: Change) -> str:
@@ -252,7 +266,7 @@ def _is_shown(trace: TraceData, texts: Texts, step: Step, change: Change) -> boo
     if change.was or not step.number or select(change.name, Quorum):
         return True
     last = trace.steps[-1]
-    is_plain = not (last.changes or last.sent or last.operations or last.said)
+    is_plain = not (step.branches or last.changes or last.sent or last.operations or last.said)
     return (
         is_plain
         and last.lane == step.lane

@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Iterable, Sequence
 
 from dsmc.base.frozen import replace
-from dsmc.ir.system import Construct
 from dsmc.traces.record.data import Step, TraceData
 from dsmc.traces.record.phrases import Instance, Phrase, join, list_parts
 from dsmc.traces.story import captions
@@ -18,40 +17,24 @@ from dsmc.traces.wording import words
 
 #: A picture with more rows also folds the unrelated steps that a node takes in succession, then its faults.
 ROWS = 20
-#: Among so many last steps, those that only steer a thread are drawn too.
-_FINAL = 4
 
 
 def fold_steps(
     trace: TraceData, texts: Texts, named: Collection[int], series: Sequence[Series]
 ) -> list[list[Step]]:
-    """Return the steps to draw, row by row. They include those that a text has `named`. Branches on local
-    names are in the last and marked rows. The last step of a `series` stands alone, for all its steps.
+    """Return the steps to draw, row by row. They include those that a text has `named`. The last step of a
+    `series` stands alone, for all its steps.
     """
     alone = {one.steps[-1].number for one in series}
-    inner = {step.number for one in series for step in one.steps[:-1]}
     omitted = {n for n in captions.find_folded(trace, texts) if n not in named} - alone
-    kept = {*captions.find_marked(trace), trace.length}
-    # The branches and loop tests after this step tell how the run came to its end.
-    before_end = max((n for n in range(trace.length) if n not in omitted), default=0)
-    before_end = max(before_end, trace.length - _FINAL)
-    rows, last = [[trace.steps[0]]], trace.steps[-1]
-    for step in (step for step in trace.steps[1:] if step.number not in inner):
+    omitted.update(step.number for one in series for step in one.steps[:-1])
+    rows = [[trace.steps[0]]]
+    for step in (step for step in trace.steps[1:] if step.number not in omitted):
         row = rows[-1]
-        continues = _may_join(trace, texts, row[-1], step, alone) and _continues(trace, row, step)
-        is_final = step.number > before_end and _is_control(trace, step)
-        resumes = words.is_faulty(trace, row[-1]) and last.number not in omitted
-        is_wanted = (continues and (is_final or _tests_result(row, step))) or (
-            is_final and resumes and (step.lane, step.thread) == (last.lane, last.thread)
-        )
-        if step.number in omitted and not is_wanted:
-            continue
-        if continues:
+        if _may_join(trace, texts, row[-1], step, alone) and _continues(trace, row, step):
             row.append(step)
         else:
             rows.append([step])
-    for row in (row for row in rows if kept.isdisjoint(step.number for step in row)):
-        row[1:] = (step for step in row[1:] if step.number not in omitted)
     for joins_faults in (False, True):
         for n in reversed(range(2, len(rows) if len(rows) > ROWS + 1 else 0)):
             end, step = rows[n - 1][-1], rows[n][0]
@@ -88,19 +71,6 @@ def _continues(trace: TraceData, row: Sequence[Step], step: Step) -> bool:
     restarts = any(one.starts_thread for one in trace.steps[last.number + 1 : step.number + 1])
     is_same = step.thread is not None and step.thread == last.thread
     return is_same and not (restarts or (begins and has_ended))
-
-
-def _tests_result(row: Sequence[Step], step: Step) -> bool:
-    """Does a step branch after an operation of its row has returned a value?"""
-    returns = any(one.description.has_result for other in row for one in other.operations)
-    return returns and step.is_branch
-
-
-def _is_control(trace: TraceData, step: Step) -> bool:
-    """Is it a branch, or the test of a loop?"""
-    taken = trace.execution.steps[step.number - 1] if trace.execution else None
-    loops = (Construct.CONTROL, Construct.LOOP_END)
-    return step.is_branch or (taken is not None and taken.action.origin.construct in loops)
 
 
 def describe_row(

@@ -7,6 +7,7 @@ from collections.abc import Collection
 from dsmc.traces.record.data import Message, Step, TraceData
 from dsmc.traces.record.phrases import Part, Phrase, find_value, list_parts
 from dsmc.traces.record.timers import Countdown
+from dsmc.traces.story.decisions import choose_decisions
 from dsmc.traces.story.excerpts import choose_excerpts
 from dsmc.traces.story.time_axis import TimeAxis
 from dsmc.traces.wording.branches import describe_test
@@ -19,10 +20,12 @@ class Texts:
     #: Whether the outages of nodes are drawn as bars.
     has_bars = False
 
-    def __init__(self, trace: TraceData) -> None:
+    def __init__(self, trace: TraceData, marked: Collection[int] = ()) -> None:
         self.messages: tuple[Message, ...] = trace.messages
         #: The code to quote, by the number of the step.
         self.excerpts: dict[int, str] = {}
+        #: The decisions to state below each title.
+        self.decisions = choose_decisions(trace, marked)
         self.axis = TimeAxis(trace)
         #: The timers that have a bar, and the step at which a partition holds back each message.
         self.countdowns: list[Countdown] = []
@@ -51,10 +54,10 @@ class DiagramTexts(Texts):
     has_bars = True
 
     def __init__(self, trace: TraceData, marked: Collection[int]) -> None:
-        super().__init__(trace)
+        super().__init__(trace, marked)
         self.messages = simplify_messages(trace)
         self.excerpts = choose_excerpts(trace, marked)
-        self.countdowns = self.axis.choose_countdowns()
+        self.countdowns = self.axis.choose_countdowns(self.decisions)
         self.held = dict(self.axis.list_held(trace.missed))
         self._tests = {step.number: describe_test(trace, step) for step in trace.steps}
         for message, simple in zip(trace.messages, self.messages, strict=True):

@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator
+from collections.abc import Collection, Iterator, Sequence
 from itertools import pairwise
 
+from dsmc.ir.faults import DRIFT
 from dsmc.ir.system import Construct, Purpose
-from dsmc.traces.record.data import TraceData
-from dsmc.traces.record.locations import describe_location
-from dsmc.traces.record.phrases import fill, join
+from dsmc.traces.record.accesses import Location
+from dsmc.traces.record.data import Execution, TraceData
+from dsmc.traces.record.locations import describe_location, locate
+from dsmc.traces.record.phrases import Phrase, fill, join
 from dsmc.traces.record.timers import (
     Countdown,
     Ending,
@@ -31,6 +33,8 @@ class TimeAxis:
         self._trace, run = trace, trace.execution
         self.labels, self.key = [""] * len(trace.steps), ""
         self.ticks: set[int] = set()
+        #: What the label of a countdown that does not expire says about its end.
+        self._notes: dict[object, str] = {}
         if run is None or not any(map(counts_down, run.steps)):
             return
         for step, taken in zip(trace.steps[1:], run.steps, strict=True):
@@ -57,9 +61,9 @@ class TimeAxis:
                 found.append(fill("{}={}", shown.name, shown.now))
         return join(" ", found)
 
-    def choose_countdowns(self) -> list[Countdown]:
-        """Return the countdowns that matter. A timer that is restarted in time matters only if the
-        property reads it.
+    def choose_countdowns(self, deciding: Collection[int] = ()) -> list[Countdown]:
+        """Return the countdowns that matter. One that is restarted in time matters only if the property
+        or a `deciding` step reads it, or if restarts keep its timer from expiring.
         """
         trace, run = self._trace, self._trace.execution
         if run is None or not self.key or has_drifting_clocks(run.system):
@@ -67,7 +71,10 @@ class TimeAxis:
         changes = ((step, change) for step in trace.steps for change in step.changes)
         needed = {change.place for step, change in changes if change not in step.incidental}
         chosen: dict[object, Countdown] = {}
-        for one in list_countdowns(trace, run):
+        countdowns = list_countdowns(trace, run)
+        self._notes = dict(self._list_read(run, countdowns, deciding))
+        self._notes |= self._list_postponed(run, countdowns)
+        for one in countdowns:
             is_own = one.variable.purpose is not Purpose.TIMER
             if one.ended is None or one.ending is Ending.EXPIRED or trace.steps[one.ended].fault:
                 lasts = True
@@ -76,11 +83,57 @@ class TimeAxis:
                 is_cancelled = is_own and one.ending is Ending.CANCELLED
                 lasts = has_run and (is_cancelled or is_relevant(trace, one.change))
             is_with_state = any(is_relevant(trace, c) for c in trace.steps[one.begun].changes)
-            if lasts and (not is_own or is_with_state or one.change.place in needed):
+            is_needed = not is_own or is_with_state or one.change.place in needed
+            if (lasts and is_needed) or _identify(one) in self._notes:
                 # The timeouts of one `receive` that expire together share a bar.
                 timer = one.change.place if is_own else one.change.owner
                 chosen.setdefault((timer, one.begun, one.ended, one.ticks), one)
         return list(chosen.values())
+
+    def _list_read(
+        self, run: Execution, countdowns: Sequence[Countdown], deciding: Collection[int]
+    ) -> Iterator[tuple[object, str]]:
+        """Yield the last countdown of each declared timer before a step that decides by it."""
+        times, drifts = (
+            list_times(run),
+            any(step.action.origin.fault == DRIFT for step in run.steps),
+        )
+        latest: dict[Location, Countdown] = {}
+        waiting = [one for one in reversed(countdowns) if one.variable.purpose is not Purpose.TIMER]
+        for number in sorted(deciding) if run.accesses else ():
+            while waiting and waiting[-1].begun < number:
+                if place := (one := waiting.pop()).change.place:
+                    latest[locate(place)] = one
+            tests = (a for a in run.accesses[number] if not (a.target and a.target.variable))
+            for one in (latest[at] for test in tests for at in test.sources if at in latest):
+                due = "" if drifts else f", due at t={times[one.begun] + one.ticks}"
+                if one.ended is None or one.ended >= number or one.ending is Ending.EXPIRED:
+                    yield _identify(one), due
+
+    def _list_postponed(
+        self, run: Execution, countdowns: Sequence[Countdown]
+    ) -> Iterator[tuple[object, str]]:
+        """Yield the countdowns that are cut short in a cycle, and the last one of each unbroken series
+        that has outlasted its timer.
+        """
+        times, loop = list_times(run), self._trace.loop
+        series: dict[object, tuple[int, int]] = {}
+        last: dict[object, Countdown] = {}
+        for one in countdowns:
+            timer, begun = (one.change.owner, one.change.place), times[one.begun]
+            since, until = series.pop(timer, (begun, begun))
+            if (
+                one.ended is None
+                or one.ending is Ending.EXPIRED
+                or self._trace.steps[one.ended].fault
+            ):
+                continue
+            series[timer] = since, until = since if until == begun else begun, times[one.ended]
+            is_in_cycle = loop is not None and one.ended > loop
+            if until > begun and (is_in_cycle or until - since > one.ticks):
+                last[timer, is_in_cycle and one.begun] = one
+        for one in last.values():
+            yield _identify(one), Phrase(", reset at ", self.labels[one.ended or 0])
 
     def name_timer(self, one: Countdown) -> str:
         """The timer of a thread is named after the statement that starts it, if the trace has that step."""
@@ -98,7 +151,7 @@ class TimeAxis:
         text = fill("{}{}{}", self.name_timer(one), verb, str(one.ticks))
         if one.ended is not None and one.ending is Ending.EXPIRED:
             return fill("{}, until {}", text, self.labels[one.ended])
-        return text
+        return Phrase(text, self._notes.get(_identify(one), ""))
 
     def list_held(self, missed: Collection[int]) -> Iterator[tuple[int, int]]:
         """Yield each undelivered message that a partition holds back, and the step at which that begins."""
@@ -111,3 +164,7 @@ class TimeAxis:
                 if is_cut and (following is None or following.number > m.sent):
                     yield m.number, max(m.sent, step.number)
                     break
+
+
+def _identify(one: Countdown) -> object:
+    return one.change.owner, one.change.place, one.begun

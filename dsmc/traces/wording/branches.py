@@ -1,144 +1,296 @@
-"""Says what a branch or loop test decides, on which values, and what it skips."""
+"""Says what the branches, loops and guards of each step decide, on which values, and what they skip."""
 
 from __future__ import annotations
 
-from contextlib import suppress
+from collections import defaultdict
+from collections.abc import Sequence
+from functools import lru_cache
 
-from dsmc.backends.python.machine import TracedStep
 from dsmc.base.frozen import replace
+from dsmc.base.source import Source, Span
 from dsmc.frontend.prelude.library import is_prelude
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.spans import find_expression, find_head, find_statement, list_syntax
 from dsmc.ir import expr as x
-from dsmc.ir.evaluate import World, evaluate
-from dsmc.ir.ops import Op, RangeError
-from dsmc.ir.system import Construct, Origin
-from dsmc.ir.types import BOOL
-from dsmc.traces.explanation.why import Condition, Why
-from dsmc.traces.record.accesses import Branch
-from dsmc.traces.record.code import list_names, write_span
+from dsmc.ir import stmt as s
+from dsmc.ir.access import variables_in
+from dsmc.ir.evaluate import World
+from dsmc.ir.ops import Op
+from dsmc.ir.system import Construct, Kind, Purpose, Storage
+from dsmc.ir.types import BOOL, Set
+from dsmc.traces.explanation.slicing import Test, find_test, list_accesses
+from dsmc.traces.record.accesses import Access, Location, list_reads
+from dsmc.traces.record.code import is_inside, write_span
 from dsmc.traces.record.data import AnyTrace, Step, TraceData
-from dsmc.traces.record.phrases import Name, Phrase, equate, fill, join, quote
-from dsmc.traces.record.terms import Shown
-from dsmc.traces.wording.conditions import list_operands, name_truth
+from dsmc.traces.record.locations import locate
+from dsmc.traces.record.phrases import Phrase, fill, join, quote
+from dsmc.traces.record.timers import counts_down, list_ticking
+from dsmc.traces.wording.conditions import name_truth
+from dsmc.traces.wording.evaluations import (
+    DEPTH,
+    Definition,
+    Describer,
+    Scope,
+    describe_definition,
+    find_truth,
+    is_written,
+)
 
 _LONGEST = 44  # of quoted code; of a longer block only one statement is quoted
-_SHORT = 20  # the outcome of a branch gives the values that are at most so long
 
 
 def add_outcomes(trace: AnyTrace) -> AnyTrace:
-    """Return a sliced trace with the outcomes of the `if` statements inside its steps."""
-    if trace.execution is None or not trace.execution.accesses:
+    """Return the trace with the decisions of its steps, and the local names that they rest on."""
+    if trace.execution is None:
         return trace
-    steps = []
-    for step in trace.recorded:
-        accesses = trace.execution.accesses[step.number]
-        outcomes = [_describe_outcome(one.branch) for one in accesses if one.branch]
-        steps.append(replace(step, branches=tuple(dict.fromkeys(filter(None, outcomes)))))
-    return trace.with_steps(steps)
+    lines = _Decisions(trace).lines.items()
+    return trace.with_steps(
+        replace(trace.steps[n], branches=tuple(dict.fromkeys(found))) for n, found in lines
+    )
 
 
-def _describe_outcome(branch: Branch) -> str:
-    """Return the value of a condition, and the short values of the local names in its code."""
-    condition, span = branch.statement.condition, branch.statement.condition.span
-    syntax = find_statement(branch.statement.span)
-    if not isinstance(syntax, ast.IfStatement):
-        return ""
-    if is_prelude(span.source):  # an inlined function of a component
-        span = syntax.condition.span
-    if not (text := write_span(span)):
-        return ""
-    owners = {
-        one.of.span for one in list_syntax(span) if isinstance(one, ast.Member | ast.Numbered)
-    }
-    alone = {name for place, name in list_names(text).items() if place not in owners}
-    bound = x.collect_names(condition).bound
-    values: dict[str, str] = {}
-    for e in x.walk(condition):
-        if isinstance(e, x.Local) and e.span.text in alone - {text, "self"} and e.name not in bound:
-            values[e.span.text] = Phrase(Shown(e.type, branch.names[e.name]))
-    short = [equate(Name(name), value) for name, value in values.items() if len(value) <= _SHORT]
-    return join(
-        " with ", [fill("{} is {}", quote(text), name_truth(branch.holds)), join(", ", short)]
+def is_idle(step: Step) -> bool:
+    """Is it a handler that neither changes nor sends anything?"""
+    return bool(step.received) and not (
+        step.thread or step.sent or any(c.was for c in step.changes)
     )
 
 
 def describe_test(trace: TraceData, step: Step) -> str:
     """Return a sentence on what the test of a thread decides; nothing for another step."""
-    if trace.execution is None or step.thread is None:
-        return ""
-    taken = trace.execution.steps[step.number - 1]
-    origin = taken.action.origin
-    may_test = step.is_branch or origin.construct in (Construct.CONTROL, Construct.LOOP_END)
-    if not may_test or step.plain_title != origin.text:
-        return ""
-    syntax, holds = find_statement(origin.span), _passes(origin)
-    if isinstance(syntax, ast.ForStatement) and not holds and not _has_run(trace, step):
-        head = find_head(syntax.span)._replace(start=syntax.name.span.start)
-        return fill(
-            "there is no {}, so skips {}", quote(write_span(head)), _quote_block(syntax.body)
+    return step.branches[0] if step.branches and find_test(trace, step) else ""
+
+
+class _Decisions:
+    """Goes through a run once, and collects the `lines` of each step."""
+
+    def __init__(self, trace: TraceData) -> None:
+        assert trace.execution is not None
+        self._trace, self._run = trace, trace.execution
+        self._functions = {one.name: one for one in self._run.system.functions}
+        variables = self._run.system.variables
+        self._timers = {v.name for v in list_ticking(self._run.system)}
+        self._control = {v.name for v in variables if v.storage is Storage.CONTROL}
+        self._locals = {
+            v.name for v in variables if v.storage is Storage.LOCAL or v.purpose is Purpose.SCRATCH
+        }
+        self._definitions: dict[Location, Definition] = {}
+        #: The loops that a thread is in.
+        self._entered: set[object] = set()
+        self._describer = Describer()
+        self.lines = defaultdict[int, list[str]](list)
+        accesses = self._run.accesses or list_accesses(trace)
+        for step in trace.recorded[1:]:
+            if not counts_down(self._run.steps[step.number - 1]):
+                self._follow(step, accesses[step.number])
+        for _ in range(DEPTH):
+            earlier, self._describer.earlier = self._describer.earlier, []
+            for name, (value, scope) in dict.fromkeys(earlier):
+                self.lines[scope.step] += filter(None, [self._define(name, value, scope)])
+
+    def _follow(self, step: Step, accesses: Sequence[Access]) -> None:
+        """All conditions count in a run that is not sliced, and in a handler that does nothing."""
+        known: dict[Location, Definition] = {}
+        shows_all = is_idle(step) or not self._run.accesses
+        test, guards, lines = find_test(self._trace, step), [], []
+        for access in accesses:
+            if (at := access.evaluation) is None:
+                continue
+            world = World(self._functions, at.state, observe=lambda _name, _event, args: args[0])
+            found = {one: known.get(one) or self._definitions.get(one) for one in access.sources}
+            scope = Scope(step.number, world, at.names, {k: v for k, v in found.items() if v})
+            if access.target and not access.target.variable:
+                known[access.target] = at.expr, scope
+            elif access.target and access.target.variable in self._locals:
+                self._definitions[access.target] = at.expr, scope
+            elif access.target and access.target.variable in self._timers:
+                lines.append(self._describe_timeout(step, at.expr, scope))
+            elif access.target is None and (at.decides or shows_all):
+                if at.statement:
+                    lines.append(self._describe_inner(step, at.statement, scope))
+                elif not test and (syntax := _find_if(at.expr.span)):  # it follows a call
+                    holds = find_truth(at.expr, scope)
+                    facts = self._explain([(at.expr, scope)]) or _state(syntax, holds)
+                    lines.append(join(", so ", [facts, _describe_effect(syntax, holds)]))
+                else:
+                    guards += [(e, scope) for e in x.list_written_conjuncts(at.expr)]
+        is_deciding = bool(guards)  # every thread tests its program counter
+        guards = [(e, at) for e, at in guards if self._control.isdisjoint(variables_in([e]))]
+        line = (
+            self._describe_test(step, test, guards) if test else self._describe_guard(step, guards)
         )
-    if not isinstance(syntax, ast.IfStatement | ast.WhileStatement):
+        self.lines[step.number] += filter(None, [line, *lines] if is_deciding else lines)
+
+    def _describe_test(self, step: Step, syntax: Test, guards: Sequence[Definition]) -> str:
+        origin = self._run.steps[step.number - 1].action.origin
+        holds = origin.construct is not Construct.LOOP_END and not origin.is_false_edge
+        loop = step.lane, step.thread, syntax.span
+        has_run = loop in self._entered
+        (self._entered.add if holds else self._entered.discard)(loop)
+        if isinstance(syntax, ast.ForStatement):
+            parts = ((part, scope) for e, scope in guards for part in x.walk(e))
+            domain = next((one for one in parts if one[0].span == syntax.domain.span), None)
+            return "" if holds or has_run else self._describe_empty(syntax, domain)
+        effect: str
+        if isinstance(syntax, ast.IfStatement):
+            effect = _describe_effect(syntax, holds) or "enters the " + (
+                "`if`" if holds else "`else`"
+            )
+        elif has_run:
+            effect = "the loop repeats" if holds else "the loop ends"
+        else:
+            effect = "enters the `while`" if holds else _skip(syntax.body)
+        return fill("{}, so {}", self._explain(guards) or _state(syntax, holds), effect)
+
+    def _describe_timeout(self, step: Step, ticks: x.Expr, scope: Scope) -> str:
+        """Return when a `timeout after` of the spec is due and what it does, if a step starts it."""
+        span = self._run.steps[step.number - 1].action.origin.span
+        for arm in list_syntax(span) if is_written(ticks) else ():
+            if isinstance(arm, ast.TimeoutArm) and arm.after and arm.after.span == ticks.span:
+                head = quote(Phrase("timeout after ", write_span(ticks.span)))
+                body = _quote_block(arm.body) if arm.body.items else ""
+                due = fill("after {} ticks of this wait, {} can run", scope.show(ticks) or "", head)
+                return join(" ", [due, body])
         return ""
-    functions = {one.name: one for one in trace.execution.system.functions}
-    world = World(functions, trace.states[step.number - 1])
-    facts = _explain_test(taken, world, syntax, holds)
-    effect: str
-    if isinstance(syntax, ast.IfStatement):
-        skipped = syntax.orelse if holds else syntax.then
-        effect = (
-            Phrase("skips ", _quote_block(skipped))
-            if isinstance(skipped, ast.Block)
-            else "enters the `if`"
+
+    def _describe_inner(self, step: Step, statement: s.If | s.While | s.For, scope: Scope) -> str:
+        """Return the outcome of an `if`, `match` or empty `for` inside a step."""
+        syntax = None if is_prelude(statement.span.source) else find_statement(statement.span)
+        if isinstance(statement, s.For):
+            domain = scope.show(statement.domain)
+            is_empty = domain is not None and isinstance(domain.type, Set) and not domain.value
+            if is_empty and isinstance(syntax, ast.ForStatement):
+                return self._describe_empty(syntax, (statement.domain, scope))
+            return ""
+        match statement.condition:
+            case x.IsCase(subject) | x.Apply(Op.EQ, (subject, x.Lit())) if not statement.span.text:
+                subject, scope = scope.find_definition(subject) or (subject, scope)
+                is_news = is_written(subject) and not self._is_evident(step, subject, scope)
+                value = scope.show(subject) if is_news else None
+                return fill("{} is {}", quote(write_span(subject.span)), value) if value else ""
+        if isinstance(statement, s.If) and isinstance(syntax, ast.IfStatement):
+            return self._describe_if(step, statement, syntax, scope)
+        return ""
+
+    def _describe_if(
+        self, step: Step, statement: s.If, syntax: ast.IfStatement, scope: Scope
+    ) -> str:
+        """The effects of a step show which branch it takes, so the skipped one is quoted only if it is
+        the only one, or assigns a variable of the property.
+        """
+        e = statement.condition
+        if (value := scope.show(e)) is None:
+            return ""
+        holds = bool(value.value)
+        if not holds and isinstance(syntax.orelse, ast.IfStatement) and _is_other_case(e, scope):
+            return ""
+        skipped = s.assigned(statement.orelse if holds else statement.then)
+        matters = any(one.place and one.place.variable in skipped for one in self._trace.relevant)
+        has_effect = matters or (_jumps(syntax.then) == holds and (holds or not syntax.orelse))
+        effect = _describe_effect(syntax, holds) if has_effect else ""
+        parts = [e]
+        if holds and not effect:
+            parts = [
+                one for one in x.list_written_conjuncts(e) if not self._is_evident(step, one, scope)
+            ]
+        facts = self._explain([(one, scope) for one in parts]) or (parts and _state(syntax, holds))
+        before = self._trace.states[step.number - 1]
+        is_later = any(scope.world.state[v] != before[v] for v in variables_in([e]) - self._locals)
+        return join(", so ", [Phrase("then " * is_later, facts), effect]) if facts else ""
+
+    def _describe_guard(self, step: Step, guards: Sequence[Definition]) -> str:
+        if self._run.steps[step.number - 1].action.origin.kind is Kind.FAULT:
+            return ""
+        facts = self._explain(
+            [one for one in guards if not self._is_evident(step, *one, is_guard=True)]
         )
-    elif _has_run(trace, step):
-        effect = "the loop repeats" if holds else "the loop ends"
-    else:
-        effect = "enters the `while`" if holds else Phrase("skips ", _quote_block(syntax.body))
-    return fill("{}, so {}", facts, effect)
+        return facts and Phrase("when ", facts)
+
+    def _is_evident(self, step: Step, e: x.Expr, scope: Scope, *, is_guard: bool = False) -> bool:
+        """Does a condition only test a parameter, or a variable whose value the step shows anyway?
+
+        It may compare it with a value. A guard may also bound it by a number, or test a variable that
+        has its initial value. A timer is never evident.
+        """
+        match e:
+            case x.Apply(Op.NOT, (operand,)) | x.Apply(Op.EQ, (operand, x.Lit())):
+                return self._is_evident(step, operand, scope, is_guard=is_guard)
+            case x.Apply(Op.LT | Op.LE | Op.GT | Op.GE | Op.NE, (operand, x.Lit() as limit)):
+                is_named = isinstance(find_expression(limit.span), ast.Name)
+                return (
+                    is_guard
+                    and not is_named
+                    and self._is_evident(step, operand, scope, is_guard=True)
+                )
+            case x.Local() | x.Field() if not variables_in([e]):
+                return not any(map(scope.find_definition, x.walk(e)))
+            case x.Global() | x.Apply(Op.GET):
+                reads = list_reads(e, scope.world, scope.names)
+                shown = {locate(one.place) for one in (*step.reads, *step.changes) if one.place}
+                start = Scope(0, World(self._functions, self._trace.states[0]), scope.names, {})
+                is_initial = is_guard and start.show(e) == scope.show(e)
+                is_timer = any(one.variable in self._timers for one in reads)
+                return not is_timer and (is_initial or reads <= shown)
+        return False
+
+    def _describe_empty(self, loop: ast.ForStatement, domain: Definition | None) -> str:
+        head = write_span(find_head(loop.span)._replace(start=loop.name.span.start))
+        values = self._describer.describe_values(*domain) if domain else ""
+        return fill("there is no {}, so {}", join(": ", [quote(head), values]), _skip(loop.body))
+
+    def _explain(self, conditions: Sequence[Definition]) -> str:
+        self._describer.stated.clear()
+        clauses = (c for one in conditions for c in self._describer.describe_condition(*one))
+        return join("; ", dict.fromkeys(clauses))
+
+    def _define(self, name: x.Expr, value: x.Expr, scope: Scope) -> str:
+        """Return how an earlier step has computed a local name. A statement of a thread is its own title."""
+        if value.type == BOOL:
+            return self._explain([(value, scope)])
+        step = self._trace.steps[scope.step]
+        origin = self._run.steps[scope.step - 1].action.origin
+        is_title = step.plain_title == origin.text and is_inside(value.span, origin.span)
+        return describe_definition(name, value, scope, quotes=not is_title)
 
 
-def _passes(origin: Origin) -> bool:
-    return origin.construct is not Construct.LOOP_END and not origin.is_false_edge
+def _is_other_case(e: x.Expr, scope: Scope) -> bool:
+    """Does a condition in a chain of `else if` fail at its first comparison with a constant?"""
+    first = next(iter(x.conjuncts(e)), e)
+    is_case = isinstance(first, x.Apply) and first.op is Op.EQ and isinstance(first.args[1], x.Lit)
+    return is_case and (value := scope.show(first)) is not None and not value.value
 
 
-def _has_run(trace: TraceData, step: Step) -> bool:
-    """Did the thread enter the loop when it last took this test?"""
-    assert trace.execution is not None
-    span = trace.execution.steps[step.number - 1].action.origin.span
-    for other in reversed(trace.steps[1 : step.number]):
-        origin = trace.execution.steps[other.number - 1].action.origin
-        if origin.span == span and (other.lane, other.thread) == (step.lane, step.thread):
-            return _passes(origin)
-    return False
+def _state(syntax: ast.IfStatement | ast.WhileStatement, holds: bool) -> str:
+    return fill("{} is {}", quote(write_span(syntax.condition.span)), name_truth(holds))
 
 
-def _explain_test(
-    taken: TracedStep, world: World, syntax: ast.IfStatement | ast.WhileStatement, holds: bool
-) -> str:
-    why, names = Why(world), {name: value for name, value, _ in taken.labels}
-    with suppress(RangeError, KeyError):  # the step fails, or a name is no label of it
-        for e in x.walk(taken.action.guard):
-            # A negation may have the span of its operand, so the value tells which one is the condition.
-            is_written = e.span.text == syntax.condition.span.text and e.type == BOOL
-            if is_written and bool(evaluate(e, world, names)) == holds:
-                why.explain(e, names, holds)
-                break
-    facts = join(" and ", map(_state, why.conditions))
-    return facts or fill("{} is {}", quote(write_span(syntax.condition.span)), name_truth(holds))
+def _find_if(condition: Span) -> ast.IfStatement | None:
+    """Return the `if` statement of the spec that has a condition."""
+    is_own = condition.source.name and not is_prelude(condition.source)
+    return _index_ifs(condition.source).get(condition) if is_own else None
 
 
-def _state(condition: Condition) -> str:
-    """Return the value of a comparison's operand, or else of the condition with those of its parts."""
-    values, e = join(" and ", list_operands(condition)), condition.expr
-    if isinstance(e, x.Apply) and e.op in (Op.EQ, Op.NE) and len(condition.operands) == 1:
-        syntax = find_expression(e.span)
-        if isinstance(syntax, ast.Binary) and syntax.left.span == condition.operands[0].expr.span:
-            differs = condition.value == (e.op is Op.NE)
-            if syntax.op in ("==", "!="):
-                return Phrase(values, ", not ", write_span(e.args[1].span)) if differs else values
-    truth = fill("{} is {}", quote(condition.code), name_truth(condition.value))
-    return fill("{} ({})", truth, values) if values else truth
+@lru_cache(maxsize=8)
+def _index_ifs(source: Source) -> dict[Span, ast.IfStatement]:
+    nodes = list_syntax(Span(source, 0, len(source.text)))
+    return {one.condition.span: one for one in nodes if isinstance(one, ast.IfStatement)}
+
+
+def _describe_effect(syntax: ast.IfStatement, holds: bool) -> str:
+    """Return the jump that an `if` leads to, since that is no step, or else the block that it skips."""
+    if holds and _jumps(syntax.then):
+        return Phrase("goes on to ", _quote_block(syntax.then))
+    skipped = syntax.orelse if holds else syntax.then
+    return _skip(skipped) if isinstance(skipped, ast.Block) and skipped.items else ""
+
+
+def _jumps(block: ast.Block) -> bool:
+    jumps = ast.ReturnStatement | ast.BreakStatement | ast.StopStatement | ast.ThrowStatement
+    return any(isinstance(one, jumps) for one in block.items)
+
+
+def _skip(block: ast.Block) -> str:
+    return Phrase("skips ", _quote_block(block))
 
 
 def _quote_block(block: ast.Block) -> str:

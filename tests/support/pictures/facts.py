@@ -3,6 +3,9 @@
 import re
 from collections import Counter
 
+from dsmc.ir.names import written
+from dsmc.ir.stmt import binds, walk
+from tests.support.pictures.conditions import list_claims
 from tests.support.pictures.reading import Picture
 from tests.support.pictures.run import Run
 from tests.support.pictures.values import Tree, is_short_for, parse, split
@@ -32,6 +35,7 @@ class Comparison:
 
     def __init__(self, trace, svg):
         self.picture, self.run = Picture(svg), Run(trace.execution, trace.loop)
+        self._constants = dict(trace.constants)
         self.falsehoods, self.counts = [], Counter()
         self._steps = self._assign_steps()
         for line in self.picture.lines:
@@ -109,8 +113,8 @@ class Comparison:
                 self._expect("time", history[number].head == value, f"step {number} is at {text}")
 
     def _check_bar(self, bar):
-        name, ticks, until = re.fullmatch(
-            r"(.*?)(?: =)? (\d+)(?:, until t=(\d+))?", bar.text
+        name, ticks, until, verb, time = re.fullmatch(
+            r"(.*?)(?: =)? (\d+)(?:, until t=(\d+)|, (due|reset) at t=(\d+))?", bar.text
         ).groups()
         node, steps = _get_node(bar.lane), self._steps[self.picture.find_line(bar.top).number]
         timers = (
@@ -122,9 +126,19 @@ class Comparison:
         for timer in filter(None, timers):
             left = [_count_ticks(timer[n]) for n in range(self.run.length + 1)]
             starts = [n for n in steps if left[n] == int(ticks)]
+            starts = [n for n in starts if not verb or self._find_end(left, n, verb) == int(time)]
             is_true |= any(self._is_countdown(bar, left, start, until) for start in starts)
         has_label = any(label.endswith(bar.text.rpartition("]")[2]) for label in bar.labels)
         self._expect("bar", is_true and has_label, f"{bar.lane}: {bar.text}")
+
+    def _find_end(self, left, start, verb):
+        """Return the time at which a countdown is due, or at which a step sets its timer again."""
+        run = self.run
+        if verb == "due":
+            return run.find_time(start) + left[start]
+        later = range(start + 1, run.length + 1)
+        sets = (n for n in later if left[n] != left[n - 1] and not run.counts_down(n))
+        return next(map(run.find_time, sets), None)
 
     def _is_countdown(self, bar, left, start, until):
         """Does a bar end where its timer runs out or is set again, or else with the run?"""
@@ -192,6 +206,8 @@ class Comparison:
         steps, actor = self._steps[line.number], _get_node(line.actor)
         first, last, where = steps[0], steps[-1], f"step {line.number}: {text}"
         text = re.sub(r" \(continuing step \d+\)$", "", text)
+        for is_true in list_claims(text, lambda name: self._list_values(name, actor, steps)):
+            self._expect("condition", is_true, where)
         if self._is_access(text, steps):
             self.counts["read"] += 1
         elif found := re.fullmatch(rf"reads ({_NAME}) = (.*?)(?: \({_ORIGIN}\))?", text):
@@ -214,6 +230,32 @@ class Comparison:
             self._check_state(text.removeprefix("recovers "), actor, last, steps)
         if found := re.search(r" \((\w+ = .*)\)$", text):
             self._check_arguments(found[1], steps, where)
+
+    def _list_values(self, name, actor, steps):
+        """Return the values that a constant, variable or stored local name has when some steps read it.
+
+        A step that assigns a variable may read it in between, so its value is known only if the steps
+        have one assignment to it.
+        """
+        run = self.run
+        if name in self._constants:
+            return [parse(self._constants[name])]
+        history = run.find_history(name, actor)
+        own = (n for n in range(steps[-1] + 1) if n and run.find_actor(n) == actor)
+        values = [one for n in own for local, one in run.list_bindings(n) if local == name]
+        if history is None:
+            is_parameter = any(local == name for n in steps for local, _ in run.list_bindings(n))
+            return values if is_parameter and not self._is_rebound(name, steps) else None
+        if not history.is_declared or sum(history.count_writes(run.steps[n]) for n in steps) > 1:
+            return None
+        return [*values, *(history[n] for step in steps for n in (step - 1, step))]
+
+    def _is_rebound(self, name, steps):
+        """Does a function, or the code of some steps, give its own meaning to a name?"""
+        run = self.run
+        bound = [one for n in steps for st in walk(run.steps[n].action.body) for one in binds(st)]
+        bound += [one for function in run.system.functions for one, _ in function.parameters]
+        return name in map(written, bound)
 
     def _is_access(self, text, steps):
         """Is it the read of a key that a transaction records in one of the steps?"""

@@ -7,9 +7,9 @@ from dsmc.backends.python.machine import PythonMachine
 from dsmc.ir.access import head_of, looked_at
 from dsmc.ir.names import UP, written
 from dsmc.ir.show import node_name, show, show_message
-from dsmc.ir.stmt import all_exprs, assigned
+from dsmc.ir.stmt import Assign, For, While, all_exprs, assigned, walk
 from dsmc.ir.system import Purpose, Storage
-from tests.support.pictures.values import Tree, follow, parse
+from tests.support.pictures.values import ABSENT, Tree, follow, parse
 
 
 class Transfer(NamedTuple):
@@ -151,6 +151,19 @@ class _History:
         if self._node is not None:
             of, value = of.value, value[self._node]
         return follow(parse(show(of, value)), self._path)
+
+    @property
+    def is_declared(self):
+        """Is it a variable of the spec or a field of one, and not a local name or a length?"""
+        is_hidden = self._variable.storage in (Storage.LOCAL, Storage.INTERNAL, Storage.CONTROL)
+        return not is_hidden and self[0] != ABSENT
+
+    def count_writes(self, step):
+        """Return the number of assignments to the variable in a step's code. One in a loop counts twice."""
+        loops = [one.body for one in walk(step.action.body) if isinstance(one, For | While)]
+        statements = (one for block in (step.action.body, *loops) for one in walk(block))
+        name = self._variable.name
+        return sum(isinstance(one, Assign) and one.place.base.name == name for one in statements)
 
     def may_read(self, step, system):
         """Does the code of a step mention the variable in an expression?"""

@@ -1,0 +1,35 @@
+"""Chooses the decisions that the text and the pictures of a trace state."""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+
+from dsmc.traces.record.data import TraceData
+from dsmc.traces.record.phrases import Equation, list_parts
+from dsmc.traces.record.terms import Shown
+from dsmc.traces.wording.branches import is_idle
+
+#: A step states at most so many, the last ones.
+_MOST = 3
+
+
+def choose_decisions(trace: TraceData, marked: Collection[int]) -> dict[int, list[str]]:
+    """Return the decisions to state at each step that has any.
+
+    One that recurs with the same outcome is stated where it is last taken, and at every `marked` step,
+    `if` of a thread, and handler that does nothing.
+    """
+    chosen: dict[int, list[str]] = {}
+    seen: set[object] = set()
+    for step in (step for step in reversed(trace.steps) if step.branches):
+        for line in reversed(step.branches):
+            outcome = tuple(
+                one for one in list_parts(line) if not isinstance(one, Shown | Equation)
+            )
+            is_wanted = (
+                outcome not in seen or is_idle(step) or step.is_branch or step.number in marked
+            )
+            if is_wanted and len(lines := chosen.setdefault(step.number, [])) < _MOST:
+                lines.insert(0, line)
+                seen.add(outcome)
+    return chosen
