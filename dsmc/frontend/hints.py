@@ -8,6 +8,7 @@ from collections.abc import Iterator, Sequence
 from dsmc.base.diagnostics import Diagnostic
 from dsmc.base.frozen import replace
 from dsmc.base.source import Source, Span
+from dsmc.frontend.ended_scopes import explain_ended_scope
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.inequality import HELP, as_inequality
 from dsmc.frontend.syntax.parser import Parsed, keywords, parse
@@ -61,10 +62,15 @@ def improve_hints(
 def suggest_bindings(
     errors: Sequence[Diagnostic], files: tuple[Parsed, ...]
 ) -> Iterator[Diagnostic]:
-    """Yield the errors, with a better suggestion for each unknown name that a pattern could bind."""
+    """Yield the errors, with a better suggestion for each unknown name that is or could be bound."""
     for error in errors:
-        help = error.code == "D201" and _suggest_binding(error.span, files)
-        yield replace(error, help=help, notes=()) if help else error
+        if error.code != "D201":
+            yield error
+        elif explained := explain_ended_scope(error, files):
+            yield explained
+        else:
+            help = _suggest_binding(error.span, files)
+            yield replace(error, help=help, notes=()) if help else error
 
 
 def _is_caused_by(

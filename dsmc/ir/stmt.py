@@ -12,12 +12,13 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any, TypeAlias, TypeGuard
 
 from dsmc.base.budget import spend
-from dsmc.base.frozen import Node, cache_on_node, replace
+from dsmc.base.frozen import Frozen, Node, cache_on_node, replace
 from dsmc.ir import expr
 from dsmc.ir import types as t
 from dsmc.ir.descriptions import Description
 from dsmc.ir.expr import TRUE, Apply, Expr, Field, Global
 from dsmc.ir.ops import Op
+from dsmc.ir.selections import Selection
 from dsmc.ir.types import Type
 
 
@@ -363,12 +364,22 @@ class Await(Node):
     condition: Expr
 
 
+class NestedPart(Frozen):
+    """A part of the field at a position of a message. Only a field with the cases on the path has it."""
+
+    field: int
+    path: tuple[Selection, ...]
+
+
 class Pattern(Node):
     """Which messages: a kind, and for each of its fields a name to bind or a value to be equal to.
 
     `bound` are the names and types of the fields that are bound (None for the others); `equal` are
     the values of the others (None for a wildcard). `sender` is bound to the node that sent it.
     The messages of a quorum must agree in the bound fields at the positions `same`.
+
+    After the fields, `bound` and `equal` have an entry for each `nested` part, such as `v` in
+    `M(some(v))`. A message that lacks one of these parts does not match.
     """
 
     kind: str
@@ -378,6 +389,7 @@ class Pattern(Node):
     sender_type: Type
     senders: Expr = TRUE
     same: tuple[int, ...] = ()
+    nested: tuple[NestedPart, ...] = ()
 
     @property
     def same_fields(self) -> tuple[expr.Local, ...]:

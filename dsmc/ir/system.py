@@ -401,7 +401,8 @@ class Law(Node):
 class Take(Node):
     """A step of a scenario: of this sort, with this name, and with these values among its labels.
 
-    `sort` is `action`, `message`, `process` or `fault`; `role` is empty for what no node does.
+    `sort` is `action`, `message`, `process` or `fault`; `role` is empty for what no node does. The value
+    of an argument or a field may be a `PartialValue`.
     """
 
     sort: str

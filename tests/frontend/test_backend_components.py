@@ -167,7 +167,7 @@ def test_a_set_of_senders_may_include_roles_that_never_send(checked, handler, ru
         ),
         ("role R { process { if true and db.delete(0) { skip } } }", "inside an `if`"),
         ("role R { process { db.wirte(0, 1) } }", "did you mean `db.write`?"),
-        ("role R { process { match db.read(0) { some(1) => { skip } } } }", "do not nest"),
+        ("role R { process { match db.read(0) { some(1) => { skip } } } }", "missing cases"),
         (
             'import "std/queue.dsm"\nuse q: Queue<R, bool>\nrole R { on q.delivered(x) { skip } }',
             "did you mean `q.deliver`?",

@@ -149,7 +149,8 @@ PLACES = [
     ("a record in braces", "record R { a: bool }\nvar r: R = { a: true }", "D102 2:15 :",
      "write a record as `R(a: 1)` and a map as `[a: 1]`"),
     ("cases of numbers", VAR + "action a { match x { 0 => { skip } } }", "D102 2:22 0",
-     "`match` applies to options, enums and messages; use `if` for numbers and Booleans"),
+     "`match` applies to options, enums, messages, tuples and records;"
+     " use `if` for numbers and Booleans"),
     ("cases of truth values", VAR + "action a { match x == 0 { else => { skip } } }",
      "D313 2:12 match x == 0 { else => { skip } }", "use `if` instead"),
     ("an event's word", HISTORY + "role A { action a { h.begin(read) } }", "D201 2:21 h.begin",

@@ -3,7 +3,6 @@
 import pytest
 
 from dsmc.base.diagnostics import Mistakes
-from dsmc.checker.api import compile_job, load
 from dsmc.frontend.project import Overrides, jobs_in
 from dsmc.frontend.typecheck.program import check_spec
 from tests.support.common import words
@@ -291,7 +290,7 @@ def test_the_subject_of_a_match_statement_may_be_a_match(checked):
 
 
 @pytest.mark.parametrize("fields", ["ok(v), _", "ok(value: v), _", "_, some(v)", "_, some(ok(v))"])
-def test_an_unknown_name_in_a_nested_constructor_gets_help(fields, spec):
+def test_a_new_name_in_a_nested_constructor_binds(fields, tmp_path):
     text = f"""
     enum Res {{ ok(value: 0..1), retry }}
     message Resp(r: Res, o: option<Res>)
@@ -300,8 +299,4 @@ def test_an_unknown_name_in_a_nested_constructor_gets_help(fields, spec):
       on Resp({fields}) {{ got := v == v }}
     }}
     """
-    with pytest.raises(Mistakes) as raised:
-        compile_job(load(spec(text))[0])
-    (error,) = raised.value.diagnostics
-    assert (error.code, error.span.text) == ("D201", "v")
-    assert "bind the whole field and use `match`" in error.help
+    assert list_codes(tmp_path, text) == []

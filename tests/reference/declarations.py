@@ -379,6 +379,13 @@ def find_users(instances, roles):
     return {role: [one for one in instances if one in found[role] + unused] for role in roles}
 
 
+def as_pattern(argument):
+    """Return a name or a tuple in the handler of a callback as the pattern of a `let`."""
+    if isinstance(argument, ast.Name):
+        return argument.ident
+    return ast.TuplePattern(tuple(map(as_pattern, argument.items)))
+
+
 def connect_callbacks(role):
     """Make each `on c.f(x) { … }` the body of the callback that it names."""
     for routine in role.list_routines(ast.Handler):
@@ -389,6 +396,12 @@ def connect_callbacks(role):
                 raise Unsupported("a callback with a guard or a sender")
             role.routines.remove(routine)
             given = callback.fields.name_arguments(handler.pattern.arguments)
-            callback.names = [scopes.spell(given.get(name)) or "_" for name in callback.names]
-            callback.body, callback.is_handled = routine.scope.locate(handler.body), True
+            tuples = {f"({n})": a for n, a in given.items() if isinstance(a, ast.TupleValue)}
+            callback.names = [
+                f"({name})" if f"({name})" in tuples else scopes.spell(given.get(name)) or "_"
+                for name in callback.names
+            ]
+            lets = [ast.Let(as_pattern(a).items, ast.Name(ast.Ident(n))) for n, a in tuples.items()]
+            body = ast.Block((*lets, *handler.body.items)) if lets else handler.body
+            callback.body, callback.is_handled = routine.scope.locate(body), True
             callback.threads = handler.threads and routine.scope.locate(handler.threads)

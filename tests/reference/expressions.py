@@ -6,7 +6,7 @@ from typing import Any, NamedTuple
 
 from dsmc.frontend.syntax import ast
 from dsmc.ir.ops import OPS, Op, RangeError
-from tests.reference import datatypes, scopes
+from tests.reference import datatypes, patterns, scopes
 from tests.reference.dispatch import EXPRESSIONS, Table, Unsupported
 from tests.reference.values import (
     Bag,
@@ -16,7 +16,6 @@ from tests.reference.values import (
     Seq,
     SoleNode,
     Some,
-    Variant,
     are_equal,
     as_node,
     as_nodes,
@@ -380,14 +379,12 @@ def is_like(message, pattern, context):
 
 def fits(names, values, arguments, context):
     """Do the values equal the given arguments, apart from `_`?"""
-    for position, argument in enumerate(arguments):
-        if isinstance(argument, ast.NamedArgument):
-            position, argument = names.index(argument.name.text), argument.value
-        if scopes.spell(argument) != "_" and not are_equal(
-            values[position], evaluate(argument, context)
-        ):
-            return False
-    return True
+    pairs = patterns.pair_arguments(names, values, arguments)
+    parts = patterns.take_apart(pairs, "_".__eq__, context)
+    return parts is not None and all(
+        scopes.spell(part) == "_" or are_equal(value, evaluate(part, context))
+        for part, value in parts
+    )
 
 
 @EXPRESSIONS(ast.Opened)
@@ -436,51 +433,9 @@ def evaluate_with_locals(node, context):
 def select_arm(arms, subject, context):
     """Return the first arm of a `match` that fits, and the names that it binds."""
     for arm in arms:
-        bound = None
-        match arm.pattern:
-            case ast.ElsePattern():
-                bound = {}
-            case ast.NothingPattern() if subject is None:
-                bound = {}
-            case ast.SomethingPattern(name) if subject is not None:
-                bound = bind_fields([name], subject, context)
-            case ast.NamePattern(name, names) if has_form(subject, name, context):
-                bound = bind_fields(names, subject[1:], context)
-        if bound is not None:
+        if patterns.fits_arm(arm.pattern, subject, bound := {}, context):
             return arm, bound
     raise RangeError("no arm matches")
-
-
-def bind_fields(names, values, context):
-    """Bind the names of an arm. None if a name that compares differs from its field."""
-    bound = {}
-    for name, value in zip((name.text for name in names), values, strict=False):
-        found = context.scope.find(name)
-        if isinstance(found, scopes.Constant) and name[0].isupper():
-            is_equal = are_equal(found.value, value)
-        elif is_plain_member(name, value, context):
-            is_equal = has_form(value, name, context)
-        else:
-            is_equal = name == "_" or are_equal(bound.setdefault(name, value), value)
-        if not is_equal:
-            return None
-    return bound
-
-
-def is_plain_member(name, value, context):
-    """Is it the name of a member of the value's enum, or of a message, without fields?"""
-    if not isinstance(value, Variant):
-        return False
-    form = context.scope.find(name) if value.form.is_message else value.form.members.get(name)
-    if not isinstance(form, datatypes.Form) or context.scope.find(name) is None:
-        return False
-    return form.is_message == value.form.is_message and not form.fields.names
-
-
-def has_form(subject, name, context):
-    if subject.form.is_message:
-        return context.scope.find(name) is subject.form
-    return name.rpartition(".")[2] == subject[0]
 
 
 @EXPRESSIONS(ast.MatchValue)

@@ -2,6 +2,7 @@
 
 from collections import defaultdict
 from functools import cache
+from itertools import product
 from pathlib import PurePath
 
 from dsmc.frontend.syntax import ast
@@ -11,6 +12,7 @@ from tests.reference import (
     expressions,
     faults,
     histories,
+    patterns,
     processes,
     roles,
     scopes,
@@ -175,15 +177,23 @@ def list_allowed(arm, context):
     return allowed
 
 
+def take_apart(pairs, context):
+    return patterns.take_apart(pairs, lambda name: is_new_name(name, context), context)
+
+
 def match(arm, sender, message, context):
     """Return the names that a pattern and its `from` bind, or None if the message does not match."""
     form = find_form(arm, context.scope)
     if message.form is not form:
         return None
     name = find_sender_name(arm, context)
+    given = form.fields.name_arguments(arm.pattern.arguments).items()
+    pairs = [(argument, message[1 + form.fields.names.index(field)]) for field, argument in given]
+    parts = take_apart(pairs, context)
+    if parts is None:
+        return None
     fields, compared = {}, []
-    for field, argument in form.fields.name_arguments(arm.pattern.arguments).items():
-        value = message[1 + form.fields.names.index(field)]
+    for argument, value in parts:
         text = argument.ident.text if isinstance(argument, ast.Name) else None
         if text and text != name and text not in fields and is_new_name(text, context):
             fields |= {} if text == "_" else {text: value}
@@ -336,13 +346,17 @@ def list_quorums(held, key, arm, context, letter=None):
 
 def list_agreements(arm, context):
     """Return the values in which the messages of an empty quorum agree: any at all."""
-    fields, choices = find_form(arm, context.scope).fields, [()]
+    fields, used = find_form(arm, context.scope).fields, list_used_names(arm) - {"_"}
+    used = {name for name in used if is_new_name(name, context)}
+    values = {}
     for field, argument in fields.name_arguments(arm.pattern.arguments).items():
-        name = scopes.spell(argument)
-        if name in list_used_names(arm) and name != "_" and is_new_name(name, context):
-            values = fields.types[fields.names.index(field)].values
-            choices = [(*choice, (name, value)) for choice in choices for value in values]
-    return choices
+        if not patterns.has_open_name(argument, used.__contains__, context):
+            continue
+        for whole in fields.types[fields.names.index(field)].values:
+            for part, value in take_apart([(argument, whole)], context) or ():
+                if scopes.spell(part) in used:
+                    values.setdefault(scopes.spell(part), {})[value] = None
+    return [tuple(zip(values, choice, strict=True)) for choice in product(*values.values())]
 
 
 def list_held_quorums(run, quorum, letter):
@@ -445,7 +459,7 @@ def list_sent_forms(statement, body, role):
         lets = [
             part.value
             for part in walk(body.node)
-            if isinstance(part, ast.Let) and [n.text for n in part.names] == [scopes.spell(node)]
+            if isinstance(part, ast.Let) and patterns.list_names(part.names) == [scopes.spell(node)]
         ]
         if lets and depth < 8:
             return {form for value in lets for form in list_forms(value, depth + 1)}

@@ -3,7 +3,7 @@
 from typing import Any, NamedTuple
 
 from dsmc.frontend.syntax import ast
-from tests.reference import histories, processes, scopes, transactions, waits
+from tests.reference import histories, patterns, processes, scopes, transactions, waits
 from tests.reference.dispatch import list_children, walk
 from tests.reference.expressions import Context, select_arm
 
@@ -131,7 +131,7 @@ def follow_block(block, place, facts, visit):
             case ast.Let((name,), value):
                 place.locals[name.text] = place.describe(value)
             case ast.Let(names, value):
-                place = place.bind([name.text for name in names], value)
+                place = place.bind(patterns.list_names(names), value)
             case ast.LocalVariable(name, _, value):
                 place = place.bind([name.text], value)
             case ast.Pick(name, domain, where):
@@ -160,7 +160,9 @@ def follow_parts(node, place, facts, visit):
             if constant := place.compute(subject):
                 context = Context(place.scope, None, None, place.known)
                 arms = select_arm(arms, *constant, context)[:1]
-            return join(*(go(a.body, place.bind(list_bound(a.pattern), subject)) for a in arms))
+            return join(
+                *(go(a.body, place.bind(patterns.list_names(a.pattern), subject)) for a in arms)
+            )
         case ast.Receive(arms):
             heads = [(getattr(a, "pattern", None), getattr(a, "sender", None)) for a in arms]
             return join(
@@ -188,10 +190,6 @@ def follow_parts(node, place, facts, visit):
             *list_inputs(node)
         )
     return {JUMPS.get(type(node), NEXT): facts}
-
-
-def list_bound(pattern):
-    return [part.text for part in walk(pattern) if isinstance(part, ast.Ident)]
 
 
 def follow_try(node, place, facts, visit):

@@ -3,7 +3,7 @@
 from typing import Any, NamedTuple
 
 from dsmc.frontend.syntax import ast
-from tests.reference import processes, scopes
+from tests.reference import patterns, processes, scopes
 from tests.reference.dispatch import walk
 from tests.reference.expressions import Context, select_arm
 from tests.reference.paths import JUMPS, NEXT
@@ -97,8 +97,10 @@ def follow_items(items, place):
         match item:
             case ast.Let(names, value):
                 value = compute_local(value, place.scope, place.known)
-                values = [value] * len(names) if len(names) == 1 or value is VARIES else value
-                place = place.bind({n.text: v for n, v in zip(names, values, strict=True)})
+                varying = dict.fromkeys(patterns.list_names(names), VARIES)
+                place = place.bind(
+                    varying if value is VARIES else dict(patterns.unpack(names, value))
+                )
             case ast.Pick(where=where):
                 cases = (one for one in place.list_cases(item) if one.decide(where) is not False)
                 return ends.union(*(follow_items(items[position + 1 :], one) for one in cases))

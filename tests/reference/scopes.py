@@ -6,7 +6,7 @@ from math import inf
 from typing import Any
 
 from dsmc.frontend.syntax import ast
-from tests.reference import datatypes, expressions
+from tests.reference import datatypes, expressions, patterns
 from tests.reference.dispatch import TYPES, Unsupported, walk
 from tests.reference.values import Mutex, RwLock
 
@@ -144,13 +144,13 @@ def list_free_names(node):
     bound = []
     for part in walk(node):
         match part:
-            case ast.Binder(names) | ast.Let(names) | ast.NamePattern(_, names):
-                bound += names
-            case ast.LocalValue(name) | ast.LocalVariable(name) | ast.SomethingPattern(name):
-                bound.append(name)
+            case ast.Binder(names) | ast.Let(names) | ast.Arm(names) | ast.StatementArm(names):
+                bound += patterns.list_names(names)
+            case ast.LocalValue(name) | ast.LocalVariable(name):
+                bound.append(name.text)
             case ast.ForStatement(name) | ast.Pick(name):
-                bound.append(name)
-    return list_names(node) - {name.text for name in bound}
+                bound.append(name.text)
+    return list_names(node) - set(bound)
 
 
 @dataclass(eq=False)

@@ -13,6 +13,7 @@ from tests.reference import (
     expressions,
     faults,
     histories,
+    patterns,
     scopes,
     transactions,
 )
@@ -180,11 +181,8 @@ def run_call(run, node, context):
 @STATEMENTS(ast.Let)
 def run_let(run, node, context):
     value = evaluate(node.value, context)
-    values = value if len(node.names) > 1 else [value]
     flag = run.can_pause and is_constant(run, context.scope.locate(node), node.value)
-    run.locals += tuple(
-        Local(n.text, v, None, flag) for n, v in zip(node.names, values, strict=True)
-    )
+    run.locals += tuple(Local(n, v, None, flag) for n, v in patterns.unpack(node.names, value))
     return [run]
 
 

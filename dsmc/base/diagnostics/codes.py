@@ -275,8 +275,8 @@ CODES: dict[str, Page] = {
     ),
     "D313": Page(
         "invalid or incomplete match",
-        "A `match` must cover every case of an option, an enum or a message. An `else` arm covers all"
-        " remaining cases.",
+        "A `match` must cover every value of an option, an enum, a message, a tuple or a record, and each"
+        " pattern must fit its type. An `else` arm covers all remaining cases.",
         "fun f(o: option<0..3>): 0..3 = match o { some(x) => x }",
         "fun f(o: option<0..3>): 0..3 = match o { some(x) => x, none => 0 }",
     ),

@@ -23,6 +23,7 @@ from dsmc.frontend.lower.flow.waits import is_timed
 from dsmc.frontend.lower.procs import inline_procs, procs
 from dsmc.frontend.project import Job
 from dsmc.frontend.syntax import ast
+from dsmc.frontend.syntax.pattern_names import list_pattern_names
 from dsmc.frontend.typecheck.program import check_spec
 from dsmc.frontend.typecheck.traffic import inside
 from dsmc.histories.declarations import Family, Subject, list_parts
@@ -244,6 +245,21 @@ def _infers_availability(job: Job, system: System) -> bool:
     return not {Subject.TRANSACTIONS, Subject.REPLICAS}.isdisjoint(kinds)
 
 
+def _shares_counted_name(job: Job, _: System) -> bool:
+    """Do the patterns of a quorum handler and a plain handler have a name in common?"""
+    nodes = _list_nodes(job) if "counted" in _list_words(job) else []
+    plain, quorums = (
+        {
+            name
+            for node in nodes
+            if isinstance(node, kind)
+            for name in list_pattern_names(node.pattern)
+        }
+        for kind in (ast.Handler, ast.QuorumHandler)
+    )
+    return not plain.isdisjoint(quorums)
+
+
 CORRECTIONS: tuple[Correction, ...] = (
     Correction(
         "failure-as-progress",
@@ -334,6 +350,11 @@ CORRECTIONS: tuple[Correction, ...] = (
         "inferred-requests",
         "`available` took some sends as requests, or aborts as refusals, by how they were written",
         _infers_availability,
+    ),
+    Correction(
+        "counted-field-names",
+        "a quorum could compare the wrong field of a `counted` message that a handler also took",
+        _shares_counted_name,
     ),
 )
 

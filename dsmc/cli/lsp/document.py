@@ -20,7 +20,7 @@ from dsmc.frontend.syntax.parser import Parsed
 from dsmc.frontend.typecheck.program import check_spec
 from dsmc.frontend.typecheck.traffic import inside
 
-_PATTERNS = ast.Pattern | ast.Sender | ast.NamePattern | ast.SomethingPattern
+_PATTERNS = ast.Pattern | ast.Sender | ast.ConstructorPattern
 
 
 class Document:
@@ -143,6 +143,7 @@ class Names:
                     ast.Call(ast.Name(ast.Ident(owner)), arguments)
                     | ast.Emit(ast.Ident(owner), arguments)
                     | ast.Pattern(owner, arguments)
+                    | ast.NamePattern(owner, arguments)
                 ):
                     if any(type(a) is ast.NamedArgument and a.name.span == at for a in arguments):
                         return [s for s in self.declared if (s.owner, s.name) == (owner, at.text)]

@@ -13,6 +13,7 @@ from dsmc.base.frozen import Frozen, Node
 from dsmc.base.source import NOWHERE, Span
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.parser import Parsed
+from dsmc.frontend.syntax.pattern_names import list_pattern_names
 from dsmc.frontend.typecheck.traffic import children, inside
 
 
@@ -84,6 +85,10 @@ def list_labels(parsed: Parsed) -> Iterator[Symbol]:
             yield Symbol(node.label, place, node, None)
 
 
+#: The nodes that list the names of the patterns inside them.
+_DESTRUCTURING = ast.Let | ast.ConstructorPattern | ast.NamedArgument
+
+
 def list_locals(node: Node, around: Span) -> Iterator[Symbol]:
     """Yield the names bound in a node that is part of the construct `around`, in source order."""
     names, scope = _find_bindings(node, around)
@@ -91,25 +96,25 @@ def list_locals(node: Node, around: Span) -> Iterator[Symbol]:
     if not isinstance(node, ast.Comprehension | ast.Labelled):
         around = node.span
     for child in children(node):
-        if child not in getattr(node, "fields", ()):
+        is_listed = isinstance(child, ast.ConstructorPattern) and isinstance(node, _DESTRUCTURING)
+        if not is_listed and child not in getattr(node, "fields", ()):
             yield from list_locals(child, around)
 
 
 def _find_bindings(node: Node, around: Span) -> tuple[tuple[ast.Ident, ...], Span]:
     match node:
-        case ast.Let(names=names):
-            return names, around._replace(start=node.span.end + 1)
+        case ast.Let():
+            return tuple(list_pattern_names(node)), around._replace(start=node.span.end + 1)
         case ast.LocalValue(name=name) | ast.LocalVariable(name=name):
             return (name,), around._replace(start=node.span.end + 1)
         case ast.Pick(name=name):
             return (name,), node.span.to(around)
-        case ast.Binder(names=names) | ast.NamePattern(bound=names):
+        case ast.Binder(names=names):
             return names, around
-        case ast.Param() | ast.Answer() | ast.Sender() | ast.SomethingPattern():
+        case ast.Param() | ast.Answer() | ast.Sender():
             return (node.name,) if node.name else (), around
-        case ast.Pattern(arguments=arguments):
-            values = (a.value if isinstance(a, ast.NamedArgument) else a for a in arguments)
-            return tuple(v.ident for v in values if isinstance(v, ast.Name)), around
+        case ast.Pattern() | ast.NamePattern() | ast.SomethingPattern() | ast.TuplePattern():
+            return tuple(list_pattern_names(node)), around
         case ast.ForStatement(name=name):
             return (name,), node.span
     generic = (*getattr(node, "type_parameters", ()), *getattr(node, "parameters", ()))

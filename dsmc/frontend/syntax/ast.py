@@ -275,21 +275,30 @@ class NothingPattern(Node):
 
 
 class SomethingPattern(Node):
-    name: Ident
+    """`some(x)`. In place of the name there may be any other pattern."""
+
+    name: InnerPattern
 
 
 class NamePattern(Node):
-    """A member of an enum, or a message with its fields bound."""
+    """A member of an enum, a message or a record, with the patterns of its fields."""
 
     name: str
-    bound: tuple[Ident, ...]
+    bound: tuple[InnerPattern | NamedArgument, ...]
+
+
+class TuplePattern(Node):
+    items: tuple[InnerPattern, ...]
 
 
 class ElsePattern(Node):
     pass
 
 
-MatchPattern: TypeAlias = "NothingPattern | SomethingPattern | NamePattern | ElsePattern"
+ConstructorPattern: TypeAlias = NothingPattern | SomethingPattern | NamePattern | TuplePattern
+MatchPattern: TypeAlias = "ConstructorPattern | ElsePattern"
+#: An expression in a pattern is a literal or a qualified name.
+InnerPattern: TypeAlias = "ConstructorPattern | Ident | Expr"
 
 
 class Arm(Node):
@@ -331,9 +340,9 @@ class Block(Node):
 
 
 class Let(Node):
-    """`let x = e`, or `let (a, b) = e`."""
+    """`let x = e`, or `let (a, (b, c)) = e`."""
 
-    names: tuple[Ident, ...]
+    names: tuple[InnerPattern, ...]
     value: Expr
 
 

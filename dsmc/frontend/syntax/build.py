@@ -70,8 +70,15 @@ def _binder(names: tuple[ast.Ident, ...], domain: ast.Expr, where: ast.Expr | No
     return ast.Binder(names, domain, where)
 
 
-def _let(names: ast.Ident | tuple[ast.Ident, ...], value: ast.Expr) -> ast.Let:
-    return ast.Let(names if isinstance(names, tuple) else (names,), value)
+def _let(names: ast.Ident | ast.TuplePattern, value: ast.Expr) -> ast.Let:
+    return ast.Let(names.items if isinstance(names, ast.TuplePattern) else (names,), value)
+
+
+def _spell(path: ast.Name | ast.Member) -> str:
+    if isinstance(path, ast.Name):
+        return path.ident.text
+    assert isinstance(path.of, ast.Name | ast.Member)
+    return f"{_spell(path.of)}.{path.name.text}"
 
 
 def _sender_value(value: ast.Expr) -> ast.Sender:
@@ -290,7 +297,6 @@ _MAKERS: dict[str, Maker] = {
     "block": _listing(ast.Block),
     "let": _let,
     "local_variable": ast.LocalVariable,
-    "names": _many,
     "assign": ast.Assign,
     "assign_op": str,
     "call_statement": _call_statement,
@@ -386,7 +392,9 @@ _MAKERS: dict[str, Maker] = {
     "arm": ast.Arm,
     "nothing_pattern": ast.NothingPattern,
     "something_pattern": ast.SomethingPattern,
-    "name_pattern": lambda name, *bound: ast.NamePattern(name.text, _many(*bound)),
+    "name_pattern": lambda path, *bound: ast.NamePattern(_spell(path), bound),
+    "tuple_pattern": _listing(ast.TuplePattern),
+    "path_pattern": lambda path: path.ident if isinstance(path, ast.Name) else path,
     "else_pattern": ast.ElsePattern,
     "arguments": _many,
     "named_argument": ast.NamedArgument,

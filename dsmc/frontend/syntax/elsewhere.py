@@ -52,7 +52,10 @@ LEADS_TO = (
     "write `name: p leads to q` as a declaration of its own,"
     " or `always (p implies eventually q)` inside `ltl`"
 )
-_NO_MATCH = "`match` applies to options, enums and messages; use `if` for numbers and Booleans"
+_NO_MATCH = (
+    "`match` applies to options, enums, messages, tuples and records;"
+    " use `if` for numbers and Booleans"
+)
 _PICK = "`pick x in S` is a separate statement that binds `x` to an element of `S`"
 #: How to write a keyword that was used as a function, a member or a case.
 _FORMS = {

@@ -88,14 +88,6 @@ _HABITS = (
         r"(=>) *(?:skip|send|reply|broadcast|return|break|[\w.\[\]]+ *[-+:]=)",
         "put the statements of each arm in braces: `a => { … }`",
     ),
-    (
-        r"\bsome *\( *([\w.]+ *\(.*?\)|\(.*?\)|\d+|true|false|none) *\) *=>",
-        "patterns do not nest: write `some(x) => …`, and test `x` with another `match` or `if`",
-    ),
-    (
-        r"(?<!\w)(\([^()]*,[^()]*\)) *=>",
-        "patterns do not take tuples apart; use `if`, or nest `match`",
-    ),
     (r"\w\) +(if)\b[^{}:]*=> *\{", "an arm has no guard; put the `if` inside its block"),
     # Python
     (r"\b(is(?: +not)?) +\w", "write `==` or `!=`; an empty option is `none`"),

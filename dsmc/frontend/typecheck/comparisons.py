@@ -8,6 +8,7 @@ from dsmc.base.diagnostics import Diagnostic
 from dsmc.base.frozen import Node, replace
 from dsmc.base.source import Span
 from dsmc.frontend.syntax import ast
+from dsmc.frontend.syntax.pattern_names import list_pattern_names
 from dsmc.frontend.typecheck.expansion.threads import Task
 from dsmc.frontend.typecheck.traffic import ANY, Senders, handled_by, inside, kind_of
 
@@ -25,12 +26,8 @@ def find_comparisons(items: Sequence[Node], compares: Mapping[Span, bool]) -> It
         receivers = list(_list_receivers(role))
         kinds = [pattern.message for pattern, _ in receivers]
         for pattern, code in receivers:
-            for field, value in zip(
-                fields.get(pattern.message, ()), pattern.arguments, strict=False
-            ):
-                if isinstance(value, ast.NamedArgument):
-                    field, value = value.name.text, value.value
-                name = value.ident.text if isinstance(value, ast.Name) else ""
+            for field, value in _list_names(pattern, fields.get(pattern.message, ())):
+                name = value.text
                 if name not in own | shared or not compares.get(value.span):
                     continue
                 is_only = field == value.span.text and kinds.count(pattern.message) == 1
@@ -40,6 +37,15 @@ def find_comparisons(items: Sequence[Node], compares: Mapping[Span, bool]) -> It
                     and pattern.message not in _list_echoes(items, role, name)
                 ):
                     yield _report(value, is_own=name in own)
+
+
+def _list_names(pattern: ast.Pattern, fields: Sequence[str]) -> Iterator[tuple[str, ast.Ident]]:
+    """Yield each name in a pattern with its field, which is empty inside a constructor."""
+    for field, value in zip(fields, pattern.arguments, strict=False):
+        if isinstance(value, ast.NamedArgument):
+            field, value = value.name.text, value.value
+        for name in list_pattern_names(value):
+            yield field if isinstance(value, ast.Name) else "", name
 
 
 def _report(value: Node, *, is_own: bool) -> Diagnostic:

@@ -12,7 +12,7 @@ from dsmc.frontend.typecheck.conversion import POISON, poisoned
 from dsmc.frontend.typecheck.scope import Env, Mode, Scope
 from dsmc.ir import expr as x
 from dsmc.ir import types as t
-from dsmc.ir.build import apply, compare, disj
+from dsmc.ir.build import apply, disj
 from dsmc.ir.names import ENABLED, SELF, written
 from dsmc.ir.ops import Op
 
@@ -97,9 +97,8 @@ def _ask(
     choice = x.Local(scope.fresh("choice"), t.Tuple(tuple(types.values())))
     parts = {name: x.Field(choice, 0, n, of) for n, (name, of) in enumerate(types.items())}
     tests = [
-        compare(parts[name], messages.check_compared(scope, value, env, types[name], f"`{name}`"))
+        messages.check_test(scope, value, parts[name], env, f"`{name}`")
         for name, value in (given or {}).items()
-        if value != ast.Name(ast.Ident("_"))
     ]
     if nodes is not None:
         tests.insert(0, apply(Op.EQ if nodes.type == role else Op.IN, parts[SELF], nodes))

@@ -10,7 +10,6 @@ from dsmc.frontend.typecheck.conversion import POISON, convert, poisoned
 from dsmc.frontend.typecheck.scope import Env, Mode, Scope
 from dsmc.ir import expr as x
 from dsmc.ir import types as t
-from dsmc.ir.build import compare
 from dsmc.ir.names import NETWORK
 from dsmc.ir.ops import Op
 
@@ -58,9 +57,9 @@ def contains(scope: Scope, e: ast.Binary, env: Env) -> x.Expr | None:
     given = messages.order_arguments(scope, ast.Pattern(name, arguments).at(e.left.span), kind)
     tests: list[x.Expr] = [x.IsCase(message, case)]
     for index, (written, (_, of)) in enumerate(zip(given, kind.fields, strict=True)):
-        if written is not None and written != ast.Name(ast.Ident("_")):
-            value = messages.check_compared(scope, written, env, of)
-            tests.append(compare(x.Field(message, case, index, of), value))
+        if written is not None:
+            field = x.Field(message, case, index, of)
+            tests.append(messages.check_test(scope, written, field, env))
     binder = x.Binder(message.name, message.type, bag, x.conjunction(tests))
     return x.Fold(x.Quantifier.EXISTS, (binder,), x.TRUE, t.BOOL).at(e.span)
 

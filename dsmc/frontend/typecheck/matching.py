@@ -3,22 +3,29 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from typing import Any
 
-from dsmc.base.diagnostics import did_you_mean
-from dsmc.base.frozen import Frozen
+from dsmc.base.frozen import Frozen, Node
 from dsmc.base.source import Span
 from dsmc.frontend.syntax import ast
-from dsmc.frontend.typecheck import expressions, names, operators, patterns
+from dsmc.frontend.typecheck import (
+    constructors,
+    exhaustiveness,
+    expressions,
+    names,
+    operators,
+    patterns,
+)
+from dsmc.frontend.typecheck.constructors import Constructor
 from dsmc.frontend.typecheck.conversion import POISON, convert
+from dsmc.frontend.typecheck.exhaustiveness import Shape
 from dsmc.frontend.typecheck.scope import Env, Scope
-from dsmc.frontend.typecheck.traffic import children
 from dsmc.ir import expr as x
 from dsmc.ir import types as t
 from dsmc.ir.ops import Form
 from dsmc.ir.types import Type
 
 _EQUALS = (Form.INFIX, "==")
-_DEFAULT_ARM = "write `else` for all other cases"
 
 
 def match(scope: Scope, e: ast.MatchValue, env: Env, hint: Type | None) -> x.Expr:
@@ -69,123 +76,135 @@ def arms_of(
     scope: Scope, written: Sequence[ast.Arm | ast.StatementArm], it: x.Local, env: Env, span: Span
 ) -> list[MatchArm]:
     """The arms of a `match` on `it`; missing and repeated cases are reported."""
-    open_cases = _cases(it.type)
-    if open_cases is None:
-        scope.problems.add(
-            "D313", span, f"`match` takes an option, an enum or a message, not `{t.show(it.type)}`",
-            help="use `if` instead",
-        )  # fmt: skip
+    if not constructors.list_cases(it.type):
+        message = "`match` takes an option, an enum, a message, a tuple or a record"
+        message += f", not `{t.show(it.type)}`"
+        scope.problems.add("D313", span, message, help="use `if` instead")
         return []
-    found = []
+    # Released specs follow `some(yes)` and `some(no)` with an `else`, which they once needed.
+    is_flat = all(_is_flat(one.pattern) for one in written)
+    found, covered, excluded = [], list[Shape | None](), list[Shape | None]()
     for number, one in enumerate(written):
-        pattern = one.pattern
-        arm, case = _arm(scope, number, pattern, it)
-        if arm is None:
+        arm = _ArmChecker(scope, env, one.value if isinstance(one, ast.Arm) else one.body)
+        shape = None if isinstance(one.pattern, ast.ElsePattern) else arm.check(one.pattern, it)
+        if not arm.is_valid:
             continue
-        if case not in open_cases and not (case is None and open_cases):
-            scope.problems.add("D314", pattern.span, "an earlier arm already covers this case")
-        narrower = _compare_fields(scope, arm, one, env)
-        if narrower.condition == arm.condition:
-            open_cases = [] if case is None else [c for c in open_cases if c != case]
-        found.append(narrower)
-    if open_cases and len(found) == len(written):
-        listed = ", ".join(f"`{c}`" for c in open_cases)
-        scope.problems.add(
-            "D313",
-            span,
-            f"the match does not cover {listed}",
-            help="add the missing cases, or `else => …`",
-        )
+        if exhaustiveness.is_covered(shape, excluded, it.type):
+            scope.problems.add("D314", one.pattern.span, "an earlier arm already covers this case")
+        if arm.is_exact:
+            covered.append(shape)
+            if not (is_flat and shape and any(shape.fields)):
+                excluded.append(shape)
+        found.append(MatchArm(number, x.conjunction(arm.tests), tuple(arm.bindings)))
+    if len(found) == len(written) and (missing := exhaustiveness.list_missing(covered, it.type)):
+        message = f"the match does not cover {', '.join(f'`{case}`' for case in missing)}"
+        scope.problems.add("D313", span, message, help="add the missing cases, or `else => …`")
     return found
 
 
-def _compare_fields(
-    scope: Scope, arm: MatchArm, written: ast.Arm | ast.StatementArm, env: Env
-) -> MatchArm:
-    """Turn the bindings of the names that compare into conditions."""
-    code = written.value if isinstance(written, ast.Arm) else written.body
-    idents = [node for node in children(written.pattern) if isinstance(node, ast.Ident)]
-    tests, bindings, first = [arm.condition], [], dict[str, x.Expr]()
-    for ident, (text, name, field) in zip(idents, arm.bindings, strict=True):
-        if text in first:
-            tests.append(operators.apply(scope, _EQUALS, [field, first[text]], field.span))
-        elif patterns.is_compared(scope, ident, field.type, env, patterns.Place.ARM, [code]):
-            tests.append(_compare(scope, field, ident, env))
+def _is_flat(pattern: ast.MatchPattern) -> bool:
+    """Is it `else`, or a named case with only names in its fields?"""
+    if isinstance(pattern, ast.ElsePattern | ast.TuplePattern):
+        return isinstance(pattern, ast.ElsePattern)
+    return all(isinstance(part, ast.Ident) for part in _read_constructor(pattern).arguments)
+
+
+def _read_constructor(pattern: ast.ConstructorPattern) -> Constructor:
+    match pattern:
+        case ast.NothingPattern():
+            return Constructor("none", (), pattern.span)
+        case ast.SomethingPattern(content):
+            return Constructor("some", (content,), pattern.span)
+        case ast.NamePattern(name, fields):
+            return Constructor(name, fields, pattern.span)
+        case ast.TuplePattern(items):
+            return Constructor(constructors.TUPLE, items, pattern.span)
+
+
+class _ArmChecker:
+    """Collects the tests and the bindings of one arm. A case is tested before its fields are read."""
+
+    def __init__(self, scope: Scope, env: Env, code: Node) -> None:
+        self._scope, self._env, self._code = scope, env, code
+        self._bound: dict[str, x.Expr] = {}
+        self.tests: list[x.Expr] = []
+        self.bindings: list[tuple[str, str, x.Expr]] = []
+        self.is_valid = True
+        #: Whether the arm takes every value of its shape. A constant or a repeated name prevents that.
+        self.is_exact = True
+
+    def check(self, pattern: ast.ConstructorPattern, value: x.Expr) -> Shape | None:
+        """Match a value with a constructor, and return the shape of the values that may fit."""
+        checked = constructors.check(self._scope, _read_constructor(pattern), value.type)
+        if checked is None:
+            self.is_valid = False
+            return None
+        case, parts = checked
+        self._test_case(value, case)
+        place = patterns.Place.COMPONENT if isinstance(value.type, t.Tuple) else patterns.Place.ARM
+        fields, shapes = constructors.list_cases(value.type)[case].fields, []
+        for index, part in enumerate(parts):
+            field = x.Field(value, case, index, fields[index][1])
+            if not isinstance(value.type, t.Option):  # with a place, it would read as a written `?`
+                field = field.at(part.span)
+            shapes.append(self._check_part(part, field, place))
+        return Shape(case, tuple(shapes))
+
+    def _check_part(self, part: Any, value: x.Expr, place: patterns.Place) -> Shape | None:
+        match part:
+            case ast.Ident():
+                return self._check_name(part, value, place)
+            case _ if isinstance(part, ast.ConstructorPattern):
+                return self.check(part, value)
+        return self._compare(part, value)
+
+    def _check_name(self, name: ast.Ident, value: x.Expr, place: patterns.Place) -> Shape | None:
+        scope, env, unique = self._scope, self._env, self._scope.fresh(name.text)
+        if name.text in self._bound:
+            scope.compares[name.span] = True
+            self._test_equal(value, self._bound[name.text], name.span)
+            self.is_exact = False
+        elif patterns.is_compared(scope, name, value.type, env, place, [self._code]):
+            return self._compare(ast.Name(name).at(name.span), value)
         else:
-            bindings.append((text, name, field))
-            if text != "_":
-                names.check_unused(scope, ident, env)
-                first[text] = field
-    return MatchArm(arm.number, x.conjunction(tests), tuple(bindings))
+            self.bindings.append((name.text, unique, value))
+            if name.text != "_":
+                names.check_unused(scope, name, env)
+                self._bound[name.text] = value
+        return None
+
+    def _compare(self, written: ast.Expr, value: x.Expr) -> Shape | None:
+        """Compare a value with a member of its type, a literal or a constant."""
+        case = _find_member(written, value.type)
+        if case is not None:
+            self._test_case(value, case)
+            return Shape(case)
+        other = expressions.infer(self._scope, written, self._env, value.type)
+        self._test_equal(value, other, written.span)
+        match written, value.type:
+            case (ast.Truth(literal), t.Bool()) | (ast.Number(literal), t.Int()):
+                return Shape(int(literal))
+        self.is_exact = False
+        return None
+
+    def _test_case(self, value: x.Expr, case: int) -> None:
+        if isinstance(value.type, t.Enum):
+            self.tests.append(x.equal(value, x.Lit(case, value.type)))
+        elif isinstance(value.type, t.Option | t.Message):
+            self.tests.append(x.IsCase(value, case))
+
+    def _test_equal(self, value: x.Expr, other: x.Expr, span: Span) -> None:
+        self.tests.append(operators.apply(self._scope, _EQUALS, [value, other], span))
 
 
-def _compare(scope: Scope, field: x.Expr, name: ast.Ident, env: Env) -> x.Expr:
-    """Return the condition that a field equals a member of its type, or a constant."""
-    cases = _cases(field.type) or []
-    if name.text in cases and isinstance(field.type, t.Enum):
-        return x.equal(field, x.Lit(cases.index(name.text), field.type))
-    if name.text in cases and isinstance(field.type, t.Message):
-        return x.IsCase(field, cases.index(name.text))
-    value = names.resolve(scope, name, env, field.type)
-    return operators.apply(scope, _EQUALS, [field, value], name.span)
-
-
-def _cases(of: Type) -> list[str] | None:
-    match of:
-        case t.Option() | t.Message():
-            return [name for name, _ in t.cases(of)]
-        case t.Enum(_, members):
-            return list(members)
+def _find_member(written: ast.Expr, of: Type) -> int | None:
+    """Return the case without fields that an expression names, as `red` or as `Color.red`."""
+    match written:
+        case ast.Name(name):
+            case = constructors.find_case(name.text, of)
+        case ast.Member(ast.Name(enum), name):
+            member = constructors.drop_qualifier(name.text)
+            case = constructors.find_case(f"{enum.text}.{member}", of)
         case _:
             return None
-
-
-def _arm(
-    scope: Scope, number: int, pattern: ast.MatchPattern, it: x.Local
-) -> tuple[MatchArm | None, str | None]:
-    """The arm, and the case that it deals with (None: all the others)."""
-    match pattern, it.type:
-        case ast.ElsePattern(), _:
-            return MatchArm(number, x.TRUE, ()), None
-        case ast.NothingPattern(), t.Option():
-            return MatchArm(number, x.IsCase(it, 0), ()), "none"
-        case ast.SomethingPattern(name), t.Option(of):
-            binding = (name.text, scope.fresh(name.text), x.Field(it, 1, 0, of))
-            return MatchArm(number, x.IsCase(it, 1), (binding,)), "some"
-        case ast.NamePattern(name, ()), t.Enum(_, members) if name in members:
-            literal = x.Lit(members.index(name), it.type)
-            return MatchArm(number, x.equal(it, literal), ()), name
-        case ast.NamePattern(name, bound), t.Message(kinds):
-            return _message_arm(scope, number, pattern, it, name, bound, kinds)
-        case _:
-            known = _cases(it.type) or []
-            shown = pattern.name if isinstance(pattern, ast.NamePattern) else "this"
-            scope.problems.add(
-                "D313",
-                pattern.span,
-                f"`{shown}` is not a case of `{t.show(it.type)}`",
-                help=_DEFAULT_ARM
-                if shown in ("_", "default", "otherwise")
-                else did_you_mean(shown, known) or f"its cases are {', '.join(known)}",
-            )
-            return None, None
-
-
-def _message_arm(
-    scope: Scope, number: int, pattern: ast.MatchPattern, it: x.Local, name: str,
-    bound: tuple[ast.Ident, ...], kinds: tuple[t.MessageKind, ...],
-) -> tuple[MatchArm | None, str | None]:  # fmt: skip
-    case = next((i for i, kind in enumerate(kinds) if kind.name == name), None)
-    if case is None:
-        what = "message" if it.type == scope.message_type() else f"variant of `{t.show(it.type)}`"
-        scope.unknown(name, pattern.span, what, [kind.name for kind in kinds])
-        return None, None
-    fields = kinds[case].fields
-    if bound and len(bound) != len(fields):
-        scope.problems.add("D311", pattern.span, f"`{name}` has {len(fields)} fields")
-        return None, None
-    bindings = tuple(
-        (ident.text, scope.fresh(ident.text), x.Field(it, case, i, fields[i][1]).at(ident.span))
-        for i, ident in enumerate(bound)
-    )
-    return MatchArm(number, x.IsCase(it, case), bindings), name
+    return None if case is None or constructors.list_cases(of)[case].fields else case

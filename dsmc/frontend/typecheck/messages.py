@@ -4,12 +4,13 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from dsmc.base.diagnostics import Problems, did_you_mean
-from dsmc.base.frozen import replace
+from dsmc.base.diagnostics import did_you_mean
+from dsmc.base.frozen import Frozen, replace
 from dsmc.base.source import Span
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck import (
     binding,
+    constructors,
     durations,
     expressions,
     names,
@@ -24,7 +25,9 @@ from dsmc.frontend.typecheck.scope import Env, Scope
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
+from dsmc.ir.build import compare
 from dsmc.ir.ops import Op
+from dsmc.ir.selections import has_cases, select_part
 from dsmc.ir.signatures import UNBOUNDED, join
 from dsmc.ir.types import Type
 
@@ -138,9 +141,10 @@ def matched(scope: Scope, receiver: ast.Receiver, env: Env) -> Matched | None:
     raw = x.Local(scope.fresh("sender"), raw_type)
     bound: list[x.Expr] = []
     env, senders = _sender(scope, receiver, raw, env, bound)
-    env, names_, equal = _fields(scope, receiver, kind, env, bound)
-    pattern = s.Pattern(kind.name, names_, equal, raw.name, raw_type, senders).at(written.span)
-    return Matched(pattern, env, bound)
+    env, parts, nested = _fields(scope, receiver, kind, env, bound)
+    names_, equal = tuple(part.name for part in parts), tuple(part.equal for part in parts)
+    pattern = s.Pattern(kind.name, names_, equal, raw.name, raw_type, senders, nested=tuple(nested))
+    return Matched(pattern.at(written.span), env, bound)
 
 
 def _head(written: ast.Pattern) -> Span:
@@ -207,58 +211,67 @@ def _among(scope: Scope, raw: x.Local, domain: x.Expr, span: Span) -> x.Expr:
     return x.Apply(Op.IN, (sender, nodes), t.BOOL).at(span)
 
 
+class _Part(Frozen):
+    """What a pattern does with a field or a part of one: it binds a name, compares, or does neither."""
+
+    name: tuple[str, Type] | None = None
+    equal: x.Expr | None = None
+
+
 def _fields(
     scope: Scope, receiver: ast.Receiver, kind: t.MessageKind, env: Env, bound: list[x.Expr]
-) -> tuple[Env, tuple[tuple[str, Type] | None, ...], tuple[x.Expr | None, ...]]:
-    """For each field a name to bind, or a value to be equal to, or neither."""
-    written, code = receiver.pattern, (receiver.when, receiver.body)
-    outer, bindings, equal = env, [], []
-    for (_, of), argument in zip(kind.fields, order_arguments(scope, written, kind), strict=True):
-        name: tuple[str, Type] | None = None
-        value: x.Expr | None = None
-        match argument:
-            case None | ast.Name(ast.Ident("_")):
-                pass
-            case ast.Name(ident) if patterns.is_compared(
-                scope, ident, of, env, patterns.Place.FIELD, code
-            ):
-                value = check_compared(scope, argument, env, of)
-            case ast.Name(ident):
-                name = (scope.fresh(ident.text), of)
-                env = env.bind(ident.text, x.Local(*name))
-                bound.append(x.Local(*name))
-            case _:
-                value, unknown = _check_nested(scope, argument, outer, of)
-                for text in unknown:  # the code that uses it has no error of its own
-                    env = env if text in env.names else env.bind(text, POISON)
-        bindings.append(name)
-        equal.append(value)
-    return env, tuple(bindings), tuple(equal)
+) -> tuple[Env, list[_Part], list[s.NestedPart]]:
+    """Return a part for each field and then for each nested part, and where the nested ones are."""
+    outer, fields, nested = env, [_Part()] * len(kind.fields), dict[s.NestedPart, _Part]()
+
+    def is_open(name: ast.Ident, of: Type) -> bool:
+        return patterns.is_open(scope, name, of, outer)
+
+    for index, argument in enumerate(order_arguments(scope, receiver.pattern, kind)):
+        if argument is None:
+            continue
+        for leaf in constructors.list_leaves(scope, argument, kind.fields[index][1], env, is_open):
+            part = _Part()
+            match leaf.written:
+                case ast.Name(ast.Ident("_")):
+                    pass
+                case ast.Name(ident) if patterns.is_compared(
+                    scope,
+                    ident,
+                    leaf.type,
+                    env,
+                    patterns.Place.FIELD,
+                    (receiver.when, receiver.body),
+                ):
+                    part = _Part(equal=check_compared(scope, leaf.written, env, leaf.type))
+                case ast.Name(ident):
+                    local = x.Local(scope.fresh(ident.text), leaf.type)
+                    part, env = _Part((local.name, local.type)), env.bind(ident.text, local)
+                    bound.append(local)
+                case _:
+                    part = _Part(equal=check_compared(scope, leaf.written, outer, leaf.type))
+            if leaf.path:
+                nested[s.NestedPart(index, leaf.path)] = part
+            else:
+                fields[index] = part
+    return env, [*fields, *nested.values()], list(nested)
 
 
-def _check_nested(scope: Scope, written: ast.Expr, env: Env, of: Type) -> tuple[x.Expr, list[str]]:
-    """Return the value that a field must equal, and the unknown names that look like bindings."""
-    nested = {name.span: name.text for name in patterns.list_nested_names(written)}
-    if not nested:
-        return check_compared(scope, written, env, of), []
-    problems, scope.problems = scope.problems, Problems()
-    try:
-        value = check_compared(scope, written, env, of)
-    finally:
-        found, scope.problems = scope.problems.sorted(), problems
-    unknown = []
-    for problem in found:
-        if problem.code == "D201" and problem.span in nested:
-            unknown.append(nested[problem.span])
-            help = (
-                f"{patterns.NESTED_HELP}. Or {problem.help}"
-                if problem.help
-                else patterns.NESTED_HELP
-            )
-            problems.extend([replace(problem, help=help)])
-        else:
-            problems.extend([problem])
-    return value, unknown
+def check_test(
+    scope: Scope, pattern: ast.Expr, value: x.Expr, env: Env, what: str = "the field"
+) -> x.Expr:
+    """Return the condition that a value fits a pattern that binds nothing, such as `some(_)`."""
+    leaves = list(constructors.list_leaves(scope, pattern, value.type, env))
+    if any(leaf.path and isinstance(leaf.type, t.Unknown) for leaf in leaves):
+        return POISON
+    tests = (
+        compare(
+            select_part(value, leaf.path), check_compared(scope, leaf.written, env, leaf.type, what)
+        )
+        for leaf in leaves
+        if not leaf.is_wildcard
+    )
+    return x.conjunction([has_cases((value, leaf.path) for leaf in leaves), *tests])
 
 
 def check_compared(

@@ -1,8 +1,8 @@
 """Decides whether a name in a pattern binds or compares. No other module does.
 
-The patterns are those of `match` arms, messages, senders, callbacks and `catch`. Each decision is
-recorded in `Scope.compares`, from which warnings and the language server read it. A name that could
-be meant either way gets a warning in `Scope.ambiguities`.
+The patterns are those of `match` arms, messages, senders, callbacks and `catch`. One rule holds at
+every depth. Each decision is recorded in `Scope.compares`, from which warnings and the language server
+read it. A name that could be meant either way gets a warning in `Scope.ambiguities`.
 """
 
 from __future__ import annotations
@@ -10,18 +10,16 @@ from __future__ import annotations
 import enum
 from collections.abc import Container, Iterable
 
-from dsmc.base.diagnostics import Diagnostic
+from dsmc.base.diagnostics import Diagnostic, did_you_mean
 from dsmc.base.frozen import Node
 from dsmc.frontend.prelude.library import can_see, is_library
 from dsmc.frontend.syntax import ast
-from dsmc.frontend.typecheck import names, types, variables
+from dsmc.frontend.syntax.pattern_names import list_pattern_names
+from dsmc.frontend.typecheck import constructors, names, types, variables
 from dsmc.frontend.typecheck.scope import Env, Scope
 from dsmc.frontend.typecheck.traffic import children, is_capitalised
 from dsmc.ir import types as t
-from dsmc.ir.names import written
 from dsmc.ir.types import Type
-
-NESTED_HELP = "a name inside a nested constructor compares; bind the whole field and use `match`"
 
 
 class Place(enum.Enum):
@@ -33,6 +31,8 @@ class Place(enum.Enum):
     SENDER = enum.auto()
     #: A field in an arm of `match`.
     ARM = enum.auto()
+    #: A component of a tuple in an arm of `match`.
+    COMPONENT = enum.auto()
     #: A parameter in the handler of a callback.
     PARAMETER = enum.auto()
 
@@ -54,6 +54,13 @@ def is_compared(
     return compares
 
 
+def is_open(scope: Scope, name: ast.Ident, of: Type, env: Env) -> bool:
+    """Is a name in a field of a message pattern `_`, or one that the pattern binds somewhere?"""
+    compares = name.text != "_" and _names_value(scope, name, of, env, Place.FIELD)
+    scope.compares[name.span] = compares
+    return not compares
+
+
 def _names_value(scope: Scope, name: ast.Ident, of: Type, env: Env, place: Place) -> bool:
     text, declared = name.text, scope.declared.get(name.text)
     node = declared.node if declared else None
@@ -62,10 +69,12 @@ def _names_value(scope: Scope, name: ast.Ident, of: Type, env: Env, place: Place
     is_taken = bool(is_visible) and names.is_taken(scope, text, env)
     members = _list_members(of)
     match place:
-        case Place.ARM if is_taken:  # any other name is reported, because it shadows
+        case Place.ARM | Place.COMPONENT if (
+            is_taken
+        ):  # any other name is reported, because it shadows
             is_constant = isinstance(node, ast.Const) and not (is_own or _is_foreign(scope, name))
             return is_capitalised(text) and is_constant
-        case Place.ARM:
+        case Place.ARM | Place.COMPONENT:
             return not isinstance(of, t.Option) and members.get(text, False)
         case Place.SENDER:
             if is_taken or (is_capitalised(text) and not declared):  # perhaps a misspelt role
@@ -82,18 +91,6 @@ def _names_value(scope: Scope, name: ast.Ident, of: Type, env: Env, place: Place
             if is_taken or is_capitalised(text) or text in members:
                 return True
             return not _is_foreign(scope, name) and names.find(scope, name, env, of) is not None
-
-
-def list_nested_names(field: Node) -> list[ast.Ident]:
-    """Return the names inside the constructors in a field of a message pattern. They never bind."""
-    match field:
-        case ast.Name(ident):
-            return [] if is_capitalised(ident.text) else [ident]
-        case ast.Call(_, arguments):
-            return [name for argument in arguments for name in list_nested_names(argument)]
-        case ast.Something() | ast.TupleValue() | ast.NamedArgument():
-            return [name for part in children(field) for name in list_nested_names(part)]
-    return []
 
 
 def _list_members(of: Type) -> dict[str, bool]:
@@ -123,19 +120,18 @@ def _find_doubt(scope: Scope, name: ast.Ident, of: Type, place: Place) -> str:
         return ""
     members = _list_members(of)
     for member, is_value in members.items():
-        if _drop_qualifier(member) == _drop_qualifier(name.text):
+        if constructors.drop_qualifier(member) == constructors.drop_qualifier(name.text):
             return f"`{member}` is a case of its type" + ("" if is_value else ", with fields")
     if place is Place.SENDER and is_capitalised(name.text):
         return "it is capitalised like a role"
-    if place is Place.ARM and is_capitalised(name.text):
+    is_arm = place in (Place.ARM, Place.COMPONENT)
+    if is_arm and is_capitalised(name.text):
         return "it is capitalised like a constant"
-    if place is Place.ARM and members and name.text in scope.members:
+    if is_arm and members and name.text in scope.members:
         return f"it is a member of `{scope.members[name.text][0][0]}`"
+    if place is Place.COMPONENT and did_you_mean(name.text, members):
+        return f"it resembles a case of `{t.show(of)}`"
     return ""
-
-
-def _drop_qualifier(name: str) -> str:
-    return written(name).rpartition(".")[2]
 
 
 # ---------------------------------------------------------------- errors
@@ -149,7 +145,7 @@ def check_caught(scope: Scope, name: ast.Ident, error: str, thrown: Container[st
     if is_library(name.span.source):
         return
     for member, enums in scope.members.items():
-        if _drop_qualifier(member) != name.span.text:
+        if constructors.drop_qualifier(member) != name.span.text:
             continue
         for owner, _ in enums:
             other = f"{owner}.{member}"
@@ -205,11 +201,13 @@ def _list_free(node: Node) -> set[str]:
 def _list_declared(node: Node | None) -> set[str]:
     """Return the names that a node declares for its siblings."""
     match node:
-        case ast.Let(idents) | ast.Binder(idents) | ast.NamePattern(_, idents):
+        case ast.Let() | ast.SomethingPattern() | ast.NamePattern() | ast.TuplePattern():
+            return {ident.text for ident in list_pattern_names(node)}
+        case ast.Binder(idents):
             return {ident.text for ident in idents}
         case ast.LocalVariable(name) | ast.LocalValue(name) | ast.Pick(name):
             return {name.text}
-        case ast.SomethingPattern(name) | ast.Sender(ast.Ident() as name, Node()):
+        case ast.Sender(ast.Ident() as name, Node()):
             return {name.text}
         case ast.Comprehension(binders):
             return {ident.text for binder in binders for ident in binder.names}

@@ -8,7 +8,15 @@ from dsmc.base.frozen import Node, replace
 from dsmc.base.source import Span
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.parser import Parsed
-from dsmc.frontend.typecheck import constants, expressions, roles, temporal, traffic, types
+from dsmc.frontend.typecheck import (
+    constants,
+    constructors,
+    expressions,
+    roles,
+    temporal,
+    traffic,
+    types,
+)
 from dsmc.frontend.typecheck.scope import CONSTANT, Env, Mode, Scope
 from dsmc.ir import expr as x
 from dsmc.ir import system as y
@@ -16,6 +24,7 @@ from dsmc.ir import temporal as f
 from dsmc.ir import types as t
 from dsmc.ir.faults import FAULTS, REACTIONS, Takes, Trait, list_faults, separated
 from dsmc.ir.names import SELF
+from dsmc.ir.selections import PartialValue, Selection
 from dsmc.ir.temporal import Formula
 from dsmc.ir.types import Value
 
@@ -288,9 +297,22 @@ def _labels(
             given = expressions.infer(scope, value, CONSTANT).type
             of = given if isinstance(given, t.Int) else of
         if of is not None:
-            checked = expressions.check(scope, value, CONSTANT, of, f"`{name}`")
-            found.append((name, constants.value_of(scope, checked).value))
+            found.append((name, _check_argument(scope, value, of, f"`{name}`")))
     return found
+
+
+def _check_argument(scope: Scope, written: ast.Expr, of: t.Type, what: str) -> Value | PartialValue:
+    """Return the value of an argument in a scenario's line, which may have `_` inside constructors."""
+    parts: list[tuple[tuple[Selection, ...], Value | None]] = []
+    for leaf in constructors.list_leaves(scope, written, of, CONSTANT):
+        value = None
+        if not leaf.is_wildcard:
+            checked = expressions.check(scope, leaf.written, CONSTANT, leaf.type, what)
+            value = constants.value_of(scope, checked).value
+        if not leaf.path:
+            return value
+        parts.append((leaf.path, value))
+    return PartialValue(tuple(parts))
 
 
 def _takes_message(
@@ -326,8 +348,7 @@ def _message_labels(
         if name not in fields:
             scope.unknown(name, value.span, f"field of `{kind.name}`", fields)
         elif not (isinstance(value, ast.Name) and value.ident.text == "_"):
-            checked = expressions.check(scope, value, CONSTANT, fields[name], name)
-            found.append((f".{name}", constants.value_of(scope, checked).value))
+            found.append((f".{name}", _check_argument(scope, value, fields[name], name)))
     return found
 
 

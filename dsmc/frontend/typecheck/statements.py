@@ -8,6 +8,7 @@ from typing import assert_never
 from dsmc.base.frozen import Frozen, replace
 from dsmc.base.source import Span
 from dsmc.frontend.syntax import ast
+from dsmc.frontend.syntax.pattern_names import list_pattern_names
 from dsmc.frontend.typecheck import (
     assignments,
     binding,
@@ -105,7 +106,9 @@ def statement(
     """A statement as typed ones, and the frame for those after it."""
     hoister = results.CallHoister(scope, frame)
     match written:
-        case ast.Let((ident,), value) if results.find_callee(scope, value, frame.env):
+        case ast.Let((ast.Ident() as ident,), value) if results.find_callee(
+            scope, value, frame.env
+        ):
             names.check_unused(scope, ident, frame.env)
             frame = frame.bind(ident.text, hoister.call(value, ident.text))
             return tuple(hoister.calls), frame
@@ -126,8 +129,8 @@ def _binding(scope: Scope, written: ast.Statement, frame: Frame) -> tuple[s.Bloc
             return (s.Labelled(label, made),), frame if is_scoped else after
         case ast.LocalVariable():
             return _declare_local(scope, written, frame)
-        case ast.Let(idents, value):
-            return _let(scope, idents, value, frame)
+        case ast.Let():
+            return _let(scope, written, frame)
         case ast.Pick():
             return _pick(scope, written, frame)
         case _:
@@ -223,16 +226,27 @@ def _refuse_in_step(scope: Scope, written: ast.Statement, frame: Frame) -> None:
 # ---------------------------------------------------------------- names
 
 
-def _let(
-    scope: Scope, idents: tuple[ast.Ident, ...], value: ast.Expr, frame: Frame
+def _let(scope: Scope, written: ast.Let, frame: Frame) -> tuple[tuple[s.Statement, ...], Frame]:
+    e, env = expressions.infer(scope, written.value, frame.env), frame.env
+    is_nested = any(isinstance(part, ast.TuplePattern) for part in written.names)
+    for ident in list_pattern_names(written):
+        if ident.text != "_":
+            names.check_unused(scope, ident, env)
+        if is_nested:  # released specs may repeat a name in a flat tuple
+            env = env.bind(ident.text, e)
+    if len(written.names) == 1:
+        return _bind_part(scope, written.names[0], e, frame)
+    return _destructure(scope, written.names, e, written.value.span, frame)
+
+
+def _bind_part(
+    scope: Scope, part: ast.InnerPattern, e: x.Expr, frame: Frame
 ) -> tuple[tuple[s.Statement, ...], Frame]:
-    e = expressions.infer(scope, value, frame.env)
-    for ident in idents:
-        names.check_unused(scope, ident, frame.env)
-    if len(idents) == 1:
-        name = scope.fresh(idents[0].text)
-        return (s.Let(name, e),), frame.bind(idents[0].text, x.Local(name, e.type))
-    return _destructure(scope, idents, e, value.span, frame)
+    if isinstance(part, ast.TuplePattern):
+        return _destructure(scope, part.items, e, part.span, frame)
+    assert isinstance(part, ast.Ident)
+    name = scope.fresh(part.text)
+    return (s.Let(name, e),), frame.bind(part.text, x.Local(name, e.type))
 
 
 def _declare_local(scope: Scope, written: ast.LocalVariable, frame: Frame) -> tuple[s.Block, Frame]:
@@ -265,7 +279,7 @@ def _has_inferred_bounds(of: Type) -> bool:
 
 
 def _destructure(
-    scope: Scope, idents: tuple[ast.Ident, ...], e: x.Expr, span: Span, frame: Frame
+    scope: Scope, idents: tuple[ast.InnerPattern, ...], e: x.Expr, span: Span, frame: Frame
 ) -> tuple[tuple[s.Statement, ...], Frame]:
     parts: tuple[Type, ...] = (t.UNKNOWN,) * len(idents)
     if isinstance(e.type, t.Tuple) and len(e.type.items) == len(idents):
@@ -277,9 +291,8 @@ def _destructure(
     whole = scope.fresh("it")
     made: list[s.Statement] = [s.Let(whole, e)]
     for index, (ident, of) in enumerate(zip(idents, parts, strict=True)):
-        name = scope.fresh(ident.text)
-        made.append(s.Let(name, x.Field(x.Local(whole, e.type), 0, index, of)))
-        frame = frame.bind(ident.text, x.Local(name, of))
+        lets, frame = _bind_part(scope, ident, x.Field(x.Local(whole, e.type), 0, index, of), frame)
+        made += lets
     return tuple(made), frame
 
 

@@ -20,6 +20,7 @@ from dsmc.engine.machine import State
 from dsmc.ir import system as y
 from dsmc.ir.evaluate import World, evaluate
 from dsmc.ir.ops import RangeError
+from dsmc.ir.selections import PartialValue
 from dsmc.ir.stmt import assigned
 from dsmc.ir.types import Value
 from dsmc.ir.width import is_wide_domain
@@ -110,7 +111,8 @@ def _enact_widely(system: y.System, scenario: y.Scenario, within: Callable[[int]
     machine = build_machine(system)  # the values of one script would slow down every other replay
     for line in scenario.steps:
         if isinstance(line, y.Take) and line.sort == "action":
-            given, actions = dict(line.labels), list_beginning_actions(system, line)
+            given = {name: v for name, v in line.labels if not isinstance(v, PartialValue)}
+            actions = list_beginning_actions(system, line)
             for param in (param for action in actions for param in action.params):
                 if param.name in given and is_wide_domain(param.domain):
                     machine.offer(param.type, given[param.name])

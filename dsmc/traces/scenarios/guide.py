@@ -22,6 +22,7 @@ from dsmc.ir.faults import STOPPING
 from dsmc.ir.joining import ends_of
 from dsmc.ir.names import own
 from dsmc.ir.ops import Op
+from dsmc.ir.selections import PartialValue, build_fit
 from dsmc.ir.types import Value
 from dsmc.ir.width import is_wide_domain
 from dsmc.search.api import search
@@ -176,7 +177,7 @@ def _restrict(action: y.Action, line: y.Take) -> y.Action:
         f".{name}": x.Field(message, case, index, of)
         for index, (name, of) in enumerate(message.type.kinds[case].fields)
     }
-    equal = (x.equal(e, x.Lit(wanted[name], e.type)) for name, e in parts.items() if name in wanted)
+    equal = (build_fit(e, wanted[name]) for name, e in parts.items() if name in wanted)
     place = action.body.index(marks[0])
     test = s.Require(conj(x.IsCase(message, case), *equal))
     return replace(action, body=(*action.body[:place], test, *action.body[place:]))
@@ -186,10 +187,10 @@ def _fix(param: y.Param, wanted: dict[str, Value]) -> y.Param:
     """Give a parameter the value of its label. A wide one then needs no unknown."""
     if param.name not in wanted:
         return param
-    local, value = x.Local(param.name, param.type), x.Lit(wanted[param.name], param.type)
-    if not is_wide_domain(param.domain):
-        return replace(param, where=conj(param.where, x.equal(local, value)))
+    local, given = x.Local(param.name, param.type), wanted[param.name]
+    if isinstance(given, PartialValue) or not is_wide_domain(param.domain):
+        return replace(param, where=conj(param.where, build_fit(local, given)))
     low, high = ends_of(param.domain) or (None, None)
     bounds = (apply(Op.LE, low, local), apply(Op.LE, local, high)) if low and high else ()
-    only = x.Make(t.Seq(param.type, 1), (value,))
+    only = x.Make(t.Seq(param.type, 1), (x.Lit(given, param.type),))
     return replace(param, domain=only, where=conj(*bounds, param.where))

@@ -28,6 +28,7 @@ from dsmc.ir.faults import (
     restrict_cut,
 )
 from dsmc.ir.names import SELF
+from dsmc.ir.selections import fits
 from dsmc.ir.simplify import simplify
 from dsmc.ir.types import Value
 from dsmc.traces.record.faulty import fault_in
@@ -115,7 +116,7 @@ def can_be_copied(machine: PythonMachine, state: State, line: y.Take) -> bool:
 
     It then stands for any number of copies: that fault makes them only as they are received.
     """
-    system, wanted = machine.system, dict(line.labels)
+    system = machine.system
     copying = (a for a in system.actions if a.origin.fault == "duplicate" and a.origin.role)
     if not any(_may_commit(system, replace(line, name="duplicate"), a) for a in copying):
         return False
@@ -125,7 +126,7 @@ def can_be_copied(machine: PythonMachine, state: State, line: y.Take) -> bool:
         for name in system.channels
         for event in _list_in_flight(system.variable(name), values[name])
     )
-    return any(wanted.items() <= _message_labels(event).items() for event in events)
+    return any(_has_labels(_message_labels(event), line) for event in events)
 
 
 def _list_in_flight(variable: y.Variable, channel: Value) -> Iterator[Event]:
@@ -213,7 +214,7 @@ def _is_part(system: y.System, event: Event, line: y.Take) -> bool:
             return False
         known = _message_labels(event)
         known[SELF] = known["to"] - _find_role(system, line).first
-        return known["message"] == line.name and wanted.items() <= known.items()
+        return known["message"] == line.name and _has_labels(known, line)
     word = "outage" if event.kind == "outage" else "crash"
     if line.sort != "fault" or line.name not in (word, "fault") or not line.role:
         return False
@@ -282,7 +283,13 @@ def _fits(line: y.Take, step: TracedStep, loosely: bool) -> bool:
     if line.sort == "fault" and wanted.get("cut") and "cut" in known:
         cut = restrict_cut(known["cut"], list_ends(wanted["cut"])) if loosely else known["cut"]
         return ("cut", cut) in line.labels
-    return wanted.items() <= known.items()
+    return _has_labels(known, line)
+
+
+def _has_labels(known: dict[str, Value], line: y.Take) -> bool:
+    return all(
+        name in known and fits(known[name], value) for name, value in dict(line.labels).items()
+    )
 
 
 def _labels(step: TracedStep) -> dict[str, Value]:

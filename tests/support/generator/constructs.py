@@ -429,3 +429,30 @@ def add_detector(draft):
 def add_constant(draft):
     add_member(draft, f"action {draft.name('act')} when @int == LIMIT {{ $step }}")
     draft.relevant_faults.append("misconfigure")
+
+
+@construct(2)
+def add_nested_pattern(draft):
+    """A message with options and tuples, and a receiver that takes them apart."""
+    sender, receiver, kind = draft.choose(draft.roles), draft.choose(draft.roles), draft.name("M")
+    options = draft.choose(("", "", "", " fifo", " counted", " fair"))
+    draft.add(draft.top, f"message {kind}(content: option<(option<0..2>, {sender.name})>){options}")
+    content = (
+        f"if $bool then some((@option, self)) else {draft.choose(('none', 'some((none, self))'))}"
+    )
+    send = f"broadcast {kind}({content}) to {receiver.name}"
+    add_member(
+        draft,
+        f"action {draft.name('tell')} when not @bool {{ @bool := true; {send} }}",
+        role=sender,
+    )
+    add_member(
+        draft,
+        f"on {kind}(some((some(X), _))) {{ @int := X }}",
+        f"on {kind}(some((some(X), Y))) from Y when X > @int {{ @int := X; $step }}",
+        f"on {kind}(some((@option, _))) {{ $step }}",
+        f"on {draft.choose('12')} of {kind}(some((some(X), _))) {{ @int := X }}",
+        f"on {draft.choose('12')} of {kind}(some((some(@int), _))) {{ $step }}",
+        f"process {{ receive {{ {kind}(some((some(X), _))) {{ $step; @int := X }} timeout {{ skip }} }} }}",
+        role=receiver,
+    )

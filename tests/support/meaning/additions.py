@@ -76,11 +76,12 @@ def _list_containing_types(file, name):
 
 
 def _list_complete_matches(file, enum):
-    """Return the matches that name every member of the enum, and have no `else`."""
+    """Return the matches that name every member of the enum at some depth, and have no `else`."""
     members = {member.name.text for member in enum.members}
     found = []
     for match in find_nodes(file, (ast.MatchValue, ast.MatchStatement)):
-        if {getattr(arm.pattern, "name", None) for arm in match.arms} == members:
+        words = {word for arm in match.arms for word in re.findall(r"\w+", arm.pattern.span.text)}
+        if members <= words and not isinstance(match.arms[-1].pattern, ast.ElsePattern):
             found.append(match)
     return found
 
@@ -88,6 +89,8 @@ def _list_complete_matches(file, enum):
 def _cover_new_member(match):
     """Return the edit that gives a match an `else`, or None if there is no value for that arm."""
     last = match.arms[-1]
+    if not all(isinstance(arm.pattern, ast.NamePattern) for arm in match.arms):
+        return None
     if not last.pattern.bound:
         return replace_node(last.pattern, "else")
     if isinstance(match, ast.MatchStatement):

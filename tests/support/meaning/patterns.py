@@ -11,6 +11,7 @@ from pathlib import Path
 
 from dsmc.frontend import prelude
 from dsmc.frontend.syntax import ast
+from dsmc.frontend.syntax.pattern_names import list_pattern_names
 from tests.support.meaning.rewrites import (
     PREFIX,
     PROPERTIES,
@@ -47,7 +48,7 @@ def _list_constant_values(file):
 
 
 def rewrite_match(text, rng):
-    """Replace a `match` by a chain of `if`. One whose arms compare fields is preferred."""
+    """Replace a `match` by a chain of `if`. One whose arms test fields is preferred."""
     file = parse_text(text)
     values = _list_constant_values(file)
     matches = find_nodes(file, ast.MatchValue)
@@ -55,70 +56,86 @@ def rewrite_match(text, rng):
         labelled = {id(one.statement) for one in find_nodes(file, ast.Labelled)}
         matches += [one for one in find_nodes(file, ast.MatchStatement) if id(one) not in labelled]
     rng.shuffle(matches)
-    matches.sort(key=lambda one: all(values.isdisjoint(_list_fields(a.pattern)) for a in one.arms))
-    for match in matches:
-        write = _write_value if isinstance(match, ast.MatchValue) else _write_statement
-        if chain := write(match, values):
-            return edit_text(text, [replace_node(match, chain)])
-    return None
+    matches = [one for one in matches if len(one.arms) > 1]
+    if not matches:
+        return None
+    fields = _list_constructors(file)
+    read = {id(one): [_Arm(arm.pattern, values, fields) for arm in one.arms] for one in matches}
+    match = max(matches, key=lambda one: any(len(arm.tests) > 1 for arm in read[id(one)]))
+    write = _write_value if isinstance(match, ast.MatchValue) else _write_statement
+    return edit_text(text, [replace_node(match, write(match, read[id(match)]))])
 
 
 _SUBJECT = f"{PREFIX}subject"
 
 
-def _list_fields(pattern):
-    return [name.text for name in find_nodes(pattern, ast.Ident)]
+def _list_constructors(file):
+    """Return the declarations of the records, enum members and messages by name."""
+    return {one.name.text: one for one in find_nodes(file, (ast.Record, ast.Variant, ast.Message))}
 
 
-def _list_binders(pattern, values):
-    """Return the name that each field binds, or `_`."""
-    names = _list_fields(pattern)
-    return ["_" if n in values or n in names[:i] else n for i, n in enumerate(names)]
+class _Arm:
+    """The pattern of an arm as comparisons, and the expression that each of its names stands for."""
+
+    def __init__(self, pattern, values, constructors):
+        self._values, self._constructors = values, constructors
+        self.tests, self.bound = [], {}
+        self._read(pattern, _SUBJECT)
+
+    def _read(self, pattern, value):
+        match pattern:
+            case ast.ElsePattern() | ast.Ident("_"):
+                pass
+            case ast.Ident(name) if name not in self._values and name not in self.bound:
+                self.bound[name] = value
+            case ast.Ident(name):
+                self.tests.append(f"{value} == {self.bound.get(name, name)}")
+            case ast.SomethingPattern(content):
+                self.tests.append(f"{value} != none")
+                self._read(content, f"({value}?)")
+            case ast.TuplePattern(items):
+                for index, item in enumerate(items):
+                    self._read(item, f"({value}.{index})")
+            case ast.NamePattern(name, arguments) if arguments or name not in self._values:
+                self._read_fields(name, arguments, value)
+            case _:
+                self.tests.append(f"{value} == {pattern.span.text}")
+
+    def _read_fields(self, name, arguments, value):
+        """Only a `match` reads the case and the fields of a variant, so one of a single level remains."""
+        declared = self._constructors.get(name.rpartition(".")[2])
+        fields = [one.name.text for one in declared.fields] if declared else range(len(arguments))
+        is_record = isinstance(declared, ast.Record)
+        if not is_record:
+            self.tests.append(f"(match {value} {{ {name} => true, else => false }})")
+        for field, argument in zip(fields, arguments, strict=False):
+            if isinstance(argument, ast.NamedArgument):
+                field, argument = argument.name.text, argument.value
+            own = f"{PREFIX}field{len(value)}"
+            head = f"{name}({', '.join(own if one == field else '_' for one in fields)})"
+            read = f"(match {value} {{ {head} => some({own}), else => none }})?"
+            self._read(argument, f"({value}.{field})" if is_record else f"({read})")
+
+    @property
+    def test(self):
+        return " and ".join(self.tests) or "true"
 
 
-def _write_test(pattern, values):
-    names = _list_fields(pattern)
-    if pattern.span.text in ("none", *values):
-        return f"{_SUBJECT} == {pattern.span.text}"
-    if isinstance(pattern, ast.SomethingPattern):
-        return f"{_SUBJECT} == some({names[0]})" if names[0] in values else f"{_SUBJECT} != none"
-    fields, tests = [f"{PREFIX}field{i}" for i in range(len(names))], ["true"]
-    for field, name in zip(fields, names, strict=True):
-        if name != "_":
-            tests.append(f"{field} == {name if name in values else fields[names.index(name)]}")
-    head = f"{pattern.name}({', '.join(fields)})" if fields else pattern.name
-    return f"(match {_SUBJECT} {{ {head} => {' and '.join(tests)}, else => false }})"
-
-
-def _write_value(match, values):
+def _write_value(match, arms):
     chain = None
-    for arm in reversed(match.arms):
-        binders, value = _list_binders(arm.pattern, values), arm.span.text.partition("=>")[2]
-        if set(binders) - {"_"} and isinstance(arm.pattern, ast.SomethingPattern):
-            value = f"let {binders[0]} = {_SUBJECT}?: {value}"
-        elif set(binders) - {"_"}:
-            if chain is None:
-                return None
-            head = f"{arm.pattern.name}({', '.join(binders)})"
-            value = f"match {_SUBJECT} {{ {head} => {value}, else => {chain} }}"
-        if chain is not None:
-            value = f"if {_write_test(arm.pattern, values)} then ({value}) else {chain}"
-        chain = f"({value})"
+    for written, arm in reversed(list(zip(match.arms, arms, strict=True))):
+        lets = "".join(f"let {name} = {value}: " for name, value in arm.bound.items())
+        value = f"({lets}{written.span.text.partition('=>')[2]})"
+        chain = f"(if {arm.test} then {value} else {chain})" if chain else value
     return f"(let {_SUBJECT} = ({match.subject.span.text}): {chain})"
 
 
-def _write_statement(match, values):
+def _write_statement(match, arms):
     chain = None
-    for arm in reversed(match.arms):
-        binders, body = _list_binders(arm.pattern, values), arm.body.span.text
-        if set(binders) - {"_"} and isinstance(arm.pattern, ast.SomethingPattern):
-            body = f"{{ let {binders[0]} = {_SUBJECT}?\n{body[1:]}"
-        elif set(binders) - {"_"}:
-            head = f"{arm.pattern.name}({', '.join(binders)})"
-            body = f"{{ match {_SUBJECT} {{ {head} => {body} else => {{ skip }} }} }}"
-        chain = f"if {_write_test(arm.pattern, values)} {body} else {chain}" if chain else body
-    if len(match.arms) == 1:
-        return None
+    for written, arm in reversed(list(zip(match.arms, arms, strict=True))):
+        lets = "".join(f"let {name} = {value}\n" for name, value in arm.bound.items())
+        body = f"{{ {lets}{written.body.span.text[1:]}"
+        chain = f"if {arm.test} {body} else {chain}" if chain else body
     return f"let {_SUBJECT} = ({match.subject.span.text})\n{chain}"
 
 
@@ -147,7 +164,7 @@ def _list_compared(file, item):
     """Yield each handler or arm of a declaration with each of its arguments that compares."""
     messages = {one.name.text for one in find_nodes(file, ast.Message)}
     variables = [one for one in file.items if isinstance(one, ast.Variable)]
-    values = _list_constant_values(file)
+    values, constructors = _list_constant_values(file), _list_constructors(file)
     values |= {one.name.text for one in (*variables, *find_nodes(item, ast.Variable))}
     receivers = [one for one in find_nodes(item, _RECEIVERS) if one.pattern.message in messages]
     for receiver in receivers:
@@ -155,10 +172,23 @@ def _list_compared(file, item):
         for outer in receivers:
             if outer.span.start < start < outer.span.end:
                 visible.update(list_locals(outer.pattern))
-        for argument in receiver.pattern.arguments:
-            value = argument.value if isinstance(argument, ast.NamedArgument) else argument
-            if not isinstance(value, ast.Name) or value.ident.text in visible - {"_"}:
-                yield receiver, value
+        for value in _list_values(receiver.pattern.arguments, visible - {"_"}, constructors):
+            yield receiver, value
+
+
+def _list_values(arguments, visible, constructors):
+    """Yield the arguments that compare. Of a constructor that binds or has `_`, those inside it."""
+    for argument in arguments:
+        value = argument.value if isinstance(argument, ast.NamedArgument) else argument
+        match value:
+            case ast.Call(callee) if callee.span.text.rpartition(".")[2] not in constructors:
+                yield value
+            case _ if visible.issuperset(name.text for name in list_pattern_names(value)):
+                yield value
+            case ast.Something(content):
+                yield from _list_values((content,), visible, constructors)
+            case ast.TupleValue(inner) | ast.Call(_, inner):
+                yield from _list_values(inner, visible, constructors)
 
 
 # ------------------------------------------------------------------ the library's names

@@ -9,6 +9,7 @@ from itertools import count
 from dsmc.base.source import Source
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.parser import parse
+from dsmc.frontend.syntax.pattern_names import list_pattern_names
 from dsmc.frontend.typecheck.traffic import children, inside
 
 #: Every name that a rewrite declares starts with this.
@@ -27,7 +28,6 @@ _NAMING = (
     ast.Pick,
     ast.ForStatement,
     ast.Param,
-    ast.SomethingPattern,
 )
 _CODE = (
     ast.Action,
@@ -182,11 +182,14 @@ def rename_locals(text, rng):
 def list_locals(code):
     for node in inside(code):
         match node:
-            case ast.Binder(names) | ast.Let(names) | ast.NamePattern(_, names):
+            case ast.Binder(names):
                 yield from (name.text for name in names)
-            case ast.Pattern(_, arguments):
-                names = (one.ident.text for one in arguments if isinstance(one, ast.Name))
-                yield from (name for name in names if name[0].islower())
+            case ast.Let():
+                yield from (name.text for name in list_pattern_names(node))
+            case ast.Arm(pattern) | ast.StatementArm(pattern):
+                yield from (name.text for name in list_pattern_names(pattern))
+            case ast.Pattern():
+                yield from (n.text for n in list_pattern_names(node) if n.text[0].islower())
             case _ if isinstance(node, _NAMING):
                 yield node.name.text
 

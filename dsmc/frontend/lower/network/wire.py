@@ -6,7 +6,7 @@ from collections.abc import Iterator, Mapping
 from typing import Protocol
 
 from dsmc.base.aliases import forward
-from dsmc.frontend.lower.patterns import protect
+from dsmc.frontend.lower.patterns import has_parts, list_parts, protect
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
@@ -73,10 +73,10 @@ def matches(pattern: Pattern, fields: tuple[x.Expr, ...], sender: x.Expr) -> x.E
     """Does a message fit a pattern, as far as the node alone can say? See `guarded`. The sender is known
     under the pattern's name for it.
     """
-    asked = [(f, v) for f, v in zip(fields, pattern.equal, strict=True) if v and not _is_late(v)]
-    parts = [compare(field, value) for field, value in asked]
+    pairs = zip(list_parts(pattern, fields), pattern.equal, strict=True)
+    parts = [compare(part, value) for part, value in pairs if value and not _is_late(value)]
     senders = x.TRUE if _has_late_senders(pattern) else pattern.senders
-    return conj(*parts, x.substitute(senders, {pattern.sender: sender}))
+    return conj(has_parts(pattern, fields), *parts, x.substitute(senders, {pattern.sender: sender}))
 
 
 def guarded(
@@ -86,12 +86,15 @@ def guarded(
     another for each thread, or be there only where the guard is true. What is `known` by a name is put in.
     """
     assert step.receive is not None
-    asked = [(f, v) for f, v in zip(fields, step.receive.equal, strict=True) if v and _is_late(v)]
+    pairs = zip(list_parts(step.receive, fields), step.receive.equal, strict=True)
+    asked = [(part, value) for part, value in pairs if value and _is_late(value)]
     late = [compare(field, x.substitute(value, known or {})) for field, value in asked]
     if _has_late_senders(step.receive):
         late.insert(0, x.substitute(step.receive.senders, known or {}))
     guard = x.substitute(step.guard, known or {})
-    return protect(late, guard) if late else conj(*x.conjuncts(guard))
+    return (
+        protect(late, guard, has_parts(step.receive, fields)) if late else conj(*x.conjuncts(guard))
+    )
 
 
 def _has_late_senders(pattern: Pattern) -> bool:
@@ -110,7 +113,7 @@ def bound_names(
     pattern: Pattern, fields: tuple[x.Expr, ...], sender: x.Expr
 ) -> tuple[tuple[str, x.Expr], ...]:
     """The names that a pattern binds to parts of a message."""
-    values = zip(pattern.bound, fields, strict=True)
+    values = zip(pattern.bound, list_parts(pattern, fields), strict=True)
     found = [(name[0], field) for name, field in values if name is not None]
     return ((pattern.sender, narrowed(sender, pattern.sender_type)), *found)
 

@@ -166,7 +166,9 @@ class _Updates:
             carriers = set()
             for pattern in receiver.patterns:
                 if pattern.kind in list_kinds(send.message):
-                    values = fields or (send.message,) * len(pattern.bound)
+                    values = (send.message,) * len(pattern.bound)
+                    if fields:
+                        values = (*fields, *(fields[part.field] for part in pattern.nested))
                     pairs = zip(pattern.bound, values, strict=True)
                     carriers |= {b[0] for b, value in pairs if b and self._is_state(sources, value)}
             if self._answers_with_update(receiver, send, carriers):

@@ -14,6 +14,7 @@ from dsmc.frontend.typecheck.expansion.namespaces import PER_NODE, SHARED, Names
 from dsmc.frontend.typecheck.expansion.networks import assign_network, find_network
 from dsmc.frontend.typecheck.expansion.renaming import Renamer
 from dsmc.frontend.typecheck.expansion.threads import calls
+from dsmc.ir import names as ir_names
 from dsmc.ir.names import ON_START, numbered
 
 _JOINT = ast.Const | ast.Variable | ast.Function
@@ -253,15 +254,22 @@ class RoleExpander:
                 )
             return default.at(callback.span)
         arguments = handler.pattern.arguments or (ast.Name(ast.Ident("_")),) * len(parameters)
-        names = [argument.ident for argument in arguments if isinstance(argument, ast.Name)]
-        if not len(names) == len(arguments) == len(parameters) or handler.sender or handler.when:
+        parts = [part for part in map(_read_names, arguments) if part]
+        if not len(parts) == len(arguments) == len(parameters) or handler.sender or handler.when:
             message = "a callback's handler names each parameter, and has no `from` or `when`"
-            help = f"write `{form}`, and test the values with `if`"
+            help = f"write `{form}`, and test the values with `if` or `match`"
             self._problems.add("D214", handler.pattern.span, message, help=help)
             return default.at(callback.span)
-        renamed = (replace(p, name=user.rewrite(n)) for p, n in zip(parameters, names, strict=True))
+        renamed, lets = [], []
+        for parameter, part in zip(parameters, user.rewrite(tuple(parts)), strict=True):
+            if isinstance(part, ast.TuplePattern):
+                whole = ast.Ident(ir_names.own(parameter.name.span.text)).at(part.span)
+                lets.append(ast.Let(part.items, ast.Name(whole).at(part.span)).at(part.span))
+                part = whole
+            renamed.append(replace(parameter, name=part))
         name = ast.Ident(name.text).at(handler.pattern.span)
         body, threads = user.rewrite((handler.body, handler.threads))
+        body = replace(body, items=(*lets, *body.items))
         made = ast.Procedure(name, tuple(renamed), body, callback.result, threads=threads)
         return replace(made, is_handler=True).at(handler.span)
 
@@ -335,3 +343,14 @@ def _merge_starts(members: list[Any]) -> tuple[Any, ...]:
         calls.append(guarded or call)
     merged = ast.Hook("start", None, ast.Block(tuple(calls))).at(hooks[-1].span)
     return (*(m for m in members if m not in hooks), *procedures, merged)
+
+
+def _read_names(argument: Node) -> ast.Ident | ast.TuplePattern | None:
+    """Return a name or a tuple of names as the pattern of a `let`; None for any other argument."""
+    match argument:
+        case ast.Name(name):
+            return name
+        case ast.TupleValue(items):
+            parts = tuple(part for part in map(_read_names, items) if part)
+            return ast.TuplePattern(parts).at(argument.span) if len(parts) == len(items) else None
+    return None

@@ -35,6 +35,7 @@ _VALUES = kinds(_TYPES | _STATE | ast.Const | ast.Message | ast.Variant | ast.Hi
 _FUNCTIONS = kinds(ast.Function)
 _PROCEDURES = kinds(ast.Procedure | ast.Callback | ast.Function)
 _MESSAGES, _HANDLED = kinds(ast.Message), kinds(ast.Message | ast.Callback)
+_CONSTRUCTORS = kinds(ast.Message | ast.Variant | ast.Record)
 _STEPS = kinds(ast.Action | ast.Timeout | ast.Role | ast.Message)
 _FAULT_TARGETS = kinds(
     ast.Role | ast.Message | ast.Labelled | ast.Const | ast.Action | ast.Timeout | ast.Use
@@ -216,7 +217,7 @@ class Renamer:
             case ast.Pattern(message):
                 return {"message": self._look_up(message, span, _MESSAGES)}
             case ast.NamePattern(name):
-                return {"name": self._look_up(name, span, kinds(ast.Message | ast.Variant))}
+                return {"name": self._look_up(name, span, _CONSTRUCTORS)}
             case ast.Emit(event):
                 return {"event": self._qualify(event, kinds(ast.EventDeclaration))}
             case ast.Describe() if self.space.component:

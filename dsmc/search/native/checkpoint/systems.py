@@ -13,12 +13,12 @@ from typing import Any
 
 from dsmc.base.frozen import Frozen
 from dsmc.base.limits import poll
-from dsmc.ir import expr, history, ops, stmt, system, temporal, types
+from dsmc.ir import expr, history, ops, selections, stmt, system, temporal, types
 from dsmc.reduce.partial_order import sets
 from dsmc.reduce.symmetry import permute
 from dsmc.search.native.checkpoint.identity import hash_text
 
-_MODULES = (expr, history, ops, stmt, system, temporal, types, sets, permute)
+_MODULES = (expr, history, ops, selections, stmt, system, temporal, types, sets, permute)
 #: The fields that no search reads: they serve reports, traces and the analyses behind reductions.
 DESCRIPTIVE = frozenset(
     {"doc", "shown", "file", "text", "message", "component", "is_deadline", "is_hidden", "events"}

@@ -1,0 +1,212 @@
+"""Takes values apart by the constructors in a pattern: options, tuples, variants, messages and records.
+
+The arms of `match` have a syntax of their own. All other patterns are parsed as expressions, in which
+a constructor is an ordinary value unless it contains `_` or a name that binds.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from typing import Any, TypeAlias
+
+from dsmc.base.diagnostics import did_you_mean
+from dsmc.base.frozen import Frozen, Node
+from dsmc.base.source import Span
+from dsmc.frontend.syntax import ast
+from dsmc.frontend.typecheck import functions, members
+from dsmc.frontend.typecheck.scope import Env, Scope
+from dsmc.ir import types as t
+from dsmc.ir.names import written
+from dsmc.ir.selections import Selection
+from dsmc.ir.types import Type
+
+#: The name of the only case of a tuple.
+TUPLE = ""
+_DEFAULT_ARM = "write `else` for all other cases"
+
+#: Tells whether a name matches any value of a type.
+IsOpen: TypeAlias = Callable[[ast.Ident, Type], bool]
+
+
+class Constructor(Frozen):
+    """A case as a pattern writes it, with the patterns of its fields."""
+
+    name: str
+    arguments: tuple[Node, ...]
+    span: Span
+
+
+class Case(Frozen):
+    """A case of a type, with the names and types of its fields."""
+
+    name: str
+    fields: tuple[tuple[str, Type], ...] = ()
+
+
+class Leaf(Frozen):
+    """A name or a value in a pattern, with the type of the part that it matches and the way to it."""
+
+    written: ast.Expr
+    type: Type
+    path: tuple[Selection, ...]
+
+    @property
+    def is_wildcard(self) -> bool:
+        """Whether it is `_`."""
+        return self.written == ast.Name(ast.Ident("_"))
+
+
+def list_cases(of: Type) -> list[Case]:
+    """Return the cases that a pattern can name. Most types have none."""
+    match of:
+        case t.Enum(_, names):
+            return [Case(name) for name in names]
+        case t.Record() if not t.element_of(of):  # a large set is stored as a record
+            return [Case(of.generic or of.name, of.fields)]
+        case t.Option() | t.Tuple() | t.Message():
+            return [Case(name, fields) for name, fields in t.cases(of)]
+    return []
+
+
+def find_case(name: str, of: Type) -> int | None:
+    """Return the number of the case with a name, which may be qualified by its enum."""
+    names = [case.name for case in list_cases(of)]
+    qualifier, _, member = name.rpartition(".")
+    enum = of.name if isinstance(of, t.Enum | t.Message) else ""
+    if name not in names and enum and drop_qualifier(qualifier) == drop_qualifier(enum):
+        names, name = [*map(drop_qualifier, names)], member
+    return names.index(name) if name in names else None
+
+
+def drop_qualifier(name: str) -> str:
+    """Return a name without the import, instance or enum before it."""
+    return written(name).rpartition(".")[2]
+
+
+def check(scope: Scope, found: Constructor, of: Type) -> tuple[int, list[Node]] | None:
+    """Return the constructor's case and a pattern for each field, or None after an error.
+
+    A constructor without arguments gets no patterns, and matches whatever its fields hold.
+    """
+    number = find_case(found.name, of)
+    if number is None:
+        _report_wrong_case(scope, found, of)
+        return None
+    fields = [name for name, _ in list_cases(of)[number].fields]
+    given = _order(found, fields)
+    if given is None:
+        _report_wrong_fields(scope, found, fields, of)
+        return None
+    return number, given
+
+
+def _order(found: Constructor, fields: list[str]) -> list[Node] | None:
+    """Return the arguments in the order of the fields; None unless each field has exactly one."""
+    if not found.arguments:
+        return []
+    given: dict[str, Node] = {}
+    for field, argument in zip(fields, found.arguments, strict=False):
+        if isinstance(argument, ast.NamedArgument):
+            given[argument.name.text] = argument.value
+        else:
+            given[field] = argument
+    is_complete = len(found.arguments) == len(fields) and set(given) == set(fields)
+    return [given[field] for field in fields] if is_complete else None
+
+
+def _report_wrong_case(scope: Scope, found: Constructor, of: Type) -> None:
+    name, known = found.name, [case.name for case in list_cases(of)]
+    if isinstance(of, t.Unknown):
+        return
+    if isinstance(of, t.Message) and name not in (TUPLE, "some", "none"):
+        what = "message" if of == scope.message_type() else f"variant of `{t.show(of)}`"
+        scope.unknown(name, found.span, what, known)
+        return
+    if name in ("_", "default", "otherwise"):
+        help = _DEFAULT_ARM
+    elif isinstance(of, t.Option) and find_case(name, of.of) is not None:
+        help = f"write `some({found.span.text})`"
+    elif isinstance(of, t.Tuple):
+        help = f"write a pattern for each component: `({', '.join('_' * len(of.items))})`"
+    elif known:
+        help = did_you_mean(name, known) or f"its cases are {', '.join(known)}"
+    else:
+        help = "write a value, `_`, or a name to bind"
+    message = f"`{name or found.span.text}` is not a case of `{t.show(of)}`"
+    scope.problems.add("D313", found.span, message, help=help)
+
+
+def _report_wrong_fields(scope: Scope, found: Constructor, fields: list[str], of: Type) -> None:
+    plural = "s" * (len(fields) != 1)
+    if found.name == TUPLE:
+        message = f"`{t.show(of)}` has {len(fields)} component{plural}"
+        help = "use `_` to ignore a component"
+    else:
+        message = f"`{found.name}` has {len(fields)} field{plural}"
+        full = f"write `{found.name}({', '.join(fields)})`, with `_` for a field to ignore"
+        help = full if fields else f"write `{found.name}`"
+    scope.problems.add("D311", found.span, message, help=help)
+
+
+# ---------------------------------------------------------------- patterns that are expressions
+
+
+def _is_wildcard(name: ast.Ident, _: Type) -> bool:
+    """Is the name `_`? In a pattern that cannot bind, no other name matches every value."""
+    return name.text == "_"
+
+
+def list_leaves(
+    scope: Scope, pattern: ast.Expr, of: Type, env: Env, is_open: IsOpen = _is_wildcard
+) -> Iterator[Leaf]:
+    """Yield the open names of a pattern and the largest values around them, from left to right.
+
+    After an error, the leaves of the wrong constructor have an unknown type.
+    """
+
+    def has_open_name(part: Node, of: Type) -> bool:
+        if isinstance(part, ast.Name):
+            return is_open(part.ident, of)
+        found = _read_expression(scope, part, of, env)
+        return found is not None and any(has_open_name(*one) for one in _pair(found, of))
+
+    def visit(part: ast.Expr, of: Type, path: tuple[Selection, ...]) -> Iterator[Leaf]:
+        found = _read_expression(scope, part, of, env)
+        if found is None or not has_open_name(part, of):
+            yield Leaf(part, of, path)
+            return
+        case, _ = check(scope, found, of) or (0, None)
+        for index, (inner, inner_type) in enumerate(_pair(found, of)):
+            yield from visit(inner, inner_type, (*path, Selection(case, index)))
+
+    return visit(pattern, of, ())
+
+
+def _read_expression(scope: Scope, e: Node, of: Type, env: Env) -> Constructor | None:
+    """Return the constructor that an expression applies, if it is no call of a function."""
+    match e:
+        case ast.Something(content):
+            return Constructor("some", (content,), e.span)
+        case ast.TupleValue(items):
+            return Constructor(TUPLE, items, e.span)
+        case ast.Call(ast.Member(ast.Name(enum) as owner, member), arguments):
+            if members.find_enum(scope, owner, env):
+                return Constructor(f"{enum.text}.{drop_qualifier(member.text)}", arguments, e.span)
+        case ast.Call(ast.Name(ast.Ident(name)), arguments):
+            node = scope.declared[name].node if name in scope.declared else None
+            is_declared = name in scope.members or isinstance(node, ast.Message | ast.Record)
+            is_case = find_case(name, of) is not None
+            if is_case or (is_declared and not functions.candidates(scope, name, env)):
+                return Constructor(name, arguments, e.span)
+    return None
+
+
+def _pair(found: Constructor, of: Type) -> list[tuple[ast.Expr, Type]]:
+    """Return each argument with the type of its field, which is unknown if they do not fit."""
+    number = find_case(found.name, of)
+    fields = () if number is None else list_cases(of)[number].fields
+    given: list[Any] | None = _order(found, [name for name, _ in fields])
+    if given is None:
+        given = [a.value if isinstance(a, ast.NamedArgument) else a for a in found.arguments]
+        return [(argument, t.UNKNOWN) for argument in given]
+    return [(argument, of) for argument, (_, of) in zip(given, fields, strict=False)]

@@ -1,0 +1,65 @@
+"""Paths to the parts of a value, as a nested pattern names them."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+
+from dsmc.base.frozen import Frozen
+from dsmc.ir import expr as x
+from dsmc.ir import types as t
+
+
+class Selection(Frozen):
+    """One step into an option, tuple, record or variant: the case that it must have, and a field of it."""
+
+    case: int
+    index: int
+
+
+def select_part(value: x.Expr, path: Sequence[Selection]) -> x.Expr:
+    """Return the part at the end of a path. It is a range error unless `has_cases` is true."""
+    for step in path:
+        assert isinstance(value.type, t.VARIANTS)
+        of = t.field_types(value.type, step.case)[step.index]
+        value = x.Field(value, step.case, step.index, of)
+    return value
+
+
+def has_cases(paths: Iterable[tuple[x.Expr, Sequence[Selection]]]) -> x.Expr:
+    """Return the condition that each value has the cases along its path. Outer cases are tested first."""
+    tests: list[x.Expr] = []
+    for value, path in paths:
+        for depth, step in enumerate(path):
+            outer = select_part(value, path[:depth])
+            if isinstance(outer.type, t.Option | t.Message):
+                tests.append(x.IsCase(outer, step.case))
+    return x.conjunction(list(dict.fromkeys(tests)))
+
+
+class PartialValue(Frozen):
+    """A constant with `_` inside: each part at the end of a path, or None where any value fits."""
+
+    parts: tuple[tuple[tuple[Selection, ...], t.Value | None], ...]
+
+
+def fits(value: t.Value, wanted: t.Value | PartialValue) -> bool:
+    """Does a value equal a constant, apart from the `_` in it?"""
+    if not isinstance(wanted, PartialValue):
+        return bool(value == wanted)
+    for path, expected in wanted.parts:
+        part = value
+        for step in path:
+            if part[0] != step.case:
+                return False
+            part = part[1 + step.index]
+        if expected is not None and part != expected:
+            return False
+    return True
+
+
+def build_fit(e: x.Expr, wanted: t.Value | PartialValue) -> x.Expr:
+    """Return the condition that the value of an expression `fits`."""
+    parts = wanted.parts if isinstance(wanted, PartialValue) else (((), wanted),)
+    given = ((select_part(e, path), value) for path, value in parts if value is not None)
+    equal = (x.equal(part, x.Lit(value, part.type)) for part, value in given)
+    return x.conjunction([has_cases((e, path) for path, _ in parts), *equal])

@@ -1,0 +1,366 @@
+"""Constructors and tuples at any depth, in every construct that has a pattern."""
+
+from itertools import product
+from random import Random
+
+import pytest
+
+from dsmc.checker.api import compile_job, load
+from dsmc.checker.run.corrections import list_corrections
+from dsmc.frontend.hints import suggest_bindings
+from dsmc.frontend.project import Overrides, jobs_in
+from dsmc.frontend.syntax.format import format_source
+from dsmc.frontend.typecheck.program import check_spec
+from tests.support.common import words
+from tests.support.meaning.compare import compare
+from tests.support.meaning.sample import open_text
+
+pytestmark = pytest.mark.verdicts
+
+TYPES = """
+enum Answer { yes, nope }
+enum Result { ok(v: 0..2), failed(why: Answer), busy }
+record Span { low: 0..2, high: option<0..2> }
+symbols Colour[2]
+const K = 1
+"""
+
+
+def list_problems(tmp_path, text):
+    (tmp_path / "main.dsm").write_text(text)
+    job = jobs_in(tmp_path / "main.dsm", Overrides())[0]
+    found = check_spec(job.files, job.instance)
+    return [*suggest_bindings(found.problems, job.files), *found.ambiguities]
+
+
+def assert_agrees(text):
+    with open_text(text) as sample:
+        outcome = compare(sample, 2_000)
+    assert outcome.agrees, outcome
+    assert not outcome.skipped
+
+
+# ---------------------------------------------------------------- match and let
+
+
+@pytest.mark.parametrize(
+    ("of", "pattern", "meaning"),
+    [
+        ("option<Result>", "some(ok(v))", "exists n in 0..2: a == some(ok(n))"),
+        ("option<Result>", "some(ok(K))", "a == some(ok(1))"),
+        ("option<Result>", "some(Result.ok(v: 2))", "a == some(ok(2))"),
+        ("option<Result>", "some(failed(nope))", "a == some(failed(nope))"),
+        ("option<Result>", "some(Result.busy)", "a == some(busy)"),
+        ("option<option<bool>>", "some(none)", "a == some(none)"),
+        ("option<option<bool>>", "some(some(false))", "a == some(some(false))"),
+        ("option<Colour>", "some(Colour.2)", "a == some(Colour.2)"),
+        ("Signed", "(-1, 7)", "false"),
+        ("Signed", "(-1, _)", "a.0 == -1"),
+        ("Both", "(some(n), ok(n))", "a.0 != none and a.1 == ok(a.0?)"),
+        ("Span", "Span(high: some(n), low: n)", "a.high == some(a.low)"),
+    ],
+)
+def test_an_arm_means_its_comparisons(checked, of, pattern, meaning):
+    text = f"""{TYPES}
+    type Signed = (-1..1, 0..1)
+    type Both = (option<0..2>, Result)
+    var a: {of} in {of}
+    var taken: option<bool> = none
+    action test when taken == none {{
+      match a {{ {pattern} => {{ taken := some(true) }} else => {{ taken := some(false) }} }}
+    }}
+    invariant value {{ (match a {{ {pattern} => true, else => false }}) iff ({meaning}) }}
+    invariant statement {{ taken != none implies (taken? iff ({meaning})) }}
+    """
+    assert words(checked(text)) == {"value": "holds", "statement": "holds"}
+    assert_agrees(text)
+
+
+def test_a_subject_with_calls_is_evaluated_once_and_in_order(checked):
+    text = """
+    var calls: 0..3 = 0
+    var got: 0..3 = 0
+    proc take(): option<0..3> { calls += 1; return some(calls) }
+    action go when calls == 0 {
+      match (take(), take()) {
+        (none, _) => { skip }
+        (some(2), _) => { skip }
+        (some(1), some(n)) => { got := n }
+        else => { skip }
+      }
+    }
+    invariant twice { (calls, got) in {(0, 0), (2, 2)} }
+    reachable done { got == 2 }
+    """
+    assert words(checked(text)) == {"twice": "holds", "done": "reachable"}
+
+
+def test_let_and_a_callback_take_tuples_apart(checked):
+    text = """
+    import "std/rpc.dsm"
+    use rpc: RemoteCall<Client, Server, (0..2, (bool, 0..2)), (0..2, (0..2, bool))>
+    role Client {
+      var got: 0..2 = 0
+      process {
+        match rpc.call(Server, (1, (true, 2))) {
+          some(answer) => { let (_, (n, _)) = answer; let (_, m) = (0, n); got := m }
+          none => { skip }
+        }
+      }
+    }
+    role Server { on rpc.serve(_, (a, (flag, b))) { return (a, (b, flag)) } }
+    reachable answered { Client.got == 2 }
+    """
+    assert words(checked(text))["answered"] == "reachable"
+    assert_agrees(text)
+
+
+# ---------------------------------------------------------------- missing and unreachable arms
+
+
+@pytest.mark.parametrize(
+    ("of", "arms", "expected"),
+    [
+        ("option<Result>", "some(ok(_)); some(failed(_)); some(busy); none", ""),
+        ("option<Result>", "some(ok(_)); some(busy); none", "D313 `some(failed(_))`"),
+        (
+            "option<Result>",
+            "some(ok(_)); some(failed(yes)); some(busy)",
+            "D313 `none`, `some(failed(nope))`",
+        ),
+        ("option<Answer>", "some(yes); some(nope); none", ""),
+        ("option<Answer>", "some(yes); some(nope); none; else", ""),
+        ("(Answer, bool)", "(yes, _); (_, true)", "D313 `(nope, false)`"),
+        ("(Answer, bool)", "(yes, _); (_, true); (nope, false)", ""),
+        ("(Answer, bool)", "(yes, _); (nope, _); (_, true)", "D314 an earlier arm"),
+        ("(Answer, bool)", "(_, true); (_, false); else", "D314 an earlier arm"),
+        ("(Answer, Answer)", "(b, b); (yes, nope); (nope, yes)", "D313 `(yes, yes)`"),
+        ("option<0..1>", "some(0); some(1); none", "D313 `some`"),
+        ("option<0..1>", "some(0); some(0); else", "D314 an earlier arm"),
+        ("option<Result>", "some(ok(K)); some(ok(1)); else", ""),
+        ("option<Result>", "some(ok(_)); some(ok(K)); else", "D314 an earlier arm"),
+        ("option<Result>", "ok(v); else", "D313 write `some(ok(v))`"),
+        ("option<Result>", "some(okay(v)); else", "D201 did you mean `ok`?"),
+        ("option<Result>", "some(ok(v, w)); else", "D311 `ok` has 1 field"),
+        ("option<Result>", "some(ok(w: _)); else", "D311 write `ok(v)`"),
+        ("option<Result>", "some(ok(some(v))); else", "D313 `some` is not a case of `0..2`"),
+        ("option<Result>", "some((v, w)); else", "D313 `(v, w)` is not a case of `Result`"),
+        ("(Answer, bool)", "(_, _, _); else", "D311 has 2 components"),
+        ("(Answer, bool)", "some(v); else", "D313 `(_, _)`"),
+        ("(Answer, bool)", "(a, _)", "D203 `a` shadows"),
+        ("(Answer, bool)", "(nopes, true); else", "D828 resembles a case of `Answer`"),
+    ],
+)
+def test_the_arms_are_checked(tmp_path, of, arms, expected):
+    body = ", ".join(f"{arm} => 0" for arm in arms.split("; "))
+    found = list_problems(tmp_path, f"{TYPES}fun f(a: {of}): 0..1 = match a {{ {body} }}")
+    code, _, text = expected.partition(" ")
+    assert [problem.code for problem in found] == ([code] if code else [])
+    assert all(text in f"{problem.message} {problem.help}" for problem in found)
+
+
+def test_missing_and_unreachable_arms_agree_with_enumeration(tmp_path):
+    truths = {"true": {True}, "false": {False}, "_": {True, False}}
+    options = {f"some({text})": values for text, values in truths.items()}
+    options |= {"none": {None}, "_": {None, True, False}}
+    columns, rng = (options, truths, options), Random(0)
+    lines, expected = [], []
+    for line in range(1, 151):
+        arms = [
+            [rng.choice([*column, "_"]) for column in columns] for _ in range(rng.randint(1, 7))
+        ]
+        left = set(product(*(column["_"] for column in columns)))
+        for arm in arms:
+            taken = set(product(*(column[text] for column, text in zip(columns, arm, strict=True))))
+            expected += [(line, "D314")] * left.isdisjoint(taken)
+            left -= taken
+        expected += [(line, "D313")] * bool(left)
+        body = ", ".join(f"({', '.join(arm)}) => 0" for arm in arms)
+        lines.append(
+            f"fun f{line}(a: (option<bool>, bool, option<bool>)): 0..1 = match a {{ {body} }}"
+        )
+    found = list_problems(tmp_path, "\n".join(lines))
+    places = [(one.span.source.position(one.span.start)[0], one.code) for one in found]
+    assert sorted(places) == sorted(expected)
+
+
+# ---------------------------------------------------------------- messages
+
+VERDICTS = {"no_deadlock": "holds", "only_two": "holds", "two": "reachable"}
+SENDER = f"""{TYPES}
+message M(result: option<Result>, tag: (0..2, bool)) OPTIONS
+role S {{
+  on start {{
+    pick result in {{none, some(busy), some(ok(1)), some(ok(2))}}
+    send M(result, (2, true)) to R.1
+  }}
+}}
+no deadlock
+final {{ true }}
+invariant only_two {{ R.1.got in {{0, 2}} }}
+reachable two {{ R.1.got == 2 }}
+"""
+
+
+@pytest.mark.parametrize("options", ["", "fifo", "synchronous", "fair", "counted"])
+@pytest.mark.parametrize(
+    "code",
+    [
+        "on M(some(ok(v)), (v, _)) { got := v }",
+        "on M(some(ok(v)), _) when v > 1 { got := v }",
+        "on M(tag: (n, _), result: some(ok(wanted))) { got := n }",
+        "on 1 of M(some(ok(v)), (v, true)) { got := v }",
+        "process { receive { M(some(ok(v)), (v, _)) { skip; got := v } } }",
+        "process { receive 1 of M(some(ok(v)), (v, _)) { got := v } }",
+    ],
+)
+@pytest.mark.sampled
+def test_a_message_pattern_nests(checked, code, options):
+    text = SENDER.replace("OPTIONS", options)
+    text += f"role R {{ var got: 0..2 = 0; var wanted: 0..2 = 2; {code} }}"
+    assert words(checked(text)) == VERDICTS
+    assert_agrees(text)
+
+
+def test_mutate_ignores_the_guard_but_not_the_pattern(checked):
+    text = SENDER.replace("OPTIONS", "") + "faults { mutate M at most 1 }\n"
+    text += "role R { var got: 0..2 = 0; on M(some(ok(v)), (v, _)) when false { got := v } }"
+    assert words(checked(text)) == VERDICTS
+
+
+def test_a_quorum_agrees_in_a_nested_name_and_drops_stale_votes():
+    assert_agrees("""
+    message Vote(ballot: option<(0..1, 0..1, bool)>)
+    role S[2] { on start { pick b in 0..1; pick v in 0..1; send Vote(some((b, v, true))) to R.1 } }
+    role R {
+      var round: 0..1 = 0
+      var chosen: option<(0..1, 0..1)> = none
+      action advance when round == 0 { round := 1 }
+      on 2 of Vote(some((round, v, _))) { chosen := some((round, v)) }
+    }
+    reachable late { R.1.chosen == some((1, 1)) }
+    """)
+
+
+def test_a_handler_counts_a_message_whose_fields_it_names_like_the_quorum(checked, spec):
+    text = """
+    message M(a: 0..1, b: 0..1) counted
+    role S { on start { send M(0, 1) to R.1 } }
+    role R {
+      var counted: bool = false
+      on M(w, v) { skip }
+      on 1 of M(v, 1) { counted := true }
+    }
+    quiescent done { R.1.counted }
+    """
+    assert words(checked(text)) == {"done": "holds"}
+    for handler, expected in (("M(w, v)", ["counted-field-names"]), ("M(w, u)", [])):
+        (job,) = load(spec(text.replace("M(w, v)", handler)))
+        assert [one.name for one in list_corrections(job, compile_job(job))] == expected
+
+
+@pytest.mark.parametrize(
+    ("pattern", "code"),
+    [
+        ("ok(v)", "D313"),
+        ("some(ok(v, _))", "D311"),
+        ("some(ok(V))", "D201"),
+        ("some((v, _))", "D313"),
+    ],
+)
+def test_a_wrong_message_pattern_has_one_error(tmp_path, pattern, code):
+    use = "let w = v" * ("v" in pattern)
+    text = f"{TYPES}message M(r: option<Result>)\nrole R {{ on M({pattern}) {{ {use} }} }}"
+    assert [problem.code for problem in list_problems(tmp_path, text)] == [code]
+
+
+def test_properties_and_scenarios_take_wildcards_at_any_depth(checked):
+    text = f"""{TYPES}
+    message M(result: option<Result>)
+    role S {{
+      var sent: option<Result> = none
+      action tell(r in {{some(busy), some(ok(1)), some(ok(2))}}) when sent == none {{
+        sent := r
+        send M(r) to R.1
+      }}
+    }}
+    role R {{ on M(_) {{ skip }} }}
+    faults {{ lose at most 1 }}
+    invariant pending {{ M(some(ok(_))) in network iff network.len == 1 and S.sent != some(busy) }}
+    invariant offered {{ enabled(S.tell(some(ok(_)))) iff S.sent == none }}
+    invariant withheld {{ not enabled(S.tell(some(failed(_)))) }}
+    scenario received {{ S.1.tell(some(ok(_))); R.1 on M(some(ok(_))); expect S.sent == some(ok(2)) }}
+    scenario lost {{ S.1.tell(some(_)); lose M(some(ok(_))) }}
+    scenario other_case impossible {{ S.1.tell(some(busy)); R.1 on M(some(ok(_))) }}
+    scenario other_action impossible {{ S.1.tell(some(failed(_))) }}
+    """
+    found = words(checked(text))
+    assert (found.pop("received"), found.pop("lost")) == ("possible", "possible")
+    assert set(found.values()) == {"holds"}
+    assert_agrees(text)
+
+
+def test_patterns_name_the_cases_of_an_import(tmp_path):
+    library = f"""{TYPES}
+    fun low(a: (option<Result>, Span)): 0..2 = match a {{
+      (some(Result.ok(K)), Span(low: n, high: _)) => n
+      (some(failed(Answer.yes)), _) => 2
+      else => 0
+    }}
+    """
+    (tmp_path / "library.dsm").write_text(library)
+    text = """
+    import "library.dsm" as lib
+    enum Own { ok, yes }
+    message M(r: option<lib.Result>)
+    role R { on M(some(lib.ok(v))) { assert v > 0 }; on M(some(lib.Result.failed(_))) { skip } }
+    fun f(a: option<lib.Result>): 0..2 = match a {
+      some(lib.ok(lib.K)) => 1
+      some(lib.Result.ok(n)) => n
+      some(lib.failed(lib.yes)) => 0
+      some(lib.failed(lib.Answer.nope)) => 0
+      some(lib.busy) => 0
+      none => 0
+    }
+    """
+    assert list_problems(tmp_path, text) == []
+
+
+# ---------------------------------------------------------------- tools
+
+
+def test_the_formatter_lays_out_nested_patterns():
+    text = "action a {\nlet(b,( c,_ ))=d\nmatch(b,c){(some( ok(v:-1) ),_)=>{skip}(none,true)=>{skip}}\n}\n"
+    assert format_source("a.dsm", text).splitlines()[1:3] == [
+        "  let (b, (c, _)) = d",
+        "  match (b, c) { (some(ok(v: -1)), _) => { skip } (none, true) => { skip } }",
+    ]
+
+
+@pytest.mark.parametrize(
+    ("code", "where"),
+    [
+        ("atomic { let v = 1 }", "an `atomic` block"),
+        ("if n == 0 { if true { var v = 1 } }", "a branch of an `if`"),
+        ("either { pick v in 0..1 } or { skip }", "a branch of an `either`"),
+        ("for v in 0..1 { skip }", "a `for` loop"),
+        ("match (n, n) { (_, v) => { skip } }", "an arm of a `match`"),
+        ("receive { M(some(v)) { skip } }", "an arm of a `receive`"),
+        ("here: let v = 1", "a labelled statement"),
+        ("skip", None),
+    ],
+)
+@pytest.mark.parametrize("use", ["n := v", "v := 1"])
+def test_a_name_of_an_ended_block_says_so(tmp_path, code, where, use):
+    text = f"""
+    message M(a: option<0..1>)
+    role R {{
+      var n: 0..1 = 0
+      action other {{ let v = 1 }}
+      process {{ {code}; {use}; atomic {{ let v = 0 }} }}
+    }}
+    """
+    (error,) = list_problems(tmp_path, text)
+    assert error.code == "D201"
+    assert (f"was bound in {where} that has ended" in error.help) == bool(where)
+    assert [note.span.text for note in error.notes if "bound" in note.text] == ["v"] * bool(where)
