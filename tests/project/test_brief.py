@@ -57,6 +57,7 @@ def test_the_defaults_and_operations_are_those_of_the_components():
         (CALLER % "process { atomic { api.call(Server, true) } }", "D505"),
         ("message Lock\nrole Lock {}", "D202"),
         ("role A { var x: bool; action a { let x = true } }", "D203"),
+        ("role A { process { atomic { let x = true }; assert x } }", "D201"),
         ("role Node {}", "D202"),
         ("role A { var up: bool }", "D202"),
     ],
