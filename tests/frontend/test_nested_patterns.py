@@ -5,11 +5,15 @@ from random import Random
 
 import pytest
 
+from dsmc.base.source import Source
 from dsmc.checker.api import compile_job, load
 from dsmc.checker.run.corrections import list_corrections
+from dsmc.cli.lsp.document import Document, Names
+from dsmc.cli.lsp.users import Index
 from dsmc.frontend.hints import suggest_bindings
 from dsmc.frontend.project import Overrides, jobs_in
 from dsmc.frontend.syntax.format import format_source
+from dsmc.frontend.syntax.parser import parse
 from dsmc.frontend.typecheck.program import check_spec
 from tests.support.common import words
 from tests.support.meaning.compare import compare
@@ -326,7 +330,99 @@ def test_patterns_name_the_cases_of_an_import(tmp_path):
     assert list_problems(tmp_path, text) == []
 
 
+def test_the_names_in_a_components_patterns_are_its_own(checked):
+    text = """
+    component Cell {
+      enum Op { put(n: 0..2), clear }
+      record Box { op: option<Op>, flag: bool }
+      message Do(box: Box)
+      var value: 0..2 = 0
+      proc submit(k: 0..2) { send Do(Box(some(put(k)), true)) to self }
+      on Do(Box(some(Op.put(got)), _)) {
+        match (Box(some(put(got)), true), clear) {
+          (Box(op: some(put(wanted)), flag: true), Op.clear) => { value := wanted }
+          else => { skip }
+        }
+      }
+    }
+    role R { use c: Cell; var got: 0..2 = 0; var wanted: 0..2 = 2; on start { c.submit(1) } }
+    quiescent stored { R.c.value == 1 }
+    """
+    assert words(checked(text)) == {"stored": "holds"}
+    assert_agrees(text)
+
+
+def test_the_symbolic_engine_follows_nested_patterns(checked):
+    text = """
+    type Money = 0..1000000000
+    message Paid(amount: option<(Money, Money)>)
+    role Bank {
+      var done: bool = false
+      action pay(cents in Money) when not done {
+        done := true
+        send Paid(if cents > 5 then some((cents, 777777)) else none) to Shop
+      }
+    }
+    role Shop {
+      var got: Money = 0
+      on Paid(some((v, v))) { got := v }
+      on Paid(amount) { match amount { some((123456789, _)) => { got := 1 } else => { skip } } }
+    }
+    invariant only { Shop.got in {0, 1, 777777} }
+    reachable literal { Shop.got == 1 }
+    scenario same { Bank.1.pay(_); Shop.1 on Paid(some((777777, _))); expect Shop.got == 777777 }
+    """
+    assert words(checked(text)) == {"only": "holds", "literal": "reachable", "same": "possible"}
+
+
 # ---------------------------------------------------------------- tools
+
+
+@pytest.mark.parametrize(
+    ("code", "help"),
+    [
+        ("let some(v) = o", "only names and tuples"),
+        ("let (a, ok(v)) = o", "only names and tuples"),
+        ("match o { some((a, b)) if a => { skip } }", "an arm has no guard"),
+    ],
+)
+def test_a_form_that_patterns_lack_gets_a_hint(code, help):
+    (error,) = parse(Source("a.dsm", f"action a {{ {code} }}")).problems
+    assert help in error.help
+
+
+EDITED = """enum Result { ok(v: 0..2), busy }
+message M(r: option<Result>, n: (0..2, 0..2))
+role R {
+  var round: 0..2 = 0
+  on M(some(ok(got)), (round, got)) {
+    let (_, (inner, _)) = (0, (got, 1))
+    match (some(ok(inner)), busy, got) {
+      (some(ok(v: deep)), busy, deep) => { round := deep }
+      else => { skip }
+    }
+  }
+}
+"""
+
+
+@pytest.mark.parametrize(
+    ("use", "declaration"),
+    [
+        ("round, got", "round: 0..2"),
+        ("got)) {", "got)), "),
+        ("got, 1", "got)), "),
+        ("inner)), busy", "inner, _"),
+        ("v: deep", "v: 0..2"),
+        ("busy, deep", "busy }"),
+        ("deep) =>", "deep)), busy"),
+        ("deep }", "deep)), busy"),
+    ],
+)
+def test_the_language_server_finds_what_a_nested_name_means(tmp_path, use, declaration):
+    document = Document(tmp_path / "main.dsm", {tmp_path / "main.dsm": EDITED}, Index())
+    found = Names(document, document.find_word(EDITED.index(use))).resolve()
+    assert [symbol.place.start for symbol in found] == [EDITED.index(declaration)]
 
 
 def test_the_formatter_lays_out_nested_patterns():

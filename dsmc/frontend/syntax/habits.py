@@ -88,7 +88,11 @@ _HABITS = (
         r"(=>) *(?:skip|send|reply|broadcast|return|break|[\w.\[\]]+ *[-+:]=)",
         "put the statements of each arm in braces: `a => { … }`",
     ),
-    (r"\w\) +(if)\b[^{}:]*=> *\{", "an arm has no guard; put the `if` inside its block"),
+    (r"[\w)]\) +(if)\b[^{}:]*=> *\{", "an arm has no guard; put the `if` inside its block"),
+    (
+        r"\blet +(?:\([\w, (]*?)?(\w+) *\([^=]*\) *=(?!=)",
+        "a `let` takes only names and tuples; use `match` to take a constructor apart",
+    ),
     # Python
     (r"\b(is(?: +not)?) +\w", "write `==` or `!=`; an empty option is `none`"),
     (r"(?<![\w)])('\w+')", "there is no string type; use an enum: `enum Name { a, b }`"),

@@ -77,7 +77,12 @@ _TABLES = {
 _CONTAINERS = {
     "option<Amount>": (
         "none",
-        ("box := some($amount)", "if box != none { $target := box?; box := none }"),
+        (
+            "box := some($amount)",
+            "if box != none { $target := box?; box := none }",
+            "match (box, $name) { (some(e), e) => { box := none }"
+            " (some(e), _) => { $target := e } (none, _) => { skip } }",
+        ),
         ("box == some($name)", "(box != none and box? $compare $int)"),
     ),
     "set<Amount>": (
