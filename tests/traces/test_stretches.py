@@ -11,10 +11,11 @@ from dsmc.traces import replay
 from dsmc.traces.formats import FORMATS
 from dsmc.traces.minimal import minimal
 from dsmc.traces.minimal.budget import Budget
-from dsmc.traces.record import stretches
+from dsmc.traces.record import findings, stretches
 from dsmc.traces.record.accesses import Tracer
 from dsmc.traces.runs import ticks
 from tests.support.common import ROOT
+from tests.support.laws.causes import confirm_causes
 
 WAITS = sorted((ROOT / "bench/waits").glob("*.dsm"))
 TIMERS = """spec timers
@@ -29,6 +30,35 @@ role Site[2] {
 }
 invariant unfinished { not Site.2.done }
 """
+#: Specs whose causes lie before, in or after a long wait.
+CAUSES = {
+    findings.Race: """var x: 0..2 = 0
+role Slow { var done: bool; process { let seen = x; sleep T; x := seen + 1; done := true } }
+role Fast { var done: bool; process { x += 1; done := true; sleep 0 } }
+invariant both { Slow.done and Fast.done implies x == 2 }""",
+    findings.Stall: """role Leader {
+  timer patience: 0..T = T div 2
+  var leading: bool = true
+  timeout resign when leading and patience == 0 { leading := false }
+}
+role Standby {
+  timer lease: 0..T = T
+  var leading: bool
+  deadline take_over when not leading and lease == 0 { leading := true }
+}
+invariant one_leader { not (Leader.leading and Standby.leading) }""",
+    findings.Missed: """message Pay
+role Customer { process { send Pay to Bank; sleep T } }
+role Bank { var paid: bool; on Pay { paid := true } }
+faults { lose at most 1 }
+quiescent paid { Bank.paid }""",
+    findings.Reversal: """const GUARDED = false
+role Job {
+  var runs: 0..2
+  process { runs += 1; sleep T; if not (GUARDED and runs > 0) { runs += 1 }; sleep T }
+}
+invariant once { Job.runs < 2 }""",
+}
 
 
 def find_trace(path, duration, **options):
@@ -94,3 +124,23 @@ def test_minimisation_shortens_a_long_wait(spec):
     for _ in range(200):
         states += [step.target for step in machine.steps_from(states[-1])]
     assert minimal(machine, 0, Run(tuple(states))).run.states == tuple(states[:91])
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("kind", CAUSES, ids=lambda kind: kind.__name__)
+def test_a_cause_is_found_at_the_same_cost_however_long_the_wait(kind, spec, monkeypatch):
+    calls, step = [], Budget.step
+    monkeypatch.setattr(Budget, "step", lambda *args: calls.append(1) or step(*args))
+    path = spec(f"spec s\nconst T = 0\n{CAUSES[kind]}")
+
+    def count(duration):
+        calls.clear()
+        trace = find_trace(path, duration, reductions=dsmc.Reductions(after=10**6))
+        assert kind in map(type, trace.findings)
+        return len(calls), trace
+
+    (few, trace), (many, _) = count(100), count(6000)
+    assert many == few
+    outcomes = list(confirm_causes(dsmc.load(path, dsmc.Overrides(("T=100",)))[0], trace))
+    assert outcomes
+    assert not any(outcome.skipped or outcome.differences for outcome in outcomes)

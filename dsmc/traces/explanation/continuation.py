@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Hashable, Sequence
 from contextlib import suppress
-from itertools import count
+from itertools import count, pairwise
 
 from dsmc.backends.python.machine import PythonMachine, TracedStep
 from dsmc.engine.judge import expand, is_within, judge_states
@@ -17,14 +17,18 @@ from dsmc.ir.evaluate import World, evaluate
 from dsmc.ir.ops import RangeError
 from dsmc.ir.show import show
 from dsmc.traces.explanation.lasso import Goal
-from dsmc.traces.minimal.budget import Budget, Spent, weigh_state
+from dsmc.traces.minimal.budget import TICKS, Budget, Spent, weigh_state
 from dsmc.traces.record.faulty import fault_in
 from dsmc.traces.record.following import Path
+from dsmc.traces.runs import ticks
+from dsmc.traces.runs.ticks import Ticks, list_targets
 
 #: A continuation that has not ended after so many steps, apart from ticks, confirms nothing.
 _LONGEST = 200
 #: The transitions that all replays and continuations of one trace may take.
 _TRANSITIONS = 20_000
+#: Looking for other steps beside a tick makes it cost so many ticks of the budget.
+_IDLE_COST = 4
 
 
 class Continuation:
@@ -36,6 +40,7 @@ class Continuation:
         self.budget, self._transitions = Budget(system, is_sampled=machine.is_sampled), 0
         self._work = [action for action in system.actions if action.origin.kind.is_work]
         self._timed = {action.name for action in list_timed_timeouts(system)}
+        self._ticks = Ticks(machine)
         self.is_about_end = isinstance(system.properties[number], (y.Temporal, *y.AT_REST))
         #: Of a lasso: the condition that never becomes true in it.
         self.goal: Goal | None = None
@@ -55,12 +60,13 @@ class Continuation:
     def find_violated(self, state: State, step: TracedStep) -> set[int]:
         """Return the invariants, transition properties and assertions that a step violates."""
         machine, properties = self._machine, self._machine.system.properties
+        targets = list_targets(step)
         found = {
-            n for n, decide in machine.step_deciders.items() if decide(state, [step.target]) >= 0
+            n
+            for n, decide in machine.step_deciders.items()
+            if any(decide(here, [there]) >= 0 for here, there in pairwise([state, *targets]))
         }
-        states = judge_states(
-            machine, [step.target], lambda n: isinstance(properties[n], y.Invariant)
-        )
+        states = judge_states(machine, targets, lambda n: isinstance(properties[n], y.Invariant))
         return found.union((n for n, _ in states), list_failed(machine.system, step))
 
     def list_work(self, state: State, others: Sequence[y.Action] = ()) -> list[TracedStep]:
@@ -69,6 +75,12 @@ class Continuation:
         steps = self._machine.steps_from(state, [*self._work, *others])
         self.spend(len(steps) * weigh_state(self._machine, state))
         return [step for step in steps if step.target not in (None, state)]
+
+    def idle(self, state: State, tick: TracedStep, most: int = TICKS) -> TracedStep:
+        """Return an enabled tick and up to `most` in all as one step, until another step is enabled."""
+        wait = self._ticks.idle(state, tick.key, min(most, TICKS // _IDLE_COST))
+        self.budget.wait(_IDLE_COST * len(list_targets(wait or tick)))
+        return wait or tick
 
     def complete(self, path: Path, skipped: Sequence[TracedStep] = ()) -> Path | None:
         """Return a run extended to a good end, or None if one way to do the remaining work finds none.
@@ -82,7 +94,7 @@ class Continuation:
         others = [a for a in actions if not a.origin.kind.is_work and identify_code(a) in codes]
         first_visits: dict[State, int] = {}
         turns: dict[Hashable, int] = {}
-        left = _LONGEST
+        left, waited = _LONGEST, 0
         for time in count():
             with suppress(RangeError):
                 if self.goal and self.reaches_goal(path.state):
@@ -91,12 +103,14 @@ class Continuation:
                 return None if self.is_about_end else path
             steps = self.list_work(path.state, others)
             step = next((one for one in steps if pending and pending[_identify_step(one)]), None)
-            if step:
-                pending[_identify_step(step)] -= 1
-            else:
-                step = self._schedule(steps, turns, first_visits.setdefault(path.state, time))
+            step = step or self._schedule(steps, turns, first_visits.setdefault(path.state, time))
             if step is None:
                 break
+            identity, waited = _identify_step(step), waited + 1 if is_tick(step.action) else 0
+            if waited > ticks.SHORTEST:
+                step = self.idle(path.state, step, pending[identity] or TICKS)
+            if pending[identity]:
+                pending[identity] -= len(list_targets(step))
             left -= not is_tick(step.action)
             if left < 0 or self._number in self.find_violated(path.state, step):
                 return None

@@ -114,10 +114,11 @@ class _Search:
         its own accord is late only if the node had prepared it in time. A client's new call is never late.
         """
         trace, failures = self._trace, list_failures(self._trace)
-        for late in trace.steps[1 : len(self._prints.reads)]:
+        steps = trace.recorded[1:] if self._prints.reads else ()
+        for place, late in enumerate(steps):
             if late.lane is None or late.silent or late.fault or late.number in failures:
                 continue
-            window, rivals = trace.steps[max(1, late.number - _REACH) : late.number], []
+            window, rivals = steps[max(0, place - _REACH) : place], []
             for early in takewhile(lambda step: not step.fault, reversed(window)):
                 is_other = early.lane is not None and not is_same_thread(early, late)
                 conflicts = self._prints.list_conflicts(early.number, late.number)

@@ -13,6 +13,7 @@ from itertools import islice
 from typing import NamedTuple, TypeAlias
 
 from dsmc.backends.python.machine import PythonMachine, TracedStep
+from dsmc.base.frozen import replace
 from dsmc.engine.machine import State
 from dsmc.ir import system as y
 from dsmc.ir.types import Value
@@ -22,9 +23,10 @@ from dsmc.traces.minimal.budget import Spent
 from dsmc.traces.record.changes import changes
 from dsmc.traces.record.data import Change, Message, Thread, TraceData
 from dsmc.traces.record.findings import Alternative
-from dsmc.traces.record.following import Follower, Path, extend_paths
+from dsmc.traces.record.following import Follower, Path, encode_arguments, extend_paths
 from dsmc.traces.record.messages import takes_message
 from dsmc.traces.record.threads import find_thread
+from dsmc.traces.runs.ticks import Schedule, Wait, group_ticks, list_targets
 
 #: A step of the run by its number, the delivery of a message, or a step that the run does not take.
 Item: TypeAlias = int | Message | TracedStep
@@ -81,16 +83,38 @@ class Replays:
         self._trace, self._machine, self._number = trace, machine, number
         self._run = trace.execution
         self.continuation = Continuation(machine, number)
-        self.is_about_end = self.continuation.is_about_end
-        self._follower = Follower(machine, charge=self.continuation.budget.step)
+        self.is_about_end, budget = self.continuation.is_about_end, self.continuation.budget
+        self._follower = Follower(machine, charge=budget.step, charge_ticks=budget.wait)
+        self._grouped = group_ticks([step for step in self._run.steps if step.target is not None])
+        #: For the number of each tick in a long wait, that wait and the number of its first tick.
+        self._waits: dict[int, tuple[Schedule, int]] = {}
+        first = 1
+        for step in self._grouped:
+            last = first + len(list_targets(step))
+            if isinstance(step, Wait):
+                self._waits |= dict.fromkeys(range(first, last), (step.schedule, first))
+            first = last
         #: The states of the original run in this machine, and the properties that it violates.
         self.states, self._violated = self._repeat_original()
 
     def _repeat_original(self) -> tuple[list[State], set[int]]:
-        steps = [step for step in self._run.steps if step.target is not None]
-        states = [self._run.first, *(step.target for step in steps)]
+        states, violated = [self._run.first], set[int]()
+        for step in self._grouped:
+            violated |= self.continuation.find_violated(states[-1], step)
+            states += list_targets(step)
         self._set_goal(self._trace.states)
-        return states, set().union(*map(self.continuation.find_violated, states, steps))
+        return states, violated
+
+    def find_wait(self, number: int) -> Schedule | None:
+        """Return the ticks from a step to the end of its long wait, if it is in one."""
+        if number not in self._waits:
+            return None
+        schedule, first = self._waits[number]
+        return (
+            schedule
+            if number == first
+            else replace(schedule, order=schedule.order[number - first :])
+        )
 
     def _set_goal(self, states: Sequence[dict[str, Value]]) -> None:
         system, loop = self._machine.system, self._trace.loop
@@ -158,14 +182,29 @@ class Replays:
         self, outcome: Outcome, rest: Iterable[int], alignment: Alignment | None = None
     ) -> Outcome | None:
         paths, skipped, violated = outcome.paths, [*outcome.skipped], set[int]()
-        for number in rest:
-            paths, is_taken = self._advance(paths, number, alignment, violated)
+        numbers, place = list(rest), 0
+        while place < len(numbers):
+            number, wait = numbers[place], self.find_wait(numbers[place])
+            count = len(wait.order) if wait else 1
+            if wait and numbers[place + count - 1 : place + count] == [number + count - 1]:
+                paths, taken = self._wait(paths, wait, violated)
+            else:
+                count = 1
+                paths, taken = self._advance(paths, number, alignment, violated)
             if self._number in violated:
                 return None
-            if not is_taken:
-                skipped.append(number)
+            skipped += range(number + taken, number + count)
+            place += count
         is_harmless = outcome.is_harmless and violated <= self._violated
         return Outcome(outcome.start, paths, skipped, is_harmless)
+
+    def _wait(
+        self, paths: list[Path], wait: Schedule, violated: set[int]
+    ) -> tuple[list[Path], int]:
+        """Take the enabled ticks of a long wait. Also return how many every run has taken."""
+        waited = self._extend(paths, partial(self._follower.wait, wait), violated)
+        counts = [len(list_targets(path.step)) for path in waited if path.step]
+        return waited or paths, min(counts, default=0)
 
     def _advance(
         self, paths: list[Path], number: int, alignment: Alignment | None, violated: set[int]
@@ -215,6 +254,9 @@ class Replays:
             handlers = (a for a in actions if a.origin.receives == item.kind and not a.origin.fault)
             steps = self.list_steps(state, handlers)
             return list(islice((step for step in steps if takes_message(step, item)), 1))
+        if isinstance(item, Wait):
+            waits = self._follower.wait(item.schedule, state)
+            return [wait for wait in waits if len(list_targets(wait)) == len(item.states)]
         original = self._run.steps[item - 1] if isinstance(item, int) else item
         self.continuation.spend(1)
         same = self._follower.repeat(state, *original.key)
@@ -248,9 +290,17 @@ class Replays:
         """Could a step be taken, or a message be delivered, before a step of the original run?"""
         return bool(self.list_exact(item, self.states[before - 1]))
 
-    def find_enabling(self, item: Item, last: int) -> int:
+    def find_enabling(self, item: int | TracedStep, last: int) -> int:
         """Return the latest step, up to the `last`, before which another one is not enabled; or 0."""
-        return next((n for n in range(last, 0, -1) if not self.is_enabled(item, n)), 0)
+        original = self._run.steps[item - 1] if isinstance(item, int) else item
+
+        def is_enabled(before: int) -> bool:
+            if before in self._waits:  # this costs no budget
+                steps = self._machine.steps_from(self.states[before - 1], [original.action])
+                return any(step.target is not None and _is_alike(step, original) for step in steps)
+            return self.is_enabled(item, before)
+
+        return next((n for n in range(last, 0, -1) if not is_enabled(n)), 0)
 
     def list_pending(self, number: int) -> Iterator[TracedStep]:
         """Yield the timeouts and the statements of threads that are enabled beside a step of the run."""
@@ -276,6 +326,11 @@ class Replays:
 def find_actor(system: y.System, step: TracedStep) -> Actor:
     """Return who takes a step."""
     return Actor(name_node(step), find_thread(system, step))
+
+
+def _is_alike(step: TracedStep, other: TracedStep) -> bool:
+    """Compare the parameters of two steps, without the remaining delay of a message."""
+    return step.labels == other.labels or encode_arguments(step) == encode_arguments(other)
 
 
 def list_routes(step: TracedStep) -> list[Hashable]:

@@ -92,11 +92,15 @@ class _Reversals(Replays):
         machine, violated = self._mutable, set[int]()
         first = machine.decode(machine.raw_starts[0][0]) | self._select_shared(0)
         states = [machine.encode(first)]
-        for n in range(1, self._trace.length + 1):
+        while (n := len(states)) <= self._trace.length:
             self._use(-1)
-            paths, _ = self._advance([Path(states[-1])], n, AT_ONCE, violated)
-            states.append(paths[0].state)
-            self._met.append(set(machine.met))
+            start, wait = [Path(states[-1])], self.find_wait(n)
+            paths, taken = self._wait(start, wait, violated) if wait else (start, 0)
+            if taken:
+                states += paths[0].list_states()[1:]
+            else:
+                states.append(self._advance(start, n, AT_ONCE, violated)[0][0].state)
+            self._met += [set(machine.met), *[set[int]()] * (taken - 1)]
         if self._trace.loop is not None:
             self._set_goal([machine.decode(state) for state in states])
         if self.is_about_end:

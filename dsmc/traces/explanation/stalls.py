@@ -20,6 +20,7 @@ from dsmc.traces.explanation.replays import Replays
 from dsmc.traces.minimal.budget import Spent
 from dsmc.traces.record.data import TraceData
 from dsmc.traces.record.findings import Stall
+from dsmc.traces.runs.ticks import list_targets
 
 #: The most steps that are put before one tick. A thread that needs more may never wait.
 _MOST_STEPS = 50
@@ -74,13 +75,17 @@ class _Run:
         later = defaultdict[StepKey, deque[int]](deque)
         for number, original in enumerate(self._steps[start - 1 :], start):
             later[original.key].append(number)
-        for number, original in enumerate(self._steps[start - 1 :], start):
+        number = start
+        while number <= len(self._steps):
+            original = self._steps[number - 1]
             if (numbers := later[original.key]) and numbers[0] == number:
                 numbers.popleft()
             for _ in range(_MOST_STEPS):
                 step = next(iter(self._replays.list_exact(number, state)), None)
                 if is_tick(original.action):
                     step = self._find_own(state, nodes, later) or step or self._find_work(state)
+                if step and is_tick(step.action) and (wait := self._replays.find_wait(number)):
+                    step = self._replays.continuation.idle(state, step, len(wait.order))
                 if step is not None:
                     plan.append(step)
                     state = step.target
@@ -90,6 +95,7 @@ class _Run:
                 return None
             if step is None and is_tick(original.action):
                 return None
+            number += len(list_targets(step)) if step else 1
         return plan
 
     def _find_own(

@@ -17,7 +17,7 @@ from dsmc.ir import types as t
 from dsmc.ir.names import DUE
 from dsmc.ir.types import Type, Value
 from dsmc.traces.record.faulty import fault_in
-from dsmc.traces.runs.ticks import Schedule, Ticks, Wait
+from dsmc.traces.runs.ticks import Schedule, Ticks, Wait, list_targets
 
 
 @dataclass(slots=True, eq=False)
@@ -35,9 +35,10 @@ class Path:
 
     def list_states(self) -> tuple[State, ...]:
         """Return the states from the first to the last."""
-        states: list[State] = []
-        for path in self._list_prefixes():
-            states += path.step.states if isinstance(path.step, Wait) else [path.state]
+        first, *rest = self._list_prefixes()
+        states = [first.state]
+        for path in rest:
+            states += list_targets(path.step) if path.step else ()
         return tuple(states)
 
     def list_steps(self) -> tuple[TracedStep, ...]:

@@ -7,7 +7,7 @@ from itertools import groupby
 
 from dsmc.backends.python.machine import PythonMachine, RawStep, StepKey, TracedStep
 from dsmc.base.frozen import Frozen
-from dsmc.base.limits import polled
+from dsmc.base.limits import poll, polled
 from dsmc.engine.machine import State
 from dsmc.ir.ops import RangeError
 from dsmc.ir.system import Construct
@@ -45,6 +45,11 @@ def group_ticks(steps: Sequence[TracedStep]) -> list[TracedStep]:
         *ticks, last = group
         grouped += [_join(ticks), last] if are_ticks and len(ticks) >= SHORTEST else [*ticks, last]
     return grouped
+
+
+def list_targets(step: TracedStep) -> Sequence[State]:
+    """Return the state after a step, or after each tick of a wait."""
+    return step.states if isinstance(step, Wait) else [step.target]
 
 
 def _join(ticks: Sequence[TracedStep]) -> Wait:
@@ -94,10 +99,29 @@ class Ticks:
                 order.append(clock)
                 states.append(state)
                 blocked.clear()
-        if not order:
+        return self._build_wait(Schedule(schedule.clocks, tuple(order)), states)
+
+    def idle(self, state: State, key: StepKey, most: int) -> Wait | None:
+        """Repeat a tick up to `most` times, until it enables or disables another step."""
+        first, states = self._count_moves(state), list[State]()
+        is_within = self._machine.is_within
+        while len(states) < most and (not is_within or is_within(state)):
+            poll()
+            if self._count_moves(state) != first or (target := self.take(state, key)) is None:
+                break
+            state = target
+            states.append(state)
+        return self._build_wait(Schedule((key,), (0,) * len(states)), states)
+
+    def _count_moves(self, state: State) -> tuple[tuple[int, int], int]:
+        successors: list[State] = []
+        return self._machine.expand(state, successors, []), len(successors)
+
+    def _build_wait(self, taken: Schedule, states: Sequence[State]) -> Wait | None:
+        if not states:
             return None
-        action, taken = self._actions[schedule.clocks[order[0]].action], tuple(order)
-        return Wait(action, (), (), state, "", Schedule(schedule.clocks, taken), tuple(states))
+        action = self._actions[taken.clocks[taken.order[0]].action]
+        return Wait(action, (), (), states[-1], "", taken, tuple(states))
 
     def _list(self, state: State) -> Iterator[tuple[TracedStep, State]]:
         """Yield an example of each enabled tick, and where it leads from this state."""

@@ -13,7 +13,7 @@ from collections import Counter
 from contextlib import suppress
 from typing import NamedTuple
 
-from dsmc.backends.python.machine import PythonMachine
+from dsmc.backends.python.machine import PythonMachine, TracedStep
 from dsmc.backends.python.wide import build_machine
 from dsmc.base.frozen import Node, replace
 from dsmc.engine.outcome import Run
@@ -30,6 +30,7 @@ from dsmc.ir.show import show
 from dsmc.traces.explanation.lasso import find_goal
 from dsmc.traces.record import findings as f
 from dsmc.traces.record.threads import find_thread
+from dsmc.traces.runs.ticks import Wait
 from dsmc.traces.runs.validate import decides
 from tests.support.laws.law import AGREES, Law, differ, skip
 
@@ -80,6 +81,19 @@ def list_receipts(step):
 
 def name_code(step):
     return step.action.origin.title, step.action.origin.span.start, find_node(step)
+
+
+def split_waits(alternative):
+    """Return the steps of an alternative run, with a step for each tick of a long wait."""
+    actions, steps = {action.name: action for action in alternative.system.actions}, []
+    for step in alternative.steps:
+        if isinstance(step, Wait):
+            keys = (step.schedule.clocks[clock] for clock in step.schedule.order)
+            ticks = zip(keys, step.states, strict=True)
+            steps += (TracedStep(actions[name], labels, (), to) for (name, labels), to in ticks)
+        else:
+            steps.append(step)
+    return steps
 
 
 def link(first, steps):
@@ -223,7 +237,7 @@ class Claim:
 
     def replay(self, start):
         """Return the alternative, after taking its steps from the state before step `start`."""
-        steps, machine = self.finding.alternative.steps, self.machine
+        steps, machine = split_waits(self.finding.alternative), self.machine
         moves = link(self.states[start - 1], steps)
         machine.admit([*self.states[:start], *(step.target for step in steps)])
         for source, step in moves:
@@ -233,7 +247,7 @@ class Claim:
 
     def decode_alternative(self):
         alternative = self.finding.alternative
-        states = (alternative.first, *(step.target for step in alternative.steps))
+        states = (alternative.first, *(step.target for step in split_waits(alternative)))
         return list(map(PythonMachine(alternative.system).decode, states))
 
     def follow_alternative(self, guide, states, values, *, has_moved=False):
@@ -298,9 +312,10 @@ class Claim:
         if due:
             require(not isinstance(self.prop, y.AT_REST), "the run does not end")
             offered = self.finding.alternative
-            sources = [move.source for move in link(offered.first, offered.steps)]
-            require(offered.steps and offered.steps[-1].target in sources, "work is left undone")
-            cycle = offered.steps[sources.index(offered.steps[-1].target) :]
+            taken = split_waits(offered)
+            sources = [move.source for move in link(offered.first, taken)]
+            require(taken and taken[-1].target in sources, "work is left undone")
+            cycle = taken[sources.index(taken[-1].target) :]
             require({*map(name_code, due)} <= {*map(name_code, cycle)}, "work is left undone")
 
     def list_work(self, machine, state):
