@@ -9,6 +9,7 @@ from dsmc.checker.cache.last import retrace
 from dsmc.engine.outcome import Run
 from dsmc.traces import replay
 from dsmc.traces.formats import FORMATS
+from dsmc.traces.lifting.expand import Expansion
 from dsmc.traces.minimal import minimal
 from dsmc.traces.minimal.budget import Budget
 from dsmc.traces.record import findings, stretches
@@ -144,3 +145,17 @@ def test_a_cause_is_found_at_the_same_cost_however_long_the_wait(kind, spec, mon
     outcomes = list(confirm_causes(dsmc.load(path, dsmc.Overrides(("T=100",)))[0], trace))
     assert outcomes
     assert not any(outcome.skipped or outcome.differences for outcome in outcomes)
+
+
+def test_a_wait_is_lifted_through_a_reduction_of_messages_as_one_step(spec, monkeypatch):
+    calls, moves = [], Expansion._moves
+    monkeypatch.setattr(Expansion, "_moves", lambda *args: calls.append(1) or moves(*args))
+    path = spec(f"spec s\nconst T = 0\n{CAUSES[findings.Missed]}")
+
+    def count(duration):
+        calls.clear()
+        trace = find_trace(path, duration, minimise=False, reductions=dsmc.Reductions(after=0))
+        assert trace.length > duration
+        return len(calls)
+
+    assert count(100) == count(400) > 0

@@ -22,6 +22,7 @@ from dsmc.ir.names import SELF
 from dsmc.ir.types import Value
 from dsmc.reduce.protocol.result import Rewriting
 from dsmc.traces.lifting.stepwise import is_reset
+from dsmc.traces.runs.ticks import Ticks, Wait, group_ticks, is_plain_tick
 from dsmc.traces.runs.validate import decides
 
 #: After this many positions for each reduced step, the run counts as spurious.
@@ -32,11 +33,15 @@ Events: TypeAlias = tuple[Event, ...]
 
 
 class _Position(NamedTuple):
-    """A state of the source, and the events still missing from each reduced step that is left."""
+    """A state of the source, and the events still missing from each reduced step that is left.
+
+    If the first of those is a long wait, so many of its ticks are `waited`.
+    """
 
     state: State
     missing: tuple[Events, ...]
     begun: bool = False
+    waited: int = 0
 
 
 class Expansion:
@@ -56,6 +61,7 @@ class Expansion:
         self._compared = [v.name for v in shown if v.name not in forgotten]
         self._forgotten = [v for v in shown if v.name in forgotten]
         self._steps_from = functools.cache(self._list_enabled)
+        self._ticks = Ticks(source)
         self._decode = functools.cache(PythonMachine.decode)
 
     def expand(self, run: Run, name: str) -> Run | None:
@@ -84,10 +90,13 @@ class Expansion:
         return next(map(Run, found), None)
 
     def _list_steps(self, run: Run) -> list[TracedStep]:
-        return [
-            min(self._reduced.list_steps_between(here, there), key=_cost)
-            for here, there in zip(run.states, run.states[1:], strict=False)
-        ]
+        """Return the reduced steps. A long wait is one, unless its ticks stand for other steps too."""
+        ticks, steps = Ticks(self._reduced), list[TracedStep]()
+        for here, there in zip(run.states, run.states[1:], strict=False):
+            tick = ticks.find(here, there) if steps and is_plain_tick(steps[-1]) else None
+            steps.append(tick or min(self._reduced.list_steps_between(here, there), key=_cost))
+        is_combined = any(is_plain_tick(one) and one.action.name in self._combined for one in steps)
+        return steps if is_combined else group_ticks(steps)
 
     def _list_enabled(self, state: State) -> list[TracedStep]:
         within = self._source.is_within
@@ -150,12 +159,22 @@ class Expansion:
                 for _, after in reversed(moves):
                     moved = after.state != position.state
                     stack.append((after, (*states, after.state) if moved else states))
+                if left and isinstance(left[0], Wait) and (wait := self._wait(position, left[0])):
+                    waited = position.waited + len(wait.states)
+                    is_over = waited == len(left[0].states)
+                    after = _Position(wait.target, position.missing, is_over, waited)
+                    stack.append((after, (*states, *wait.states)))
+
+    def _wait(self, position: _Position, reduced: Wait) -> Wait | None:
+        """Take the remaining ticks of a wait, until a message that the reduction dropped is due."""
+        rest = replace(reduced.schedule, order=reduced.schedule.order[position.waited :])
+        return self._ticks.wait(position.state, rest)
 
     def _moves(
         self, position: _Position, left: list[TracedStep], early: bool
     ) -> Iterator[tuple[int, _Position]]:
         """The positions after one step, each with a rank: the lowest is tried first."""
-        state, missing, begun = position
+        state, missing, begun, waited = position
         steps = self._steps_from(state)
         if left and (self._forgotten or self._rewriting.blanked):
             steps = sorted(steps, key=lambda step: self._rank(step, left[0]))
@@ -167,22 +186,23 @@ class Expansion:
                 yield 2, _Position(step.target, (rest, *missing[1:]), True)
             is_detour = step.action.name in self._rewriting.detours
             if is_detour and not (left and _events(step) and not self._unblocks(step, missing[0])):
-                yield 3, _Position(step.target, missing, begun)
+                yield 3, position._replace(state=step.target)
             if self._values(self._source, step.target) != self._values(self._source, state):
                 continue
             collects = any(event.text == "collected" for event in step.events)
             for n in range(1, len(left) if early and collects else 0):
                 if (rest := self._account(step, left[n], missing[n])) is not None:
-                    yield 1, _Position(step.target, (*missing[:n], rest, *missing[n + 1 :]), begun)
+                    later = (*missing[:n], rest, *missing[n + 1 :])
+                    yield 1, _Position(step.target, later, begun, waited)
                     break
             is_useful = self._unblocks(step, missing[0]) if left else not _only_sends(step)
             if step.action.origin.kind.is_own and is_useful:
-                yield 3, _Position(step.target, missing, begun)
+                yield 3, position._replace(state=step.target)
 
     def _account(self, step: TracedStep, reduced: TracedStep, missing: Events) -> Events | None:
         """The events still missing after a step; None if it is no part of the reduced step."""
         name = reduced.action.name
-        if step.action.name not in self._combined.get(name, (name,)):
+        if isinstance(reduced, Wait) or step.action.name not in self._combined.get(name, (name,)):
             return None
         events, wanted = Counter(self._list_events(step)), Counter(missing)
         is_notified = step.action.name in dict(self._rewriting.notifications)
