@@ -19,7 +19,11 @@ def read(text):
 
 
 INCIDENTS = {
-    "machine_lease": ("`remaining < HEADROOM`: 19 < 20", "remaining = 60, due at t=60"),
+    "machine_lease": (
+        "`remaining < HEADROOM`: 19 < 20",
+        "remaining = 60, due at t=60",
+        "sleep 20, due at t=43",
+    ),
     "peer_session": ("`timeout after PONG_TIMEOUT` can run", "timeout 60, reset at t=15"),
     "tablet_log": (
         "`fresh != []` is false, so skips",

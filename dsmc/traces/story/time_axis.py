@@ -72,8 +72,10 @@ class TimeAxis:
         needed = {change.place for step, change in changes if change not in step.incidental}
         chosen: dict[object, Countdown] = {}
         countdowns = list_countdowns(trace, run)
-        self._notes = dict(self._list_read(run, countdowns, deciding))
-        self._notes |= self._list_postponed(run, countdowns)
+        read = set(map(_identify, self._list_read(run, countdowns, deciding)))
+        self._notes = dict(self._list_postponed(run, countdowns))
+        wanted, times = read | self._notes.keys(), list_times(run)
+        drifts = any(step.action.origin.fault == DRIFT for step in run.steps)
         for one in countdowns:
             is_own = one.variable.purpose is not Purpose.TIMER
             if one.ended is None or one.ending is Ending.EXPIRED or trace.steps[one.ended].fault:
@@ -84,7 +86,13 @@ class TimeAxis:
                 lasts = has_run and (is_cancelled or is_relevant(trace, one.change))
             is_with_state = any(is_relevant(trace, c) for c in trace.steps[one.begun].changes)
             is_needed = not is_own or is_with_state or one.change.place in needed
-            if (lasts and is_needed) or _identify(one) in self._notes:
+            if (lasts and is_needed) or _identify(one) in wanted:
+                is_pending = (
+                    one.ended is None and trace.loop is None and times[one.begun] < times[-1]
+                )
+                if (is_pending or _identify(one) in read) and not drifts:
+                    due = f", due at t={times[one.begun] + one.ticks}"
+                    self._notes.setdefault(_identify(one), due)
                 # The timeouts of one `receive` that expire together share a bar.
                 timer = one.change.place if is_own else one.change.owner
                 chosen.setdefault((timer, one.begun, one.ended, one.ticks), one)
@@ -92,12 +100,8 @@ class TimeAxis:
 
     def _list_read(
         self, run: Execution, countdowns: Sequence[Countdown], deciding: Collection[int]
-    ) -> Iterator[tuple[object, str]]:
+    ) -> Iterator[Countdown]:
         """Yield the last countdown of each declared timer before a step that decides by it."""
-        times, drifts = (
-            list_times(run),
-            any(step.action.origin.fault == DRIFT for step in run.steps),
-        )
         latest: dict[Location, Countdown] = {}
         waiting = [one for one in reversed(countdowns) if one.variable.purpose is not Purpose.TIMER]
         for number in sorted(deciding) if run.accesses else ():
@@ -106,9 +110,8 @@ class TimeAxis:
                     latest[locate(place)] = one
             tests = (a for a in run.accesses[number] if not (a.target and a.target.variable))
             for one in (latest[at] for test in tests for at in test.sources if at in latest):
-                due = "" if drifts else f", due at t={times[one.begun] + one.ticks}"
                 if one.ended is None or one.ended >= number or one.ending is Ending.EXPIRED:
-                    yield _identify(one), due
+                    yield one
 
     def _list_postponed(
         self, run: Execution, countdowns: Sequence[Countdown]
