@@ -180,6 +180,14 @@ FAIRNESS = single_option(
     default="declared",
     help="Fairness assumptions for liveness checking: as declared in the spec (default), or none.",
 )
+SEED = click.option(
+    "--seed",
+    type=int,
+    default=0,
+    show_default=True,
+    metavar="S",
+    help="Random seed. The same seed reproduces the same runs.",
+)
 NO_CACHE = click.option("--no-cache", is_flag=True, help="Do not read or write cached results.")
 NO_MINIMISE = click.option(
     "--no-minimise",

@@ -49,6 +49,8 @@ class Cluster:
         )
         #: The nodes that have code and are up.
         self._running: set[SpecNode] = set()
+        #: Those that were up at some point of the current step. What a Byzantine node sends is not compared.
+        self._active: set[SpecNode] = set()
         self._initial: dict[str, t.Value] = {}
         self._before: State | None = None
         #: How many `messages`, `events`, `variables` and `results` have agreed with the spec.
@@ -81,7 +83,7 @@ class Cluster:
 
     def perform(self, before: State, step: TracedStep) -> None:
         """Perform a step, and compare its effects and the resulting state."""
-        self._before = before
+        self._before, self._active = before, set(self._running)
         is_continued = self.tracker.find_running(before, step.target)
         events, ended = self.tracker.split(before, step)
         compared = [*events, *(event for one in ended for event in one.events)]
@@ -138,6 +140,7 @@ class Cluster:
             call = Call(op, node, variables=variables, choices=choices, is_optional=True)
             self._adapter.perform(self._add_observations(call))
             self._running.add(node)
+            self._active.add(node)
 
     def _call(self, call: Call) -> Any:
         if call.node not in self._running:
@@ -273,8 +276,8 @@ class Cluster:
                 parts.append([])
                 stack.append(parts[-1])
             stack[-1].append(event)
-            if (probe := self._names.probes.get(event.text)) and probe.kind == HANDLED:
-                stack = stack[:-1] or stack
+            if event.kind == HANDLED:
+                stack.pop()
         return parts
 
     def _list_choices(self, events: Sequence[Event]) -> list[dict[str, Any]]:
@@ -299,7 +302,7 @@ class Cluster:
         return [
             one
             for one in effects
-            if (node := self._names.node_by_name[one.node]).role in self._names.roles
+            if (node := self._names.node_by_name[one.node]) in self._active
             and not (one.to and self._is_played(node, one.name))
         ]
 

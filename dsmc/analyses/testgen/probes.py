@@ -21,7 +21,7 @@ from dsmc.ir.names import RESULT, own, was_own, written
 from dsmc.ir.protocol import Handler, NetworkKind, Proc, Process, Program, RoleCode
 
 BEGIN, RETURN, THROW, LABEL, BRANCH = "begin", "return", "throw", "label", "branch"
-#: The beginning of a `start` block, and the end of the handler of a synchronous message.
+#: The kinds of the marks at the beginning of a `start` block, and at the end of a synchronous handler.
 STARTS, HANDLED = "starts", "handled"
 
 
@@ -91,7 +91,7 @@ class Prober:
         """Mark where the sender of a synchronous message continues."""
         if handler.pattern.kind not in self._synchronous:
             return handler
-        handled = self._mark(Probe(HANDLED, ()), ())
+        handled = s.Mark(HANDLED, ())
         return replace(handler, body=(*_mark_exits(handler.body, handled), handled))
 
     def _probe_process(self, process: Process) -> Process:

@@ -864,8 +864,8 @@ CODES: dict[str, Page] = {
     "D790": Page(
         "spec cannot be driven",
         "`--role` or `--ignore` names something that the spec lacks, or the spec has something that no"
-        " request of `dsmc drive` can express: a fault that acts inside a step, or a statement of a"
-        " process that sends or emits and has no label.",
+        " request of `dsmc drive` can express: a fault that acts inside a step, a statement of a"
+        " process that sends or emits and has no label, or a synchronous message in a `start` block.",
     ),
     "D791": Page(
         "program cannot be started",

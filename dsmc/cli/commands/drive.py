@@ -17,6 +17,7 @@ from dsmc.cli.options import (
     MAX_TIME,
     OK,
     OUT,
+    SEED,
     SURPRISE,
     Duration,
     models,
@@ -70,14 +71,7 @@ def _split_names(_: click.Context, __: click.Parameter, lists: Sequence[str]) ->
     metavar="D",
     help="Maximum number of steps per run.",
 )
-@click.option(
-    "--seed",
-    type=int,
-    default=0,
-    show_default=True,
-    metavar="S",
-    help="Random seed. The same seed reproduces the same runs.",
-)
+@SEED
 @click.option(
     "--start-timeout",
     type=Duration(0, min_open=True),

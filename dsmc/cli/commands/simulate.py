@@ -22,6 +22,7 @@ from dsmc.cli.options import (
     OK,
     OUT,
     PROPERTY,
+    SEED,
     SURPRISE,
     models,
 )
@@ -53,14 +54,7 @@ if TYPE_CHECKING:
     "--depth", type=click.IntRange(1, 1 << 31), default=100, show_default=True, metavar="D",
     help="Maximum number of steps per run.",
 )  # fmt: skip
-@click.option(
-    "--seed",
-    type=int,
-    default=0,
-    show_default=True,
-    metavar="S",
-    help="Random seed. The same seed reproduces the same runs.",
-)
+@SEED
 @click.option(
     "--scheduler", type=click.Choice(["uniform", "pct", "swarm"]), default="uniform", show_default=True,
     help="uniform picks any enabled action. pct (probabilistic concurrency testing) schedules nodes"

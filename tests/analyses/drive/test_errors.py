@@ -139,6 +139,7 @@ def test_the_command_is_not_given_to_a_shell(spec, tmp_path):
     assert not (tmp_path / "made").exists()
 
 
+EARLY = "message M synchronous\nrole A { start { send M to B } }\nrole B { on M { skip } }"
 UNLABELLED = (
     "message M\nevent e\nrole A { var b: bool; process { BODY } }\nrole B { on M { skip } }"
 )
@@ -150,6 +151,7 @@ UNLABELLED = (
         (PING, ["--role", "a"], "no role `a`; did you mean `A`?"),
         (PING, ["--ignore", "Pong"], "no message or event `Pong`"),
         (PING + "faults { omit send A at most 1 }", [], "`omit send` acts inside a step"),
+        (EARLY, [], "`M` is handled before the program's nodes are created"),
         (UNLABELLED.replace("BODY", "send M to B"), [], "produce `M`: this step has no name"),
         (UNLABELLED.replace("BODY", "b := true; emit e"), [], "produce `e`"),
     ],

@@ -228,6 +228,11 @@ role A[2] {
 role B { on Ask { pick x in 0..3; emit chose(x) } }"""
     result = drive(text, ECHO_CHOICES, "--role", roles, "--depth", 4)
     assert result.exit_code == 0, result.output
+    silent = ECHO_CHOICES.replace(
+        'r.get("choices", [])', 'r.get("choices", []) * (r["op"] == "start")'
+    )
+    result = drive(text, silent, "--role", roles, "--depth", 4)
+    assert (result.exit_code, "probe" in result.stdout) == (1, False)
 
 
 @pytest.mark.slow
@@ -328,4 +333,22 @@ def step(r):
         return {"sent": [{"to": "B", "name": "Ping", "fields": r["arguments"]}]}
 """
     result = drive(PROCESS.replace("LABEL", "ping:"), code)
+    assert result.exit_code == 0, result.output
+
+
+def test_the_spec_plays_a_node_that_has_turned_byzantine(drive):
+    text = """message Vote(yes: bool)
+role Voter[2] { on start { send Vote(true) to Judge } }
+role Judge { var last: bool; on Vote(yes) { last := yes } }
+faults { byzantine Voter at most 1 }"""
+    code = """
+votes = set()
+def step(r):
+    if r["op"] == "start":
+        return {"sent": [{"to": "Judge", "name": "Vote", "fields": {"yes": True}}]}
+    if r["op"] == "deliver":
+        votes.add(r["fields"]["yes"])
+        return {"state": {"last": r["fields"]["yes"]}}
+"""
+    result = drive(text, code, "--depth", 9, end="assert votes == {True, False}")
     assert result.exit_code == 0, result.output

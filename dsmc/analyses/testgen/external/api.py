@@ -7,11 +7,11 @@ import time
 from collections.abc import Mapping
 from typing import NamedTuple
 
-from dsmc.analyses.testgen.adapter import AdapterError
+from dsmc.analyses.testgen.adapter import AdapterError, Mismatch
 from dsmc.analyses.testgen.external import values
 from dsmc.analyses.testgen.external.process import Process, ProgramError
 from dsmc.analyses.testgen.external.protocol import ProgramAdapter, Timeouts
-from dsmc.analyses.testgen.external.support import check_faults, check_processes
+from dsmc.analyses.testgen.external.support import check_faults, check_processes, check_start_blocks
 from dsmc.analyses.testgen.tester import Tester, list_faults
 from dsmc.analyses.testgen.vocabulary import TOP_LEVEL
 from dsmc.base.diagnostics import Diagnostic, Mistakes
@@ -92,6 +92,8 @@ def drive(job: Job, target: Target, plan: Plan, watch: Watcher) -> DriveReport:
         problem = _test_program(job, tester, target, watch)
     trace = None
     if tester.failure:
+        if not isinstance(tester.failure.error, Mismatch):
+            raise tester.failure.error  # dsmc's own, since the program runs in another process
         with overtime():
             trace = replace(tester.explain_failure(), name=_TRACE_NAME)
     elif not caught.reason:
@@ -119,6 +121,7 @@ def _prepare_tester(job: Job, target: Target, plan: Plan) -> Tester:
         tester = Tester(job, faults, plan, target.roles, target.ignore)
     except AdapterError as error:
         raise Mistakes((Diagnostic("D790", show_controls(str(error)), NOWHERE),)) from None
+    check_start_blocks(unchosen(job), tester.system, tester.names)
     check_processes(tester.system, tester.names)
     return tester
 

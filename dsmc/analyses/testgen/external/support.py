@@ -12,6 +12,7 @@ from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
 from dsmc.ir import types as t
+from dsmc.ir.protocol import Program
 
 
 def check_faults(lines: Sequence[FaultLine]) -> None:
@@ -22,6 +23,21 @@ def check_faults(lines: Sequence[FaultLine]) -> None:
             message = f"`{line.kind}` acts inside a step, so dsmc cannot do it to a program"
             help = 'list the other faults with `--faults`, or give `--faults ""` for none'
             problems.add("D790", line.clause.span, message, help=help)
+    if problems:
+        raise Mistakes(problems.sorted())
+
+
+def check_start_blocks(program: Program, system: y.System, names: Vocabulary) -> None:
+    """Raise `Mistakes` for each message that a node with code would handle within the initial state."""
+    marks = (one for one in s.walk(system.init) if isinstance(one, s.Mark))
+    received = {_name_message(mark) for mark in marks if mark.kind == "receive"}
+    problems = Problems()
+    for code in program.codes:
+        for pattern in (one.pattern for one in (*code.handlers, *code.quorum_handlers)):
+            if pattern.kind in received and code.role.name in names.roles:
+                message = f"`{pattern.kind}` is handled before the program's nodes are created"
+                help = "send a synchronous message in `on start`, not in a `start` block"
+                problems.add("D790", pattern.span, message, help=help)
     if problems:
         raise Mistakes(problems.sorted())
 
@@ -39,7 +55,10 @@ def check_processes(system: y.System, names: Vocabulary) -> None:
         if is_nameless and origin.role in names.roles and processes & set(s.assigned(action.body)):
             for name in _list_compared(action, names):
                 message = f"no request can make the program produce `{name}`: this step has no name"
-                help = f"label the statement, as in `announce: …`, or give `--ignore {name}`"
+                help = (
+                    f"label the statement, as in `announce: …`, give `--ignore {name}`,"
+                    f" or choose roles other than `{origin.role}` with `--role`"
+                )
                 problems.add("D790", origin.span, message, help=help)
     if problems:
         raise Mistakes(problems.sorted())
@@ -53,10 +72,14 @@ def _list_compared(action: y.Action, names: Vocabulary) -> Iterator[str]:
     for mark in marks:
         name = mark.text if mark.kind == s.EMIT and mark.text in names.events else ""
         if mark.kind == "send":
-            message = mark.args[2]
-            assert isinstance(message.type, t.Message)
-            assert isinstance(message, x.Make | x.Lit)
-            case = message.case if isinstance(message, x.Make) else message.value[0]
-            name = message.type.kinds[case].name
+            name = _name_message(mark)
         if name and name not in names.ignore and not names.find_instance(name):
             yield name
+
+
+def _name_message(mark: s.Mark) -> str:
+    message = mark.args[2]
+    assert isinstance(message.type, t.Message)
+    assert isinstance(message, x.Make | x.Lit)
+    case = message.case if isinstance(message, x.Make) else message.value[0]
+    return message.type.kinds[case].name
