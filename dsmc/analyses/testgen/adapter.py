@@ -46,6 +46,7 @@ class Op(enum.Enum):
     RESTART = "restart"
     DELIVER = "deliver"
     ACTION = "action"  # also a timeout or a deadline
+    QUORUM = "quorum"  # a quorum handler runs on the messages that it already has
     LABEL = "label"  # a labelled statement of a thread
     CALLBACK = "callback"  # of a component
 

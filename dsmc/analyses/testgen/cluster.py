@@ -102,6 +102,10 @@ class Cluster:
                 self._running.discard(node)
         elif origin.construct is y.Construct.RESTART:
             self._bring_up(Op.RESTART, acting[0], self._machine.decode(before), choices)
+        elif origin.construct is y.Construct.LATE_QUORUM:
+            arguments = list_arguments(step, self._adapter.encode)
+            call = Call(Op.QUORUM, acting[0], origin.receives, arguments, choices=choices)
+            self._call(call._replace(is_optional=True))
         elif not (origin.fault or origin.receives or is_continued):
             self._call_step((acting or self._names.nodes)[-1], step, labels, choices)
         for probe, event in labels.items():

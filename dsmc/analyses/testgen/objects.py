@@ -175,7 +175,8 @@ class ObjectAdapter:
         return self._steps.get(f"{node.role}.{name}", self._steps.get(name))
 
     def _find_method(self, op: Op, node: SpecNode, name: str) -> Callable[..., Any] | None:
-        target, member = self._objects[node], self._find_step(node, name)
+        target = self._objects[node]
+        member = None if op is Op.QUORUM else self._find_step(node, name)  # that is for a delivery
         if callable(member):
             return partial(member, target)
         names = [member] if member else _list_method_names(op, name)
@@ -223,7 +224,8 @@ def open_event_loop() -> Iterator[Wait]:
 
 def _list_method_names(op: Op, name: str) -> list[str]:
     snake = re.sub(r"(?<=[a-z\d])(?=[A-Z])|\.", "_", name).lower()
-    return [f"on_{snake}", f"on_{name}"] if op is Op.DELIVER else [name, snake]
+    prefix = {Op.DELIVER: "on_", Op.QUORUM: "on_quorum_of_"}.get(op)
+    return [prefix + snake, prefix + name] if prefix else [name, snake]
 
 
 def _report_missing(node: SpecNode, step: str, method: str) -> AdapterError:

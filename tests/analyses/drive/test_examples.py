@@ -53,7 +53,7 @@ def report(*words):
 def test_two_phase_commit_conforms(name, tmp_path):
     command = build(f"atomic_commit/commit.{name}", tmp_path)
     for options in ([], ["--role", "Coordinator"], ["--faults", "restart Participant at most 1"]):
-        code, found = report(COMMIT, *options, "--", *command)
+        code, found = report(COMMIT, "--runs", 40, *options, "--", *command)
         assert (code, found["verdict"]) == (0, "conforms")
         assert found["compared"]["messages"] > 100
         assert options or found["uncovered"] == []

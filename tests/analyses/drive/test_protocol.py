@@ -6,6 +6,7 @@ from xml.etree import ElementTree as ET
 
 import pytest
 
+from dsmc import check_code
 from tests.support.manual import read_page
 
 DECLARATIONS = """
@@ -352,3 +353,49 @@ def step(r):
 """
     result = drive(text, code, "--depth", 9, end="assert votes == {True, False}")
     assert result.exit_code == 0, result.output
+
+
+ELECTION = """message Vote
+event won
+role Voter[2] { on start { send Vote to Leader } }
+role Leader {
+  var ready: bool = false
+  action prepare when not ready { ready := true }
+  on all of Vote from Voter when ready { emit won }
+}"""
+
+
+def test_a_quorum_handler_that_runs_late_is_a_request(drive):
+    code = """
+late = []
+def step(r):
+    global votes, ready
+    if r["op"] == "create":
+        votes, ready = 0, False
+    votes, ready = votes + (r["op"] == "deliver"), ready or r["op"] == "action"
+    if r["op"] == "quorum":
+        late.append(r["name"])
+    if r["op"] != "action" and ready and votes == 2:
+        return {"events": [{"name": "won"}]}
+"""
+    result = drive(ELECTION, code, "--role", "Leader", end="assert set(late) == {'Vote'}")
+    assert result.exit_code == 0, result.output
+
+
+def test_a_quorum_handler_that_runs_late_is_a_method(spec):
+    class Leader:
+        def __init__(self, node):
+            self.node, self.votes, self.ready = node, 0, False
+
+        def prepare(self):
+            self.ready = True
+
+        def on_vote(self):
+            self.votes += 1
+            if self.ready and self.votes == 2:
+                self.on_quorum_of_vote()
+
+        def on_quorum_of_vote(self):
+            self.node.emit("won")
+
+    assert check_code(spec(ELECTION), {"Leader": Leader}, runs=9).uncovered == ()

@@ -153,7 +153,7 @@ class ProgramAdapter:
                 message = Effect(call.sender, node.name, call.name, call.arguments)
                 if (payload := self._payloads.take(message)) is not None:
                     request["payload"] = payload
-            case Op.ACTION | Op.LABEL | Op.CALLBACK:
+            case Op.ACTION | Op.QUORUM | Op.LABEL | Op.CALLBACK:
                 request |= {"name": call.name, "arguments": {**call.scope, **call.arguments}}
         if call.time:
             request["time"] = call.time
