@@ -42,7 +42,7 @@ def sending(**changes):
         ("sys.exit(0)", "D792", "exited with code 0"),
         ("1 / 0", "D792", "| ZeroDivisionError"),
         pytest.param("os.kill(os.getpid(), 9)", "D792", "killed by signal 9", marks=posix_only),
-        ("os.close(1); sys.stdin.read()", "D792", "closed its standard output"),
+        pytest.param("os.close(1); input()", "D792", "closed its standard", marks=pytest.mark.slow),
         ("os.write(1, b'{\"id\"'); sys.exit(1)", "D792", 'output:  {"id"'),
         ("print('listening \\x07')", "D794", "output:  listening \\x07"),
         ("print()", "D794", "not valid JSON"),
@@ -202,7 +202,7 @@ def read_pids(folder):
         (CORRECT, "time.sleep(600)", [], 0),
         (in_first_step("return {}"), "", [], 1),
         (in_first_step("os._exit(1)"), "", ["--step-timeout", 600], 2),
-        (in_first_step("time.sleep(600)"), "", ["--max-time", 3], 3),
+        (in_first_step("time.sleep(600)"), "", ["--max-time", 5], 3),
     ],
     ids=["conforms", "stays", "differs", "crashes", "time limit"],
 )

@@ -26,9 +26,9 @@ MOST_ANSWER_BYTES = 4 << 20
 _TAIL_BYTES, _TAIL_LINES = 16 << 10, 20
 #: Waits are counted in ticks of these seconds, so that a suspended job does not time out.
 _TICK = 0.05
-#: Seconds for the output of a program that has ended, and for the end of one whose output has.
+#: Seconds for the output of a program that has ended, and for a program to end before it is killed.
 _GRACE = 0.5
-#: Seconds that the program has to end by itself once its input is closed after the last run.
+#: Seconds that the program has to end by itself after the last run, or once its output has ended.
 _EXIT_SECONDS = 2.0
 
 
@@ -96,7 +96,7 @@ class Process:
         if (line := self._await_line(_EXIT_SECONDS)) and line.strip():
             help = "write logs to standard error"
             raise ProgramError("D794", "the program printed a line that is no answer", help, line)
-        if self._await_exit():
+        if self._await_exit(_GRACE if line is None else _EXIT_SECONDS):
             raise ProgramError("D792", self._describe_end())
 
     def note_descendants(self) -> None:
@@ -160,13 +160,13 @@ class Process:
             seconds -= _TICK
         return None
 
-    def _await_exit(self) -> int | None:
+    def _await_exit(self, seconds: float) -> int | None:
         with suppress(subprocess.TimeoutExpired):
-            self._child.wait(_GRACE)
+            self._child.wait(seconds)
         return self._child.returncode
 
     def _describe_end(self) -> str:
-        code = self._await_exit()
+        code = self._await_exit(_EXIT_SECONDS)
         if code is None:
             return "the program closed its standard output"
         if code < 0:
@@ -178,7 +178,7 @@ class Process:
         try:
             self.note_descendants()
             self._requests.put(None)
-            self._await_exit()
+            self._await_exit(_GRACE)
         finally:
             if sys.platform != "win32":
                 with suppress(ProcessLookupError, PermissionError):  # none is left
