@@ -212,7 +212,7 @@ class Claim:
         for recorded in self.trace.states[number + 1 : reader]:
             paths = guide.follow(paths, [recorded], ignored=name)
             require(paths, "the value is read earlier")
-        self.follow_alternative(guide, [state], values[position + 1 :], has_moved=True)
+        self.follow_alternative(guide, [state], values[position + 1 :])
 
     def confirm_turning_point(self):
         """No run without faults leads from the state after the step to a good end."""
@@ -250,12 +250,12 @@ class Claim:
         states = (alternative.first, *(step.target for step in split_waits(alternative)))
         return list(map(PythonMachine(alternative.system).decode, states))
 
-    def follow_alternative(self, guide, states, values, *, has_moved=False):
+    def follow_alternative(self, guide, states, values):
         """Some run with the values of the alternative must end well."""
         refuted = Refuted("the changed spec has no such run")
         for end, moves in guide.follow({state: [] for state in states}, values).items():
             try:
-                return self.check_run(guide.machine, end, moves, has_moved=has_moved)
+                return self.check_run(guide.machine, end, moves)
             except Refuted as error:
                 refuted = error
         raise refuted
@@ -276,15 +276,17 @@ class Claim:
             elif taken in steps and list_receipts(original):
                 position += list_receipts(taken)[0][:2] == list_receipts(original)[0][:2]
 
-    def check_run(self, machine, end, moves, *, has_moved=False):
+    def check_run(self, machine, end, moves):
         for source, step in moves:
             require(not self.is_violating(machine, source, step), "the violation still occurs")
-        start = self.finding.alternative.start
-        later = [move.step for move in self.original[start - 1 :]]
-        if later and not has_moved:
+        offered = self.finding.alternative
+        later = [move.step for move in self.original[offered.start - 1 :]]
+        if later:
             origin = later[0].action.origin
             if find_thread(self.system, later[0]) and origin.kind.is_work and not origin.starts:
-                own = (self.is_same_thread(m.step, later[0], machine.system) for m in moves)
+                own = (
+                    self.is_same_thread(step, later[0], offered.system) for step in offered.steps
+                )
                 require(any(own), "the thread only blocks")
         added = Counter(
             name_code(m.step) for m in moves if m.step.action.origin.kind is y.Kind.FAULT
@@ -387,7 +389,8 @@ class Guide:
         self.machine, self._visited = machine, 0
         same = set(machine.system.variables) & set(system.variables)
         shared = (v for v in same if v.purpose is not y.Purpose.COUNTER)
-        self._names = [v.name for v in shared if v.storage is not y.Storage.LOCAL]
+        numbered = {one.variable for one in system.observers}  # each system has its own numbers
+        self._names = {v.name for v in shared if v.storage is not y.Storage.LOCAL} - numbered
 
     def agrees(self, state, values, ignored=""):
         own = self.machine.decode(state)
